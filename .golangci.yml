@@ -161,6 +161,7 @@ linters:
             - github.com/swarmdr/swarmdr/pkg/snapshot
             - github.com/swarmdr/swarmdr/pkg/unlock
             - github.com/swarmdr/swarmdr/internal/rules/workload
+            - github.com/swarmdr/swarmdr/internal/config/document
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
             - pkg: github.com/swarmdr/swarmdr
@@ -219,7 +220,7 @@ linters:
             - pkg: github.com/swarmdr/swarmdr/internal/cli
               desc: tests run the binary; only packaging needs the commands, for man pages
         unknown-layer:
-          files: ["**/internal/**", "!**/pkg/**", "!**/internal/cli/**", "!**/internal/agent/**", "!**/internal/ops/**", "!**/internal/report/**", "!**/internal/cluster/**", "!**/internal/host/**", "!**/internal/docker/**", "!**/internal/store/**", "!**/internal/rules/**", "!**/internal/config/**", "!**/internal/sys/**", "!**/internal/dev/**"]
+          files: ["**/internal/**", "!**/pkg/**", "!**/internal/cli/**", "!**/internal/agent/**", "!**/internal/ops/**", "!**/internal/report/**", "!**/internal/cluster/**", "!**/internal/host/**", "!**/internal/docker/**", "!**/internal/store/**", "!**/internal/swarm/**", "!**/internal/rules/**", "!**/internal/config/**", "!**/internal/sys/**", "!**/internal/dev/**"]
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: put the package into one of the layers

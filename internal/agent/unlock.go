@@ -110,7 +110,7 @@ func checkNoRecovery(stateDir string) error {
 		return nil
 	case err != nil:
 		return err
-	case j.Undo == nil && j.Finished.IsZero(), j.Undo != nil && j.Undo.Finished.IsZero():
+	case j.Undo == nil && j.Recovered().IsZero(), j.Undo != nil && j.Undo.Finished.IsZero():
 		return errors.New("its recovery is not finished: see `swarmdr recover status`")
 	}
 	return nil

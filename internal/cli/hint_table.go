@@ -116,6 +116,8 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrNotWorker, exitRefused, "to rejoin a manager, use `swarmdr recover plan`"},
 		{recovery.ErrNoManagerReachable, exitFailed, "check the address, and that port 2377 is open"},
 		{engine.ErrNoContext, exitUsage, "`docker context ls` lists the contexts. swarmdr uses the contexts of the user it runs as, unless DOCKER_CONFIG is set"},
+		{recovery.ErrAmbiguousHost, exitUsage, "choose one with --as NAME, and name a host for each of the others with --manager NAME=URL"},
+		{restore.ErrHostsNotReady, exitRefused, "correct these problems, and repeat this command. With --skip-checks, the managers are recovered anyway, and services without their data stay held"},
 		{recovery.ErrNotHere, exitUsage, "run the recovery on a host that has a manager's old address, so that the workers find it. Use --advertise-addr only to move the swarm to a new address"},
 		{recovery.ErrEvidenceChanged, exitRefused, "run `swarmdr recover plan` again with the same flags, review the plan, and confirm its token"},
 		{recovery.ErrUnfinished, exitRefused, "resume that recovery with `swarmdr recover run --confirm` and its token, or undo it with `swarmdr recover rollback --confirm`"},

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"strings"
@@ -26,12 +25,13 @@ type recoverOptions struct {
 	latestOptions
 	anySignerOptions
 	atOptions
-	plan                  recovery.PlanOptions
-	dir, method, snapshot string
-	rewindTo              pointValue
-	survivors, addresses  []string
-	workers               []string
-	noSetup               bool
+	plan                                  recovery.PlanOptions
+	dir, method, snapshot                 string
+	rewindTo                              pointValue
+	survivors, addresses                  []string
+	workers                               []string
+	as                                    string
+	noSetup, shareCredentials, skipChecks bool
 }
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
@@ -58,7 +58,10 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice if the swarm moves)")
 	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
-	f.BoolVar(&o.noSetup, "no-setup", false, "with --kit: do not set up backups on this host at the end")
+	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end")
+	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
+	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of those of the old worker")
+	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the store and the free space of each host")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -105,8 +108,12 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 		}
 		how.Plan.Addresses[name] = addr
 	}
-	if o.kitFile != "" {
-		o.snapshot = cmp.Or(o.snapshot, snapshot.Latest)
+	how.As, how.NoSetup, how.ShareCredentials, how.SkipChecks = o.as, o.noSetup, o.shareCredentials, o.skipChecks
+	if o.kitFile != "" && o.snapshot == "" {
+		o.snapshot, how.ImpliedSnapshot = snapshot.Latest, true
+	}
+	if o.snapshot == "" && o.as != "" {
+		return how, usagef("--as needs --kit or --snapshot")
 	}
 	if o.snapshot == "" && o.plan.OtherSwarm {
 		return how, usagef("--other-swarm needs --snapshot")

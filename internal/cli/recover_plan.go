@@ -44,9 +44,14 @@ key, and implies --snapshot latest. Name each other host with --manager. The pla
 these flags. On a host with another address, it lists the old managers and stops.
 --advertise-addr moves the swarm to that address. You must then redirect the workers.
 
-The run restores the missing data of each service that has a backup of its volumes.
-With --at, it uses the newest backup that had finished by then. If a worker with such
-data is lost too, name its new host with --worker.
+The plan maps each old node to a host, which gets that node's labels, constraints, data
+and bind paths. Host names may change. Name the host of each lost worker with --worker,
+and this host's old manager with --as if the plan asks. If only a worker is lost, run the
+command on a manager with --kit and --worker, which may also name a node of the swarm.
+
+Each service with a backup of its volumes gets its missing data. With --at or a named
+snapshot, that is the newest backup that had finished by then. The plan checks each host
+that gets data: the login, root or sudo, swarmdr, restic, the store and the free space.
 
 To move the only manager to a new host, run "recover retire" on the old one first.
 If its host has a new address, or is a disk image, use --advertise-addr without a
@@ -89,7 +94,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if err != nil {
 			return err
 		}
-		data := dataPlan{t.Forecasts(ctx, p, how), t.DataPoint(p, how), o.workers}
+		data := dataPlan{t.Forecasts(), how.DataPoint(&p.Evidence)}
 		if o.json() {
 			return terminal.WriteJSON(s.Out, struct {
 				*recovery.Plan
@@ -102,7 +107,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if !o.at.IsZero() { // "90m" will mean a later point in time
 			flags = " --at " + o.at.PointInTime.String() + flags
 		}
-		if t.Kit() != nil && !o.noSetup {
+		if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
 			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
 		}
 		return printPlan(s.Out, p, data, flags, isVerbose(c))

@@ -22,7 +22,7 @@ func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, verbo
 	}
 	var b strings.Builder
 	e := p.Evidence
-	printPlanSummary(&b, p, flags)
+	printPlanSummary(&b, p, data, flags)
 	fmt.Fprintln(&b, "SITUATION")
 	fmt.Fprintf(&b, "  survivor  %s, node %s, %s\n", e.Hostname, e.Contents.NodeID, e.Contents.Address)
 	fmt.Fprintf(&b, "  cluster   %s\n", e.Contents.ClusterID)

@@ -27,7 +27,9 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	if f.Timeline != "" && f.Timeline != snapshot.InitialTimeline {
 		fmt.Fprintf(b, "  timeline  %s\n", f.Timeline)
 	}
-	if from := f.TakenFrom; from != nil {
+	if from := f.TakenFrom; from != nil && (f.RecognizedBy == recovery.ByOption || f.RecognizedBy == recovery.ByElimination) {
+		fmt.Fprintf(b, "  this host gets the node ID and the labels of %s; the snapshot is from %s\n", sanitize.Text(e.Hostname), sanitize.Text(from.Hostname))
+	} else if from != nil {
 		fmt.Fprintf(b, "  this host has the %s of %s, and keeps that node ID and its labels; the snapshot is from %s\n", f.RecognizedBy, sanitize.Text(e.Hostname), sanitize.Text(from.Hostname))
 	}
 	last := fmt.Sprintf("%d, at %s", e.Contents.Index, units.Timestamp(f.Created))
@@ -64,14 +66,19 @@ func printWorkers(b *strings.Builder, p *recovery.Plan) {
 	if len(addrs) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\nThe address changes from %s to %s. Workers know only the old addresses.\n", p.Evidence.Contents.Address, p.Address)
-	if len(p.Evidence.Workers) == 0 {
-		fmt.Fprintln(b, "The log lists no workers.")
-		return
-	}
 	var names []string
 	for _, w := range p.Evidence.Workers {
-		names = append(names, w.Hostname)
+		if !p.Evidence.Replaces(w.NodeID) {
+			names = append(names, w.Hostname)
+		}
+	}
+	if len(names) == 0 && len(p.Evidence.Workers) > 0 {
+		return
+	}
+	fmt.Fprintf(b, "\nThe address changes from %s to %s. Workers know only the old addresses.\n", p.Evidence.Contents.Address, p.Address)
+	if len(names) == 0 {
+		fmt.Fprintln(b, "The log lists no workers.")
+		return
 	}
 	fmt.Fprintf(b, "After the recovery, copy the swarmdr binary to %s, and run this there:\n  swarmdr recover worker --managers %s\n", words.List(names), strings.Join(addrs, ","))
 }
@@ -97,7 +104,7 @@ func printRollback(b *strings.Builder, j *recovery.Journal, flags string) {
 	case j.Revocable():
 		fmt.Fprintf(b, "To roll back (possible until another manager joins): swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
 		printDeparted(b, j.Departed(), "After the rollback", flags)
-	case j.Finished.IsZero() && !j.Joining:
+	case j.Recovered().IsZero() && !j.Joining:
 		printDeparted(b, j.Departed(), "Instead of resuming", flags)
 	}
 }

@@ -188,7 +188,7 @@ func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 
 // printNextSteps lists what is left to do.
 func printNextSteps(b *strings.Builder, j *recovery.Journal) {
-	if j.Undo != nil || j.Finished.IsZero() {
+	if j.Undo != nil || j.Recovered().IsZero() {
 		return
 	}
 	for _, f := range j.Plan.Held() {
@@ -206,7 +206,8 @@ func printNextSteps(b *strings.Builder, j *recovery.Journal) {
 	if j.Unproven != "" {
 		fmt.Fprintf(b, "Failover was not verified: %s\n", j.Unproven)
 	}
-	if !j.Plan.Evidence.Contents.Autolock {
+	onlyWorkers := len(j.Plan.Evidence.NewWorkers) > 0 && j.Plan.Situation == recovery.StaleNodes
+	if onlyWorkers || !j.Plan.Evidence.Contents.Autolock {
 		return
 	}
 	if j.Plan.Evidence.Snapshot != nil {

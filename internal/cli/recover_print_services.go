@@ -18,18 +18,35 @@ import (
 type dataPlan struct {
 	forecasts []volume.Forecast
 	at        time.Time // zero for the newest backups
-	workers   []string  // NAME=URL
 }
 
 func (d dataPlan) restores(service, nodeID string) bool {
 	return slices.ContainsFunc(d.forecasts, func(f volume.Forecast) bool { return f.Restores && f.Service == service && f.NodeID == nodeID })
 }
 
-func (d dataPlan) print(line func(key, format string, args ...any)) {
-	for _, text := range d.workers {
-		name, url, _ := strings.Cut(text, "=")
-		line("worker", "%s", describeReplacement(name, url))
+// summarizeLoss returns a sentence with the age of the oldest data that is restored, and one for the data without a backup.
+func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
+	if p.Services == nil {
+		return nil
 	}
+	if all := p.Services.Restores; len(all) > 0 {
+		oldest := slices.MinFunc(all, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
+		lines = append(lines, fmt.Sprintf("Restored services lose what they wrote after their backups. The oldest is from %s (%s old, service %s).",
+			units.Timestamp(oldest.Started), age(oldest.Started), oldest.Service))
+	}
+	var lacking []string
+	for _, g := range p.Services.Guards {
+		if slices.ContainsFunc(g.Missing, func(h workload.Home) bool { return !d.restores(g.Service, h.NodeID) && !p.ChecksOnReturn(h) }) {
+			lacking = append(lacking, g.Service)
+		}
+	}
+	if len(lacking) > 0 {
+		lines = append(lines, "No backup of their own is restored for these services: "+strings.Join(lacking, ", ")+".")
+	}
+	return lines
+}
+
+func (d dataPlan) print(line func(key, format string, args ...any)) {
 	for _, f := range d.forecasts {
 		switch {
 		case f.Restores:
@@ -37,6 +54,11 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 			for _, text := range volume.Cautions(f.Backup, f.Skipped) {
 				line("caution", "service %s: %s", f.Service, text)
 			}
+			for _, kept := range f.Kept {
+				line("caution", "service %s: %s has files in %s already, which stay in place of the backup", f.Service, f.Hostname, kept)
+			}
+		case len(f.Kept) > 0:
+			line("keep", "service %s on %s keeps the files that are there, and does not get %s", f.Service, f.Hostname, f.Backup)
 		case f.Problem != "":
 			line("backup", "service %s on %s cannot get %s: %s", f.Service, f.Hostname, f.Backup, f.Problem)
 		default:
@@ -83,6 +105,13 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 		}
 	}
 	data.print(line)
+	for _, r := range p.Services.Renamings {
+		if r.Manual {
+			line("MANUAL", "change %s in service %s yourself, because an update would run it again or move it", r.Changes, r.Service)
+		} else {
+			line("rename", "the run changes %s in service %s. Update its stack file too.", r.Changes, r.Service)
+		}
+	}
 	for _, a := range p.Services.Stranded {
 		line("STRANDED", "the constraints of service %s match only %s, and will match no node", a.Service, words.List(a.Nodes))
 	}

@@ -14,7 +14,7 @@ import (
 func printRepairPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, d *details) error {
 	var b strings.Builder
 	e := p.Evidence
-	printPlanSummary(&b, p, flags)
+	printPlanSummary(&b, p, data, flags)
 	fmt.Fprintln(&b, "SITUATION")
 	fmt.Fprintf(&b, "  swarm     %s has a quorum, according to %s\n", e.Serving.ClusterID, e.Serving.Through)
 	for _, n := range e.Serving.Nodes {

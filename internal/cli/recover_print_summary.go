@@ -15,7 +15,7 @@ import (
 
 // printPlanSummary writes the first lines of a plan: what is wrong, what the run does, what is
 // lost, and the command to run.
-func printPlanSummary(b *strings.Builder, p *recovery.Plan, flags string) {
+func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags string) {
 	line := func(key string, texts ...string) {
 		for _, text := range texts {
 			fmt.Fprintf(b, "  %-9s %s\n", key, sanitize.Text(text))
@@ -25,7 +25,8 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, flags string) {
 	b.WriteString("SUMMARY\n")
 	line("problem", summarizeProblem(p))
 	line("action", summarizeAction(p))
-	line("data loss", summarizeLoss(p)...)
+	line("hosts", summarizeMapping(p)...)
+	line("data loss", append(summarizeLoss(p), data.summarizeLoss(p)...)...)
 	if n := len(p.Warnings); n > 0 {
 		line("caution", fmt.Sprintf("Read the %s marked with ! below first.", words.Count(n, "note", "notes")))
 	}
@@ -35,6 +36,25 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, flags string) {
 		line("command", runCommand(p, flags))
 	}
 	b.WriteString("\n")
+}
+
+// summarizeMapping returns a line for each host that takes the place of a node.
+func summarizeMapping(p *recovery.Plan) (lines []string) {
+	for _, h := range p.Mapping {
+		where := cmp.Or(h.Host, "this host")
+		if h.Hostname != "" && h.Hostname != h.Name {
+			where += ", named " + h.Hostname
+		}
+		lines = append(lines, cmp.Or(h.Name, "(no old node)")+" -> "+where)
+	}
+	return lines
+}
+
+func lostWorkers(p *recovery.Plan) (names []string) {
+	for _, w := range p.Evidence.NewWorkers {
+		names = append(names, w.Hostname)
+	}
+	return names
 }
 
 // runCommand returns the command that runs a plan with a token.
@@ -61,6 +81,8 @@ func summarizeProblem(p *recovery.Plan) string {
 	switch {
 	case p.Situation == recovery.ManagerBroken:
 		return fmt.Sprintf("The swarm has a quorum, but %s must rejoin it.", words.List(brokenNames(p)))
+	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
+		return fmt.Sprintf("The swarm has a quorum, but has lost %s.", words.List(lostWorkers(p)))
 	case p.Situation == recovery.StaleNodes:
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
@@ -98,6 +120,8 @@ func summarizeAction(p *recovery.Plan) string {
 	switch {
 	case p.Situation == recovery.ManagerBroken:
 		return fmt.Sprintf("Remove and rejoin %s. The other managers keep running.", words.List(brokenNames(p)))
+	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
+		return fmt.Sprintf("Replace %s. The swarm keeps running.", words.List(lostWorkers(p)))
 	case p.Situation == recovery.StaleNodes:
 		return "Repair the list of nodes with the steps below. The swarm keeps running."
 	case e.Rewind != nil:
@@ -114,6 +138,9 @@ func summarizeAction(p *recovery.Plan) string {
 	}
 	if len(names) > 0 {
 		text += ", then rejoin " + words.List(names)
+	}
+	if len(e.NewWorkers) > 0 {
+		text += ", and replace " + words.List(lostWorkers(p))
 	}
 	return text + "."
 }

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -32,10 +35,9 @@ manager at the same time.
 The last step compares the services with those that ran before. For each service that
 does not run, it prints the reason and the remedy. Run the command again to recheck.
 
-With --kit, the run ends with "swarmdr setup --kit": it restores this host's
-configuration, starts the agent and makes a backup. Then run "swarmdr setup" on each
-other manager. For a rehearsal, add --no-setup, so that the copy writes nothing to
-the stores.
+With --kit, the run ends with "swarmdr setup" on this host, and then on each host that
+it reaches through ssh. A worker gets the credentials that the old one had. For a
+rehearsal, add --no-setup, so that the copy writes nothing to the stores.
 ` + exitHelp + `  8    the managers are back, but services need attention
 `,
 		Example: `  swarmdr recover run --confirm k3jx7wq2ma --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2`,
@@ -57,25 +59,31 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 	if !o.rewindTo.Time.IsZero() { // the swarm keeps writing
 		return usagef("--rewind-to %s: a time may select a different entry by now; use the index that `swarmdr recover plan` printed", o.rewindTo.text)
 	}
+	run.Begun = time.Now()
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
+		var mutex sync.Mutex
 		run.Progress = func(text string) {
+			mutex.Lock()
+			defer mutex.Unlock()
 			answered()
-			fmt.Fprintln(s.Err, text)
+			fmt.Fprintln(s.Err, sanitize.Text(text))
+		}
+		var setupErr error
+		run.SetUpHere = func(ctx context.Context, node *volumes.NodeSettings) error {
+			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), node)
+			return setupErr
 		}
 		j, err := t.Run(ctx, how, run)
-		if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
+		if err != nil && setupErr == nil && !errors.Is(err, recovery.ErrServicesDown) {
 			printRollbackHint(s, j, flags)
 			return err
 		}
 		if err := printJournal(s.Out, j, flags, journalFormat{json: o.json(), omitDone: true}); err != nil {
 			return err
 		}
-		if t.Kit() != nil && !o.noSetup {
-			return cmp.Or(setUpAfterRecovery(ctx, s, o, t.Kit()), err)
-		}
-		if j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
+		if t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
 			fmt.Fprintln(s.Err, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
 		}
-		return err
+		return cmp.Or(setupErr, err)
 	})
 }

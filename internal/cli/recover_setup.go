@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -28,13 +31,13 @@ func (o *recoverOptions) lacksKeySource(k *host.Kit) bool {
 }
 
 // setUpAfterRecovery runs `swarmdr setup --kit`. Without systemd it leaves the agent to the operator.
-func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit) error {
+func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, node *volumes.NodeSettings) error {
 	out := *s
 	if o.json() { // stdout has the journal
 		out.Out = s.Err
 	}
-	fmt.Fprintln(out.Out)
-	so := &setupOptions{hostOptions: o.hostOptions, setup: setup.Options{Kit: k, NoAgent: !setup.CanRunAgent()}}
+	so := &setupOptions{hostOptions: o.hostOptions, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
+	so.hasNextSteps = !so.setup.NoAgent && !slices.ContainsFunc(o.Named, func(m string) bool { return !strings.Contains(m, "=ssh://") }) && len(o.Named) > 0
 	// These were for reading the snapshot. The credentials may allow nothing else.
 	so.Stores, so.KeyFile, so.KeyCommand, so.Bucket = nil, "", "", config.Store{Endpoint: o.Bucket.Endpoint}
 	if k.Settings != nil && k.Settings.KeyProtected {
@@ -51,7 +54,7 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 		}
 		return hinted{
 			fmt.Errorf("the swarm is recovered, but this manager makes no backups yet: %v", err),
-			next + "; then run `swarmdr setup` on each other manager",
+			next + "; then repeat this command, or run `swarmdr setup` on each other manager",
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -27,8 +28,11 @@ type setupOptions struct {
 	identityOptions
 	recipientOptions
 	outputOptions
-	setup      setup.Options
-	notifyFile string
+	setup        setup.Options
+	notifyFile   string
+	nodeSettings string
+	// hasNextSteps means that a recovery goes on to set up the other hosts.
+	hasNextSteps bool
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
@@ -112,6 +116,8 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "do not configure systemd; start the agent yourself, or use cron")
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
+	f.StringVar(&o.nodeSettings, "node-settings", "", "- reads the settings of the node that this host replaces from stdin")
+	must(f.MarkHidden("node-settings"))
 	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipients-file")
@@ -129,6 +135,9 @@ func (o *setupOptions) Validate() error {
 func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	if err := o.readAnswers(); err != nil {
 		return err
+	}
+	if o.nodeSettings != "" && json.NewDecoder(s.In).Decode(&o.setup.Node) != nil { // the error may quote a secret
+		return usagef("the settings of the node are not understood: install the same version of swarmdr on both hosts")
 	}
 	p := setupPrinter{s, o.json()}
 	o.setup.Progress, o.setup.Warn = p.field, p.warn
@@ -157,6 +166,9 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	}
 	if err != nil {
 		return err
+	}
+	if o.hasNextSteps {
+		result.WithoutAgent = nil
 	}
 	return p.result(result, o.setup.DryRun)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func checkDataNodes(ctx context.Context, h *host.Host, summary *status.Summary) {
@@ -38,8 +39,23 @@ func checkDataNodes(ctx context.Context, h *host.Host, summary *status.Summary) 
 		} else if errors.Is(p.Err, volume.ErrNoAgent) {
 			remedy = ". Run `swarmdr setup` on " + p.Hostname + ", or start its agent"
 		}
+		if errors.Is(p.Err, volume.ErrNodeDown) && !p.Manager {
+			summary.WarnOfNode(code, p.Hostname, describeLostWorker(summary, p))
+			continue
+		}
 		summary.WarnOfNode(code, p.Hostname, fmt.Sprintf("%s cannot back up its data: %v%s", p.Hostname, p.Err, remedy))
 	}
+}
+
+func describeLostWorker(summary *status.Summary, p volume.NodeProblem) string {
+	var services []string
+	for _, b := range summary.Data.All() {
+		if b.NodeID == p.NodeID {
+			services = append(services, b.Service)
+		}
+	}
+	return fmt.Sprintf("the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan --kit FILE --worker %s=ssh://root@ADDRESS` with the address of a new host or of another node",
+		p.Hostname, words.List(services), shellQuote(p.Hostname))
 }
 
 // isWorker is false for a manager that fails to start, which still lists itself as a manager.

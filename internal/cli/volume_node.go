@@ -70,6 +70,7 @@ func (o *volumeNodeOptions) run(ctx context.Context, s *terminal.Streams) error 
 			return err
 		}
 	}
+	o.Version = version
 	h, err := host.Open(o.Options)
 	if err != nil {
 		return err

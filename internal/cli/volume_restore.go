@@ -42,7 +42,9 @@ A restore fills volumes that are missing or empty. It never overwrites data. Wit
 replace a worker or skip a newer backup that is suspect, it first shows that and the
 command that confirms it.
 
-After an error or an interruption, the service stays held. Run the same command again.
+A running service is stopped only after its files are downloaded, and starts again if the
+restore fails before it has changed them. After any other error or an interruption, the
+service stays held. Run the same command again.
 
 If a worker is lost, do not join its replacement by hand: a service could start there
 on an empty volume. Name the new host with --worker. swarmdr holds the old node's
@@ -115,6 +117,9 @@ func (o *volumeRestoreOptions) printPlan(w io.Writer, steps []*volume.Step) {
 		if s.Stops {
 			fmt.Fprintln(w, "  Its tasks on that node are stopped until the data is restored.")
 		}
+		if s.Isolates {
+			fmt.Fprintln(w, "  While the dump is loaded, the service has no networks and no published ports.")
+		}
 		o.printPresent(w, s)
 	}
 }
@@ -133,9 +138,6 @@ func (o *volumeRestoreOptions) printResult(w io.Writer, steps []*volume.Step) {
 	for _, s := range steps {
 		if s.Done {
 			fmt.Fprintln(w, sanitize.Text(s.String()))
-			if !o.restore.KeepOld {
-				o.printPresent(w, s)
-			}
 		}
 		for _, path := range s.OldPaths {
 			fmt.Fprintf(w, "  The old data is in %s on %s. Remove it when you no longer need it.\n", sanitize.Text(path), sanitize.Text(s.Hostname))

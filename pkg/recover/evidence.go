@@ -41,6 +41,8 @@ type Evidence struct {
 	Peers []Peer `json:"peers"`
 	// Managers are the dockerd processes that the operator named, to join them again.
 	Managers []Manager `json:"managers"`
+	// NewWorkers are the hosts that replace lost workers. Their NodeID and Hostname are those of the old nodes.
+	NewWorkers []Manager `json:"new_workers,omitempty"`
 	// DataPath is the --data-path-addr of this manager, empty if it has none.
 	DataPath string `json:"data_path,omitempty"`
 	// Others report how far the logs of other managers go.
@@ -79,7 +81,9 @@ type Evidence struct {
 
 	services    *workload.Model // nil if there are none, or they are not protected
 	servicesErr error           // why they cannot be protected
-	rewound     *raftlog.State  // only during Gather
+	backups     []DataBackup
+	backupsErr  error
+	rewound     *raftlog.State // only during Gather
 
 	state  *raftlog.State
 	hangs  bool   // dockerd runs and does not answer

@@ -62,6 +62,11 @@ type GatherOptions struct {
 	// nodes, and ends the run with a check of all services. It needs a Survivor that is a
 	// ServiceEditor.
 	ProtectServices bool
+	// Workers are hosts that replace lost workers. Each has the host name or the ID of the old node as its
+	// Name. The Survivor must be a WorkerJoiner.
+	Workers []NamedDaemon
+	// Data, if set, restores the missing data of the protected services.
+	Data DataRestorer
 }
 
 // Gather reads the survivor's directory, queries dockerd on the survivor and on the named hosts, and
@@ -72,11 +77,14 @@ type GatherOptions struct {
 // to half a minute.
 func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	e, err := gatherManagers(ctx, o)
-	if _, capable := o.Survivor.(ServiceEditor); err == nil && capable && o.ProtectServices {
-		err = e.gatherServices(ctx, o)
-	}
 	if err != nil {
 		return nil, err
+	}
+	e.queryWorkers(ctx, o.Workers)
+	if _, capable := o.Survivor.(ServiceEditor); capable && o.ProtectServices {
+		if err := e.gatherServices(ctx, o); err != nil {
+			return nil, err
+		}
 	}
 	e.rewound = nil // it may be large
 	return e, nil

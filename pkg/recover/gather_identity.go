@@ -1,6 +1,8 @@
 package recover
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/netip"
@@ -40,11 +42,13 @@ func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
 	if at, err := netip.ParseAddrPort(advertised); err == nil {  // behind NAT no interface has that address
 		addrs = append(addrs, at.Addr())
 	}
-	if !o.Snapshot.Recognize || s.Here || isHere(s.Manager.Addr, addrs) {
+	if o.Snapshot.As == "" && (!o.Snapshot.Recognize || s.Here || isHere(s.Manager.Addr, addrs)) {
 		return nil
 	}
-	voter, by := e.recognize(o, addrs)
+	voter, by, err := e.chooseVoter(o, addrs)
 	switch {
+	case err != nil:
+		return err
 	case voter.NodeID == s.Manager.NodeID:
 		return nil
 	case by == "" && namesManager(o.Managers, s.Manager):
@@ -64,6 +68,61 @@ func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
 	e.Contents.NodeID, e.Contents.RaftID, e.Contents.Address = voter.NodeID, fmt.Sprintf("%x", voter.RaftID), voter.Addr
 	e.Hostname = name
 	return e.readCertificates(opened)
+}
+
+// The values of Fetched.RecognizedBy for a host that has nothing of its manager.
+const (
+	ByOption      = "option"
+	ByElimination = "elimination"
+)
+
+// ErrAmbiguousHost is returned by Gather for SnapshotSource.Infer.
+var ErrAmbiguousHost = errors.New("this host could take the place of several managers")
+
+// chooseVoter returns no evidence if nothing speaks for one voter.
+func (e *Evidence) chooseVoter(o GatherOptions, addrs []netip.Addr) (voter raftlog.Member, by string, err error) {
+	var unnamed []raftlog.Member
+	var names []string
+	for _, m := range e.state.Members {
+		p := Peer{NodeID: m.NodeID, Hostname: e.hostname(m.NodeID)}
+		if e.staysManager(m.NodeID) && !namesManager(o.Managers, p) && (o.Snapshot.As == "" || p.hasName(o.Snapshot.As)) {
+			unnamed, names = append(unnamed, m), append(names, m.NodeID)
+		}
+	}
+	if as := o.Snapshot.As; as != "" {
+		if len(unnamed) != 1 {
+			return voter, "", cmp.Or(refuseAmbiguous(as, names), fmt.Errorf("this host cannot be %s: %w, or another host is named for it", as, ErrUnknownManager))
+		}
+		return unnamed[0], ByOption, nil
+	}
+	if voter, by = e.recognize(o, addrs); by != "" || !o.Snapshot.Infer {
+		return voter, by, nil
+	}
+	if len(unnamed) == 1 {
+		return unnamed[0], ByElimination, nil
+	}
+	return voter, "", e.refuseGuess(unnamed)
+}
+
+// refuseGuess refuses if services have data on a candidate other than the snapshot's manager, which is the default.
+func (e *Evidence) refuseGuess(candidates []raftlog.Member) error {
+	swarm, _ := decodeWorkloads(e.state) // the plan warns if the services cannot be read
+	needs := workload.New(swarm).Requirements()
+	var all []string
+	matters := false
+	for _, m := range candidates {
+		text := e.hostname(m.NodeID)
+		if r, has := find(needs[m.NodeID], func(r workload.Requirement) bool { return r.Kind != workload.Image }); has {
+			text += " (with data of service " + r.Service + ")"
+			matters = matters || m.NodeID != e.Contents.NodeID
+		}
+		all = append(all, text)
+	}
+	if !matters {
+		return nil
+	}
+	slices.Sort(all)
+	return fmt.Errorf("%w: %s", ErrAmbiguousHost, strings.Join(all, ", "))
 }
 
 // recognize returns the voter that this host was, and the evidence for it. The certificate comes

@@ -53,7 +53,10 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, needs[h.nodeID]) })
 	}
 	wg.Wait()
-	return nil
+	if o.Data != nil {
+		e.backups, e.backupsErr = o.Data.Choose(ctx, e, e.services)
+	}
+	return ctx.Err()
 }
 
 // addOrphanedImages adds the images of managers that do not return. This host is the only host that is
@@ -110,35 +113,30 @@ type inspector struct {
 	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
 	// made by provisioning than the data of a service.
 	newDisk bool
+	// isMember means that the host is another node, whose volumes are not those of the node that it replaces.
+	isMember bool
 }
 
-// hosts returns this host and the named ones.
-func (e *Evidence) hosts(o GatherOptions) []inspector {
-	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir)}
-	if e.Serving != nil {
-		self.nodeID = e.Serving.Self
-	}
-	if e.Snapshot != nil {
-		self.name, self.newDisk = e.thisHost(), e.Snapshot.Local == nil
-	}
-	if e.EngineError == "" || e.hangs {
-		self.editor, _ = o.Survivor.(ServiceEditor)
-	}
-	all := []inspector{self}
-	for _, m := range e.Managers {
-		h := inspector{nodeID: m.NodeID, name: m.Name, dataRoot: m.Status.DataRoot, isRemote: true}
-		if e.Serving != nil && h.nodeID == "" {
-			n, _ := find(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Manager || n.Voter })
-			h.nodeID = n.ID
-		}
-		d, _ := find(o.Managers, func(d NamedDaemon) bool { return d.Name == m.Name })
-		if m.Error == "" || m.hangs {
-			h.editor, _ = d.Daemon.(ServiceEditor)
-		}
-		h.isEmptyDir, h.newDisk = d.IsEmptyDir, m.Error == "" && m.Status.State == StateInactive
-		all = append(all, h)
+// hosts returns an inspector for each host of the mapping.
+func (e *Evidence) hosts(o GatherOptions) (all []inspector) {
+	for _, h := range e.mapping() {
+		all = append(all, e.inspectorOf(h, o.daemonOf(h)))
 	}
 	return all
+}
+
+func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
+	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !h.IsHere(), isMember: h.Member}
+	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
+	i.dataRoot, i.newDisk = m.Status.DataRoot, m.Error == "" && m.Status.State == StateInactive
+	if h.IsHere() {
+		m.Error, m.hangs = e.EngineError, e.hangs
+		i.dataRoot, i.newDisk = filepath.Dir(e.Dir), e.Snapshot != nil && e.Snapshot.Local == nil
+	}
+	if m.Error == "" || m.hangs {
+		i.editor, _ = d.Daemon.(ServiceEditor)
+	}
+	return i
 }
 
 type presence int
@@ -180,6 +178,9 @@ const inspectTimeout = 5 * time.Second
 func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+	if h.isMember && d.Kind != workload.Image {
+		return absent
+	}
 	if d.Kind == workload.Bind {
 		return h.checkPath(ctx, d.Source)
 	}

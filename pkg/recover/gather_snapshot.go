@@ -32,6 +32,11 @@ type SnapshotSource struct {
 	// snapshot's manager. Hostname is the name of this host, empty if it is not known.
 	Recognize bool
 	Hostname  string
+	// As is the host name or the ID of the manager that this host becomes, whatever else it looks like.
+	As string
+	// Infer lets a host that is not recognized become the only manager that no other host is named for. Gather
+	// returns ErrAmbiguousHost if there are several, and the choice would leave data behind.
+	Infer bool
 	// Certificate is set by Gather if this host becomes another voter, before it asks the
 	// Agents. It is that voter's certificate file for the node key in the snapshot. The Agents
 	// must use it, because only the node that asked for a hold can end it.

@@ -276,7 +276,7 @@ func TestPlanListsConstraints(t *testing.T) {
 	pinned := []string{"node.id == OLD"}
 	model := workload.New(workload.Swarm{Services: []workload.Service{
 		{ID: "1", Name: "app", Constraints: []string{"node.id!=old"}},
-		{ID: "2", Name: "db", Constraints: pinned, Mounts: []workload.Mount{{Type: "volume", Source: "db"}}},
+		{ID: "2", Name: "db", Replicas: 1, Constraints: pinned, Mounts: []workload.Mount{{Type: "volume", Source: "db"}}},
 		{ID: "3", Name: "job", Constraints: pinned, Job: true},
 		{ID: "4", Name: "other", Constraints: []string{"node.hostname==old", "node.id==older"}},
 	}})

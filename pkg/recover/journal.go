@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ type Journal struct {
 	Aside    string    `json:"aside,omitempty"`    // where the old directory is
 	Placed   []uint64  `json:"placed,omitempty"`   // inodes of later replacements (dropOtherVoter, forceAgain)
 	Finished time.Time `json:"finished,omitzero"`
+	// Checked is when only steps of the kind StepSetUp were left for the first time. See Recovered.
+	Checked time.Time `json:"checked,omitzero"`
 	// Joining means that managers may have joined the recovered one.
 	Joining bool     `json:"joining,omitempty"`
 	Undo    *Undoing `json:"undo,omitempty"`
@@ -68,11 +71,12 @@ func OpenJournal(stateDir string) (*Journal, error) {
 
 // newJournal begins a new journal. The old one is replaced if its recovery changed
 // nothing, and otherwise renamed.
-func newJournal(stateDir string, p *Plan) (*Journal, error) {
+func newJournal(o RunOptions, p *Plan) (*Journal, error) {
+	stateDir := o.StateDir
 	if err := durable.MkdirAll(stateDir); err != nil {
 		return nil, fmt.Errorf("create journal: %w", err)
 	}
-	j := &Journal{Plan: *p, Begun: time.Now().UTC(), path: journalPath(stateDir)}
+	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), path: journalPath(stateDir)}
 	old, err := OpenJournal(stateDir)
 	if errors.Is(err, ErrNoJournal) || err == nil && old.changedNothing() {
 		return j, j.save()
@@ -103,6 +107,10 @@ func (j *Journal) IsDone(i int) bool {
 	return slices.ContainsFunc(j.Done, func(d Done) bool { return d.Step == i })
 }
 
+// Recovered returns when the managers were recovered and the services were first checked, or the zero time.
+// Hosts may still have to be set up, and failed restores to be repeated.
+func (j *Journal) Recovered() time.Time { return cmp.Or(j.Checked, j.Finished) }
+
 // isNext reports whether all steps before this one are done.
 func (j *Journal) isNext(s Step) bool {
 	i := slices.Index(j.Plan.Steps, s)
@@ -125,6 +133,9 @@ func (j *Journal) noteJoining(s Step) error {
 
 func (j *Journal) markDone(i int) error {
 	j.Done = append(j.Done, Done{i, time.Now().UTC()})
+	if j.Checked.IsZero() && (i+1 == len(j.Plan.Steps) || j.Plan.Steps[i+1].Kind == StepSetUp) {
+		j.Checked = time.Now().UTC()
+	}
 	if len(j.Done) == len(j.Plan.Steps) {
 		j.Finished = time.Now().UTC()
 	}

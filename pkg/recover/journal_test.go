@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -17,7 +18,7 @@ func testJournal(t *testing.T, stateDir string) *Journal {
 	e, o := parseCase(t, tokenCase)
 	p, err := NewPlan(e, o)
 	require.NoError(t, err)
-	j, err := newJournal(stateDir, p)
+	j, err := newJournal(RunOptions{StateDir: stateDir, Begun: time.Now()}, p)
 	require.NoError(t, err)
 	return j
 }

@@ -43,8 +43,14 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 	if old.Availability == "" {
 		maps.Copy(labels, n.Labels)
 	}
-	if old.Hostname != "" && n.Hostname != "" && old.Hostname != n.Hostname && m.mayRewrite != nil {
-		labels[workload.ReplacesLabel(old.ID)] = old.Hostname
+	if key := workload.ReplacesLabel(old.ID); m.mayRewrite != nil && old.Hostname != "" && labels[key] == "" {
+		isAwaited, err := m.isAwaited(ctx, old.ID)
+		if err != nil {
+			return err
+		}
+		if isAwaited || n.Hostname != "" && old.Hostname != n.Hostname {
+			labels[key] = old.Hostname
+		}
 	}
 	if len(labels) > len(n.Labels) || old.Availability != "" {
 		if err := manager.DressNode(ctx, to, labels, cmp.Or(old.Availability, n.Availability)); err != nil {
@@ -64,9 +70,22 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 		}
 		return func(s *workload.Service) {
 			s.ReplaceNodeID(old.ID, to)
-			s.MoveHome(old.ID, workload.Node{ID: to, Hostname: n.Hostname})
+			s.MoveHomeTo(old.ID, workload.Node{ID: to, Hostname: n.Hostname})
 		}
 	})
+}
+
+// isAwaited reports whether a held service has its data on a node.
+func (m members) isAwaited(ctx context.Context, nodeID string) (bool, error) {
+	d, err := m.editor(ctx)
+	if err != nil {
+		return false, err
+	}
+	swarm, err := d.Workloads(ctx)
+	return slices.ContainsFunc(swarm.Services, func(s workload.Service) bool {
+		hold, _ := s.Hold()
+		return hold.HasHome(nodeID)
+	}), err
 }
 
 // renameHosts changes node.hostname constraints. pinned has them by service ID, as they were before any

@@ -55,6 +55,8 @@ type PlanOptions struct {
 	// Addresses are those that managers will advertise, by name; the default is the address in the
 	// log, or dockerd's choice if the swarm moves.
 	Addresses map[string]string
+	// SetUp, if set, selects the hosts for which the run ends with RunOptions.SetUp. The token does not depend on it.
+	SetUp func(MappedHost) bool
 }
 
 // Plan is what a recovery will do. Its Token is a digest of its essential facts: the same evidence and
@@ -78,6 +80,8 @@ type Plan struct {
 	// those in PlanOptions.NewID.
 	Identities []Identity `json:"identities,omitempty"`
 	NewIDs     []string   `json:"new_ids,omitempty"`
+	// Mapping has the hosts that take the places of nodes. It is nil in the journals of earlier releases.
+	Mapping []MappedHost `json:"mapping"`
 	// Warnings are for the operator to consider.
 	Warnings []string `json:"warnings,omitempty"`
 	// Services is nil if the swarm has none, or without GatherOptions.ProtectServices.
@@ -92,9 +96,9 @@ type Plan struct {
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
-// ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error is about the options.
+// ErrUnknownWorker, ErrAlive, ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error is about the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
-	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken()); err != nil {
+	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken(), e.refuseWorkers(o)); err != nil {
 		return nil, err
 	}
 	p := &Plan{Situation: situationOf(e, o), Method: o.Method, Address: e.Contents.Address, DiscardTail: o.DiscardTail, Evidence: *e}
@@ -107,11 +111,13 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := cmp.Or(p.refuseUnrenamable(), p.refuseUnknownNewID(o)); err != nil {
 		return nil, err
 	}
+	p.planMapping()
 	if len(p.Unfenced()) == 0 {
 		p.Token = token(p)
 	}
 	p.planServices()
 	p.planConstraints()
+	p.planSetUp(o, func(int) bool { return false })
 	return p, nil
 }
 

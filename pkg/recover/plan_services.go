@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ServicePlan is what a recovery does for the services. The token does not depend on it, so
-// the operator can copy data to the hosts between the plan and the run.
+// ServicePlan is what a recovery does for the services. The token does not depend on which data is
+// missing, so the operator can copy data to the hosts between the plan and the run.
 type ServicePlan struct {
 	// Guards are the services that are held until they run on the nodes that have their data.
 	Guards []workload.Guard `json:"guards,omitempty"`
@@ -21,6 +21,13 @@ type ServicePlan struct {
 	Running map[string]int `json:"running"`
 	// GlobalNodes are the sorted IDs of the nodes that must run their global tasks again.
 	GlobalNodes []string `json:"global_nodes,omitempty"`
+	// Restores are the backups that the hosts get, unless they have the data by then. Unchosen means that an
+	// earlier release made the plan, so that the DataRestorer chooses them when it restores.
+	Restores []DataBackup `json:"restores,omitempty"`
+	Unchosen bool         `json:"unchosen,omitempty"`
+	// Renamings are the constraints that follow new host names, and Pinned has them unchanged, by service ID.
+	Renamings []Renaming          `json:"renamings,omitempty"`
+	Pinned    map[string][]string `json:"pinned,omitempty"`
 	// Homes are the nodes that have the data of each service with labels for backups, by its name. A
 	// journal omits them.
 	Homes map[string][]workload.Home `json:"-"`
@@ -38,7 +45,7 @@ func (p *Plan) planServices() {
 		return
 	}
 	promotions := p.promotions()
-	grows := len(promotions) > 0 || slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool { return m.NodeID == "" })
+	grows := len(promotions)+len(p.Evidence.NewWorkers) > 0 || slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool { return m.NodeID == "" })
 	disturbed := func(h workload.Home) bool { return p.disturbs(h.NodeID) }
 	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool { return !slices.ContainsFunc(g.Homes(), disturbed) })
 	p.Services = &ServicePlan{
@@ -51,20 +58,24 @@ func (p *Plan) planServices() {
 			p.Services.Homes[s.Name] = s.Homes
 		}
 	}
+	p.planRenaming(model)
 	if len(guards) > 0 {
 		if p.serves() { // otherwise the holds are written into the copy of the log
 			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services with local data until their nodes are back"})
 		}
-		verify := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == StepVerify || s.Kind == StepVerifyRepair })
-		p.Steps = slices.Insert(p.Steps, verify, Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
+		p.insertBeforeVerify(Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
 	}
-	p.Steps = append(p.Steps, Step{Kind: StepServices, Text: "check that the services run as before, and release those that have their data"})
+	p.planData()
+	p.Steps = append(p.Steps, servicesStep)
 	p.Warnings = append(p.Warnings, model.Unguarded(disturbed)...)
 }
 
 // hasData reports whether a service may run on a node from the start. A node that the recovery
 // leaves alone has its data: it still has its certificate, which is on the same disk.
 func (p *Plan) hasData(home workload.Home) bool {
+	if p.Evidence.swapsID(home.NodeID) || p.Evidence.Replaces(home.NodeID) { // the label must wait for the right node
+		return false
+	}
 	if h, ok := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
 		return h.hasData(home.Data)
 	}
@@ -82,7 +93,7 @@ func (p *Plan) removes(id string) bool {
 // disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum that
 // applies to workers too, if they are slow to find the managers.
 func (p *Plan) disturbs(id string) bool {
-	return !p.serves() || p.joins(id) || p.successorOf(id) != "" || slices.Contains(p.promotedIDs(), id)
+	return !p.serves() || p.joins(id) || p.Evidence.Replaces(id) || p.successorOf(id) != "" || slices.Contains(p.promotedIDs(), id)
 }
 
 // successorOf returns the ID of the node that gets the labels of a removed node, if any.
@@ -118,19 +129,13 @@ func (p *Plan) promotions() (changes []workload.Change) {
 	return changes
 }
 
-// departures are the nodes that are removed, and the hosts that return under another name.
+// departures are the nodes that are removed.
 func (p *Plan) departures() (changes []workload.Change) {
 	e := &p.Evidence
 	for _, id := range e.services.NodeIDs() {
-		if p.removes(id) && p.successorOf(id) == "" {
+		if p.removes(id) && p.successorOf(id) == "" && !e.Replaces(id) && !e.swapsID(id) {
 			changes = append(changes, workload.Remove(id))
 		}
-	}
-	if e.Snapshot != nil {
-		changes = append(changes, workload.Return(e.Contents.NodeID, "", e.Engine.Hostname))
-	}
-	for _, m := range e.Managers {
-		changes = append(changes, workload.Return(m.NodeID, "", m.Status.Hostname))
 	}
 	return changes
 }
@@ -144,7 +149,7 @@ func (p *Plan) repairs() swarmstate.Repairs {
 		r.Timeline.Parent = s.Timeline
 	}
 	for _, h := range p.Evidence.Hosts {
-		r.Restarted = append(r.Restarted, h.NodeID)
+		r.Restarted = append(r.Restarted, h.NodeID, p.Evidence.Contents.NodeID)
 	}
 	return r
 }

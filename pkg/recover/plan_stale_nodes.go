@@ -40,6 +40,9 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	if err != nil {
 		return err
 	}
+	if len(c.steps)+len(e.NewWorkers) == 0 {
+		return c.nothingToDo()
+	}
 	if err := errors.Join(refuseFinal(o), p.placeBroken(o)); err != nil {
 		return err
 	}
@@ -64,8 +67,8 @@ func refuseFinal(o PlanOptions) error {
 }
 
 // planCleanup removes the votes of unreachable managers first, because that alone makes the
-// quorum safer. It refuses with ErrNothingToDo, ErrCostsQuorum, ErrUnknownManager,
-// ErrUnknownWorker or ErrAlive.
+// quorum safer. It refuses with ErrCostsQuorum, ErrUnknownManager, ErrUnknownWorker
+// or ErrAlive.
 func planCleanup(s Serving, o PlanOptions) (*cleanup, error) {
 	c := &cleanup{Serving: s}
 	c.Nodes = slices.Clone(s.Nodes)
@@ -87,9 +90,6 @@ func planCleanup(s Serving, o PlanOptions) (*cleanup, error) {
 		}
 	}
 	c.addNotes()
-	if len(c.steps) == 0 {
-		return nil, c.nothingToDo()
-	}
 	return c, nil
 }
 

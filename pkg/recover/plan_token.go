@@ -6,10 +6,10 @@ import "github.com/swarmdr/swarmdr/pkg/recover/internal/digest"
 // since the last entry, and the wording of the steps.
 func token(p *Plan) string {
 	if p.serves() {
-		return digest.Token(p.appendNewIDs(servingFacts(p)))
+		return p.digest(servingFacts(p))
 	}
 	if p.Evidence.Rewind != nil {
-		return digest.Token(p.appendNewIDs(p.Evidence.appendHost(rewindFacts(p))))
+		return p.digest(p.Evidence.appendHost(rewindFacts(p)))
 	}
 	e := p.Evidence
 	if p.followsLog() {
@@ -41,7 +41,11 @@ func token(p *Plan) string {
 		}
 	}
 	facts = append(facts, p.Fenced)
-	return digest.Token(p.appendNewIDs(facts))
+	return p.digest(facts)
+}
+
+func (p *Plan) digest(facts []any) string {
+	return digest.Token(p.appendMapping(p.appendNewIDs(facts)))
 }
 
 // appendNewIDs keeps a run from dropping the revocations that the operator confirmed. It adds

@@ -31,7 +31,7 @@ func TestTokenIsForOneHost(t *testing.T) {
 					t.Fatalf("%v after %v", err, s.calls)
 				}
 			}
-			_, err := newJournal(o.StateDir, released)
+			_, err := newJournal(o, released)
 			require.NoError(t, err)
 			j, err := Run(t.Context(), released.Token, o)
 			if err != nil || j.Finished.IsZero() || j.Plan.Token != released.Token {

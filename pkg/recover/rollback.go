@@ -70,7 +70,9 @@ func (j *Journal) hasJoined() bool {
 	return false
 }
 
-func (s Step) joins() bool { return s.Kind == StepRejoin || s.Kind == StepPromote }
+func (s Step) joins() bool {
+	return s.Kind == StepRejoin || s.Kind == StepPromote || s.Kind == StepReplaceWorker
+}
 
 // Rollback restores the directory that the recovery with that token renamed, and keeps the recovered
 // one beside it. After an interruption, call it again and it continues. After it has finished, another

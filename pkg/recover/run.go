@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// RunOptions configure the execution of a plan. Only Progress, Lease and Overlay may be nil.
+// RunOptions configure the execution of a plan. Gather, Control, StateDir and Wait are required.
 type RunOptions struct {
 	Gather   GatherOptions
 	Plan     PlanOptions
@@ -24,6 +25,12 @@ type RunOptions struct {
 	// Overlay checks the overlay networks of the recovered managers, if Gather.ProtectServices is
 	// set.
 	Overlay Overlay
+	// CheckHosts is called before a recovery begins, which its error prevents.
+	CheckHosts func(context.Context, *Plan) error
+	// SetUp makes a host that PlanOptions.SetUp selects back itself up. It must be safe to repeat.
+	SetUp func(context.Context, *Journal, MappedHost) error
+	// Begun is when the caller began, for example to fetch the snapshot. The default is the call of Run.
+	Begun time.Time
 	// Wait bounds how long Run waits for one manager.
 	Wait     time.Duration
 	Progress func(text string)
@@ -35,6 +42,8 @@ type run struct {
 	initial *initialSwarm // read on first use
 	// released are the node IDs of the managers whose agents have started their dockerd processes.
 	released []string
+	// late are the IDs of the workers whose replacement has failed in an earlier run.
+	late []string
 	// asked is when the joined managers were last checked for locks, or when the step
 	// began.
 	asked time.Time
@@ -55,6 +64,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
+	o.Begun = cmp.Or(o.Begun, time.Now())
 	if err := durable.MkdirAll(o.StateDir); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)
 	}
@@ -68,6 +78,9 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 		return nil, err
 	}
 	r := &run{o: o, journal: j}
+	if err := r.adopt(ctx); err != nil {
+		return nil, err
+	}
 	if err := r.restartSurvivor(ctx); err != nil {
 		return j, fmt.Errorf("start the survivor: %w", err)
 	}
@@ -103,7 +116,7 @@ func (r *run) runSteps(ctx context.Context) error {
 // if the swarm lost its leader permanently.
 func (r *run) runStep(ctx context.Context, s Step) error {
 	err := r.runStepOnce(ctx, s)
-	if err == nil || ctx.Err() != nil || !r.journal.isDone(StepRevive) || !r.survivorFailed(ctx, err) {
+	if err == nil || ctx.Err() != nil || !r.journal.isDone(StepRevive) || !r.journal.Recovered().IsZero() || !r.survivorFailed(ctx, err) {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("starting dockerd on this host before continuing (%v)", err))

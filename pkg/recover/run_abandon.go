@@ -10,7 +10,7 @@ import (
 // an unencrypted node key. A later run prepares them again. Abandon does nothing while a recovery
 // runs, or if there is none.
 func Abandon(ctx context.Context, stateDir string) error {
-	if _, err := OpenJournal(stateDir); errors.Is(err, ErrNoJournal) {
+	if j, err := OpenJournal(stateDir); errors.Is(err, ErrNoJournal) || err == nil && !j.changedNothing() {
 		return nil
 	}
 	held, err := lockStateDir(ctx, stateDir)

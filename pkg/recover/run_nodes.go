@@ -38,7 +38,7 @@ func (r *run) verifyNotDown(ctx context.Context) error {
 		_, here := r.daemonOfNode(ctx, n.ID)
 		return here
 	})
-	if own >= 0 && r.plan().Services != nil && r.journal.Finished.IsZero() {
+	if own >= 0 && r.plan().Services != nil && r.journal.Recovered().IsZero() {
 		id := nodes[own].ID
 		restartErr := r.restartDown(ctx, manager, nodes[own])
 		if restartErr != nil && !errors.Is(restartErr, ErrTimeout) {

@@ -84,7 +84,7 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 	works := func(ctx context.Context) bool {
 		return !r.o.Overlay.Closed(ctx, []string{n.Addr})[0] || closedHarmlessly(ctx, manager, own)
 	}
-	if !r.journal.Finished.IsZero() {
+	if !r.journal.Recovered().IsZero() {
 		if works(ctx) {
 			return "", nil
 		}

@@ -35,7 +35,7 @@ func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 		}
 		return beginNew(ctx, token, o)
 	}
-	if !j.Finished.IsZero() {
+	if !j.Recovered().IsZero() {
 		if !same || j.isGone() {
 			return beginNew(ctx, token, o)
 		}
@@ -97,14 +97,14 @@ func (j *Journal) replaceRevived(ctx context.Context, token string, o RunOptions
 // repeatIfNeeded returns a finished recovery. It begins it again if its swarm has a quorum and needs
 // the same plan again, for example because a promoted worker was demoted since.
 func (j *Journal) repeatIfNeeded(ctx context.Context, token string, o RunOptions) (*Journal, error) {
-	if !j.Plan.serves() {
+	if !j.Plan.serves() || j.Finished.IsZero() {
 		return j, nil
 	}
 	p, err := confirmPlan(ctx, token, o)
 	if err != nil {
 		return j, nil //nolint:nilerr // nothing is left to do, or the plan differs
 	}
-	return newJournal(o.StateDir, p)
+	return newJournal(o, p)
 }
 
 func beginNew(ctx context.Context, token string, o RunOptions) (*Journal, error) {
@@ -112,7 +112,7 @@ func beginNew(ctx context.Context, token string, o RunOptions) (*Journal, error)
 	if err != nil {
 		return nil, err
 	}
-	return newJournal(o.StateDir, p)
+	return newJournal(o, p)
 }
 
 func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error) {
@@ -125,17 +125,21 @@ func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error)
 		return nil, err
 	}
 	earlier := isTokenWithoutOrigin(token, *p, o.StateDir)
+	withoutMapping := isTokenWithoutMapping(token, *p, o.StateDir)
 	if names := p.Unfenced(); len(names) > 0 && !earlier {
 		return nil, fmt.Errorf("%w: %s", ErrNotFenced, strings.Join(names, ", "))
 	}
-	if p.Token != token && !earlier && !isOldToken(token, *p, o.StateDir) {
+	if p.Token != token && !earlier && !withoutMapping && !isOldToken(token, *p, o.StateDir) {
 		return nil, ErrEvidenceChanged
 	}
 	p.Token = token
 	if err := p.refuseUnswappable(); err != nil {
 		return nil, err
 	}
-	return p, p.Preflight(ctx, o.Control)
+	if o.CheckHosts != nil {
+		err = o.CheckHosts(ctx, p)
+	}
+	return p, errors.Join(p.Preflight(ctx, o.Control), err)
 }
 
 // supersede begins another recovery after one that made a swarm, or whose swarm is gone.
@@ -159,7 +163,7 @@ func (j *Journal) supersede(ctx context.Context, token string, o RunOptions) (*J
 	if err := j.removePrepared(); err != nil { // the new journal does not know of it
 		return nil, err
 	}
-	return newJournal(o.StateDir, next)
+	return newJournal(o, next)
 }
 
 // isGone reports whether the recovered directory no longer exists: the disk was lost

@@ -23,7 +23,7 @@ func revivalCase(t *testing.T, o PlanOptions) (*run, *fakeSwarm) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	opts := s.options(t.TempDir(), o)
 	opts.Progress = func(string) {}
-	j, err := newJournal(opts.StateDir, planned(t, opts))
+	j, err := newJournal(opts, planned(t, opts))
 	require.NoError(t, err)
 	r := &run{o: opts, journal: j}
 	for _, step := range []func(context.Context) error{r.stop, r.prepare, r.swap, r.start} {

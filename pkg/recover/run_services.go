@@ -18,6 +18,8 @@ type Problem struct {
 	Node    string `json:"node,omitempty"`
 	Reason  string `json:"reason"`
 	Remedy  string `json:"remedy"`
+	// Step is set if a step has failed. A repeated run tries it again.
+	Step StepKind `json:"step,omitempty"`
 }
 
 // holdServices holds services in a swarm with a quorum.
@@ -41,15 +43,19 @@ func (r *run) findData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for i, host := range r.plan().Evidence.hosts(r.o.Gather) {
-		var daemon Daemon = r.o.Gather.Survivor
-		if i > 0 {
-			if _, daemon, err = r.namedManager(host.name); err != nil {
-				return err
-			}
+	if err := r.followHosts(ctx); err != nil {
+		return err
+	}
+	hosts, err := r.joinedHosts(ctx)
+	if err != nil {
+		return err
+	}
+	for _, h := range hosts {
+		// The step is repeated for a worker that has joined late. Other hosts may have half of their data by then.
+		if !r.journal.Recovered().IsZero() && !slices.Contains(r.late, h.NodeID) {
+			continue
 		}
-		host.editor, _ = daemon.(ServiceEditor)
-		if err := r.findDataOn(ctx, d, host, daemon); err != nil {
+		if err := r.findDataOn(ctx, d, h); err != nil {
 			return err
 		}
 	}
@@ -60,20 +66,16 @@ func (r *run) findData(ctx context.Context) error {
 	return resubmit(ctx, d, ids...)
 }
 
-func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, daemon Daemon) error {
-	if r.plan().serves() && !r.plan().joins(host.nodeID) {
-		return nil
-	}
-	st, err := awaitNodeID(ctx, host.name, daemon)
-	if err != nil {
-		return err
-	}
+func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) error {
+	e := &r.plan().Evidence
+	host := e.inspectorOf(h.MappedHost, h.named)
+	host.editor, _ = h.named.Daemon.(ServiceEditor)
 	for _, g := range r.plan().guards() {
 		for _, home := range g.Homes() {
-			if home.NodeID != host.nodeID && (host.nodeID != "" || home.Hostname != st.Hostname) {
+			if home.NodeID != h.NodeID && (h.NodeID != "" || home.Hostname != h.now.Hostname) {
 				continue
 			}
-			renamed := st.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
+			renamed := h.now.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
 				return strings.Contains(d.Source, home.NodeID) // a template now leads to another volume
 			})
 			var needs []workload.Requirement
@@ -83,14 +85,14 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 			if renamed || g.IsRestoring(home.NodeID) || !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
-			if err := data.Allow(ctx, d, st.NodeID, g.NodeLabel); err != nil {
+			if err := data.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {
 				return err
 			}
-			if st.NodeID == home.NodeID {
+			if h.now.NodeID == home.NodeID || e.swapsID(home.NodeID) {
 				continue
 			}
 			if err := d.EditService(ctx, g.ServiceID, func(s *workload.Service) {
-				s.MoveHome(home.NodeID, workload.Node{ID: st.NodeID, Hostname: st.Hostname})
+				s.MoveHomeTo(home.NodeID, workload.Node{ID: h.now.NodeID, Hostname: h.now.Hostname})
 			}); err != nil {
 				return err
 			}
@@ -152,7 +154,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	var excused []string
 	var workers []Problem
-	model, short, err := awaitServices(ctx, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
+	model, short, err := awaitServices(ctx, d, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
 		if err != nil {
 			return swarm, err
@@ -173,14 +175,21 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	excused = append(excused, restarting...) // their services must not move if their dockerd restarts
 	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return p.Service != "" || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
+		return p.Service != "" && p.Step == "" || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
 	})
 	problems = slices.Concat(problems, workers, split)
+	hasFailed := func(service string) bool {
+		return slices.ContainsFunc(r.journal.Problems, func(p Problem) bool { return p.Service == service && p.Step != "" })
+	}
 	for _, f := range short {
+		if hasFailed(f.Service) {
+			continue
+		}
 		problems = append(problems, Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy})
 	}
 	for _, held := range model.Held() {
 		switch {
+		case hasFailed(held.Name):
 		case slices.ContainsFunc(short, func(f workload.Shortfall) bool { return f.ServiceID == held.ID }):
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
 				problems[i].Remedy += " The service is held. " + held.Remedy
@@ -210,15 +219,26 @@ func (r *run) checkServices(ctx context.Context) error {
 
 // finish runs the remaining steps. If the recovery had finished with problems, it looks again.
 func (r *run) finish(ctx context.Context) (err error) {
-	if r.journal.Finished.IsZero() {
-		err = r.runPlan(ctx)
-	} else if len(r.journal.Problems) > 0 {
-		if err = r.verifyNodes(ctx); err == nil && r.plan().Services != nil {
+	if !r.journal.Recovered().IsZero() && len(r.journal.Problems) > 0 {
+		if err = r.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
 			err = r.checkServices(ctx)
 		}
+	}
+	if err == nil && r.journal.Finished.IsZero() {
+		err = r.runPlan(ctx)
 	}
 	if err == nil && len(r.journal.Problems) > 0 {
 		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)
 	}
 	return err
+}
+
+// hasCheckedServices reports whether the plan checks the services, and no such step is left.
+func (j *Journal) hasCheckedServices() bool {
+	for i, s := range j.Plan.Steps {
+		if s.Kind == StepServices && !j.IsDone(i) {
+			return false
+		}
+	}
+	return j.Plan.Services != nil
 }

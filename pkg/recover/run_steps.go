@@ -65,10 +65,18 @@ const (
 	StepHoldServices StepKind = "hold-services"
 	StepFindData     StepKind = "find-data"
 	StepServices     StepKind = "services"
+	StepRenameHosts  StepKind = "rename-hosts"
+	StepRestoreData  StepKind = "restore-data"
+
+	// StepReplaceWorker gives a host the place of a lost worker. Its target is that worker's node ID.
+	StepReplaceWorker StepKind = "replace-worker"
+	// StepSetUp calls RunOptions.SetUp. Its target is MappedHost.Option.
+	StepSetUp StepKind = "set-up"
 )
 
+// isForServices reports whether the token leaves the step out.
 func (s Step) isForServices() bool {
-	return s.Kind == StepHoldServices || s.Kind == StepFindData || s.Kind == StepServices
+	return slices.Contains([]StepKind{StepHoldServices, StepRenameHosts, StepFindData, StepRestoreData, StepServices, StepSetUp}, s.Kind)
 }
 
 // handlers run the steps. After an interruption at any point each can be called again, and
@@ -106,6 +114,11 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepHoldServices: func(r *run, ctx context.Context, _ Step) error { return r.holdServices(ctx) },
 	StepFindData:     func(r *run, ctx context.Context, _ Step) error { return r.findData(ctx) },
 	StepServices:     func(r *run, ctx context.Context, _ Step) error { return r.checkServices(ctx) },
+	StepRenameHosts:  func(r *run, ctx context.Context, _ Step) error { return r.renameHosts(ctx) },
+	StepRestoreData:  func(r *run, ctx context.Context, _ Step) error { return r.restoreData(ctx) },
+
+	StepReplaceWorker: func(r *run, ctx context.Context, s Step) error { return r.replaceWorker(ctx, s.Target) },
+	StepSetUp:         (*run).setUp,
 }
 
 // StepKinds returns all kinds of steps, sorted.

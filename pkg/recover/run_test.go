@@ -454,7 +454,7 @@ func TestRunUnknownStep(t *testing.T) {
 		o := s.options(t.TempDir(), PlanOptions{})
 		p := planned(t, o)
 		p.Steps = []Step{{Kind: StepSwap}, {Kind: "dance"}}
-		j, err := newJournal(o.StateDir, p)
+		j, err := newJournal(o, p)
 		require.NoError(t, err)
 		require.NoError(t, j.markDone(0))
 		if _, err := Run(t.Context(), p.Token, o); err == nil || !strings.Contains(err.Error(), "dance") {

@@ -78,7 +78,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	}
 	err = d.EditService(ctx, held.ID, func(s *workload.Service) {
 		for from, to := range moves {
-			s.MoveHome(from, workload.Node{ID: to})
+			s.MoveHome(from, to)
 		}
 	})
 	if err != nil {
@@ -188,7 +188,7 @@ func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 const allTasks = 1 << 30
 
 func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, timeout time.Duration) error {
-	_, short, err := awaitServices(ctx, timeout, map[string]int{held.ID: allTasks}, false, d.Workloads)
+	_, short, err := awaitServices(ctx, d, timeout, map[string]int{held.ID: allTasks}, false, d.Workloads)
 	if err != nil || len(short) == 0 {
 		return err
 	}
@@ -208,7 +208,7 @@ func (e *ReleaseError) Unwrap() error { return ErrServicesDown }
 // The label goes last, so that an interrupted release is still shown, and so that the spec of
 // `docker service rollback` never has the constraint. The third update takes the label out of it.
 func unhold(ctx context.Context, d ServiceEditor, id string) error {
-	if err := d.EditService(ctx, id, (*workload.Service).Unpin); err != nil {
+	if err := d.EditService(ctx, id, func(s *workload.Service) { s.Unpin(); s.Isolated = false }); err != nil {
 		return err
 	}
 	if err := d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }); err != nil {
@@ -254,12 +254,12 @@ const (
 
 // awaitServices waits until the expected tasks run, or no more will. It returns the last state and the
 // services that lack tasks. With giveUp it does not wait for services that need the operator.
-func awaitServices(ctx context.Context, timeout time.Duration, expected map[string]int, giveUp bool,
+func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, expected map[string]int, giveUp bool,
 	read func(context.Context) (workload.Swarm, error),
 ) (model *workload.Model, short []workload.Shortfall, err error) {
 	var steady stopwatch
 	var readErr error
-	fewest, progress := 0, time.Now()
+	fewest, progress, restarts := 0, time.Now(), restarter{}
 	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
 			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx is done
@@ -277,7 +277,7 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 				idleTimeout = startingTimeout
 			}
 		}
-		if fewest == 0 || missing < fewest {
+		if restarts.restart(ctx, d, short) || fewest == 0 || missing < fewest {
 			fewest, progress = missing, time.Now()
 		}
 		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > idleTimeout, nil
@@ -286,4 +286,31 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 		return nil, nil, cmp.Or(readErr, err)
 	}
 	return model, short, ignoreTimeout(err)
+}
+
+// maxRestarts allows for a task that fails until its registry or its database is back.
+const maxRestarts = 3
+
+// restarter gives new tasks to services whose restart policy allows none. It has their state by ID.
+type restarter map[string]struct {
+	since time.Time
+	count int
+}
+
+// restart reports whether it has updated a service. Swarm needs a moment to create a task itself.
+func (all restarter) restart(ctx context.Context, d ServiceEditor, short []workload.Shortfall) (updated bool) {
+	for _, f := range short {
+		s := all[f.ServiceID]
+		switch {
+		case !f.Abandoned:
+			s.since = time.Time{}
+		case s.since.IsZero():
+			s.since = time.Now()
+		case s.count < maxRestarts && time.Since(s.since) > time.Duration(s.count+1)*steadyPeriod:
+			s.since, s.count = time.Time{}, s.count+1
+			updated = d.EditService(ctx, f.ServiceID, func(s *workload.Service) { s.Restarts++ }) == nil || updated // the shortfall is reported otherwise
+		}
+		all[f.ServiceID] = s
+	}
+	return updated
 }

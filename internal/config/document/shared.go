@@ -43,6 +43,34 @@ func Share(configuration []byte, signers []string) (Shared, error) {
 	return s, err
 }
 
+// ShareStores is like Share, but returns only the stores. It returns nil if there are none.
+func ShareStores(configuration []byte) (*Shared, error) {
+	stores, err := OnlyStores(configuration)
+	if err != nil || stores == nil {
+		return nil, err
+	}
+	s, err := Share(stores, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// OnlyStores returns a configuration without its other fields, or nil if it has no stores.
+func OnlyStores(configuration []byte) ([]byte, error) {
+	doc, err := Parse(configuration)
+	if err != nil {
+		return nil, err
+	}
+	doc = doc.Flatten()
+	stores := Get(doc.Root(), "stores")
+	if len(stores.Content) == 0 {
+		return nil, nil
+	}
+	doc.Root().Content = []*yaml.Node{Scalar("stores"), stores}
+	return doc.Text()
+}
+
 // removeHostFields removes the host-specific settings. These include drills, which need the identity.
 func removeHostFields(root *yaml.Node) {
 	for _, path := range []string{"host", "swarm_dir", "state_dir", "engine", "unlock_key_file", "unlock_key_command", "follow_unlock_key", "single_manager", "drill", "agent.socket", "spool.dir", "volumes.restic"} {

@@ -49,7 +49,8 @@ func struck() map[string][]recovery.StepKind {
 
 // Every step kind must be interrupted in some scenario.
 func TestCrashStrikesEachKind(t *testing.T) {
-	var all []recovery.StepKind
+	// These need hosts with systemd. TestApplication in the package systemd checks that it strikes them.
+	all := []recovery.StepKind{recovery.StepReplaceWorker, recovery.StepRenameHosts, recovery.StepRestoreData, recovery.StepSetUp}
 	kinds := struck()
 	for _, s := range slices.Concat(scenarios, agentScenarios) {
 		if len(kinds[s.name]) == 0 {

@@ -265,7 +265,7 @@ func TestVolumeRecoveryKilled(t *testing.T) {
 		v.fails("restore", "services", "release", "reader", "--wait", "5s")
 		v.wantUnfinished("app")
 	}
-	v.killAt("starting and releasing", theCommand, run...)
+	v.killAt("check that the services run", theCommand, run...)
 	v.must(run...)
 	v.wantFiles(dir, want)
 	v.wantFiles(own, wantOwn)

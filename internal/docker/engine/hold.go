@@ -104,8 +104,38 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	old, _ := task["Placement"].(map[string]any)
 	placement := maps.Collect(maps.All(old))
 	placement["Constraints"], placement["MaxReplicas"] = s.Constraints, s.MaxPerNode
-	raw.Spec["Labels"], task["Placement"] = s.Labels, placement
+	labels := maps.Collect(maps.All(s.Labels))
+	raw.Spec["Labels"], task["Placement"], task["ForceUpdate"] = labels, placement, s.Restarts
+	if err := setIsolated(raw.Spec, task, labels, s.Isolated); err != nil {
+		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.IsolatedLabel, err)
+	}
 	return json.Marshal(raw.Spec)
+}
+
+// setIsolated moves the networks and the published ports of a spec into a label, or back.
+func setIsolated(spec, task map[string]any, labels map[string]string, isolated bool) error {
+	var kept struct{ Networks, Ports any }
+	old, _ := spec["EndpointSpec"].(map[string]any)
+	endpoint := maps.Collect(maps.All(old))
+	switch text := labels[workload.IsolatedLabel]; {
+	case isolated == (text != ""):
+		return nil
+	case isolated:
+		kept.Networks, kept.Ports = task["Networks"], endpoint["Ports"]
+		if kept.Networks == nil {
+			kept.Networks = spec["Networks"]
+		}
+		value, _ := json.Marshal(kept) // it came from JSON
+		labels[workload.IsolatedLabel], kept.Networks, kept.Ports = string(value), nil, nil
+	default:
+		if err := json.Unmarshal([]byte(text), &kept); err != nil {
+			return err
+		}
+		delete(labels, workload.IsolatedLabel)
+	}
+	task["Networks"], endpoint["Ports"], spec["EndpointSpec"] = kept.Networks, kept.Ports, endpoint
+	delete(spec, "Networks") // its deprecated place
+	return nil
 }
 
 // post sends JSON that the types of the client could not represent. It uses dockerd's own API version,

@@ -70,22 +70,40 @@ func RunSwarmdr(ctx context.Context, host string, run func(*exec.Cmd) error, arg
 // RemoteHost describes the login on another host.
 type RemoteHost struct {
 	// IsRoot means that the user is root, or may use sudo without a password.
-	IsRoot bool
-	User   string
+	IsRoot    bool
+	User      string
+	HasRestic bool
 	// Distributions are ID and ID_LIKE from /etc/os-release.
 	Distributions []string
 }
 
+const inspectScript = `test -r /etc/os-release && . /etc/os-release; command -v restic >/dev/null; echo "$? $(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`
+
 // InspectRemote needs no swarmdr on the host of the ssh:// URL.
-func InspectRemote(ctx context.Context, host string) (h RemoteHost, err error) {
+func InspectRemote(ctx context.Context, host string) (RemoteHost, error) {
 	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
-	out, message, err := remoteOutput(ctx, host, "sh", "-c", `test -r /etc/os-release && . /etc/os-release; echo "$(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`)
-	fields := strings.Fields(string(out))
-	if err != nil || len(fields) < 2 {
-		return h, cmp.Or(hostKeyError(host, message), fmt.Errorf("log in to %s: %s", host, explainFailure(message)))
+	out, message, err := remoteOutput(ctx, host, "sh", "-c", inspectScript)
+	h, ok := parseInspection(out)
+	if err != nil || !ok {
+		return h, cmp.Or(hostKeyError(host, message), fmt.Errorf("the login fails: %s", explainFailure(message)))
 	}
-	return RemoteHost{fields[0] == "0", fields[1], fields[2:]}, nil
+	return h, nil
+}
+
+// InspectLocal describes this host like InspectRemote. It returns the zero value after an error.
+func InspectLocal(ctx context.Context) RemoteHost {
+	out, _ := exec.CommandContext(ctx, "sh", "-c", inspectScript).Output()
+	h, _ := parseInspection(out)
+	return h
+}
+
+func parseInspection(out []byte) (h RemoteHost, ok bool) {
+	fields := strings.Fields(string(out))
+	if len(fields) < 3 {
+		return h, false
+	}
+	return RemoteHost{HasRestic: fields[0] == "0", IsRoot: fields[1] == "0", User: fields[2], Distributions: fields[3:]}, true
 }
 
 // RemoteIsEmptyDir implements recovery.NamedDaemon.IsEmptyDir for an ssh:// URL. It needs no

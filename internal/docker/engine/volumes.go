@@ -58,7 +58,9 @@ type Container struct {
 	Paused    bool
 	// Starting means that the container's health check has not passed yet.
 	Starting bool
-	Mounts   []ContainerMount
+	// Connected means that it has a published port, or a network other than the default bridge.
+	Connected bool
+	Mounts    []ContainerMount
 }
 
 // ContainerMount is a volume or a path that a container has mounted.
@@ -79,6 +81,10 @@ func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 		// An image that was committed from a task passes the labels on.
 		if slices.Contains(item.Names, "/"+item.Labels["com.docker.swarm.task.name"]) {
 			one.ServiceID = item.Labels["com.docker.swarm.service.id"]
+		}
+		one.Connected = slices.ContainsFunc(item.Ports, func(p container.PortSummary) bool { return p.PublicPort != 0 })
+		for name := range cmp.Or(item.NetworkSettings, &container.NetworkSettingsSummary{}).Networks {
+			one.Connected = one.Connected || name != "bridge" && name != "none"
 		}
 		for _, m := range item.Mounts {
 			one.Mounts = append(one.Mounts, ContainerMount{m.Name, m.Source, m.Destination, m.RW})

@@ -52,7 +52,7 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 			byID[t.ID] = workload.Task{
 				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
-				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "",
+				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "", Restarts: t.Spec.ForceUpdate,
 			}
 		}
 		return err
@@ -95,6 +95,8 @@ func workloadService(s swarm.Service) workload.Service {
 		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels,
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
 	}
+	w.Restarts, w.Isolated = task.ForceUpdate, s.Spec.Labels[workload.IsolatedLabel] != ""
+	w.Exposed = len(task.Networks)+len(s.Endpoint.VirtualIPs)+len(cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports) > 0
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 	}

@@ -94,7 +94,7 @@ func restartBySSH(ctx context.Context, url string) error {
 // gossip keys every 12 hours (swarmkit manager/keymanager), so after a day none may be left.
 func warnOfGossipKeys(p *recovery.Plan, now time.Time) {
 	s := p.Evidence.Snapshot
-	if s == nil || len(p.Evidence.Workers) == 0 {
+	if s == nil || len(p.Evidence.Workers) == len(p.Evidence.NewWorkers) {
 		return
 	}
 	at := s.Created

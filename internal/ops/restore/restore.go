@@ -16,6 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -32,19 +34,29 @@ type Options struct {
 	Stdin     io.Reader
 	// Snapshot, if it has a name, is recovered from instead of this host's directory.
 	Snapshot host.SnapshotRef
+	// ImpliedSnapshot means that the user has given a kit, and named no snapshot. Snapshot is then ignored if this
+	// host is a working manager of that swarm, and other hosts are named.
+	ImpliedSnapshot bool
+	// As is recovery.SnapshotSource.As.
+	As string
+	// NoSetup leaves the hosts without backups. ShareCredentials gives the workers the managers' credentials.
+	// SkipChecks begins even if a host is not ready.
+	NoSetup, ShareCredentials, SkipChecks bool
 	// RewindTo, if set, is the last entry of this host's log to keep.
 	RewindTo delta.PointInTime
 }
 
 // Target is the host that is recovered. It serves one call of Plan or Run.
 type Target struct {
-	host     *host.Host
-	outage   *dockerd.Outage
-	gather   recovery.GatherOptions
-	managers []host.Manager
-	workers  []host.Manager
-	agents   *agents
-	snapshot *host.OpenedSnapshot // nil until the recovery needs it
+	host      *host.Host
+	outage    *dockerd.Outage
+	gather    recovery.GatherOptions
+	managers  []host.Manager
+	workers   []host.Manager
+	agents    *agents
+	data      *volume.Recovery
+	forecasts []volume.Forecast
+	snapshot  *host.OpenedSnapshot // nil until the recovery needs it
 }
 
 // Open finds the swarm directory, unless dir names it, and reads the unlock key. It calls
@@ -93,7 +105,10 @@ func (t *Target) Close() {
 
 // configure reads no snapshot or survivor for the recovery with that token: a resumed recovery may no
 // longer need them, and they may be gone.
-func (t *Target) configure(ctx context.Context, o Options, token string) (err error) {
+func (t *Target) configure(ctx context.Context, o *Options, token string) (err error) {
+	if o.ImpliedSnapshot && len(o.Workers)+len(o.Managers.Named) > 0 && t.useWorkingManager(ctx, token) {
+		o.Snapshot.Name = ""
+	}
 	if err := t.useStoredKey(ctx, o.Snapshot, token); err != nil {
 		return err
 	}
@@ -106,6 +121,7 @@ func (t *Target) configure(ctx context.Context, o Options, token string) (err er
 			return err
 		}
 		g.Snapshot = t.snapshotSource(o.Snapshot)
+		g.Snapshot.As = o.As
 	}
 	if !o.RewindTo.IsZero() {
 		g.RewindTo = &recovery.Moment{Index: o.RewindTo.Index, Time: o.RewindTo.Time}
@@ -121,6 +137,11 @@ func (t *Target) configure(ctx context.Context, o Options, token string) (err er
 	for _, m := range t.managers {
 		g.Managers = append(g.Managers, namedDaemon(m))
 	}
+	for _, w := range t.workers {
+		g.Workers = append(g.Workers, namedDaemon(w))
+	}
+	t.data = t.newData(*o)
+	g.Data, o.Plan.SetUp = t.data, t.selectSetUp(*o)
 	return err
 }
 
@@ -142,9 +163,10 @@ func classifyRefusal(e *recovery.Evidence, err error) error {
 
 // Plan gathers the evidence and returns what Run would do. It changes nothing.
 func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
-	if err := t.configure(ctx, o, ""); err != nil {
+	if err := t.configure(ctx, &o, ""); err != nil {
 		return nil, err
 	}
+	t.data.Describe = true
 	e, err := recovery.Gather(ctx, t.gather)
 	if err != nil {
 		return nil, err
@@ -161,7 +183,7 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 	case own != "":
 		p.Warnings = append(p.Warnings, own)
 	}
-	if err := p.Preflight(ctx, t.outage); err != nil {
+	if err := errors.Join(p.Preflight(ctx, t.outage), t.checkHosts(ctx, p, o)); err != nil {
 		return nil, err
 	}
 	if s := p.Evidence.Snapshot; s != nil {
@@ -194,15 +216,19 @@ type RunOptions struct {
 	Token string
 	// Wait limits the wait for each manager, and for the lease.
 	Wait time.Duration
-	// Progress receives a line for each step. It must not be nil.
+	// Progress receives a line for each step. It must not be nil, and may be called concurrently.
 	Progress func(text string)
+	// SetUpHere sets up this host from the kit. The settings of its old node may be nil.
+	SetUpHere func(context.Context, *volumes.NodeSettings) error
+	// Begun is when the command began.
+	Begun time.Time
 }
 
 // Run carries out or resumes a plan. The journal of a recovery that has begun is returned even with an
 // error. Run returns recovery.ErrHeld if this manager is kept stopped for the recovery of another
 // manager.
 func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.Journal, error) {
-	if err := t.configure(ctx, o, run.Token); err != nil {
+	if err := t.configure(ctx, &o, run.Token); err != nil {
 		return nil, err
 	}
 	stateDir := t.host.Config.StateDir
@@ -216,25 +242,17 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	if err := t.outage.TakeOver(ctx); err != nil {
 		return nil, err
 	}
-	options := recovery.RunOptions{
-		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait,
+	t.data.Wait, t.data.Progress = run.Wait, run.Progress
+	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
+		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress,
+		CheckHosts: func(ctx context.Context, p *recovery.Plan) error { return t.checkHosts(ctx, p, o) },
+		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
+			return t.setUp(ctx, j, h, o, run)
+		},
+	})
+	if j != nil && !j.Recovered().IsZero() && j.Plan.Evidence.Snapshot != nil {
+		err = cmp.Or(t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID), err)
 	}
-	j, err := recovery.Run(ctx, run.Token, options)
-	if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
-		return j, err
-	}
-	if j.Plan.Evidence.Snapshot != nil {
-		if err := t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID); err != nil {
-			return j, err
-		}
-	}
-	if err == nil && len(t.workers) == 0 && j.Plan.Evidence.Snapshot == nil { // otherwise a stopped service may lack its data
-		return j, nil
-	}
-	changed, failed := t.restoreVolumes(ctx, j, o, run)
-	if changed && ctx.Err() == nil {
-		j, err = recovery.Run(ctx, run.Token, options) // checks the services again
-	}
-	return j, cmp.Or(failed, err)
+	return j, err
 }

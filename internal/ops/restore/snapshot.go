@@ -19,6 +19,8 @@ import (
 func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 	source := &recovery.SnapshotSource{Addrs: t.gather.Addrs, Recognize: !resumesAsSnapshotManager(t.host.Config.StateDir)}
 	source.Hostname, _ = os.Hostname()
+	j, err := recovery.OpenJournal(t.host.Config.StateDir)
+	source.Infer = err != nil || j.Plan.Mapping != nil || !j.Finished.IsZero() // the token of an earlier release must stay valid
 	source.Open = func(ctx context.Context) (*snapshot.Manifest, recovery.OpenedSnapshot, error) {
 		if t.snapshot == nil {
 			opened, err := t.fetch(ctx, ref)
@@ -37,7 +39,7 @@ func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 // manager. Earlier releases did that on every host, and their tokens must stay valid.
 func resumesAsSnapshotManager(stateDir string) bool {
 	j, err := recovery.OpenJournal(stateDir)
-	if err != nil || !j.Finished.IsZero() || j.Undo != nil {
+	if err != nil || !j.Recovered().IsZero() || j.Undo != nil || j.Plan.Mapping != nil {
 		return false
 	}
 	s := j.Plan.Evidence.Snapshot

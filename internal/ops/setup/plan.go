@@ -5,9 +5,10 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"github.com/swarmdr/swarmdr/internal/config/document"
 	"path/filepath"
 	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/config/document"
 
 	"go.yaml.in/yaml/v3"
 
@@ -47,7 +48,7 @@ type Answers struct {
 type Manager struct {
 	ConfigPath string        // absolute
 	Config     []byte        // current content of that file
-	Shared     *rpc.Settings // from another manager; nil for the first manager
+	Shared     *rpc.Settings // from another manager, or from the worker that this one replaces; may be nil
 	UnlockKey  unlock.Key    // zero without autolock
 	Signers    []string      // its own signer, and the signers received from others
 	IsWorker   bool
@@ -80,7 +81,7 @@ func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
 	e := &editor{Manager: m, Answers: a, root: doc.Root(), secrets: map[string][]byte{}}
 	edits := []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.noteMissingKey, e.setSchedules, e.addVolumeSchedule}
 	if m.IsWorker {
-		edits = []func() error{e.setAnswers, e.setBuckets, e.markWorkerStores}
+		edits = []func() error{e.addShared, e.setAnswers, e.setBuckets, e.markWorkerStores}
 	}
 	for _, edit := range edits {
 		if err := edit(); err != nil {
@@ -148,7 +149,7 @@ func (e *editor) addShared() error {
 			e.secrets[path], f.Path.Value = e.Shared.Files[f.Path.Value], path
 		}
 	}
-	if e.IsNew() && len(document.Get(e.root, "recipients").Content) == 0 {
+	if !e.IsWorker && e.IsNew() && len(document.Get(e.root, "recipients").Content) == 0 {
 		document.Set(e.root, "recipients", document.Sequence(document.Values(document.Get(doc.Root(), "recipients"))))
 	}
 	return nil

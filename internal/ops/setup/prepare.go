@@ -138,7 +138,7 @@ func (r *run) recoveredAt() time.Time {
 	if err != nil || j.Undo != nil || j.Plan.Evidence.Snapshot == nil || j.Plan.Evidence.Contents.ClusterID != r.node.ClusterID {
 		return time.Time{}
 	}
-	return j.Finished
+	return j.Recovered()
 }
 
 func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }

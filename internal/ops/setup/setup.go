@@ -23,6 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -42,6 +43,8 @@ type Options struct {
 	NewKit NewKit
 	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
 	Kit *host.Kit
+	// Node, if set, has the settings of the node that this host replaces. Its own configuration takes precedence.
+	Node *volumes.NodeSettings
 	// ManagerFlags are the given flags that a worker refuses.
 	ManagerFlags []string
 	// SettingsWait is how long to wait for the agent of the first manager.
@@ -142,6 +145,9 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	r.host = host.New(cfg, at)
 	if r.host.DockerHost() != cfg.Host {
 		r.Answers.Host = r.host.DockerHost()
+	}
+	if o.Node != nil && len(r.Answers.BindPaths) == 0 && !m.Has("volumes.bind_paths") {
+		r.Answers.BindPaths = o.Node.BindPaths
 	}
 	if !o.DryRun {
 		if r.result.Changed, err = r.host.ReplaceRevokedSigner(); err != nil {

@@ -6,14 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -55,18 +58,49 @@ func (r *run) findRestic(ctx context.Context) error {
 
 // workerSteps prepare a worker to back up and restore its data when a manager calls its agent.
 func (r *run) workerSteps() []func(context.Context) error {
-	steps := []func(context.Context) error{r.checkWorker, r.findRestic, r.checkSystemd, r.makePlan, r.tryStores}
+	steps := []func(context.Context) error{r.takeOverStores, r.checkWorker, r.findRestic, r.checkSystemd, r.makePlan, r.tryStores}
 	if r.DryRun {
 		return append(steps, r.previewFiles, r.reviewConfig)
 	}
 	return append(steps, r.writeFiles, r.reviewConfig, r.startAgent)
 }
 
+// takeOverStores uses nothing but the stores of the old worker, which may have been compromised. From a file of
+// credentials it keeps only permanent keys, because a profile can also name a program to run.
+func (r *run) takeOverStores(context.Context) error {
+	if r.Node == nil || r.Node.Stores == nil || r.manager.Has("stores") {
+		return nil
+	}
+	text, err := document.OnlyStores(r.Node.Stores.Config)
+	if err != nil {
+		return err
+	}
+	doc, err := document.Parse(text)
+	if err != nil {
+		return err
+	}
+	files := maps.Collect(maps.All(r.Node.Stores.Files))
+	for i, store := range document.Get(doc.Root(), "stores").Content {
+		if field := document.Get(store, "credentials_file"); field.Value != "" && !config.IsCredential(field.Value) {
+			path, err := host.MemoryFile(r.Node.Stores.Files[field.Value])
+			if err != nil {
+				return err
+			}
+			field.Value = fmt.Sprint("/credentials/", i) // stores may use different profiles of one file
+			files[field.Value] = s3.CredentialsFile(s3.PermanentKeys(path, document.Get(store, "profile").Value))
+			document.Remove(store, "profile")
+		}
+	}
+	text, err = doc.Text()
+	r.manager.Shared = &document.Shared{Config: text, Files: files}
+	return err
+}
+
 func (r *run) checkWorker(ctx context.Context) error {
 	switch {
 	case len(r.ManagerFlags) > 0:
 		return host.Usagef("%s is a worker, and --%s is for managers. A worker gets no unlock key, kit, recipients or schedules, so that it can decrypt only its own data", r.node.Hostname, r.ManagerFlags[0])
-	case len(r.Answers.Stores) == 0 && !r.manager.Has("stores"):
+	case len(r.Answers.Stores) == 0 && !r.manager.Has("stores") && r.manager.Shared == nil:
 		return host.Usagef("%s is a worker, which needs setup only for volume backups. To enable them, specify the managers' store with --store", r.node.Hostname)
 	}
 	dir, err := r.host.SwarmDir(ctx)

@@ -24,7 +24,8 @@ const maxNodes = 64
 // ErrSuspect means that a backup differs so much from the last good one that a person must decide.
 var ErrSuspect = errors.New("the backup is suspect")
 
-var errNodeDown = errors.New("the node is down")
+// ErrNodeDown means that the swarm does not list a node as ready.
+var ErrNodeDown = errors.New("the node is down")
 
 // BackupOptions define a run of BackUp.
 type BackupOptions struct {

@@ -31,7 +31,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 	var copies []volumes.Backup
 	for _, location := range verified.Verified {
 		if b, ok := j.assemble(transfers, location); ok {
-			b.OldestDamaged, b.Commands = oldestDamaged, verified.Commands[j.Service]
+			b.OldestDamaged, b.Commands, b.Settings = oldestDamaged, verified.Commands[j.Service], verified.Settings
 			r.compare(ctx, j, &b)
 			copies = append(copies, b)
 		}

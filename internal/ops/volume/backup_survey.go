@@ -56,7 +56,7 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 			}
 		}
 		if surveys[n.ID] = v; !n.Ready {
-			v.err = errNodeDown
+			v.err = ErrNodeDown
 		} else if len(request.Mounts) > 0 {
 			g.Go(func() error {
 				ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the node has not listed its data in time"))

@@ -15,8 +15,9 @@ const checkTimeout = 5 * time.Second
 
 // NodeProblem describes why a node cannot back up its data.
 type NodeProblem struct {
-	Hostname string
-	Err      error
+	NodeID, Hostname string
+	Manager          bool
+	Err              error
 }
 
 // CheckNodes asks each of these nodes that is in the swarm whether it answers and has a usable restic.
@@ -34,10 +35,11 @@ func (s *swarm) checkNodes(ctx context.Context, nodeIDs []string) []NodeProblem 
 	all := make([]NodeProblem, len(s.nodes))
 	var wg sync.WaitGroup
 	for i, n := range s.nodes {
-		switch all[i].Hostname = n.Name(); {
+		all[i] = NodeProblem{NodeID: n.ID, Hostname: n.Name(), Manager: n.Manager}
+		switch {
 		case !slices.Contains(nodeIDs, n.ID):
 		case !n.Ready:
-			all[i].Err = errNodeDown
+			all[i].Err = ErrNodeDown
 		default:
 			wg.Go(func() { _, all[i].Err = s.call(ctx, n, node.Request{Op: node.Check}, func(string) {}) })
 		}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -32,6 +34,9 @@ var (
 //   - each new backup restores exactly, and so does at the end each one that is not reported as damaged;
 //   - the current data of each service that was ever protected is in a good backup, or an error names it;
 //   - a new backup of data that was lost has a finding, and the backup that a restore chooses has data.
+//
+// A restore brings back the bytes of the backup, or else changes nothing. At the end all hosts are lost, and
+// after the recovery each task has its own data, also on a host with another name and ID.
 func TestModel(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
@@ -54,6 +59,7 @@ func TestModel(t *testing.T) {
 					m.checkRestore(b)
 				}
 			}
+			m.checkRecovery()
 		}
 	}
 	concurrently(t, tests)
@@ -63,6 +69,12 @@ func TestModel(t *testing.T) {
 type use struct {
 	service string
 	data    workload.Data
+}
+
+// place is data on a node.
+type place struct {
+	nodeID string
+	data   workload.Data
 }
 
 type model struct {
@@ -143,7 +155,7 @@ func (m *model) writeAll() {
 
 func (m *model) event() {
 	s := pick(m, m.state.Services...)
-	kind := pick(m, "write", "write", "move", "move", "scale", "scale", "drain", "drop labels", "redeploy", "empty", "accept", "back up", "lose object")
+	kind := pick(m, "write", "write", "move", "move", "scale", "scale", "drain", "drop labels", "redeploy", "empty", "accept", "back up", "lose object", "restore")
 	m.Logf("%s (%s)", kind, s.Name)
 	switch kind {
 	case "write":
@@ -165,6 +177,8 @@ func (m *model) event() {
 		m.empty(m.pathOf(place{m.last[u], u.data}))
 	case "accept", "back up":
 		m.record(BackupOptions{Services: []string{s.Name}, Accept: kind == "accept"})
+	case "restore":
+		m.restoreAfterWrites(s.Name)
 	case "lose object":
 		objects, _ := filepath.Glob(m.store + "/volume-data/*/*/*/" + pick(m, "data/*/*", "data/*/*", "index/*"))
 		if len(objects) > 0 {
@@ -272,5 +286,69 @@ func (m *model) checkRestore(b *volumes.Backup) {
 	}
 	for i, p := range b.Parts {
 		m.want(request.Mounts[i].Source, m.truth[b.Name()][place{b.NodeID, p.Data}])
+	}
+}
+
+// seen returns what the tasks of a service have in their mounts, or those of all services.
+func (m *model) seen(service string) map[string]files {
+	all := map[string]files{}
+	for _, t := range m.state.Tasks {
+		s, _ := find(m.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
+		for _, mount := range s.Mounts {
+			if t.State == "running" && (service == "" || s.Name == service) {
+				found := nodetest.Files(m.T, m.pathOf(place{t.NodeID, dataOf(mount, t.Slot)}))
+				maps.DeleteFunc(found, func(name, _ string) bool { return strings.Contains(name, ".swarmdr-") }) // from --keep-old
+				all[fmt.Sprint(s.Name, ".", t.Slot, mount.Target)] = found
+			}
+		}
+	}
+	return all
+}
+
+// accept makes good backups of the current data, and reports whether that has worked.
+func (m *model) accept(services ...string) bool {
+	m.writeAll()
+	outcomes := m.record(BackupOptions{Services: services, Accept: true})
+	return !slices.ContainsFunc(outcomes, func(o *Outcome) bool { return o.Error != "" })
+}
+
+func (m *model) restoreAfterWrites(service string) {
+	if len(m.seen(service)) == 0 || m.hasLostObject || !m.accept(service) {
+		return
+	}
+	want := m.seen(service)
+	m.writeAll()
+	written := m.seen(service)
+	if _, err := m.restore(service, RestoreOptions{KeepOld: true}); err != nil {
+		m.Logf("restore: %v", err)
+		want = written
+	}
+	if diff := cmp.Diff(want, m.seen(service)); diff != "" {
+		m.Errorf("after the restore, the tasks of %s differ:\n%s", service, diff)
+	}
+}
+
+func (m *model) checkRecovery() {
+	var services []string
+	for _, s := range m.state.Services {
+		services = append(services, s.Name)
+	}
+	if m.hasLostObject {
+		m.accept(services...) // to find the damage
+	}
+	if m.Failed() || !m.accept(services...) {
+		m.Log("no recovery, because a backup has failed")
+		return
+	}
+	want, mapping := m.seen(""), map[string]string{}
+	for _, id := range []string{"n1", "n2", "n3"} {
+		mapping[id] = pick(m, id, "new-"+id, "new-"+id)
+	}
+	m.Logf("recovery of %d mounts onto %v", len(want), mapping)
+	if problems := m.loseAll(mapping)(); len(problems) > 0 {
+		m.Errorf("the recovery has problems: %+v", problems)
+	}
+	if diff := cmp.Diff(want, m.seen("")); diff != "" {
+		m.Errorf("after the recovery, the tasks differ:\n%s", diff)
 	}
 }

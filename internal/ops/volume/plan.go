@@ -2,18 +2,16 @@ package volume
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
@@ -36,6 +34,10 @@ type Step struct {
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
 	// otherwise left as it is.
 	Present []workload.Data `json:"present,omitempty"`
+	// Isolates means that the service has no networks and no published ports while its dump is loaded.
+	Isolates bool `json:"isolates,omitempty"`
+	// Copies means that the node also gets the data of replicas that ran on other nodes.
+	Copies bool `json:"copies,omitempty"`
 	// Done means that the data is restored. OldPaths are where the earlier data is kept.
 	Done     bool     `json:"done"`
 	OldPaths []string `json:"old_paths,omitempty"`
@@ -43,7 +45,14 @@ type Step struct {
 	home      workload.Home
 	node      workload.Node
 	restoring workload.Restoring
-	request   node.Request
+	service   *volumes.Service
+	fills     []*fill // the first is from Backup
+	label     string  // of the hold, for nodes
+	report    func(text string)
+	err       error
+	// untouched means that the step has failed before it changed the data of a running service. canceled means that
+	// the service may run on that data again.
+	untouched, canceled bool
 	// labels are set if the service gets back the labels of its dump.
 	labels map[string]string
 }
@@ -53,6 +62,12 @@ func (s *Step) String() string {
 	text := fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
 	if s.Done {
 		text = fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)
+	}
+	if s.Copies {
+		text += " The node also gets the data of the other replicas, because Swarm may start any of them there. Unused copies stay."
+	}
+	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
+		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
 	}
 	return strings.Join(append([]string{text}, Cautions(s.Backup, s.Skipped)...), " ")
 }
@@ -67,10 +82,15 @@ func Cautions(b, skipped *volumes.Backup) []string {
 		b.Hostname, units.Time(skipped.Started), strings.Join(skipped.Suspect, "; "), b.Service))
 }
 
-// covers reports whether the step restores any data of a home, which may belong to another service.
-func (s *Step) covers(h workload.Home) bool {
-	return h.NodeID == s.home.NodeID && slices.ContainsFunc(h.Data, s.Backup.Covers)
+func listData(all []workload.Data) string {
+	var names []string
+	for _, d := range all {
+		names = append(names, d.String())
+	}
+	return words.List(names)
 }
+
+func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
 func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
@@ -80,7 +100,7 @@ func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
 		return nil
 	}
 	n, _ := r.node(home.NodeID)
-	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n}
+	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s}
 }
 
 // homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
@@ -121,7 +141,7 @@ func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
 func (r *restorer) targetOf(s *volumes.Service, home workload.Home) (workload.Node, error) {
 	hold, _ := s.Hold()
 	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
-	names := []string{begun.To, home.NodeID, r.replacements[home.Hostname], home.Hostname}
+	names := []string{begun.To, home.NodeID, home.Hostname}
 	if r.On != "" {
 		names = []string{r.On}
 	}
@@ -163,37 +183,36 @@ func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skip
 	return b, skipped, nil
 }
 
-// planStep checks everything that a restore needs, and changes nothing.
-func (r *restorer) planStep(ctx context.Context, s *volumes.Service, home workload.Home) (_ *Step, err error) {
+// planStep chooses the backup and the node for a home.
+func (r *restorer) planStep(s *volumes.Service, home workload.Home) (*Step, error) {
 	if step := r.finishedStep(s, home); step != nil {
 		return step, nil
 	}
-	step := &Step{Service: s.Name, Stops: !home.Awaited && home.Tasks > 0, home: home}
-	if step.Backup, step.Skipped, err = r.chooseBackup(s, home); err != nil {
+	b, skipped, err := r.chooseBackup(s, home)
+	if err != nil {
 		return nil, err
 	}
-	if step.node, err = r.targetOf(s, home); err != nil {
-		return nil, err
+	target, err := r.targetOf(s, home)
+	step := r.newStep(s, home, target, b)
+	step.Skipped = skipped
+	return step, err
+}
+
+// newStep continues the restore that the service's hold has for the same backup and nodes.
+func (r *restorer) newStep(s *volumes.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
+	step := &Step{
+		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
+		home: home, node: target, service: s, report: stepsOf(r.Progress, s.Name, target.Name()),
 	}
-	step.Hostname = step.node.Name()
-	step.restoring = workload.Restoring{ID: volumes.NewRestoreID(step.Backup), From: home.NodeID, To: step.node.ID, Backup: step.Backup.Name()}
+	if b == nil {
+		return step
+	}
+	step.restoring = workload.Restoring{ID: volumes.NewRestoreID(b), From: home.NodeID, To: target.ID, Backup: b.Name()}
 	hold, _ := s.Hold()
 	if old, ok := find(hold.Restoring, func(old workload.Restoring) bool { old.ID = step.restoring.ID; return old == step.restoring }); ok {
 		step.restoring = old
 	}
-	if step.request, err = r.newRequest(ctx, s, step); err != nil {
-		return nil, err
-	}
-	check := step.request
-	check.Op, check.Password, check.Command = node.Check, "", nil
-	result, err := r.call(ctx, step.node, check, func(string) {})
-	if step.Present = result.Present; err == nil {
-		err = r.checkPresent(step)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("on %s: %w", step.Hostname, err)
-	}
-	return step, nil
+	return step
 }
 
 func (r *restorer) noBackup(home workload.Home) error {
@@ -207,107 +226,27 @@ func (r *restorer) noBackup(home workload.Home) error {
 	return fmt.Errorf("%w from %s that had finished by %s", ErrNoBackup, from, units.Time(r.At))
 }
 
-func (r *restorer) newRequest(ctx context.Context, s *volumes.Service, step *Step) (request node.Request, err error) {
-	b, it := step.Backup, itemOf(s, step.home)
-	request = node.Request{
-		ServiceID: s.ID, Method: b.Method, Timeout: r.Wait, Repository: b.Repository, Snapshots: b.SnapshotIDs(),
-		RestoreID: step.restoring.ID, KeepOld: r.KeepOld,
-	}
-	if err := checkService(s, step); err != nil {
-		return request, err
-	}
-	wanted := step.home.Data
-	if s.Policy != nil {
-		wanted = s.Policy.Choose(wanted)
-	}
-	for _, d := range it.Data {
-		part, covered := b.Part(d)
-		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
-		if covered || slices.Contains(wanted, d) && !wasLeftOut {
-			request.Mounts = append(request.Mounts, node.Mount{Part: part, Options: s.MountOf(d).Options, Uncovered: !covered})
-		}
-	}
-	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
-		return request, err
-	}
-	if b.Dump != "" {
-		if request.Command, err = restoreCommand(s, step, request.Password); err != nil {
-			return request, err
-		}
-	}
-	if _, isRoot := r.logins[step.node.ID]; isRoot { // an agent uses its own credentials
-		backend, err := host.ResticBackend(b.Store)
-		if request.Backend = &backend; err != nil {
-			return request, err
-		}
-	}
-	return request, checkStored(ctx, b)
-}
-
-// restoreCommand prefers the label, because the user may have corrected it since the backup.
-func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
-	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
-		return s.Policy.Restore, nil
-	}
-	if s.Err != nil && !errors.Is(s.Err, volumes.ErrLabelsDropped) {
-		return nil, s.Err
-	}
-	commands, err := volumes.DecryptCommands(step.Backup.Commands, password)
-	if err != nil {
-		return nil, fmt.Errorf("backup %s is a dump, but %w", step.Backup.Name(), err)
-	}
-	if s.Remembered { // a new host could not decrypt the commands for its own backups
-		step.labels = maps.Collect(maps.All(step.Backup.Labels))
-		step.labels[workload.DumpLabel], step.labels[workload.RestoreLabel] = commands.Dump, commands.Restore
-	}
-	return workload.ParseCommand(commands.Restore)
-}
-
 // checkService refuses a service that could not use the restored data.
-func checkService(s *volumes.Service, step *Step) error {
-	b, isDump := step.Backup, step.Backup.Method == workload.Dump
-	renamed := func(d workload.Data) bool {
-		source := s.MountOf(d).Source
-		return step.node.ID != step.home.NodeID && strings.Contains(d.Source, step.home.NodeID) ||
-			step.node.Hostname != step.home.Hostname && strings.Contains(source, ".Node.Hostname")
+func checkService(step *Step) error {
+	s, b := step.service, step.Backup
+	renamed := func(p volumes.Part) bool {
+		return step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID) ||
+			step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname")
+	}
+	isFilled := func(d workload.Data) bool {
+		return slices.ContainsFunc(step.fills, func(f *fill) bool { return f.fills(d) })
 	}
 	switch {
 	case s.Job:
 		return errors.New("a job cannot be held, so its data must be restored by hand")
-	case !slices.ContainsFunc(step.home.Data, b.Covers):
-		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
-	case slices.ContainsFunc(step.home.Data, renamed):
+	case slices.ContainsFunc(b.Parts, renamed):
 		return fmt.Errorf("the name of a mount depends on its node, so the service would not find the data on %s: restore it by hand", step.Hostname)
-	case isDump && step.home.Tasks != 1:
+	case !slices.ContainsFunc(step.home.Data, isFilled):
+		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
+	case step.isDump() && !s.Global && s.Replicas == 0:
+		return errors.New("a dump needs a task to load it: scale the service to 1")
+	case step.isDump() && step.home.Tasks != 1:
 		return fmt.Errorf("a dump needs exactly one task on its node, but the service has %d", step.home.Tasks)
-	}
-	return nil
-}
-
-// ErrIncomplete means that a service needs data that is neither in its backup nor on the node.
-var ErrIncomplete = errors.New("it is neither in the backup nor on the node")
-
-// checkPresent refuses a restore that would leave the service without some data, or would do nothing.
-func (r *restorer) checkPresent(step *Step) error {
-	var covered, blocked []workload.Data
-	for _, m := range step.request.Mounts {
-		present := slices.Contains(step.Present, m.Data)
-		switch {
-		case m.Uncovered && !present:
-			return fmt.Errorf("the service needs %s, but %w", m.Data, ErrIncomplete)
-		case m.Uncovered:
-			step.Present = slices.DeleteFunc(step.Present, func(d workload.Data) bool { return d == m.Data })
-		case present && !r.KeepOld && !r.restored[place{step.node.ID, m.Data}]: // services may share a volume
-			blocked = append(blocked, m.Data)
-			fallthrough
-		default:
-			covered = append(covered, m.Data)
-		}
-	}
-	if i := slices.IndexFunc(blocked, func(d workload.Data) bool {
-		return len(blocked) == len(covered) || volumes.IsLoadedInto(step.Backup.Method, step.Backup.Parts, d)
-	}); i >= 0 {
-		return fmt.Errorf("%s is not empty, and %w", blocked[i], node.ErrHasData)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -13,6 +15,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
+
+// Recovery implements recovery.DataRestorer. It is not safe for concurrent use.
+type Recovery struct {
+	Host *host.Host
+	// Of RestoreOptions, it uses the identities, the hosts, Wait and Progress.
+	RestoreOptions
+	// Point returns the time by which the backups must have finished, or the zero time.
+	Point func(*recovery.Evidence) time.Time
+	// Describe makes Choose read the stores even if it cannot decrypt a backup.
+	Describe bool
+
+	index     *volumes.Index
+	forecasts []Forecast
+}
 
 // Forecast is what a recovery does for the data of one service on one node that has a backup.
 type Forecast struct {
@@ -24,133 +40,202 @@ type Forecast struct {
 	Backup   *volumes.Backup `json:"backup"`
 	// Skipped is a newer backup that is suspect.
 	Skipped *volumes.Backup `json:"skipped,omitempty"`
-	// Restores is false if the host is not part of the recovery, or if Problem is set.
+	// Restores is false if the host is not part of the recovery, if it has the data, or if Problem is set.
 	Restores bool   `json:"restores"`
 	Problem  string `json:"problem,omitempty"`
+	// Kept is the data that the host has already, and that the backup does not replace.
+	Kept []workload.Data `json:"kept,omitempty"`
 }
 
-// needsBackups reports whether a recovery must read the stores. A service without labels may have
-// backups too, but they matter only if it lacks its data.
-func needsBackups(services []workload.DataService, lacksData func(workload.DataService) bool) bool {
-	return slices.ContainsFunc(services, func(s workload.DataService) bool { return workload.HasBackupLabel(s.Labels) || lacksData(s) })
-}
+var errUnused = errors.New("no task uses this data, so the run leaves it in the backup")
 
-// Forecasts returns what AfterRecovery will restore, and the backups of the hosts that the plan
-// leaves alone. Of o it uses the source, Stopped and the names of the workers.
-func Forecasts(ctx context.Context, h *host.Host, p *recovery.Plan, o RestoreOptions) (all []Forecast, err error) {
-	guardOf := func(service string) workload.Guard {
-		guard, _ := find(p.Services.Guards, func(g workload.Guard) bool { return g.Service == service })
-		return guard
+// Choose implements recovery.DataRestorer.
+func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *workload.Model) (chosen []recovery.DataBackup, err error) {
+	identities, err := r.Host.Identities(r.Identities)
+	services := model.DataServices()
+	mayHaveBackups := e.Snapshot != nil || slices.ContainsFunc(services, func(s workload.DataService) bool { return workload.HasBackupLabel(s.Labels) })
+	if err != nil || len(services) == 0 || identities == nil && !(r.Describe && mayHaveBackups) {
+		return nil, err
 	}
-	lacksData := func(s workload.DataService) bool {
-		return len(guardOf(s.Name).Missing) > 0 || o.Stopped && len(s.Homes) == 0
-	}
-	if p.Services == nil || p.Services.Model == nil || !needsBackups(p.Services.Model.DataServices(), lacksData) {
-		return nil, nil
-	}
-	inventory, index, _, err := readInventory(ctx, h, p.Evidence.Contents.ClusterID, p.Services.Model, o.At)
+	inventory, index, _, err := readInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
 	if err != nil {
 		return nil, err
 	}
+	r.index, r.forecasts = index, nil
+	problems := map[string]error{} // a hardware key may ask for a touch each time
 	for _, s := range inventory.Services {
-		for _, home := range homesOf(s) {
-			f := Forecast{Service: s.Name, NodeID: home.NodeID, Hostname: home.Hostname}
-			f.Backup, f.Skipped = defaultBackup(itemOf(s, home))
-			there, takesPart := find(p.Evidence.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == home.NodeID || h.Name == home.Hostname })
-			replaced := slices.ContainsFunc(o.Workers, func(w host.Manager) bool { return w.Name == home.Hostname })
-			if f.Backup == nil || takesPart && !guardOf(s.Name).IsMissing(home.NodeID) && !o.restoresStopped(s) {
+		for _, it := range s.Items {
+			f, isStopped := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}, len(s.Homes) == 0
+			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || isStopped && !s.Requested() {
 				continue
 			}
-			if f.Restores = takesPart || replaced; takesPart {
-				f.Hostname = there.Name
+			key := f.Backup.Signer + f.Backup.Repository
+			if _, known := problems[key]; !known {
+				_, problems[key] = r.password(ctx, r.Host, index, f.Backup)
 			}
-			if f.Restores {
-				if _, err := o.password(ctx, h, index, f.Backup); err != nil {
-					f.Restores, f.Problem = false, err.Error()
-				}
+			switch isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID }); {
+			case !isStopped && !isHome:
+				f.Problem = errUnused.Error()
+			case problems[key] != nil:
+				f.Problem = problems[key].Error()
+			default:
+				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped})
 			}
+			r.forecasts = append(r.forecasts, f)
+		}
+	}
+	return chosen, nil
+}
+
+// Forecasts returns what the plan from the last call of Choose restores, and the backups that it leaves alone. It
+// adds the warnings of the stores to the plan.
+func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
+	if r.index == nil || p.Services == nil {
+		return nil
+	}
+	p.Warnings = append(p.Warnings, r.index.Warnings...)
+	for _, f := range r.forecasts {
+		h, isMapped := p.HostOf(f.NodeID)
+		if !isMapped {
+			if f.Problem != errUnused.Error() && p.Evidence.Serving == nil {
+				f.Problem = ""
+				all = append(all, f)
+			}
+			continue
+		}
+		guard, _ := find(p.Services.Guards, func(g workload.Guard) bool { return g.Service == f.Service })
+		f.Hostname = h.String()
+		f.Restores = slices.ContainsFunc(p.Services.Restores, func(b recovery.DataBackup) bool { return b.Service == f.Service && b.NodeID == f.NodeID })
+		if home, found := find(guard.Homes(), func(h workload.Home) bool { return h.NodeID == f.NodeID }); found || !f.Restores {
+			f.Kept = keptData(p, f, home)
+		}
+		if isNew := p.Evidence.Snapshot != nil || h.Worker; isNew || f.Restores || guard.IsMissing(f.NodeID) {
 			all = append(all, f)
 		}
 	}
-	p.Warnings = append(p.Warnings, index.Warnings...)
-	return all, nil
+	return all
 }
 
-func (o RestoreOptions) restoresStopped(s *volumes.Service) bool {
-	return o.Stopped && len(s.Homes) == 0 && s.Requested()
+// keptData returns the parts of a backup that a host was not seen to lack. home has the data that was looked for,
+// unless the service needs no hold.
+func keptData(p *recovery.Plan, f Forecast, home workload.Home) (kept []workload.Data) {
+	needs, _ := find(p.Evidence.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == f.NodeID })
+	for _, part := range f.Backup.Parts {
+		isPart := func(r workload.Requirement) bool { return r.Data == part.Data }
+		if f.Problem == "" && (home.Data == nil || slices.Contains(home.Data, part.Data)) && !slices.ContainsFunc(slices.Concat(needs.Missing, needs.Unchecked), isPart) {
+			kept = append(kept, part.Data)
+		}
+	}
+	return kept
 }
 
-// AfterRecovery replaces the lost workers, and restores and releases each held service that has a
-// backup and a ready node. It continues after the failure of a worker or a service, and returns the
-// steps that it has begun.
-func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps []*Step, changed bool, failed error) {
-	s, err := openSwarm(ctx, h)
+// Restore implements recovery.DataRestorer.
+func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) ([]recovery.Problem, error) {
+	s, err := openSwarm(ctx, r.Host)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	return s.newRestorer(ctx, o).afterRecovery(ctx)
+	o := r.RestoreOptions
+	o.At = r.Point(&p.Evidence)
+	return s.newRestorer(ctx, o).recover(ctx, p, nodeIDs)
 }
 
-func (r *restorer) afterRecovery(ctx context.Context) (steps []*Step, changed bool, failed error) {
+// recover leaves the release of the running services to the recovery.
+func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
-	lacksData := func(s workload.DataService) bool {
-		hold, _ := s.Hold()
-		return len(hold.Missing) > 0 || (r.Stopped || len(r.Workers) > 0) && len(s.Homes) == 0
+	if len(r.inventory.Services) == 0 {
+		return nil, nil
 	}
-	if services := r.inventory.Model.DataServices(); slices.ContainsFunc(services, lacksData) || len(r.Workers) > 0 && needsBackups(services, lacksData) {
-		failed = r.readBackups(ctx, r.At)
+	if err := r.readBackups(ctx, r.At); err != nil {
+		return nil, err
 	}
-	failed = errors.Join(failed, r.replaceWorkers(ctx))
-	for _, s := range r.inventory.Services {
-		s = cmp.Or(r.inventory.Service(s.ID), s) // the restore of a shared volume changes its hold
-		planned, err := r.planAfterRecovery(ctx, s, steps)
-		if steps, failed = append(steps, planned...), errors.Join(failed, err); len(planned) > 0 {
-			failed = errors.Join(failed, r.carryOut(ctx, s, planned))
+	chosen := p.Services.Restores
+	if p.Services.Unchosen {
+		chosen = r.chooseNow(nodeIDs)
+	}
+	var steps []*Step
+	for _, b := range chosen {
+		if step := r.recoveryStep(ctx, p, b, nodeIDs[b.NodeID]); step != nil {
+			steps = append(steps, step)
 		}
 	}
-	changed, err := r.releaseRestored(ctx)
-	return steps, changed || len(steps) > 0, errors.Join(failed, err)
+	r.prepare(ctx, steps)
+	steps = slices.DeleteFunc(steps, func(s *Step) bool { return len(s.service.Homes) == 0 && errors.Is(s.err, node.ErrHasData) })
+	r.carryOut(ctx, steps)
+	for _, step := range steps {
+		if step.err == nil {
+			r.Progress(step.String())
+			continue
+		}
+		if len(step.service.Homes) == 0 { // it must not start on an empty volume when it is scaled up
+			step.home.Tasks = 1
+			_, err := r.hold(ctx, step.service, step.home, func(*workload.Service) {})
+			step.err = errors.Join(step.err, err)
+		}
+		problems = append(problems, recovery.Problem{
+			Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s, so it is held: %s.", step.Hostname, strings.ReplaceAll(step.err.Error(), "\n", "; ")),
+			Remedy: "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`.",
+		})
+	}
+	isGuarded := func(s *volumes.Service) bool {
+		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
+	}
+	r.releasesStopped = true
+	return problems, r.releaseRestored(ctx, isGuarded)
 }
 
-func (r *restorer) planAfterRecovery(ctx context.Context, s *volumes.Service, earlier []*Step) (planned []*Step, failed error) {
+// chooseNow returns the backups for a plan that has not chosen them.
+func (r *restorer) chooseNow(nodeIDs map[string]string) (chosen []recovery.DataBackup) {
+	for _, s := range r.inventory.Services {
+		for old, now := range nodeIDs {
+			if home, found := homeOn(s, now, old); found {
+				if b, _ := defaultBackup(itemOf(s, home)); b != nil && (len(s.Homes) > 0 || s.Requested()) {
+					chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: old, Name: b.Name()})
+				}
+			}
+		}
+	}
+	return chosen
+}
+
+// homeOn returns the home on the first of the nodes that has one.
+func homeOn(s *volumes.Service, nodeIDs ...string) (workload.Home, bool) {
+	for _, id := range nodeIDs {
+		if home, found := find(homesOf(s), func(h workload.Home) bool { return h.NodeID == id }); found {
+			return home, true
+		}
+	}
+	return workload.Home{}, false
+}
+
+// recoveryStep returns nil if nothing is left to do. It also does for a held service without a node, which the
+// recovery itself reports.
+func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recovery.DataBackup, nodeID string) *Step {
+	s := r.inventory.Service(b.Service)
+	if s == nil {
+		return nil
+	}
+	home, found := homeOn(s, nodeID, b.NodeID)
 	hold, _ := s.Hold()
-	for _, home := range homesOf(s) {
-		_, takesPart := r.logins[home.NodeID]
-		isStopped := takesPart && r.restoresStopped(s)
-		if len(r.inventory.Newest(s.Name)) == 0 || !isStopped && (len(hold.Missing) == 0 || !home.Awaited) {
-			continue
+	n, isMember := r.node(nodeID)
+	step := r.newStep(s, home, n, r.index.Find(ctx, b.Name))
+	step.Hostname = cmp.Or(step.Hostname, home.Hostname)
+	switch h, _ := p.HostOf(b.NodeID); {
+	case !found:
+		return nil
+	case len(s.Homes) > 0 && !home.Awaited:
+		if !h.Member || !hold.IsMissing(nodeID) || hold.Restored[nodeID] != "" {
+			return nil
 		}
-		// Whether to use the backup of this service instead is for the operator to decide.
-		if other, ok := find(earlier, func(step *Step) bool { return !step.Done && step.covers(home) }); ok {
-			failed = errors.Join(failed, fmt.Errorf("service %s stays held, because it shares data with service %s, whose restore has failed", s.Name, other.Service))
-			continue
-		}
-		// The recovery itself reports a service that has no backup or no node.
-		switch step, err := r.planStep(ctx, s, home); {
-		case err == nil:
-			planned = append(planned, step)
-		case errors.Is(err, ErrNoBackup), errors.Is(err, ErrNoNode), isStopped && errors.Is(err, node.ErrHasData):
-		default:
-			failed = errors.Join(failed, fmt.Errorf("restore service %s: %w", s.Name, err))
-		}
+		step.err = errors.New("that node has other data of the service")
+	case !isMember && len(s.Homes) > 0:
+		return nil
+	case !isMember:
+		step.err = ErrNoNode
+	case step.Backup == nil:
+		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, b.Name)
+	default:
+		_, step.Skipped = defaultBackup(itemOf(s, home))
 	}
-	return planned, failed
-}
-
-// releaseRestored releases the services that have all their data from a shared volume, or from a run
-// that was interrupted.
-func (r *restorer) releaseRestored(ctx context.Context) (changed bool, failed error) {
-	if r.index == nil {
-		return false, nil
-	}
-	if err := r.refresh(ctx); err != nil {
-		return false, err
-	}
-	for _, s := range r.inventory.Services {
-		hold, _ := s.Hold()
-		if len(hold.Restored) > 0 && !r.released[s.ID] && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
-			changed, failed = true, errors.Join(failed, r.release(ctx, s))
-		}
-	}
-	return changed, failed
+	return step
 }

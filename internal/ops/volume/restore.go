@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -27,8 +25,6 @@ type RestoreOptions struct {
 	KeepOld bool
 	// Suspect restores the newest backup even if it is suspect, and not the last good one.
 	Suspect bool
-	// Stopped makes AfterRecovery restore the services without tasks too.
-	Stopped bool
 	// Token confirms a restore that stops a task, renames data, replaces a worker or skips a backup.
 	Token string
 	// Hosts are other nodes that are reached through their docker hosts, and not through their agents.
@@ -38,7 +34,7 @@ type RestoreOptions struct {
 	Workers []host.Manager
 	// Wait limits each wait for a task or a node.
 	Wait time.Duration
-	// Progress is required.
+	// Progress is required. It may be called concurrently.
 	Progress func(string)
 }
 
@@ -67,20 +63,19 @@ func (r *restorer) confirm(actions []string) error {
 type restorer struct {
 	RestoreOptions
 	*swarm
-	// replacements are the node IDs of Workers, by their names.
-	replacements map[string]string
-	restored     map[place]bool
-	// released has the IDs of the services whose release was tried.
-	released map[string]bool
-}
-
-type place struct {
-	nodeID string
-	data   workload.Data
+	// newWorkers are the node IDs of Workers.
+	newWorkers []string
+	// restored has the result of findRestored by node ID, and steps are those that carryOut has begun.
+	restored map[string][]*volumes.Backup
+	steps    []*Step
+	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
+	releasesStopped bool
+	// mutex guards the index while the nodes work.
+	mutex sync.Mutex
 }
 
 func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
-	r := &restorer{RestoreOptions: o, swarm: s, replacements: map[string]string{}, restored: map[place]bool{}, released: map[string]bool{}}
+	r := &restorer{RestoreOptions: o, swarm: s}
 	for _, other := range o.Hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
 			r.addLogin(st.NodeID, other.Client)
@@ -89,8 +84,9 @@ func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
 	return r
 }
 
-// Restore restores the data of a service and starts its tasks there. The service is held meanwhile,
-// and stays held after an error. The same call then continues. It returns the steps even with an error.
+// Restore restores the data of a service and starts its tasks there. The service is held meanwhile. After
+// an error, it runs again if its data is unchanged. Otherwise it stays held, and the same call continues. It
+// returns the steps even with an error.
 func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions) ([]*Step, error) {
 	s, err := openSwarm(ctx, h)
 	if err != nil {
@@ -110,9 +106,12 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		if steps, err = r.previewWorkers(ctx, s); err != nil {
 			return steps, err
 		}
-		if err = r.replaceWorkers(ctx); err == nil {
-			s, err = r.service(service)
+		for _, w := range r.Workers {
+			if err := r.replaceWorker(ctx, service, w); err != nil {
+				return nil, fmt.Errorf("replace worker %s: %w", w.Name, err)
+			}
 		}
+		s, err = r.service(service)
 	}
 	if err != nil {
 		return nil, err
@@ -120,7 +119,9 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 	if steps, err = r.plan(ctx, s); err != nil {
 		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
 	}
-	disruptive := slices.ContainsFunc(steps, func(s *Step) bool { return s.Stops || s.Skipped != nil || r.KeepOld && len(s.Present) > 0 })
+	disruptive := slices.ContainsFunc(steps, func(s *Step) bool {
+		return s.Stops || s.Isolates && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
+	})
 	if len(r.Workers) == 0 && (disruptive || r.Token != "") {
 		var actions []string
 		for _, step := range steps {
@@ -130,10 +131,20 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 			return steps, err
 		}
 	}
-	if err = r.carryOut(ctx, s, steps); err == nil {
-		_, err = r.releaseRestored(ctx)
+	if err := r.prefetch(ctx, steps); err != nil {
+		return steps, err
 	}
-	return steps, err
+	r.carryOut(ctx, steps)
+	if failed := errorOf(steps); failed != nil {
+		if !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done && !s.canceled }) {
+			failed = errors.Join(failed, r.release(ctx, s))
+		}
+		return steps, failed
+	}
+	if err := r.releaseUnlessWaiting(ctx, s); err != nil {
+		return steps, err
+	}
+	return steps, r.releaseRestored(ctx, func(other *volumes.Service) bool { return other.ID == s.ID })
 }
 
 func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {
@@ -143,7 +154,7 @@ func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step,
 	}
 	if len(r.Workers) > 0 { // the confirmation covers only these hosts
 		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
-			return r.replacements[h.Hostname] == "" || !h.Awaited && r.finishedStep(s, h) == nil
+			return !r.isOnNewWorker(h) || !h.Awaited && r.finishedStep(s, h) == nil
 		})
 		if len(homes) == 0 {
 			return nil, errors.New("the service is not waiting for data on the new host")
@@ -153,27 +164,20 @@ func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step,
 		return nil, ErrNoBackup
 	}
 	for _, home := range homes {
-		step, err := r.planStep(ctx, s, home)
+		step, err := r.planStep(s, home)
 		if err != nil {
 			return nil, err
 		}
 		steps = append(steps, step)
 	}
+	r.prepare(ctx, steps)
+	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
+		return nil, fmt.Errorf("on %s: %w", step.Hostname, step.err)
+	}
 	return steps, nil
 }
 
-// carryOut releases the service unless it still waits for other data.
-func (r *restorer) carryOut(ctx context.Context, s *volumes.Service, steps []*Step) error {
-	steps = slices.DeleteFunc(slices.Clone(steps), func(step *Step) bool { return step.Done })
-	label, err := r.begin(ctx, s, steps)
-	if err != nil {
-		return fmt.Errorf("hold service %s: %w", s.Name, err)
-	}
-	for _, step := range steps {
-		if err := r.restoreFromAnyStore(ctx, s, step, label); err != nil {
-			return fmt.Errorf("restore %s: %w", describe(s.Name, step.Hostname), err)
-		}
-	}
+func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *volumes.Service) error {
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
@@ -189,160 +193,26 @@ func (r *restorer) carryOut(ctx context.Context, s *volumes.Service, steps []*St
 }
 
 func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
-	r.released[s.ID] = true
 	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
-	return recovery.Release(ctx, r.editor, s.ID, recovery.ReleaseOptions{Wait: r.Wait})
-}
-
-// hold keeps a service from running on the node of a home. edit is applied together with the hold.
-func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
-	hold, held, err := r.manager.Hold(ctx, s.ID)
-	if err != nil {
-		return "", err
+	o := recovery.ReleaseOptions{Wait: r.Wait}
+	if r.releasesStopped {
+		o = recovery.ReleaseOptions{Wait: time.Second, Force: true}
 	}
-	guard := s.NewGuard()
-	labels := guard
-	if labels.Missing = []workload.Home{home}; held {
-		labels.NodeLabel, labels.Present = hold.NodeLabel, nil
-	}
-	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
-		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-			if _, held := s.Hold(); !held {
-				guard.Apply(s)
-			}
-			s.AwaitData(home)
-			edit(s)
-		})
-	})
+	return recovery.Release(ctx, r.editor, s.ID, o)
 }
 
-// begin records all steps in one update, so that an interrupted restore leaves out none of their nodes.
-func (r *restorer) begin(ctx context.Context, s *volumes.Service, steps []*Step) (label string, err error) {
-	for _, step := range steps {
-		stepsOf(r.Progress, s.Name, step.Hostname)("holding the service")
-		label, err = r.hold(ctx, s, step.home, func(s *workload.Service) {
-			for _, step := range steps {
-				s.AwaitData(step.home)
-				s.BeginRestore(step.restoring)
-			}
-		})
-		if err == nil {
-			err = data.Forbid(ctx, r.editor, step.node.ID, label)
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-	return label, nil
-}
-
-// sharersOf returns the other held services that wait for data of a step.
-func (r *restorer) sharersOf(step *Step) []*volumes.Service {
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool {
-		return s.Name == step.Service || !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited && step.covers(h) })
-	})
-}
-
-// editSharers records a restore in them too, because a half-restored volume must not release them. A
-// service keeps an unfinished restore of its own, unless the step has all its data and so replaces it.
-func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
-	for _, s := range r.sharersOf(step) {
-		home, _ := find(s.Homes, step.covers)
-		hasMore := slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !step.Backup.Covers(d) })
-		err = errors.Join(err, r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-			isOwn := func(old workload.Restoring) bool {
-				return old.From == step.home.NodeID && strings.HasPrefix(old.Backup, s.Name+"/")
-			}
-			if hold, _ := s.Hold(); !hasMore || !slices.ContainsFunc(hold.Restoring, isOwn) {
-				edit(s, step.restoring)
-			}
-		}))
-	}
-	return err
-}
-
-// allowSharers allows those on the node that need no other data there.
-func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
-	for _, s := range r.sharersOf(step) {
-		home, _ := find(s.Homes, func(h workload.Home) bool { return h.NodeID == step.home.NodeID })
-		if slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !r.restored[place{step.node.ID, d}] }) {
-			continue
-		}
-		hold, held, err := r.manager.Hold(ctx, s.ID)
-		if err == nil && held && !hold.IsRestoring(step.node.ID) {
-			err = errors.Join(data.Allow(ctx, r.editor, step.node.ID, hold.NodeLabel), r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// restoreFromAnyStore tries the backup's copies in the other stores if restic cannot read the first.
-func (r *restorer) restoreFromAnyStore(ctx context.Context, s *volumes.Service, step *Step, label string) error {
-	err := r.restoreOn(ctx, s, step, label)
-	if !errors.Is(err, node.ErrUnreadable) {
+// releaseRestored releases the services that have all their data, also from a shared volume or from a run that
+// was interrupted.
+func (r *restorer) releaseRestored(ctx context.Context, skip func(*volumes.Service) bool) error {
+	if err := r.refresh(ctx); err != nil {
 		return err
 	}
-	first := step.Backup
-	all, _ := r.index.All(ctx, s.Name) // the first error is more useful
-	for _, b := range all {
-		if b.Name() != first.Name() || b.Store.URL() == first.Store.URL() || !errors.Is(err, node.ErrUnreadable) {
-			continue
-		}
-		stepsOf(r.Progress, s.Name, step.Hostname)(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), err))
-		step.Backup = b
-		if step.request, err = r.newRequest(ctx, s, step); err == nil {
-			err = r.restoreOn(ctx, s, step, label)
+	var failed error
+	for _, s := range r.inventory.Services {
+		hold, _ := s.Hold()
+		if len(hold.Restored) > 0 && len(hold.Restoring) == 0 && !skip(s) && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
+			failed = errors.Join(failed, r.release(ctx, s))
 		}
 	}
-	return err
-}
-
-func (r *restorer) restoreOn(ctx context.Context, s *volumes.Service, step *Step, label string) error {
-	report := stepsOf(r.Progress, s.Name, step.Hostname)
-	if err := r.editSharers(ctx, step, (*workload.Service).BeginRestore); err != nil {
-		return err
-	}
-	step.request.Op = node.Restore
-	result, err := r.call(ctx, step.node, step.request, report)
-	if step.OldPaths = result.OldPaths; err != nil {
-		return err
-	}
-	if err := data.Allow(ctx, r.editor, step.node.ID, label); err != nil {
-		return err
-	}
-	if step.Backup.Method == workload.Dump {
-		if err := r.load(ctx, s, step, report); err != nil { // a half-loaded database must not serve
-			return errors.Join(err, data.Forbid(context.WithoutCancel(ctx), r.editor, step.node.ID, label))
-		}
-	}
-	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
-		return err
-	}
-	err = r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-		if step.labels != nil {
-			*s = s.WithBackupLabels(step.labels)
-		}
-		s.FinishRestore(step.restoring)
-		s.Reschedule()
-	})
-	if err != nil {
-		return err
-	}
-	for _, p := range step.Backup.Parts {
-		r.restored[place{step.node.ID, p.Data}] = true
-	}
-	step.Done = true
-	return r.allowSharers(ctx, step)
-}
-
-func (r *restorer) load(ctx context.Context, s *volumes.Service, step *Step, report func(string)) error {
-	if err := r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule); err != nil {
-		return err
-	}
-	step.request.Op = node.Load
-	_, err := r.call(ctx, step.node, step.request, report)
-	return err
+	return failed
 }

@@ -31,8 +31,6 @@ import (
 // manager is the part of engine.Client that is needed beside recovery.ServiceEditor.
 type manager interface {
 	Hold(ctx context.Context, serviceID string) (h workload.Hold, held bool, err error)
-	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
-	RemoveNode(ctx context.Context, id string, force bool) error
 }
 
 // swarm is a running swarm, and the ways to its nodes. Only call is safe for concurrent use.

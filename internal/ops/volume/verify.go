@@ -108,7 +108,10 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	}
 	report("restoring " + units.Size(b.Bytes))
 	for _, id := range b.SnapshotIDs() {
-		restore := func(dir string) error { return r.Restore(ctx, id, nestedPath(b, id), dir, true) }
+		restore := func(dir string) error {
+			r.CacheDir = filepath.Join(dir, "cache") // a new one, so that everything is read from the store
+			return r.Restore(ctx, id, nestedPath(b, id), filepath.Join(dir, "files"), true)
+		}
 		if o.Scratch == "" {
 			err = inMemory(sizeOf(b, id), restore)
 		} else {

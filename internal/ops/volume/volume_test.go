@@ -19,7 +19,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -31,7 +30,7 @@ func TestCases(t *testing.T) {
 		"emptied": testEmptied, "accepted": testAccepted, "varies": testVaries, "replaced": testReplaced, "moved": testMoved,
 		"stopped": testStopped, "dropped labels": testDroppedLabels, "dump and files": testDumpAndFiles, "unknown dump": testUnknownDump,
 		"hidden": testHidden, "shared": testShared, "lost pack": testLostPack, "slow dump": testSlowDump, "remove": testRemove,
-		"copy": testCopy, "recovery": testRecovery, "d41151aa": testEarlierBackups, "second store": testSecondStore,
+		"copy": testCopy, "d41151aa": testEarlierBackups, "second store": testSecondStore,
 		"sharers": testSharers, "replicas": testReplicas, "replaced host": testReplacedHost,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
@@ -144,7 +143,7 @@ func testStopped(w *world) {
 
 	w.editNode("n2", func(n *workload.Node) { n.Ready = false })
 	w.backUp("", "db")
-	if problems := w.open().checkNodes(w.Context(), []string{"n1", "n2"}); len(problems) != 1 || !errors.Is(problems[0].Err, errNodeDown) {
+	if problems := w.open().checkNodes(w.Context(), []string{"n1", "n2"}); len(problems) != 1 || !errors.Is(problems[0].Err, ErrNodeDown) {
 		w.Errorf("got the problems %v", problems)
 	}
 }
@@ -428,35 +427,6 @@ func testCopy(w *world) {
 	require.WriteFile(w.T, w.identity, identity+"\n")
 	w.mustRestore("app", RestoreOptions{KeepOld: true, Source: Source{At: first}})
 	w.want(dir, photos)
-}
-
-// The host is back with empty disks. As in a recovery, the service with a task is held.
-func testRecovery(w *world) {
-	dir := w.deployApp()
-	w.deploy("stopped", labels("=true"), volumeAt("stopped", "/data"))
-	w.write(w.nodes["n1"].VolumeDir("stopped"), photos)
-	w.scale("stopped", 0)
-	w.backUp("")
-	w.edit("app", func(s *workload.Service) { s.Labels = nil })
-	model := w.inventory().Model
-	guards := model.Guards(func(workload.Home) bool { return false }, false)
-	w.edit("app", guards[0].Apply)
-	require.NoError(w, os.RemoveAll(w.nodes["n1"].Dir+"/volumes"))
-
-	o, p := w.restoreOptions(RestoreOptions{Stopped: true}), &recovery.Plan{Services: &recovery.ServicePlan{Guards: guards, Model: model}}
-	p.Evidence.Contents.ClusterID, p.Evidence.Hosts = w.cluster, []recovery.HostNeeds{{Name: "n1", NodeID: "n1"}}
-	if all, err := Forecasts(w.Context(), w.host, p, o); err != nil || len(all) != 2 || !all[0].Restores || !all[1].Restores {
-		w.Errorf("got the forecasts %+v, %v", all, err)
-	}
-	for _, want := range []int{2, 0} {
-		r := w.open().newRestorer(w.Context(), o)
-		r.logins["n1"] = "unix:///"
-		if steps, _, err := r.afterRecovery(w.Context()); len(steps) != want || err != nil {
-			w.Fatalf("got the steps %v, want %d: %v", steps, want, err)
-		}
-	}
-	w.want(dir, photos)
-	w.want(w.nodes["n1"].VolumeDir("stopped"), photos)
 }
 
 func testEarlierBackups(w *world) {

@@ -42,6 +42,8 @@ type world struct {
 	// preferred is the node that gets the next task, if it may.
 	preferred string
 	steps     []string
+	// point is the time that a recovery returns to, or zero.
+	point time.Time
 }
 
 func newWorld(t *testing.T, nodes ...string) *world {
@@ -70,10 +72,6 @@ func (w *world) Workloads(context.Context) (workload.Swarm, error) {
 
 func (w *world) Has(context.Context, workload.Data) (bool, error) {
 	return false, errors.ErrUnsupported
-}
-
-func (w *world) JoinTokens(context.Context) (engine.JoinTokens, error) {
-	return engine.JoinTokens{}, errors.ErrUnsupported
 }
 
 func (w *world) RemoveNode(_ context.Context, id string, _ bool) error {
@@ -132,7 +130,7 @@ func (w *world) change(edit func()) {
 	var tasks []workload.Task
 	for _, t := range w.state.Tasks {
 		s, _ := find(w.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
-		if t.State != "running" || t.Slot > s.Replicas || !fits(s, t.NodeID) {
+		if t.State != "running" || t.Slot > s.Replicas || !fits(s, t.NodeID) || t.Restarts != s.Restarts {
 			if t.State, t.Desired = "shutdown", "shutdown"; t.NodeID != "" {
 				w.nodes[t.NodeID].Stop(t.ID)
 			}
@@ -154,7 +152,7 @@ func (w *world) change(edit func()) {
 
 func (w *world) startTask(s workload.Service, slot int, nodeID string) workload.Task {
 	now := time.Now()
-	t := workload.Task{ID: fmt.Sprint(s.Name, ".", slot, ".", now.UnixNano()), ServiceID: s.ID, Slot: slot, NodeID: nodeID, State: "pending", Desired: "running", Created: now}
+	t := workload.Task{ID: fmt.Sprint(s.Name, ".", slot, ".", now.UnixNano()), ServiceID: s.ID, Slot: slot, NodeID: nodeID, State: "pending", Desired: "running", Created: now, Restarts: s.Restarts}
 	if nodeID == "" {
 		return t
 	}

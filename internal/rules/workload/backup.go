@@ -26,6 +26,7 @@ const (
 
 	DumpMountsLabel  = DumpLabel + ".mounts"
 	DumpTimeoutLabel = DumpLabel + ".timeout"
+	IsolateLabel     = RestoreLabel + ".isolate"
 )
 
 // Method is how a backup gets a consistent copy.
@@ -51,6 +52,8 @@ type BackupPolicy struct {
 	MaxPause, DumpTimeout time.Duration
 	// Varies means that a backup is not compared with the previous one.
 	Varies bool
+	// Connected means that the service keeps its networks and ports while its dump is loaded.
+	Connected bool
 	// mounts and dumped are the subsets of all that the labels select. dumped may be empty.
 	mounts, dumped, all []Mount
 }
@@ -164,14 +167,20 @@ func (p *BackupPolicy) set(key, value string) (err error) {
 			err = errors.New("it must be a duration, such as 30m")
 		}
 	case CompareLabel:
-		on, ok := parseBool(value)
-		if p.Varies = !on; !ok {
-			err = errors.New("it must be true or false")
-		}
+		p.Varies, err = isOff(value)
+	case IsolateLabel:
+		p.Connected, err = isOff(value)
 	default:
-		err = errors.New("no such label exists: use mounts, dump, dump.mounts, dump.timeout, restore, pause or compare after " + BackupLabel)
+		err = errors.New("no such label exists: use mounts, dump, dump.mounts, dump.timeout, restore, restore.isolate, pause or compare after " + BackupLabel)
 	}
 	return err
+}
+
+func isOff(text string) (bool, error) {
+	if on, ok := parseBool(text); ok {
+		return !on, nil
+	}
+	return false, errors.New("it must be true or false")
 }
 
 func parseBool(text string) (value, ok bool) {

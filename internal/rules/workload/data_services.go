@@ -29,6 +29,19 @@ func (m *Model) DataServices() (all []DataService) {
 	return all
 }
 
+// Services returns all services, ordered by name.
+func (m *Model) Services() (all []Service) {
+	for _, s := range m.services {
+		all = append(all, s.Service)
+	}
+	return all
+}
+
+// IsReplicaData reports whether d belongs to a single replica, which Swarm may start on any node.
+func (s Service) IsReplicaData(d Data) bool {
+	return !s.Global && strings.Contains(s.MountOf(d).Source, ".Task.Slot")
+}
+
 // Nodes returns all nodes, ordered by name.
 func (m *Model) Nodes() (all []Node) {
 	for _, n := range m.nodes {

@@ -16,6 +16,8 @@ import (
 const (
 	// HeldLabel is the label of a held service. Its value is a Hold in JSON.
 	HeldLabel = "swarmdr.held"
+	// IsolatedLabel keeps the networks and the ports of a service for which Service.Isolated is set.
+	IsolatedLabel = "swarmdr.isolated"
 	// DataLabelPrefix begins the Hold.NodeLabel of each held service.
 	DataLabelPrefix = "swarmdr.data."
 	// DataLabelValue is the value of a Hold.NodeLabel.
@@ -119,9 +121,11 @@ func (h Hold) HasHome(nodeID string) bool {
 	return h.IsMissing(nodeID) || slices.ContainsFunc(slices.Collect(maps.Values(h.Slots)), func(ids []string) bool { return slices.Contains(ids, nodeID) })
 }
 
-// MoveHome records in a held service that a node replaces the one with the ID from. It needs the ID of
-// that node, and takes its host name if it has one.
-func (s *Service) MoveHome(from string, to Node) {
+// MoveHome is MoveHomeTo for a node whose host name is unchanged. from and to are node IDs.
+func (s *Service) MoveHome(from, to string) { s.MoveHomeTo(from, Node{ID: to}) }
+
+// MoveHomeTo records in a held service that a node replaces the one with the ID from.
+func (s *Service) MoveHomeTo(from string, to Node) {
 	h, held := s.Hold()
 	if !held || !h.HasHome(from) {
 		return
@@ -186,9 +190,32 @@ func (s *service) guard(homes []Home, hasData func(Home) bool) Guard {
 		}
 		if len(homes) > 1 && !s.Global {
 			g.Limit = max(g.Limit, h.Tasks)
+			g.addSlots(s.Service, h.NodeID, h.Data)
 		}
 	}
 	return g
+}
+
+func (h *Hold) addSlots(s Service, nodeID string, data []Data) {
+	for _, d := range data {
+		if s.IsReplicaData(d) && !strings.Contains(d.Source, "{{") && !slices.Contains(h.Slots[d.String()], nodeID) {
+			if h.Slots == nil {
+				h.Slots = map[string][]string{}
+			}
+			h.Slots[d.String()] = append(h.Slots[d.String()], nodeID)
+		}
+	}
+}
+
+// misplaced returns the data of a held service's task that is known to be on other nodes only.
+func (s *service) misplaced(hold Hold, t slot, expand func(source string, slot int, nodeID string) string) (Data, bool) {
+	for _, d := range s.data {
+		d.Source = expand(d.Source, t.Slot, t.NodeID)
+		if ids, known := hold.Slots[d.String()]; known && !slices.Contains(ids, t.NodeID) {
+			return d, true
+		}
+	}
+	return Data{}, false
 }
 
 // Unguarded returns a warning for each service that can start without its data in spite of

@@ -79,7 +79,7 @@ func (w *world) change(t *testing.T, verb string, args []string) {
 	case "found":
 		w.node(args[1]).Labels[workload.DataLabelPrefix+args[0]] = workload.DataLabelValue
 		if len(args) > 2 {
-			w.service(args[0]).MoveHome("id-"+args[2], workload.Node{ID: "id-" + args[1]})
+			w.service(args[0]).MoveHome("id-"+args[2], "id-"+args[1])
 		}
 	case "down":
 		w.node(args[0]).Ready = false

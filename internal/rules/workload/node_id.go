@@ -46,9 +46,19 @@ func operatorOn(constraint, key, value string) string {
 	return ""
 }
 
-// ReplacesLabel returns the label of a node that has replaced the node with this ID under another host
-// name. Its value is the old name. The old node's backups count as its own.
+// ReplacesLabel returns the label of a node that has replaced the node with this ID, if that had data or another
+// host name. Its value is the old name. The old node's backups count as its own.
 func ReplacesLabel(nodeID string) string { return "swarmdr.replaces." + nodeID }
+
+// HasReplaced reports whether the node has taken the place of one with this ID or this host name.
+func (n Node) HasReplaced(nodeID, hostname string) bool {
+	for key, name := range n.Labels {
+		if key == ReplacesLabel(nodeID) || name == hostname && strings.HasPrefix(key, ReplacesLabel("")) {
+			return true
+		}
+	}
+	return false
+}
 
 // PinnedByName returns the node.hostname constraints of the services, by service ID. It leaves out the
 // names that several nodes have, because the other nodes must keep matching.
@@ -113,4 +123,14 @@ func (s *Service) ChangeConstraints(changes ConstraintChanges) {
 	for i, c := range s.Constraints {
 		s.Constraints[i] = cmp.Or(changes[c], c)
 	}
+}
+
+// isReplaced reports whether one of these nodes has taken the place of the node with this ID.
+func (m *Model) isReplaced(id string, by map[string]bool) bool {
+	for other := range by {
+		if i, exists := m.byID[other]; exists && m.nodes[i].Labels[ReplacesLabel(id)] != "" {
+			return true
+		}
+	}
+	return false
 }

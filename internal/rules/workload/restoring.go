@@ -45,6 +45,23 @@ func (s *Service) BeginRestore(r Restoring) {
 	}
 }
 
+// CancelRestore records that a restore has failed without changing the data of its home.
+func (s *Service) CancelRestore(r Restoring) {
+	if h, held := s.Hold(); held {
+		h.Restoring = slices.DeleteFunc(h.Restoring, func(old Restoring) bool { return old.ID == r.ID })
+		h.Missing = slices.DeleteFunc(h.Missing, func(home Home) bool { return home.NodeID == r.From })
+		s.setHold(h)
+	}
+}
+
+// AddReplicaData records in a held service that a node has got the data of replicas.
+func (s *Service) AddReplicaData(nodeID string, data []Data) {
+	if h, held := s.Hold(); held && len(h.Slots) > 0 {
+		h.addSlots(*s, nodeID, data)
+		s.setHold(h)
+	}
+}
+
 // FinishRestore records that the node r.To has the data of the home r.From.
 func (s *Service) FinishRestore(r Restoring) {
 	if h, held := s.Hold(); held {
@@ -54,6 +71,6 @@ func (s *Service) FinishRestore(r Restoring) {
 		}
 		h.Restored[r.To] = r.Backup
 		s.setHold(h)
-		s.MoveHome(r.From, Node{ID: r.To})
+		s.MoveHome(r.From, r.To)
 	}
 }

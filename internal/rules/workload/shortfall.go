@@ -73,6 +73,9 @@ type Shortfall struct {
 	// Starting means that a task is starting. Waits means that no task can start until an operator
 	// acts.
 	Starting, Waits bool `json:"-"`
+	// Abandoned means that Swarm creates no further task, usually because of the restart policy. It is set only
+	// if an update would disturb no task that keeps running through a recovery.
+	Abandoned bool `json:"-"`
 }
 
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running]. A
@@ -95,8 +98,10 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		}
 		f.Expected = min(expected[s.ID], wanted)
 		switch _, held := s.Hold(); {
+		case held && m.explainMisplaced(s, &f):
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
+			f.Abandoned = !f.Waits && !s.Updating && replicas < f.Expected && (held || replicas == 0) && len(m.awaited(s))+len(m.absentNodes(s)) == 0
 		case held && s.Updating:
 			f.Starting, f.Reason = true, "An update is replacing its tasks."
 			f.Remedy = "Wait until the update has finished. `docker service ps " + s.Name + "` shows its progress."
@@ -106,6 +111,23 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		all = append(all, f)
 	}
 	return all
+}
+
+// explainMisplaced does not count the tasks that run without the data of their replica.
+func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
+	hold, _ := s.Hold()
+	if len(hold.Slots) == 0 {
+		return false
+	}
+	expand := m.expander(s)
+	for _, t := range s.slots {
+		if d, wrong := s.misplaced(hold, t, expand); wrong && t.State == "running" {
+			found, f.Running, f.Waits = true, max(f.Running-1, 0), true
+			f.Reason = fmt.Sprintf("Replica %d runs on %s, which does not have its %s.", t.Slot, m.nodeName(t.NodeID), d)
+			f.Remedy = "Copy that data to the node, or run `swarmdr volume restore " + s.Name + " --keep-old --kit FILE`."
+		}
+	}
+	return found
 }
 
 // countTasks sets f.Running and f.Starting, and f.Reason to the scheduler's error. It returns the

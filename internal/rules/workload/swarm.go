@@ -82,6 +82,10 @@ type Service struct {
 	HostPorts []string
 	// Updating means that the swarm is replacing the tasks, for an update or a rollback.
 	Updating bool
+	// Restarts counts the forced updates. Exposed means that it has a network or a published port, and Isolated that
+	// those are set aside. Only the Docker API supplies these three.
+	Restarts          uint64
+	Exposed, Isolated bool
 }
 
 // Task is one attempt to run a slot of a service.
@@ -95,6 +99,8 @@ type Task struct {
 	Error          string
 	// HasContainer means that the node created a container for the task.
 	HasContainer bool
+	// Restarts is the value that its service had.
+	Restarts uint64
 }
 
 // wanted reports whether the task should still be running.

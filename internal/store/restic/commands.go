@@ -149,6 +149,11 @@ func (r *Repository) Restore(ctx context.Context, id, only, dir string, verify b
 	return r.run(ctx, call{args: append(args, "--", id), reportsWritten: true})
 }
 
+// Probe checks that restic can read and decrypt the repository.
+func (r *Repository) Probe(ctx context.Context) error {
+	return r.run(ctx, call{args: []string{"cat", "--no-lock", "config"}})
+}
+
 // Dump writes the stream in a snapshot.
 func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
 	return r.run(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, DumpFile}, out: w, reportsWritten: true})

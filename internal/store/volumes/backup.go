@@ -62,6 +62,8 @@ type Backup struct {
 	// Labels are the service's labels for backups, without the commands. See EncryptCommands for those.
 	Labels   map[string]string `json:"labels,omitempty"`
 	Commands string            `json:"commands,omitempty"`
+	// Settings are those of the node. See EncryptSettings.
+	Settings string `json:"settings,omitempty"`
 	// Signer is the verifier of the manager that has signed the record.
 	Signer string `json:"signer"`
 	// Key is the password of the repository, in age's ASCII armor.
@@ -122,6 +124,9 @@ type Measurement struct {
 	// Files counts all but directories, and Size is the sum of their sizes in bytes.
 	Files int64 `json:"files,omitempty"`
 	Size  int64 `json:"size,omitempty"`
+	// Allocated is the disk space in bytes. Owner describes the top directory.
+	Allocated int64 `json:"allocated,omitempty"`
+	Owner     Owner `json:"owner,omitzero"`
 	// Changed counts the files and directories that have changed during a live copy.
 	Changed int64 `json:"changed,omitempty"`
 	// FileSystem identifies the file system, and Created is when Docker created the volume.
@@ -129,6 +134,13 @@ type Measurement struct {
 	Created    time.Time `json:"created,omitzero"`
 	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
 	Restore string `json:"restore,omitempty"`
+}
+
+// Owner is the owner and the mode of a directory.
+type Owner struct {
+	UID  uint32 `json:"uid"`
+	GID  uint32 `json:"gid"`
+	Mode uint32 `json:"mode"`
 }
 
 // HasFiles reports whether a restore writes files into the mount.

@@ -12,7 +12,7 @@ import (
 func TestForHome(t *testing.T) {
 	older := &Backup{Service: "db", NodeID: "n1", Hostname: "w1", Started: day}
 	newer := &Backup{Service: "db", NodeID: "n2", Hostname: "w1", Started: day.Add(time.Hour)}
-	newest := []*Backup{newer, older}
+	x := &Inventory{newest: map[string][]*Backup{"db": {newer, older}}}
 	for name, c := range map[string]struct {
 		id, hostname, otherHome string
 		want                    *Backup
@@ -24,7 +24,8 @@ func TestForHome(t *testing.T) {
 		"a host without a backup": {id: "n3", hostname: "w3"},
 	} {
 		home := workload.Home{NodeID: c.id, Hostname: c.hostname}
-		if got := forHome(newest, home, []workload.Home{home, {NodeID: c.otherHome}}); got != c.want {
+		s := &Service{DataService: workload.DataService{Service: workload.Service{Name: "db"}, Homes: []workload.Home{home, {NodeID: c.otherHome}}}}
+		if got := x.forHome(s, home); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -19,6 +19,7 @@ type Inventory struct {
 
 	// newest has the result of Index.Newest by service, with the newest and undamaged backups first.
 	newest map[string][]*Backup
+	nodes  []workload.Node
 }
 
 // Service is a service with local data. If its labels are gone or invalid, Policy comes from its newest
@@ -50,7 +51,7 @@ var ErrLabelsDropped = errors.New("it has backups, but no longer has their label
 
 // NewInventory takes the result of Index.Newest, or of several indexes.
 func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
-	x := &Inventory{Model: model, newest: map[string][]*Backup{}}
+	x := &Inventory{Model: model, newest: map[string][]*Backup{}, nodes: model.Nodes()}
 	isDamaged := map[bool]int{true: 1}
 	for _, b := range slices.SortedStableFunc(slices.Values(newest), func(a, b *Backup) int {
 		return cmp.Or(b.Started.Compare(a.Started), isDamaged[a.Damaged]-isDamaged[b.Damaged])
@@ -61,7 +62,7 @@ func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 		s := &Service{DataService: d}
 		x.Services = append(x.Services, s)
 		for _, home := range s.Homes {
-			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: forHome(x.newest[s.Name], home, s.Homes)})
+			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: x.forHome(s, home)})
 		}
 		if len(x.newest[s.Name]) > 0 && s.Policy == nil && !s.OptsOut() {
 			s.remember(x.newest[s.Name][0])
@@ -124,19 +125,26 @@ func (s *Service) remember(b *Backup) {
 	s.Policy, s.Remembered, s.Err = policy, policy != nil, cmp.Or(s.Err, ErrLabelsDropped)
 }
 
-// forHome chooses the newest backup of a home, or returns nil. A host that has rejoined under a new
-// node ID gets the backups of its host name, unless they belong to another home.
-func forHome(newest []*Backup, home workload.Home, homes []workload.Home) (found *Backup) {
-	for _, b := range newest {
+// forHome chooses the newest backup of a home, or returns nil. A host with a new node ID gets the backups of
+// the node that it follows, unless they belong to another home.
+func (x *Inventory) forHome(s *Service, home workload.Home) (found *Backup) {
+	for _, b := range x.newest[s.Name] {
 		switch {
 		case b.NodeID == home.NodeID:
 			return b
-		case b.Hostname != home.Hostname, slices.ContainsFunc(homes, func(h workload.Home) bool { return h.NodeID == b.NodeID }):
+		case !x.follows(home, b), slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == b.NodeID }):
 		case found == nil:
 			found = b
 		}
 	}
 	return found
+}
+
+// follows reports whether a home has the host name of a backup's node, or has replaced that node.
+func (x *Inventory) follows(home workload.Home, b *Backup) bool {
+	return home.Hostname == b.Hostname || slices.ContainsFunc(x.nodes, func(n workload.Node) bool {
+		return n.ID == home.NodeID && n.HasReplaced(b.NodeID, b.Hostname)
+	})
 }
 
 // LastGood returns b, or the backup that it was compared with if it is suspect. That may be nil.
@@ -168,14 +176,13 @@ func (x *Inventory) Newest(service string) (all []*Backup) {
 
 // addRecorded adds the data that backups know of, although no task uses it.
 func (x *Inventory) addRecorded(s *Service) {
-	nodes, newest := x.Model.Nodes(), x.Newest(s.Name)
-	for _, b := range newest {
+	for _, b := range x.Newest(s.Name) {
 		it := s.itemWith(b)
-		if it == nil && slices.ContainsFunc(s.Items, func(it *Item) bool { return it.Hostname == b.Hostname }) && !hasNode(nodes, b.NodeID) {
+		if it == nil && slices.ContainsFunc(s.Items, func(it *Item) bool { return x.IsPredecessor(b, it.Home) }) {
 			continue // the host has newer backups under another node ID
 		}
 		if it == nil {
-			if it = (&Item{Home: homeOf(b, nodes), Backup: b}); it.Awaited && len(s.Homes) > 0 {
+			if it = (&Item{Home: x.homeOf(b), Backup: b}); it.Awaited && len(s.Homes) > 0 {
 				continue // the host is lost, and the service runs elsewhere
 			}
 		}
@@ -217,11 +224,11 @@ func hasNode(nodes []workload.Node, id string) bool {
 
 // homeOf returns the node of a backup, which may have rejoined under another ID. It is Awaited if the
 // node is gone.
-func homeOf(b *Backup, nodes []workload.Node) workload.Home {
+func (x *Inventory) homeOf(b *Backup) workload.Home {
 	home := workload.Home{NodeID: b.NodeID, Hostname: b.Hostname, Awaited: true}
-	for _, n := range nodes {
-		if n.ID == b.NodeID || n.Hostname == b.Hostname && n.Ready && !hasNode(nodes, b.NodeID) {
-			home = workload.Home{NodeID: n.ID, Hostname: n.Name()}
+	for _, n := range x.nodes {
+		if own := (workload.Home{NodeID: n.ID, Hostname: n.Name()}); n.ID == b.NodeID || n.Ready && x.IsPredecessor(b, own) {
+			home = own
 		}
 	}
 	return home
@@ -270,7 +277,7 @@ func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
 func (x *Inventory) Add(s *Service, n workload.Node, d workload.Data) {
 	i := slices.IndexFunc(s.Items, func(it *Item) bool { return it.NodeID == n.ID })
 	home := workload.Home{NodeID: n.ID, Hostname: n.Name()}
-	b := forHome(x.newest[s.Name], home, s.Homes)
+	b := x.forHome(s, home)
 	if b != nil && x.isSuperseded(s, b, d) {
 		return
 	}
@@ -295,11 +302,11 @@ func (x *Inventory) Needs(b *Backup) bool {
 	s := x.Service(b.Service)
 	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
 	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool {
-		return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) || x.IsPredecessor(b, it.Hostname)
+		return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) || x.IsPredecessor(b, it.Home)
 	})
 }
 
-// IsPredecessor reports whether b is from a node that has left the swarm, and that had this host name.
-func (x *Inventory) IsPredecessor(b *Backup, hostname string) bool {
-	return b.Hostname == hostname && !hasNode(x.Model.Nodes(), b.NodeID)
+// IsPredecessor reports whether b is from a node that has left the swarm, and whose host name or place a home has.
+func (x *Inventory) IsPredecessor(b *Backup, home workload.Home) bool {
+	return x.follows(home, b) && !hasNode(x.nodes, b.NodeID)
 }

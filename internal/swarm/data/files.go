@@ -5,6 +5,7 @@ package data
 import (
 	"io/fs"
 	"path/filepath"
+	"slices"
 )
 
 // StagingName is the directory inside a mount into which a restore downloads.
@@ -16,8 +17,9 @@ const lostAndFound = "lost+found"
 func IsData(name string) bool { return name != StagingName && name != lostAndFound }
 
 // Exists reports whether a path is a file, or has one below it. Directories alone are no data, because
-// provisioning and Docker create them for their mounts. It returns fs.ErrNotExist for a missing path.
-func Exists(path string) (found bool, err error) {
+// provisioning and Docker create them for their mounts. Nor are the paths in except, which must have no
+// symbolic links. It returns fs.ErrNotExist for a missing path.
+func Exists(path string, except ...string) (found bool, err error) {
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return false, err
 	}
@@ -25,6 +27,9 @@ func Exists(path string) (found bool, err error) {
 		switch {
 		case err != nil:
 			return err
+		case slices.Contains(except, name) && e.IsDir():
+			return fs.SkipDir
+		case slices.Contains(except, name):
 		case !e.IsDir():
 			found = true
 			return fs.SkipAll

@@ -20,7 +20,7 @@ func TempDir(t *testing.T) string {
 }
 
 // WriteFile writes a file, and creates its directory.
-func WriteFile(t *testing.T, path, text string) {
+func WriteFile(t testing.TB, path, text string) {
 	t.Helper()
 	NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	NoError(t, os.WriteFile(path, []byte(text), 0o644))

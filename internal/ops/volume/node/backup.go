@@ -193,7 +193,7 @@ func (b *backup) measure(live time.Time) error {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
 		m := volumes.Measurement{
-			Files: t.files, Size: t.size, Changed: t.changed,
+			Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Owner: ownerOf(s.path),
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
 		}
 		for _, c := range b.copies {

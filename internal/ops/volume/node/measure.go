@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // totals describe a file or a directory with its contents.
@@ -41,6 +43,13 @@ func tally(path string, since time.Time) (t totals, err error) {
 		return nil
 	})
 	return t, err
+}
+
+// ownerOf returns the zero value for a path that does not exist.
+func ownerOf(path string) volumes.Owner {
+	var st unix.Stat_t
+	_ = unix.Stat(path, &st)
+	return volumes.Owner{UID: st.Uid, GID: st.Gid, Mode: st.Mode & 0o7777}
 }
 
 // device returns 0 for a path that does not exist.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
@@ -41,8 +43,8 @@ func pathExists(paths ...string) bool {
 }
 
 // hasData is false for a path that does not exist.
-func hasData(path string) (bool, error) {
-	has, err := data.Exists(path)
+func hasData(path string, except ...string) (bool, error) {
+	has, err := data.Exists(path, except...)
 	if errors.Is(err, fs.ErrNotExist) && !pathExists(path) {
 		return false, nil
 	}
@@ -115,18 +117,15 @@ func (t target) moveIntoPlace() error {
 	case err != nil:
 		return err
 	case t.File:
+		_ = unix.Rmdir(t.path) // Docker creates a directory for a missing file
 		if err := durable.Rename(from, t.path); err != nil {
 			return err
 		}
 		return durable.Remove(t.stagingDir())
 	}
-	info, statErr := os.Stat(from)
-	names, err := dataEntries(from, 0)
-	if err = errors.Join(err, statErr); err == nil {
-		err = copyAttributes(from, t.path)
-	}
+	info, err := os.Stat(from)
 	if err == nil {
-		err = durable.MoveEntries(from, t.path, names)
+		err = merge(from, t.path)
 	}
 	if err == nil {
 		err = durable.Remove(t.stagingDir())
@@ -135,6 +134,55 @@ func (t target) moveIntoPlace() error {
 		return err
 	}
 	return os.Chtimes(t.path, time.Time{}, info.ModTime())
+}
+
+// merge moves the contents of a directory into another one. The directories that are there already stay, because
+// they may be mount points, or have the data of other mounts.
+func merge(from, to string) error {
+	names, err := dataEntries(from, 0)
+	existing, readErr := dataEntries(to, 0)
+	if err = errors.Join(err, readErr, copyAttributes(from, to)); err != nil {
+		return err
+	}
+	slices.Sort(existing)
+	var rest []string
+	for _, name := range names {
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		if _, exists := slices.BinarySearch(existing, name); !exists || !isDir(source) || !isDir(target) {
+			if exists { // an empty directory for a file, or an interrupted copy
+				_ = os.Remove(target)
+			}
+			rest = append(rest, name)
+			continue
+		}
+		info, err := os.Stat(source)
+		if err == nil {
+			err = errors.Join(merge(source, target), os.Chtimes(target, time.Time{}, info.ModTime()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := durable.MoveEntries(from, to, rest); !errors.Is(err, syscall.EXDEV) {
+		return err
+	}
+	if out, err := exec.Command("cp", "-a", "--", from+"/.", to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy the files to the file system at %s: %w: %s", to, err, bytes.TrimSpace(out))
+	}
+	return durable.SyncFileSystem(to)
+}
+
+func isDir(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir()
+}
+
+// setOwner prepares an empty directory for a database that does not run as root.
+func (t target) setOwner() error {
+	if t.Owner == (volumes.Owner{}) { // an earlier version has written the record
+		return nil
+	}
+	return errors.Join(os.Chown(t.path, int(t.Owner.UID), int(t.Owner.GID)), unix.Chmod(t.path, t.Owner.Mode))
 }
 
 // copyAttributes copies the owner, the extended attributes and the mode of a directory.

@@ -44,10 +44,18 @@ const (
 	Clean Op = "clean"
 	// Forget removes restic snapshots from this host's repositories.
 	Forget Op = "forget"
+	// Inspect changes nothing, and needs no dockerd. It reports what would keep a restore of the mounts from working.
+	Inspect Op = "inspect"
+	// Fetch downloads the files for a Restore where no container can reach them, as far as there is such a place.
+	// Discard removes them.
+	Fetch   Op = "fetch"
+	Discard Op = "discard"
 	// Restore fills the mounts that are empty. For a dump, it leaves them empty.
 	Restore Op = "restore"
 	// Load waits for the task, and feeds the dump to its restore command.
 	Load Op = "load"
+	// AwaitExit waits until the service has no running container.
+	AwaitExit Op = "await-exit"
 )
 
 // Request is one operation. It contains secrets. A node refuses fields that it does not know.
@@ -83,6 +91,12 @@ type Request struct {
 	RestoreID string `json:"restore_id,omitempty"`
 	// KeepOld renames existing data, so that it can be replaced.
 	KeepOld bool `json:"keep_old,omitempty"`
+	// Except are the paths that other requests fill. Inside a mount, they are left as they are.
+	Except []workload.Data `json:"except,omitempty"`
+	// Isolated makes Load wait for a task that no client can reach.
+	Isolated bool `json:"isolated,omitempty"`
+	// DataRoot is dockerd's directory, for Inspect.
+	DataRoot string `json:"data_root,omitempty"`
 }
 
 // Mount is a volume or a bind mount. A backup needs only its Data.
@@ -104,6 +118,11 @@ type Result struct {
 	Verified []Location        `json:"verified,omitempty"`
 	Damage   []string          `json:"damage,omitempty"`
 	Commands map[string]string `json:"commands,omitempty"`
+	// Settings is as in volumes.Backup.
+	Settings string `json:"settings,omitempty"`
+	// Version and Obstacles are the result of Inspect.
+	Version   string    `json:"version,omitempty"`
+	Obstacles []Failure `json:"obstacles,omitempty"`
 	// Found and Tasks are the result of Survey.
 	Found []Found `json:"found,omitempty"`
 	Tasks []Task  `json:"tasks,omitempty"`
@@ -113,6 +132,8 @@ type Result struct {
 	Present []workload.Data `json:"present,omitempty"`
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`
+	// Untouched means that a restore has failed before any attempt changed a mount.
+	Untouched bool `json:"untouched,omitempty"`
 
 	Failure
 }
@@ -146,6 +167,9 @@ func newFailure(err error) Failure {
 	return f
 }
 
+// NoRestic is the Failure of a host without restic.
+var NoRestic = Failure{restic.ErrUnusable.Error() + ", but restic is not installed", "restic"}
+
 // Err returns nil for the zero Failure.
 func (f Failure) Err() error {
 	if f.Error == "" {
@@ -163,13 +187,15 @@ var (
 	ErrUnreadable = errors.New("restic cannot restore the backup")
 	// ErrAbsent means that a volume or a path does not exist.
 	ErrAbsent = errors.New("it does not exist")
+	// ErrNoSpace means that a restore would fill a file system.
+	ErrNoSpace = errors.New("not enough disk space")
 	// ErrBusy means that nothing was forgotten, because a backup is running.
 	ErrBusy = errors.New("another backup is using the repository")
 )
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
-	"absent": ErrAbsent, "busy": ErrBusy,
+	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace,
 }
 
 type remoteError struct {

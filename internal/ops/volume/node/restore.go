@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -23,7 +22,7 @@ import (
 
 // journal maps each path to the last restore that has taken it over. From then on, the path
 // contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
-// to where that restore keeps the earlier data.
+// to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
@@ -51,6 +50,8 @@ type target struct {
 	repeats bool
 	// emptied are the paths inside the mount that the dump or another mount fills.
 	emptied []string
+	// others are the paths of Request.Except inside the mount.
+	others []string
 }
 
 func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err error) {
@@ -77,10 +78,16 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	if err := w.checkAllowed(t.location); err != nil && w.Restricted && !m.Uncovered {
 		return t, err
 	}
+	for _, d := range w.Except {
+		if inner, err := resolve(d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
+			t.others, t.emptied = append(t.others, inner), append(t.emptied, inner[len(t.path)+1:])
+		}
+	}
+	t.prefetched = t.Snapshot != "" && j[t.prefetchDir()] == t.Snapshot && pathExists(t.prefetchDir())
 	if t.resumed = w.RestoreID != "" && j[t.path] == w.RestoreID && pathExists(t.path, t.stagingDir()); t.resumed || t.path == "" {
 		return t, nil
 	}
-	if t.present, err = hasData(t.path); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
+	if t.present, err = hasData(t.path, t.others...); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
 		err = fmt.Errorf("an interrupted restore has left data in %s: %w", t.path, ErrHasData)
 	} else if t.present && w.KeepOld && !m.Uncovered && isMountPoint(t.path) {
 		err = mountPointError(t.path)
@@ -133,34 +140,30 @@ func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
 	return nil, failed
 }
 
-func (w *worker) restore(ctx context.Context) error {
+// lockTargets begins a request that writes.
+func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, err error) {
 	if err := cmp.Or(w.hold(ctx, restoreLock, durable.LockFile), w.holdMounts(ctx, durable.LockFile)); err != nil {
-		return err
+		return nil, nil, err
 	}
-	j, err := w.readJournal()
+	if j, err = w.readJournal(); err != nil {
+		return nil, nil, err
+	}
+	targets, err = w.findTargets(ctx, j)
+	return targets, j, err
+}
+
+func (w *worker) restore(ctx context.Context) error {
+	targets, j, err := w.lockTargets(ctx)
 	if err != nil {
 		return err
 	}
-	targets, err := w.findTargets(ctx, j)
-	if err != nil {
-		return err
-	}
+	w.result.Untouched = !slices.ContainsFunc(targets, func(t target) bool { return t.resumed || j[w.oldKey(t)] != "" })
 	w.noteDump(targets)
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !w.KeepOld {
 		return fmt.Errorf("%s is not empty: %w", targets[i].Data, ErrHasData)
 	}
 	targets = nest(slices.DeleteFunc(targets, w.skips))
 	// The manager has stopped the tasks, but their containers may take a while to exit.
-	for i, t := range targets {
-		if !w.canPrefetch(t) {
-			continue
-		}
-		defer durable.Remove(t.prefetchDir()) //nolint:errcheck // it exists only after another error, and the next restore removes it
-		if err := w.download(ctx, t, t.prefetchDir()); err != nil {
-			return fmt.Errorf("restore %s: %w", t.Data, err)
-		}
-		targets[i].prefetched = true
-	}
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
 		return err
 	}
@@ -182,7 +185,7 @@ func (w *worker) noteDump(targets []target) {
 	for i, t := range targets {
 		targets[i].repeats = !t.Uncovered && volumes.IsLoadedInto(w.Method, parts, t.Data)
 		if t.Dumped != "" {
-			targets[i].emptied = []string{t.Dumped}
+			targets[i].emptied = append(t.emptied, t.Dumped)
 		}
 	}
 }
@@ -202,11 +205,14 @@ func nest(targets []target) []target {
 	return targets
 }
 
+// checkUnused also refuses a container that has mounted a path inside a target, which would keep the old directory.
 func checkUnused(containers []engine.Container, targets []target) error {
 	for _, c := range containers {
 		for _, t := range targets {
 			if slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
-				return m.Volume == t.Source || m.Path == t.Source || t.path != "" && m.Path == t.path
+				path, _ := resolve(m.Path) // it may be gone
+				isOthers := slices.ContainsFunc(t.others, func(other string) bool { return volumes.IsWithin(path, other) })
+				return m.Volume == t.Source || m.Path == t.Source || volumes.IsWithin(cmp.Or(path, m.Path), t.path) && !isOthers
 			}) {
 				return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
 			}
@@ -262,7 +268,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		}
 	}
 	// After an interrupted load, the directory has part of the dump, and whatever clients have written.
-	if has, err := hasData(t.path); err != nil {
+	if has, err := hasData(t.path, t.others...); err != nil {
 		return err
 	} else if has && !w.KeepOld && !t.resumed {
 		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), durable.Remove(t.stagingDir()))
@@ -271,12 +277,13 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 			return err
 		}
 	}
+	w.result.Untouched = false
 	j[t.path] = w.RestoreID
 	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
 		return err
 	}
 	if !t.HasFiles() {
-		return durable.Remove(t.stagingDir())
+		return errors.Join(durable.Remove(t.stagingDir()), t.setOwner())
 	}
 	w.step("moving %s into place", t.Data)
 	return t.moveIntoPlace()
@@ -285,6 +292,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 // keepOld continues an interrupted move, so that the old data stays together.
 func (w *worker) keepOld(t target, j journal) error {
 	old := j[w.oldKey(t)]
+	w.result.Untouched = false
 	if old == "" || t.resumed {
 		old = t.path + ".swarmdr-old-" + time.Now().UTC().Format("20060102T150405.000Z")
 		w.result.OldPaths = append(w.result.OldPaths, old)
@@ -297,45 +305,4 @@ func (w *worker) keepOld(t target, j journal) error {
 	}
 	w.step("moving the old data to %s", old)
 	return moveAside(t.path, old)
-}
-
-// load succeeds only if restic has delivered the whole dump, and the command has accepted it.
-func (w *worker) load(ctx context.Context) error {
-	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
-		return err
-	}
-	r, err := w.source(ctx)
-	if err != nil {
-		return err
-	}
-	var task engine.Container
-	err = w.awaitContainers(ctx, func(all []engine.Container) error {
-		i := slices.IndexFunc(all, func(c engine.Container) bool { return c.ServiceID == w.ServiceID && !c.Starting })
-		if i < 0 {
-			return errors.New("no task of the service is running and healthy")
-		}
-		task = all[i]
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	w.reportProgress(r, "loading the dump into "+task.Name)
-	ctx, cancel := context.WithCancelCause(ctx)
-	in, out := io.Pipe()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		if err := r.Dump(ctx, w.Snapshots[0], out); err != nil {
-			cancel(remoteError{err.Error(), ErrUnreadable})
-		}
-		_ = out.Close() // closing a pipe cannot fail
-	}()
-	if err := w.Engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
-		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
-	}
-	_ = in.Close()
-	<-done
-	defer cancel(nil)
-	return context.Cause(ctx)
 }

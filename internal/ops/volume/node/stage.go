@@ -4,20 +4,81 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// canPrefetch reports whether the files of t can be downloaded while its tasks are still stopping.
-// restic must not write inside the mount then, where a container could redirect it with a symbolic
-// link. Only Docker's own volumes have a place beside the mount that the container cannot reach.
-func (w *worker) canPrefetch(t target) bool {
-	return t.HasFiles() && t.path != "" && !t.resumed && !t.onHost && !t.File && !isMountPoint(t.path)
+// canPrefetch reports whether the files of t can be downloaded while its tasks run. restic must not write where
+// a container could redirect it with a symbolic link, so it needs a place beside the mount that none can reach.
+func (t target) canPrefetch(containers []engine.Container) bool {
+	parent := filepath.Dir(t.path)
+	isReachable := slices.ContainsFunc(containers, func(c engine.Container) bool {
+		return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
+			path, _ := resolve(m.Path) // it may be gone
+			return m.Writable && volumes.IsWithin(parent, path)
+		})
+	})
+	return t.HasFiles() && t.path != "" && !t.resumed && !t.File && !isMountPoint(t.path) && pathExists(parent) && !(t.onHost && isReachable)
+}
+
+// fetch changes no mount.
+func (w *worker) fetch(ctx context.Context) error {
+	targets, j, err := w.lockTargets(ctx)
+	if err != nil {
+		return err
+	}
+	containers, err := w.Engine.Containers(ctx)
+	if err != nil {
+		return err
+	}
+	targets = slices.DeleteFunc(targets, func(t target) bool { return w.skips(t) || t.prefetched })
+	if err := checkSpace(targets); err != nil {
+		return err
+	}
+	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
+		if !t.canPrefetch(containers) {
+			continue
+		}
+		if err := w.forgetPrefetched(t, j); err != nil {
+			return err
+		}
+		if err := w.download(ctx, t, t.prefetchDir()); err != nil {
+			return errors.Join(fmt.Errorf("restore %s: %w", t.Data, err), durable.Remove(t.prefetchDir()))
+		}
+		j[t.prefetchDir()] = t.Snapshot
+		if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *worker) discard(ctx context.Context) error {
+	targets, j, err := w.lockTargets(ctx)
+	for _, t := range targets {
+		if t.path != "" && !t.File {
+			err = errors.Join(err, w.forgetPrefetched(t, j), durable.Remove(t.prefetchDir()))
+		}
+	}
+	return err
+}
+
+// forgetPrefetched keeps a later, interrupted download from counting as complete.
+func (w *worker) forgetPrefetched(t target, j journal) error {
+	if j[t.prefetchDir()] == "" {
+		return nil
+	}
+	delete(j, t.prefetchDir())
+	return durable.WriteJSON(statePath(w.Host, journalFile), j)
 }
 
 func (t target) prefetchDir() string { return t.path + data.StagingName }
@@ -27,14 +88,10 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	if err := durable.Remove(t.stagingDir()); err != nil {
 		return err
 	}
-	var err error
-	if !t.prefetched {
-		err = w.download(ctx, t, t.stagingDir())
-	} else if durable.Rename(t.prefetchDir(), t.stagingDir()) != nil { // a project quota forbids the rename
-		err = errors.Join(durable.Remove(t.prefetchDir()), w.download(ctx, t, t.stagingDir()))
-	}
-	if err != nil {
-		return err
+	if !t.prefetched || durable.Rename(t.prefetchDir(), t.stagingDir()) != nil { // a project quota forbids the rename
+		if err := errors.Join(durable.Remove(t.prefetchDir()), w.download(ctx, t, t.stagingDir())); err != nil {
+			return err
+		}
 	}
 	dir, err := t.staged()
 	for _, name := range t.emptied {
@@ -66,7 +123,10 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
+	// Without a cache, restic makes a request for each directory. It has only encrypted metadata.
+	r.CacheDir = statePath(w.Host, "restore-cache")
+	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore removes it
+	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())

@@ -33,7 +33,7 @@ func (w *worker) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.result.Commands = map[string]string{}
+	w.result.Commands, w.result.Settings = map[string]string{}, volumes.EncryptSettings(w.ownSettings(), password)
 	for service, commands := range w.Commands {
 		w.result.Commands[service] = volumes.EncryptCommands(commands, password)
 	}

@@ -71,6 +71,10 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return w.survey(ctx)
 	case Clean:
 		return w.clean(ctx)
+	case Inspect:
+		return w.inspect(ctx)
+	case AwaitExit:
+		return w.awaitExit(ctx)
 	}
 	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err != nil {
 		return err
@@ -78,7 +82,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 	if w.Op == Check {
 		return w.check(ctx)
 	}
-	do := map[Op]func(context.Context) error{Backup: w.backUp, Verify: w.verify, Forget: w.forget, Restore: w.restore, Load: w.load}[w.Op]
+	do := map[Op]func(context.Context) error{
+		Backup: w.backUp, Verify: w.verify, Forget: w.forget, Fetch: w.fetch, Discard: w.discard, Restore: w.restore, Load: w.load,
+	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
 	}

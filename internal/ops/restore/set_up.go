@@ -1,0 +1,155 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/config/document"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// selectSetUp returns recovery.PlanOptions.SetUp. Other hosts need a login, and an agent on this host.
+func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
+	hasKit := t.Kit() != nil
+	hasAgent := setup.CanRunAgent() && hasKit || exists(t.host.Config.Agent.Socket)
+	return func(h recovery.MappedHost) bool {
+		return !o.NoSetup && (h.IsHere() && hasKit || !h.IsHere() && !h.Member && hasAgent && isSSH(t.urlOf(h)))
+	}
+}
+
+// setUp implements recovery.RunOptions.SetUp.
+func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.MappedHost, o Options, run RunOptions) error {
+	settings, err := t.settingsFor(ctx, &j.Plan, h, o)
+	if err != nil && !h.Worker { // a manager needs its own backups first
+		run.Progress(fmt.Sprintf("warning: the bind paths of %s are not restored: %v", h.Name, err))
+	} else if err != nil {
+		return err
+	}
+	switch {
+	case h.IsHere():
+		return run.SetUpHere(ctx, settings)
+	case h.Worker && settings == nil:
+		run.Progress(h.Name + " had no backups of data, so its host needs no setup")
+		return nil
+	}
+	input, err := json.Marshal(settings)
+	if err != nil {
+		return err
+	}
+	var result setup.Result
+	err = engine.RemoteSwarmdr(ctx, t.urlOf(h), input, &result, "setup", "--output", "json", "--node-settings", "-")
+	for _, text := range result.Warnings {
+		run.Progress(fmt.Sprintf("warning: %s: %s", h, text))
+	}
+	switch {
+	case errors.Is(err, engine.ErrNoSwarmdr) && t.Kit() == nil && !h.Worker: // it was optional for earlier releases
+		run.Progress(fmt.Sprintf("warning: %s makes no backups, because swarmdr is not installed there", h))
+		return nil
+	case err != nil && h.Worker && !o.ShareCredentials:
+		return fmt.Errorf("%w. %s", err, credentialsAdvice(h))
+	}
+	return err
+}
+
+func credentialsAdvice(h recovery.MappedHost) string {
+	return fmt.Sprintf("Run `swarmdr setup --store URL --credentials-file FILE` on %s with credentials of its own, or add --share-credentials to give it those of the managers", h)
+}
+
+// settingsFor returns nil if the old node had no backups of data. A worker gets its own old stores, or those of the
+// managers if they need no credentials or the user has asked for that.
+func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
+	s, err := t.data.SettingsOf(ctx, p, h.NodeID)
+	if err != nil || !h.Worker || !o.ShareCredentials && (s == nil || s.Stores != nil) {
+		return s, err
+	}
+	stores, err := t.managersStores()
+	if err != nil || stores == nil {
+		return s, err
+	}
+	if s == nil {
+		s = &volumes.NodeSettings{}
+	}
+	if o.ShareCredentials || len(stores.Files) == 0 {
+		s.Stores = stores
+	}
+	return s, nil
+}
+
+func (t *Target) managersStores() (*document.Shared, error) {
+	k := t.Kit()
+	if k == nil || k.Settings == nil {
+		text, err := textfile.Read(t.host.Options().ConfigPath())
+		if err != nil {
+			return nil, err
+		}
+		return document.ShareStores(text)
+	}
+	text, err := document.OnlyStores(k.Settings.Config)
+	if err != nil {
+		return nil, err
+	}
+	doc, err := document.Parse(text)
+	stores := &document.Shared{Config: text, Files: map[string][]byte{}}
+	if err == nil {
+		for _, f := range document.FileFields(doc.Root()) {
+			stores.Files[f.Path.Value] = k.Settings.Files[f.Path.Value]
+		}
+	}
+	return stores, err
+}
+
+// checkWorkerStores returns a note if the host of a worker could not continue its backups.
+func (t *Target) checkWorkerStores(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) []string {
+	s, err := t.settingsFor(ctx, p, h, o)
+	switch {
+	case o.ShareCredentials:
+		return []string{"as requested, this worker keeps the managers' credentials for the stores. With them it can delete all backups."}
+	case err == nil && s == nil:
+		return nil
+	case err == nil && s.Stores == nil:
+		err = errors.New("the backups do not have the credentials of " + h.Name)
+	case err == nil:
+		err = t.tryPrefix(ctx, s.Stores, volumes.HostPrefix(p.Evidence.Contents.ClusterID, h.Hostname))
+	}
+	if err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("it may be unable to make backups afterwards: %v. %s.", err, credentialsAdvice(h))}
+}
+
+// tryPrefix lists a prefix with the old worker's keys, which may be limited to its old host name.
+func (t *Target) tryPrefix(ctx context.Context, shared *document.Shared, prefix string) error {
+	ctx, cancel := context.WithTimeout(ctx, storesTimeout)
+	defer cancel()
+	stores, err := host.StoresOfSettings(shared.Config, shared.Files)
+	if err != nil {
+		return err
+	}
+	// A compromised worker must not make this host call another address.
+	isUnknown := func(c config.Store) bool {
+		return c.CredentialsFile == "" || !slices.ContainsFunc(t.host.StoreConfigs(), c.SameAs)
+	}
+	for _, c := range slices.DeleteFunc(stores, isUnknown) {
+		c.Proxy = ""
+		store, err := host.OpenStore(c)
+		if err != nil {
+			return err
+		}
+		for _, err := range store.List(ctx, prefix) {
+			if err != nil {
+				return fmt.Errorf("the old worker's credentials do not allow the prefix %s: %w", prefix, err)
+			}
+			break
+		}
+	}
+	return nil
+}

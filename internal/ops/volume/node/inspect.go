@@ -1,0 +1,96 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/config/document"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+const probeTimeout = 30 * time.Second
+
+// inspect reports each obstacle, and calls no dockerd.
+func (w *worker) inspect(ctx context.Context) (err error) {
+	w.result.Version = w.Host.Options().Version
+	note := func(err error) {
+		if err != nil {
+			w.result.Obstacles = append(w.result.Obstacles, newFailure(err))
+		}
+	}
+	var targets []target
+	for _, m := range w.Mounts {
+		t := target{Mount: m, location: location{path: m.Source}}
+		if m.Kind == workload.Volume {
+			t.path = filepath.Join(cmp.Or(w.DataRoot, "/var/lib/docker"), "volumes", m.Source)
+		}
+		targets = append(targets, t)
+	}
+	note(checkSpace(targets))
+	if w.Backend == nil {
+		return nil
+	}
+	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err == nil {
+		ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errors.New("it did not answer in time"))
+		defer cancel()
+		r := w.newRepository(w.Repository, w.Password)
+		r.Backend = *w.Backend
+		if err = r.Probe(ctx); err != nil {
+			err = remoteError{fmt.Sprintf("it cannot read the store %s: %v", w.Backend, err), ErrUnreadable}
+		}
+	}
+	note(err)
+	return nil
+}
+
+// checkSpace refuses if a file system has less free space than the targets on it need.
+func checkSpace(targets []target) (failed error) {
+	needed, dirs := map[uint64]int64{}, map[uint64]string{}
+	var devices []uint64
+	for _, t := range outermostTargets(targets) {
+		dir := t.path
+		for !pathExists(dir) {
+			dir = filepath.Dir(dir)
+		}
+		d := device(dir)
+		if dirs[d] == "" {
+			dirs[d], devices = dir, append(devices, d)
+		}
+		needed[d] += min(t.Size, cmp.Or(t.Allocated, t.Size)) // files may be sparse or compressed
+	}
+	for _, d := range devices {
+		if free, err := durable.Free(dirs[d]); err == nil && needed[d] > int64(free) {
+			failed = errors.Join(failed, fmt.Errorf("%w: the file system of %s has %s free, and the data needs %s", ErrNoSpace, dirs[d], units.Size(free), units.Size(needed[d])))
+		}
+	}
+	return failed
+}
+
+// outermostTargets leaves out the volumes that do not exist yet.
+func outermostTargets(targets []target) (outer []target) {
+	for _, t := range nest(append([]target(nil), targets...)) {
+		isInside := len(outer) > 0 && volumes.IsWithin(t.path, outer[len(outer)-1].path)
+		if t.path != "" && !isInside {
+			outer = append(outer, t)
+		}
+	}
+	return outer
+}
+
+// ownSettings leaves out the stores of a manager, because the kit has them.
+func (w *worker) ownSettings() volumes.NodeSettings {
+	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths}
+	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {
+		s.Stores, _ = document.ShareStores(text) // a recovery reports that they are missing
+	}
+	return s
+}

@@ -1,0 +1,222 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// fill is the part of a step that comes from one backup.
+type fill struct {
+	backup  *volumes.Backup
+	request node.Request
+}
+
+func (f *fill) fills(d workload.Data) bool {
+	return slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return m.Data == d && !m.Uncovered })
+}
+
+// prepare makes the requests of the steps, and has the nodes check them. It changes nothing. A step that cannot
+// succeed gets an error.
+func (r *restorer) prepare(ctx context.Context, steps []*Step) {
+	r.findRestored(ctx)
+	steps = pending(steps)
+	for _, step := range steps {
+		step.err = r.addFills(ctx, step, steps)
+	}
+	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
+		r.divide(onNode)
+		for _, step := range onNode {
+			step.err = r.check(ctx, step)
+		}
+	})
+}
+
+func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
+	s, b := step.service, step.Backup
+	wanted := step.home.Data
+	if s.Policy != nil {
+		wanted = s.Policy.Choose(wanted)
+	}
+	step.fills = []*fill{{backup: b}}
+	for _, d := range step.data(all) {
+		from := r.sourceOf(step, d, all)
+		part, covered := from.Part(d)
+		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
+		if !covered && (!slices.Contains(wanted, d) || wasLeftOut) {
+			continue
+		}
+		f, found := find(step.fills, func(f *fill) bool { return f.backup.Name() == from.Name() })
+		if !found {
+			f = &fill{backup: from}
+			step.fills = append(step.fills, f)
+		}
+		f.request.Mounts = append(f.request.Mounts, node.Mount{Part: part, Options: s.MountOf(d).Options, Uncovered: !covered})
+		step.Copies = step.Copies || covered && !slices.Contains(itemOf(s, step.home).Data, d)
+	}
+	if err := checkService(step); err != nil {
+		return err
+	}
+	for _, f := range step.fills {
+		if err := r.setSource(ctx, step, f); err != nil {
+			return err
+		}
+	}
+	if request := &step.fills[0].request; b.Dump != "" {
+		step.Isolates = (s.Exposed || s.Isolated) && (s.Policy == nil || !s.Policy.Connected)
+		request.Isolated = step.Isolates
+		request.Command, err = restoreCommand(s, step, request.Password)
+	}
+	return err
+}
+
+// data returns what the node of a step needs. Swarm may start a replica on any node of the restore, so each
+// gets the files of all these replicas.
+func (s *Step) data(all []*Step) []workload.Data {
+	needed := slices.Clone(itemOf(s.service, s.home).Data)
+	for _, other := range all {
+		for _, d := range other.home.Data {
+			if other.service == s.service && !s.isDump() && s.service.IsReplicaData(d) && !slices.Contains(needed, d) {
+				needed = append(needed, d)
+			}
+		}
+	}
+	return needed
+}
+
+// sourceOf returns the backup of the node on which a replica has last used its data.
+func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.Backup {
+	usedUntil := func(b *volumes.Backup) time.Time {
+		if p, found := b.Part(d); p.Idle || !found || !p.HasFiles() {
+			return p.UsedUntil
+		}
+		return b.Started
+	}
+	best := step.Backup
+	for _, other := range all {
+		isCandidate := other.service == step.service && !step.isDump() && !other.isDump() && step.service.IsReplicaData(d) && other.Backup.Covers(d)
+		if isCandidate && (!best.Covers(d) || usedUntil(other.Backup).After(usedUntil(best))) {
+			best = other.Backup
+		}
+	}
+	return best
+}
+
+// setSource completes the request of a fill for its backup.
+func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	b, request := f.backup, &f.request
+	request.ServiceID, request.Method, request.Timeout = step.service.ID, b.Method, r.Wait
+	request.Repository, request.Snapshots, request.RestoreID, request.KeepOld = b.Repository, b.SnapshotIDs(), step.restoring.ID, r.KeepOld
+	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
+		return err
+	}
+	if _, isRoot := r.logins[step.node.ID]; isRoot { // an agent uses its own credentials
+		backend, err := host.ResticBackend(b.Store)
+		if err != nil {
+			return err
+		}
+		request.Backend = &backend
+	}
+	return checkStored(ctx, b)
+}
+
+// divide gives each volume and path of a node to one step: the one that loads a dump into it, or else the one with
+// the newest backup. A step leaves the paths of other steps alone, also inside its own.
+func (r *restorer) divide(steps []*Step) {
+	var taken []workload.Data
+	for _, b := range r.restored[steps[0].node.ID] {
+		for _, p := range b.Parts {
+			taken = append(taken, p.Data)
+		}
+	}
+	owners := map[workload.Data]*Step{}
+	for _, step := range slices.SortedStableFunc(slices.Values(steps), func(a, b *Step) int { return a.Backup.Started.Compare(b.Backup.Started) }) {
+		for _, f := range step.fills {
+			for _, m := range f.request.Mounts {
+				if old := owners[m.Data]; !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || !old.loads(m.Data) || step.loads(m.Data)) {
+					owners[m.Data] = step
+				}
+			}
+		}
+	}
+	taken = slices.AppendSeq(taken, maps.Keys(owners))
+	for _, step := range steps {
+		isOthers := func(d workload.Data) bool { return owners[d] != step && slices.Contains(taken, d) }
+		for _, f := range step.fills {
+			f.request.Mounts = slices.DeleteFunc(f.request.Mounts, func(m node.Mount) bool {
+				return isOthers(m.Data) || m.Uncovered && slices.ContainsFunc(taken, func(d workload.Data) bool { return contains(d, m.Data) })
+			})
+			f.request.Except = slices.DeleteFunc(slices.Clone(taken), func(d workload.Data) bool { return d.Kind != workload.Bind || !isOthers(d) })
+			slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
+		}
+	}
+}
+
+func (s *Step) loads(d workload.Data) bool {
+	return volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
+}
+
+// ErrIncomplete means that a service needs data that is neither in its backup nor on the node.
+var ErrIncomplete = errors.New("it is neither in the backup nor on the node")
+
+// check refuses a restore that would leave the service without some data, or would do nothing.
+func (r *restorer) check(ctx context.Context, step *Step) error {
+	var covered, blocked []workload.Data
+	for _, f := range step.fills {
+		request := f.request
+		request.Op, request.Password, request.Command = node.Check, "", nil
+		result, err := r.call(ctx, step.node, request, func(string) {})
+		if err != nil {
+			return err
+		}
+		for _, m := range request.Mounts {
+			switch present := slices.Contains(result.Present, m.Data); {
+			case m.Uncovered && !present:
+				return fmt.Errorf("the service needs %s, but %w", m.Data, ErrIncomplete)
+			case m.Uncovered:
+			case present:
+				step.Present = append(step.Present, m.Data)
+				fallthrough
+			default:
+				covered = append(covered, m.Data)
+			}
+		}
+	}
+	if !r.KeepOld {
+		blocked = step.Present
+	}
+	if d, found := find(blocked, func(d workload.Data) bool { return len(blocked) == len(covered) || step.loads(d) }); found {
+		return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
+	}
+	return nil
+}
+
+// restoreCommand prefers the label, because the user may have corrected it since the backup.
+func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
+	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
+		return s.Policy.Restore, nil
+	}
+	if s.Err != nil && !errors.Is(s.Err, volumes.ErrLabelsDropped) {
+		return nil, s.Err
+	}
+	commands, err := volumes.DecryptCommands(step.Backup.Commands, password)
+	if err != nil {
+		return nil, fmt.Errorf("backup %s is a dump, but %w", step.Backup.Name(), err)
+	}
+	if s.Remembered { // a new host could not decrypt the commands for its own backups
+		step.labels = maps.Collect(maps.All(step.Backup.Labels))
+		step.labels[workload.DumpLabel], step.labels[workload.RestoreLabel] = commands.Dump, commands.Restore
+	}
+	return workload.ParseCommand(commands.Restore)
+}

@@ -1,0 +1,85 @@
+package volume
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Inspection returns a function that asks a host whether it can restore these forecasts, which may be none. The
+// function needs no dockerd, and may run concurrently with others. dockerHost is local, or an ssh:// URL.
+func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, restores []Forecast) (func() (node.Result, error), error) {
+	request := node.Request{Op: node.Inspect, DataRoot: dataRoot}
+	for _, f := range restores {
+		for _, p := range f.Backup.Parts {
+			if !slices.Contains(f.Kept, p.Data) {
+				request.Mounts = append(request.Mounts, node.Mount{Part: p})
+			}
+		}
+	}
+	if len(restores) > 0 {
+		b := restores[0].Backup
+		backend, err := host.ResticBackend(b.Store)
+		if err == nil {
+			request.Password, err = r.password(ctx, r.Host, r.index, b)
+		}
+		if err != nil {
+			return nil, err
+		}
+		request.Repository, request.Backend = b.Repository, &backend
+	}
+	text, err := json.Marshal(request)
+	return func() (node.Result, error) {
+		result, err := callAsRoot(ctx, r.Host, dockerHost, text, func(string) {})
+		if err != nil {
+			return node.Result{}, err
+		}
+		return node.ParseResult(result)
+	}, err
+}
+
+// SettingsOf returns the settings that a node had at its last backup of data, or nil if it has none. For a record
+// without settings, it returns the paths in the backups.
+func (r *Recovery) SettingsOf(ctx context.Context, p *recovery.Plan, nodeID string) (*volumes.NodeSettings, error) {
+	e := &p.Evidence
+	identities, err := r.Host.Identities(r.Identities)
+	if err != nil || identities == nil || p.Services == nil {
+		return nil, err
+	}
+	if r.index == nil {
+		if r.index, err = ReadIndex(ctx, r.Host, e.Contents.ClusterID); err != nil {
+			return nil, err
+		}
+	}
+	all, err := r.index.Newest(ctx, "", r.Point(e))
+	isOwn := func(b *volumes.Backup) bool { // a host that has made no backup yet has those of its predecessor
+		return b.NodeID == nodeID || slices.ContainsFunc(p.Services.Restores, func(r recovery.DataBackup) bool { return r.NodeID == nodeID && r.Name == b.Name() })
+	}
+	own := slices.DeleteFunc(all, func(b *volumes.Backup) bool { return !isOwn(b) })
+	if err != nil || len(own) == 0 {
+		return nil, err
+	}
+	newest := slices.MaxFunc(own, func(a, b *volumes.Backup) int { return a.Started.Compare(b.Started) })
+	if newest.Settings != "" {
+		password, err := r.password(ctx, r.Host, r.index, newest)
+		if err != nil {
+			return nil, err
+		}
+		return volumes.DecryptSettings(newest.Settings, password)
+	}
+	s := &volumes.NodeSettings{}
+	for _, b := range own {
+		for _, part := range b.Parts {
+			if part.Kind == workload.Bind && !slices.Contains(s.BindPaths, part.Source) {
+				s.BindPaths = append(s.BindPaths, part.Source)
+			}
+		}
+	}
+	return s, nil
+}

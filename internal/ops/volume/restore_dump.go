@@ -1,0 +1,102 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+// loadDumps loads the dumps of one service. An isolated task is then replaced by one with the networks and the
+// ports of the service.
+func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
+	s, isolated := steps[0].service, steps[0].Isolates
+	eachGroup(steps, nodeOf, func(onNode []*Step) {
+		step := onNode[0]
+		if step.err = r.loadFromAnyStore(ctx, step); step.err != nil && isolated {
+			step.err = fmt.Errorf("%w. If the restore command needs a network, set the label %s=false", step.err, workload.IsolateLabel)
+		}
+		if step.err != nil || isolated { // a half-loaded database must not serve
+			step.err = errors.Join(step.err, data.Forbid(context.WithoutCancel(ctx), r.editor, step.node.ID, step.label))
+		}
+		if step.err == nil && isolated { // an update may start the new task before it stops the old one
+			step.report("connecting the service to its networks")
+			_, step.err = r.ask(ctx, step, step.fills[0], node.AwaitExit)
+		}
+	})
+	if isolated {
+		fail(steps, r.renewTasks(ctx, s, false))
+		r.awaitRenewal(ctx, s)
+	}
+	for _, step := range pending(steps) {
+		step.err = r.finish(ctx, step)
+	}
+}
+
+// loadFromAnyStore empties the mounts again before it tries another copy.
+func (r *restorer) loadFromAnyStore(ctx context.Context, step *Step) error {
+	f := step.fills[0]
+	err := r.load(ctx, step)
+	if !errors.Is(err, node.ErrUnreadable) {
+		return err
+	}
+	for _, b := range r.otherCopies(ctx, f.backup) {
+		if err = errors.Join(r.switchTo(ctx, step, f, b, err), data.Forbid(ctx, r.editor, step.node.ID, step.label)); err == nil {
+			err = r.fillMounts(ctx, step)
+		}
+		step.untouched = false
+		if err == nil {
+			err = r.load(ctx, step)
+		}
+		if !errors.Is(err, node.ErrUnreadable) {
+			break
+		}
+	}
+	return err
+}
+
+func (r *restorer) load(ctx context.Context, step *Step) error {
+	r.awaitRenewal(ctx, step.service)
+	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
+		return err
+	}
+	if err := r.editor.EditService(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
+		return err
+	}
+	_, err := r.ask(ctx, step, step.fills[0], node.Load)
+	return err
+}
+
+// renewTasks gives a service new tasks even if its restart policy allows none, unless that would disturb other
+// replicas without need.
+func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated bool) error {
+	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+		if isolated != s.Isolated || s.Replicas == 1 {
+			s.Restarts++
+		}
+		s.Isolated = isolated
+	})
+}
+
+// renewalTimeout applies to a service with several pending tasks, which Swarm replaces only one by one.
+const renewalTimeout = 10 * time.Second
+
+// awaitRenewal waits until no task from before renewTasks is waiting for a node.
+func (r *restorer) awaitRenewal(ctx context.Context, s *volumes.Service) {
+	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
+	defer cancel()
+	_ = await.Until(ctx, 100*time.Millisecond, func() (bool, error) { // the node loads a dump only into an isolated task
+		now, err := r.editor.Workloads(ctx)
+		service, _ := find(now.Services, func(other workload.Service) bool { return other.ID == s.ID })
+		return !slices.ContainsFunc(now.Tasks, func(t workload.Task) bool {
+			return t.ServiceID == s.ID && t.NodeID == "" && t.Desired != "shutdown" && t.Restarts != service.Restarts
+		}), err
+	})
+}

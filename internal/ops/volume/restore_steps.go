@@ -1,0 +1,273 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
+)
+
+// carryOut restores the data of any number of services, and leaves each step done or with an error. The nodes
+// work concurrently. The dumps come last, because their tasks may need another service, such as a registry.
+func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
+	r.steps = pending(steps)
+	for _, own := range groupBy(r.steps, serviceOf) {
+		if err := r.begin(ctx, own); err != nil {
+			fail(own, fmt.Errorf("hold the service: %w", err))
+		}
+	}
+	eachGroup(pending(r.steps), nodeOf, func(onNode []*Step) {
+		for _, step := range onNode {
+			step.err = r.fillMounts(ctx, step)
+		}
+		r.finishFiles(ctx, onNode, false)
+	})
+	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
+	r.finishFiles(ctx, r.steps, true)
+	for _, step := range r.steps {
+		if step.Done {
+			step.err = r.allowSharers(ctx, step)
+		} else if step.untouched && ctx.Err() == nil {
+			step.err = errors.Join(step.err, r.cancel(ctx, step))
+		}
+	}
+}
+
+func serviceOf(s *Step) string { return s.Service }
+func nodeOf(s *Step) string    { return s.node.ID }
+
+// pending returns the steps that are not done and have not failed.
+func pending(steps []*Step) []*Step {
+	return slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return s.Done || s.err != nil })
+}
+
+func fail(steps []*Step, err error) {
+	for _, s := range steps {
+		s.err = errors.Join(s.err, err)
+	}
+}
+
+func groupBy(steps []*Step, key func(*Step) string) (groups [][]*Step) {
+	for _, s := range steps {
+		if i := slices.IndexFunc(groups, func(g []*Step) bool { return key(g[0]) == key(s) }); i >= 0 {
+			groups[i] = append(groups[i], s)
+		} else {
+			groups = append(groups, []*Step{s})
+		}
+	}
+	return groups
+}
+
+func eachGroup(steps []*Step, key func(*Step) string, work func([]*Step)) {
+	var wg sync.WaitGroup
+	for _, group := range groupBy(steps, key) {
+		wg.Go(func() { work(group) })
+	}
+	wg.Wait()
+}
+
+// hold keeps a service from running on the node of a home. edit is applied together with the hold.
+func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
+	hold, held, err := r.manager.Hold(ctx, s.ID)
+	if err != nil {
+		return "", err
+	}
+	guard := s.NewGuard()
+	labels := guard
+	labels.Missing = []workload.Home{home}
+	if held {
+		labels.NodeLabel, labels.Present = hold.NodeLabel, nil
+	}
+	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
+		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+			if _, held := s.Hold(); !held {
+				guard.Apply(s)
+			}
+			s.AwaitData(home)
+			edit(s)
+		})
+	})
+}
+
+// begin records all steps of a service in one update, so that an interrupted restore leaves out none of their nodes.
+func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
+	for _, step := range steps {
+		step.report("holding the service")
+		step.label, err = r.hold(ctx, step.service, step.home, func(s *workload.Service) {
+			for _, step := range steps {
+				s.AwaitData(step.home)
+				s.BeginRestore(step.restoring)
+			}
+		})
+		if err == nil {
+			err = data.Forbid(ctx, r.editor, step.node.ID, step.label)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if i := slices.IndexFunc(steps, (*Step).isDump); i >= 0 {
+		return r.renewTasks(ctx, steps[i].service, steps[i].Isolates)
+	}
+	return nil
+}
+
+// prefetch downloads the files for the tasks that a restore will stop. After an error, it removes them again.
+func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
+	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops })
+	eachGroup(running, nodeOf, func(onNode []*Step) {
+		for _, step := range onNode {
+			for _, f := range step.fills {
+				if step.err == nil && len(f.request.Mounts) > 0 {
+					_, step.err = r.ask(ctx, step, f, node.Fetch)
+				}
+			}
+		}
+	})
+	failed := errorOf(running)
+	for _, step := range running {
+		if failed != nil {
+			r.discard(ctx, step)
+		}
+	}
+	return failed
+}
+
+func (r *restorer) discard(ctx context.Context, step *Step) {
+	for _, f := range step.fills {
+		_, _ = r.ask(context.WithoutCancel(ctx), step, f, node.Discard) // the next restore replaces what is left
+	}
+}
+
+func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
+	if err := r.editSharers(ctx, step, (*workload.Service).BeginRestore); err != nil {
+		return err
+	}
+	for i, f := range step.fills {
+		if len(f.request.Mounts) == 0 {
+			continue
+		}
+		result, err := r.ask(ctx, step, f, node.Restore)
+		step.OldPaths = append(step.OldPaths, result.OldPaths...)
+		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !r.KeepOld && err == nil {
+			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
+		}
+		if err != nil {
+			step.untouched = i == 0 && result.Untouched && step.Stops
+			return err
+		}
+	}
+	return nil
+}
+
+// ask tries the backup's copies in the other stores if restic cannot read the first.
+func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (result node.Result, err error) {
+	try := func() error {
+		request := f.request
+		request.Op = op
+		result, err = r.call(ctx, step.node, request, step.report)
+		return err
+	}
+	if !errors.Is(try(), node.ErrUnreadable) || op == node.Load {
+		return result, err
+	}
+	for _, b := range r.otherCopies(ctx, f.backup) {
+		if r.switchTo(ctx, step, f, b, err) != nil || !errors.Is(try(), node.ErrUnreadable) {
+			break
+		}
+	}
+	return result, err
+}
+
+func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	all, _ := r.index.All(ctx, b.Service) // the first error is more useful
+	return slices.DeleteFunc(all, func(other *volumes.Backup) bool {
+		return other.Name() != b.Name() || other.Store.URL() == b.Store.URL()
+	})
+}
+
+func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {
+	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
+	f.backup = b
+	for i, m := range f.request.Mounts {
+		f.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
+	}
+	return r.setSource(ctx, step, f)
+}
+
+// finishFiles ends the steps without a dump whose data is complete. Unless isLast, it leaves those that share
+// data with a dump.
+func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) {
+	for _, step := range pending(steps) {
+		needs := slices.DeleteFunc(slices.Clone(steps), func(other *Step) bool {
+			return other == step || other.node.ID != step.node.ID || !other.overlaps(step.home.Data)
+		})
+		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
+			// Whether to use the backup of this service instead is for the operator to decide.
+			step.err = fmt.Errorf("it shares data with service %s, whose restore has failed", other.Service)
+		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {
+			step.err = r.finish(ctx, step)
+		}
+	}
+}
+
+// finish lets the service start on the node of a step.
+func (r *restorer) finish(ctx context.Context, step *Step) error {
+	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
+		return err
+	}
+	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
+		return err
+	}
+	var placed []workload.Data
+	for _, f := range step.fills {
+		for _, m := range f.request.Mounts {
+			if !m.Uncovered && (r.KeepOld || !slices.Contains(step.Present, m.Data)) {
+				placed = append(placed, m.Data)
+			}
+		}
+	}
+	err := r.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
+		if step.labels != nil {
+			*s = s.WithBackupLabels(step.labels)
+		}
+		s.FinishRestore(step.restoring)
+		s.AddReplicaData(step.node.ID, placed)
+		s.Reschedule()
+	})
+	step.Done = err == nil
+	return err
+}
+
+// cancel lets a service that was running return to its old data.
+func (r *restorer) cancel(ctx context.Context, step *Step) error {
+	step.report("starting the service on its old data again")
+	r.discard(ctx, step)
+	err := errors.Join(r.editSharers(ctx, step, (*workload.Service).CancelRestore), r.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
+		s.CancelRestore(step.restoring)
+		s.Isolated = false
+	}))
+	if err == nil {
+		err = data.Allow(ctx, r.editor, step.home.NodeID, step.label)
+	}
+	step.canceled = err == nil
+	return err
+}
+
+// errorOf names the service and the node of each failure.
+func errorOf(steps []*Step) (failed error) {
+	for _, s := range steps {
+		if s.err != nil {
+			failed = errors.Join(failed, fmt.Errorf("restore %s: %w", describe(s.Service, s.Hostname), s.err))
+		}
+	}
+	return failed
+}

@@ -1,0 +1,80 @@
+package recover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// DataRestorer has the backups of the services' local data. Its types are internal, so only types of this
+// module implement it.
+type DataRestorer interface {
+	// Choose returns a backup for each service and node that has one. It changes nothing.
+	Choose(ctx context.Context, e *Evidence, services *workload.Model) ([]DataBackup, error)
+	// Restore carries out Services.Restores of the plan, and can be repeated. nodeIDs maps the old nodes to
+	// those that have their places now. The services are held, and a service whose restore fails stays so.
+	Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error)
+}
+
+// DataBackup is the backup of one service's data on one node.
+type DataBackup struct {
+	Service string `json:"service"`
+	NodeID  string `json:"node_id"`
+	// Name identifies the backup, and Started is the time of its data.
+	Name    string    `json:"name"`
+	Started time.Time `json:"started"`
+	// Stopped means that the service has no task.
+	Stopped bool `json:"stopped,omitempty"`
+}
+
+var (
+	restoreDataStep = Step{Kind: StepRestoreData, Text: "restore the data of the services from their backups"}
+	servicesStep    = Step{Kind: StepServices, Text: "check that the services run as before, and release those that have their data"}
+)
+
+// planData chooses the backups of the data that is missing.
+func (p *Plan) planData() {
+	if err := p.Evidence.backupsErr; err != nil {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the backups of the volumes cannot be read, so their services may stay held: %v", err))
+	}
+	p.Services.Restores = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
+		h, isMapped := p.HostOf(b.NodeID)
+		if b.Stopped { // only its host can tell whether it has the data
+			return !p.removes(b.NodeID) && (!isMapped || h.IsHere() && p.Evidence.Snapshot == nil)
+		}
+		return !isMapped || !slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == b.Service && g.IsMissing(b.NodeID) })
+	})
+	if len(p.Services.Restores) > 0 {
+		p.Steps = append(p.Steps, restoreDataStep)
+	}
+}
+
+// appendMapping makes a token cover the hosts that replace workers, and the backups that the hosts would get.
+// It does not matter which data is missing, so that the operator can copy some before the run. It adds nothing
+// if there are neither, so the tokens of earlier releases stay valid.
+func (p *Plan) appendMapping(facts []any) []any {
+	for _, w := range p.Evidence.NewWorkers {
+		facts = append(facts, w.NodeID, w.Host)
+	}
+	for _, b := range p.Evidence.backups {
+		if _, isMapped := p.HostOf(b.NodeID); isMapped {
+			facts = append(facts, b.NodeID, b.Name)
+		}
+	}
+	return facts
+}
+
+// isTokenWithoutMapping reports whether an earlier release, whose token covered neither workers nor data, began
+// this plan here.
+func isTokenWithoutMapping(given string, p Plan, stateDir string) bool {
+	j, err := OpenJournal(stateDir)
+	if err != nil || j.Plan.Token != given || j.Plan.Mapping != nil {
+		return false
+	}
+	p.Evidence.NewWorkers, p.Evidence.backups = nil, nil
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Kind == StepReplaceWorker })
+	return token(&p) == given || isOldToken(given, p, stateDir) || isTokenWithoutOrigin(given, p, stateDir)
+}

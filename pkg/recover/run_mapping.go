@@ -1,0 +1,208 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// joinedHost is a host of the mapping that is in the swarm now.
+type joinedHost struct {
+	MappedHost
+	named NamedDaemon
+	now   Status
+}
+
+// joinedHosts leaves out the workers that could not be joined.
+func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
+	for _, h := range r.plan().Mapping {
+		if r.journal.hasFailed(StepReplaceWorker, h) {
+			continue
+		}
+		d, err := r.mappedDaemon(h)
+		if err != nil {
+			return nil, err
+		}
+		st, err := awaitNodeID(ctx, h.String(), d.Daemon)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, joinedHost{h, d, st})
+	}
+	return all, nil
+}
+
+func (r *run) mappedDaemon(h MappedHost) (NamedDaemon, error) {
+	d := r.o.Gather.daemonOf(h)
+	if d.Daemon == nil || h.Worker && d.Host != h.Host {
+		return d, fmt.Errorf("the plan has the host %s for %s, but that is %w", h.Host, h.Option, ErrNotSpecified)
+	}
+	return d, nil
+}
+
+// replaceWorker leaves a failure to the operator, because the rest of the swarm needs its data too.
+func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
+	h, _ := r.plan().HostOf(nodeID)
+	d, err := r.mappedDaemon(h)
+	if err != nil {
+		return err
+	}
+	if r.journal.hasFailed(StepReplaceWorker, h) {
+		r.late = append(r.late, nodeID)
+	}
+	d.Name = h.Name
+	_, err = r.members().replaceWorker(ctx, nodeID, d)
+	return r.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
+}
+
+func (r *run) renameHosts(ctx context.Context) error {
+	hosts, err := r.joinedHosts(ctx)
+	if err != nil {
+		return err
+	}
+	names := map[string]string{}
+	for _, h := range hosts {
+		names[h.Name] = h.now.Hostname
+	}
+	return r.members().renameHosts(ctx, r.plan().Services.Pinned, names)
+}
+
+// restoreData records a Problem for each service whose restore fails. That service stays held.
+func (r *run) restoreData(ctx context.Context) error {
+	data, p := r.o.Gather.Data, r.plan()
+	if data == nil {
+		return fmt.Errorf("the plan restores data, but the backups are %w", ErrNotSpecified)
+	}
+	hosts, err := r.joinedHosts(ctx)
+	if err != nil {
+		return err
+	}
+	nodeIDs := map[string]string{}
+	for _, h := range hosts {
+		nodeIDs[h.NodeID] = h.now.NodeID
+	}
+	problems, err := data.Restore(ctx, p, nodeIDs)
+	if err != nil {
+		problems = append(problems, Problem{Node: p.Evidence.Hostname, Reason: fmt.Sprintf("The data was not restored: %v.", err)})
+	}
+	return r.replaceProblems(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
+}
+
+// setUp fails only for this host, from which the others get their settings.
+func (r *run) setUp(ctx context.Context, s Step) error {
+	h, _ := find(r.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
+	if r.o.SetUp == nil || r.journal.hasFailed(StepReplaceWorker, h) {
+		return nil
+	}
+	err := r.o.SetUp(ctx, r.journal, h)
+	if h.IsHere() {
+		return err
+	}
+	return r.noteFailure(ctx, StepSetUp, h, "It makes no backups yet", err)
+}
+
+func (h MappedHost) setUpStep() Step {
+	name := h.String()
+	if h.IsHere() {
+		name = "this host"
+	}
+	return Step{StepSetUp, h.Option, "set up the backups of " + name}
+}
+
+// planSetUp makes the last steps match the options, apart from those that are done.
+func (p *Plan) planSetUp(o PlanOptions, isDone func(step int) bool) {
+	for i := len(p.Steps) - 1; p.Steps[i].Kind == StepSetUp && !isDone(i); i-- {
+		p.Steps = p.Steps[:i]
+	}
+	for _, h := range p.Mapping {
+		if o.SetUp != nil && o.SetUp(h) && !p.hasStep(StepSetUp, h.Option) {
+			p.Steps = append(p.Steps, h.setUpStep())
+		}
+	}
+}
+
+// noteFailure records the result of a step for a host.
+func (r *run) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what string, err error) error {
+	var problems []Problem
+	if err != nil {
+		problems = []Problem{{Node: h.String(), Reason: fmt.Sprintf("%s: %v.", what, err)}}
+	}
+	return r.replaceProblems(ctx, kind, func(p Problem) bool { return p.Node == h.String() }, problems...)
+}
+
+func (r *run) replaceProblems(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
+	for i := range problems {
+		problems[i].Step, problems[i].Remedy = kind, cmp.Or(problems[i].Remedy, "Correct the cause, and repeat this command.")
+	}
+	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Step == kind && isOld(p) })
+	return r.saveProblems(ctx, append(others, problems...))
+}
+
+func (j *Journal) hasFailed(kind StepKind, h MappedHost) bool {
+	return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == kind && p.Node == h.String() })
+}
+
+// reopenFailed makes a repeated run do the first step that has left a Problem again, and the later steps for
+// hosts and services.
+func (j *Journal) reopenFailed() {
+	first := slices.IndexFunc(j.Plan.Steps, func(s Step) bool {
+		return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == s.Kind })
+	})
+	j.Done = slices.DeleteFunc(j.Done, func(d Done) bool {
+		s := j.Plan.Steps[d.Step]
+		return first >= 0 && d.Step >= first && (s.Kind == StepReplaceWorker || s.isForServices())
+	})
+}
+
+// adopt brings the journal of a recovery that is repeated up to date with the options.
+func (r *run) adopt(ctx context.Context) error {
+	j, p := r.journal, r.plan()
+	steps, done := len(p.Steps), len(j.Done)
+	j.Checked = j.Recovered()
+	if p.Mapping == nil {
+		if err := r.adoptEarlier(ctx); err != nil {
+			return err
+		}
+	}
+	j.reopenFailed()
+	p.planSetUp(r.o.Plan, j.IsDone)
+	switch {
+	case len(p.Steps) == steps && len(j.Done) == done:
+		return nil
+	case len(j.Done) < len(p.Steps):
+		j.Finished = time.Time{}
+	case j.Finished.IsZero():
+		j.Finished = time.Now().UTC()
+	}
+	return j.save()
+}
+
+// adoptEarlier continues a journal of a release that replaced workers and restored data after its last step,
+// and that chose the backups only then.
+func (r *run) adoptEarlier(ctx context.Context) error {
+	j, p := r.journal, r.plan()
+	e := &p.Evidence
+	e.queryWorkers(ctx, r.o.Gather.Workers)
+	if i := slices.IndexFunc(e.NewWorkers, func(w Manager) bool { return w.NodeID == "" }); i >= 0 {
+		return fmt.Errorf("%s: %w", e.NewWorkers[i].Name, ErrUnknownWorker)
+	}
+	for i := range e.NewWorkers {
+		e.NewWorkers[i].Status.NodeID = "" // that release may have joined it
+	}
+	p.Mapping = p.mapping()
+	if !j.Finished.IsZero() && len(j.Problems)+len(e.NewWorkers) == 0 {
+		return nil
+	}
+	for _, h := range p.Mapping {
+		if h.Worker {
+			p.Steps = append(p.Steps, h.replaceStep())
+		}
+	}
+	if p.Services != nil && r.o.Gather.Data != nil {
+		p.Services.Unchosen = true
+		p.Steps = append(p.Steps, restoreDataStep, servicesStep)
+	}
+	return nil
+}
