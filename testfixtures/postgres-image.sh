@@ -4,6 +4,7 @@
 #
 # Its /entrypoint behaves like that of the official image: it initializes an empty volume with a
 # temporary server that listens only on the Unix socket, and then starts the real server.
+# The image also has busybox for a web application, nginx, and a registry.
 # Needs root and the Debian package mmdebstrap; mirror and suite are those of this machine.
 set -euo pipefail
 
@@ -21,15 +22,15 @@ mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)
 	awk -v s="$suite" '$2 == s && !found++ {print $1}')
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mmdebstrap --variant=extract --include=postgresql,bash,dash,coreutils,util-linux "$suite" "$work/all" "$mirror" >&2
+mmdebstrap --variant=extract --include=postgresql,busybox,docker-registry,nginx,bash,dash,coreutils,util-linux "$suite" "$work/all" "$mirror" >&2
 
 # The storage driver vfs copies the image for each container, so it gets only these programs and their libraries.
 cd "$work/all"
 pg=$(echo usr/lib/postgresql/*)
 programs=("$pg"/bin/{postgres,initdb,pg_ctl,pg_isready,psql,pg_dump,pg_dumpall,pg_restore} "$pg"/lib/{plpgsql,dict_snowball}.so
-	bin/{bash,sh,dash,chown,date,mv,sleep} usr/bin/setpriv)
+	bin/{bash,sh,dash,chown,date,mv,sleep,busybox} usr/bin/{setpriv,docker-registry} usr/sbin/nginx)
 libraries=$(for p in "${programs[@]}"; do chroot . /lib64/ld-linux-*.so.* --list "/$p"; done | grep -o '/[^ ]*' | sort -u)
-mkdir -p "$work"/image/{etc,tmp,var/run/postgresql,var/lib/postgresql/data}
+mkdir -p "$work"/image/{etc,tmp,var/lib/nginx,var/run/postgresql,var/lib/postgresql/data}
 cp -a --parents "${programs[@]}" usr/share/postgresql usr/share/zoneinfo/{UTC,Etc} "$work/image"
 for l in $libraries; do
 	mkdir -p "$work/image$(dirname "$l")"
@@ -39,6 +40,7 @@ done
 cd "$work/image"
 find "$pg/bin" -type f -exec ln -s /{} usr/bin/ \;
 printf '%s\n' root:x:0:0::/:/bin/sh postgres:x:999:999::/var/lib/postgresql:/bin/sh >etc/passwd
+echo root:x:0: >etc/group
 chown -R 999:999 var/run/postgresql var/lib/postgresql
 chmod 1777 tmp
 cat >entrypoint <<'END'
@@ -51,11 +53,12 @@ if [[ $UID == 0 ]]; then
 fi
 if [[ ! -s $PGDATA/PG_VERSION ]]; then
 	initdb --auth trust --encoding UTF8
+	echo 'host all all all trust' >>$PGDATA/pg_hba.conf
 	pg_ctl --wait --options "-c listen_addresses=''" start
 	psql -c "CREATE DATABASE $POSTGRES_DB"
 	pg_ctl --wait --mode fast stop
 fi
-exec postgres -h 127.0.0.1
+exec postgres -h "${LISTEN:-127.0.0.1}"
 END
 chmod +x entrypoint
 tar -cf "$archive.part" .

@@ -10,7 +10,7 @@
 # mirror, suite and components are those of this machine.
 set -euo pipefail
 
-packages=systemd,systemd-sysv,dbus,iproute2,procps,docker.io,iptables,cron,openssh-server
+packages=systemd,systemd-sysv,dbus,iproute2,procps,docker.io,iptables,cron,openssh-server,sudo
 dir=${1:-${XDG_CACHE_HOME:-/var/cache}/swarmdr/systemd-host-$(cksum <<<"$packages" | cut -d' ' -f1)}
 
 mkdir -p "$(dirname "$dir")"

@@ -75,3 +75,40 @@ func TestUpgrade(t *testing.T) {
 	v.must(v.confirmed("far", "--keep-old", "--at", before)...)
 	v.wantFiles(dir, want)
 }
+
+// TestUpgradeDuringRecovery kills a recovery of the last release, which restored data and replaced workers after
+// its last step. This version must finish it with the same command.
+func TestUpgradeDuringRecovery(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	old := buildLastRelease(t)
+	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
+		t.Run(step, func(t *testing.T) {
+			v := newVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+			v.programs = map[string]string{"m1": old, "w1": old}
+			v.configure("")
+			a := v.agents()
+			a.startAgent("w1")
+			v.createService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
+			v.createService("far", "--constraint node.hostname==w1 "+lab.TaskImage)
+			near, far := v.volumeDir("m1", "near"), v.volumeDir("w1", "far")
+			wantNear, wantFar := v.fill(near), v.fill(far)
+			v.must("volume", "backup")
+			v.must("backup", "--mode", "hot")
+			a.endAgent("w1", syscall.SIGTERM)
+			for _, node := range []string{"w1", "m1"} {
+				v.succeed(node, "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force near far")
+			}
+			flags := append(v.snapshotFlags(), "--worker", "w1="+v.node("w1").DockerHost())
+			run := recoverRun(v.plan("m1", flags).Token, flags)
+			v.killAt(step, theCommand, run...)
+
+			v.programs = nil
+			v.must(run...)
+			v.wantFiles(near, wantNear)
+			v.wantFiles(far, wantFar)
+			v.wantReleased("near", "m1")
+			v.wantReleased("far", "w1")
+		})
+	}
+}

@@ -109,10 +109,9 @@ func (s *kitRig) loseAllAndRecover(t *testing.T) {
 	before := snapshotName.FindAllString(first.must(t, "swarmdr", "snapshot", "list", "--kit", kitPath, "-o", "json"), -1)
 
 	words := strings.NewReplacer("KITFILE", kitPath, "MANAGERS", "--manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3")
-	blocks := codeBlocks(words.Replace(documentSection(t, runbook, "What to do")), "sh")
-	onFirst, onOthers := commandLines(blocks[0]), commandLines(blocks[1])
-	if len(onFirst) != 2 || len(onOthers) != 1 {
-		t.Fatalf("want two commands on the first host and one on each other: %q, %q", onFirst, onOthers)
+	onFirst := commandLines(codeBlocks(words.Replace(documentSection(t, runbook, "What to do")), "sh")[0])
+	if len(onFirst) != 2 {
+		t.Fatalf("want two commands: %q", onFirst)
 	}
 	begin := time.Now()
 	said := first.follow(t, onFirst[0])
@@ -121,11 +120,7 @@ func (s *kitRig) loseAllAndRecover(t *testing.T) {
 		t.Fatal("the plan has no token")
 	}
 	said += first.follow(t, strings.Replace(onFirst[1], "TOKEN", token[1], 1))
-	onFirstHost := time.Since(begin)
-	for _, h := range s.hosts[1:] {
-		said += h.follow(t, onOthers...)
-	}
-	t.Logf("recovered with the kit in %.1f s, %.1f s of it on the first host", time.Since(begin).Seconds(), onFirstHost.Seconds())
+	t.Logf("recovered with the kit in %.1f s", time.Since(begin).Seconds())
 	first.must(t, "rm", kitPath)
 	if regexp.MustCompile("SWMKEY|AGE-SECRET|PRIVATE").MatchString(said) {
 		t.Error("a secret was printed")

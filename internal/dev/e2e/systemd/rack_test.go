@@ -25,6 +25,8 @@ type rack struct {
 	managers int // the hosts after them are the workers w1 and so on
 	netns    string
 	sshKey   string // for root logins on each host whose ssh.service runs
+	// moves counts for each slot how often its host was replaced by one with another name and address.
+	moves map[int]int
 }
 
 const switchAddr = "10.0.0.254"
@@ -41,7 +43,7 @@ func startRack(t *testing.T, managers int) *rack {
 		input.Close()
 		holder.Wait()
 	})
-	r := &rack{managers: managers, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
+	r := &rack{managers: managers, moves: map[int]int{}, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
 	r.onSwitch(t, "ip link add br0 address 02:00:00:00:00:fe up type bridge && ip addr add "+switchAddr+"/24 dev br0")
 	r.sshKey = filepath.Join(t.TempDir(), "id_ed25519")
 	here(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", r.sshKey)
@@ -78,7 +80,7 @@ func (r *rack) newHost(t *testing.T, i int) agentHost {
 func (r *rack) join(t *testing.T, i, via int) {
 	t.Helper()
 	token := r.hosts[via].must(t, "docker", "swarm", "join-token", "-q", "manager")
-	r.hosts[i].must(t, "docker", "swarm", "join", "--token", token, "--advertise-addr", address(i), address(via))
+	r.hosts[i].must(t, "docker", "swarm", "join", "--token", token, "--advertise-addr", r.address(i), r.address(via))
 }
 
 // addWorker boots another host, and joins it as a worker.
@@ -88,17 +90,22 @@ func (r *rack) addWorker(t *testing.T) {
 	r.hosts = append(r.hosts, r.newHost(t, i))
 	r.switchOn(t, i)
 	r.hosts[i].awaitDocker(t)
-	r.hosts[i].must(t, "docker", "swarm", "join", "--token", r.hosts[0].must(t, "docker", "swarm", "join-token", "-q", "worker"), address(0))
+	r.hosts[i].must(t, "docker", "swarm", "join", "--token", r.hosts[0].must(t, "docker", "swarm", "join-token", "-q", "worker"), r.address(0))
 }
 
 func (r *rack) name(i int) string {
+	if r.moves[i] > 0 {
+		return "ip-" + strings.ReplaceAll(r.address(i), ".", "-")
+	}
 	if i >= r.managers {
 		return fmt.Sprintf("w%d", i-r.managers+1)
 	}
 	return fmt.Sprintf("m%d", i+1)
 }
 
-func address(i int) string { return fmt.Sprintf("10.0.0.%d", i+1) }
+func (r *rack) number(i int) int { return 10*r.moves[i] + i + 1 }
+
+func (r *rack) address(i int) string { return fmt.Sprintf("10.0.0.%d", r.number(i)) }
 
 func (r *rack) powerOn(t *testing.T) {
 	t.Helper()
@@ -114,8 +121,8 @@ func (r *rack) switchOn(t *testing.T, i int) {
 	t.Helper()
 	h := r.hosts[i]
 	h.boot(t)
-	r.onSwitch(t, fmt.Sprintf("ip link add v%d up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", i, i+1, h.pid))
-	here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", "ip addr add "+address(i)+"/24 dev eth0 && ip link set eth0 up")
+	r.onSwitch(t, fmt.Sprintf("ip link add v%d up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", i, r.number(i), h.pid))
+	here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", "ip addr add "+r.address(i)+"/24 dev eth0 && ip link set eth0 up")
 }
 
 // switchOff kills every process of these hosts.
@@ -137,7 +144,7 @@ func (r *rack) cutPower(t *testing.T) {
 	r.powerOn(t)
 }
 
-// destroy replaces hosts with new ones that have only their names and addresses.
+// destroy replaces hosts with new ones that have only their names and addresses, unless they move.
 func (r *rack) destroy(t *testing.T, slots ...int) {
 	t.Helper()
 	r.switchOff(t, slots...)

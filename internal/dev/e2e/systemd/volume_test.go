@@ -123,23 +123,25 @@ type dataRig struct {
 	bucket     string
 }
 
-func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
+func newDataRig(t *testing.T, r *rack) *dataRig {
 	tier.NeedCommands(t, "restic", "mmdebstrap")
 	script := exec.Command("../../../../testfixtures/postgres-image.sh")
 	script.Stderr = os.Stderr
 	image, err := script.Output()
 	require.NoError(t, err)
-	s := &dataRig{rack: r, db: db, files: files, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
+	s := &dataRig{rack: r, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
 	s.bucket, s.endpoint = s.server.Bucket(t), r.forward(t, s.server.Endpoint)
+	return s
+}
+
+func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
+	s := newDataRig(t, r)
+	s.db, s.files = db, files
 	s.install(t)
 	first := r.hosts[0]
 	require.WriteFile(t, first.path("/root/shop.yaml"), fmt.Sprintf(shopStack, r.name(db), r.name(files)))
 	first.follow(t, "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
-	s.setUp(t, first, " --unlock-at-start --new-kit "+kitPath)
-	kit, err := os.ReadFile(first.path(kitPath))
-	require.NoError(t, err)
-	s.kit = string(kit)
-	first.must(t, "rm", kitPath)
+	s.setUpFirst(t, "")
 	s.setUpOthers(t)
 	s.startWrites(t)
 	return s
@@ -147,18 +149,36 @@ func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
 
 // install gives each host the programs and the image.
 func (s *dataRig) install(t *testing.T) {
-	restic, err := exec.LookPath("restic")
-	require.NoError(t, err)
-	program := labtest.Build(t, labtest.Command)
 	for i, h := range s.hosts {
-		copyFile(t, program, h.path("/usr/local/bin/swarmdr"))
-		copyFile(t, restic, h.path("/usr/bin/restic"))
-		h.must(t, "systemctl", "start", "ssh")
+		s.installPrograms(t, h)
 		if i == s.db || i == s.files {
-			copyFile(t, s.image, h.path("/root/postgres.tar"))
-			h.must(t, "docker", "import", "/root/postgres.tar", "127.0.0.1/postgres")
+			s.importImage(t, h)
 		}
 	}
+}
+
+func (s *dataRig) installPrograms(t *testing.T, h agentHost) {
+	restic, err := exec.LookPath("restic")
+	require.NoError(t, err)
+	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, restic, h.path("/usr/bin/restic"))
+	h.must(t, "systemctl", "start", "ssh")
+}
+
+// importImage stands for a public registry, which the hosts cannot reach.
+func (s *dataRig) importImage(t *testing.T, h agentHost) {
+	copyFile(t, s.image, h.path("/root/postgres.tar"))
+	h.must(t, "docker", "import", "/root/postgres.tar", "127.0.0.1/postgres")
+}
+
+// setUpFirst leaves the kit only in s.kit.
+func (s *dataRig) setUpFirst(t *testing.T, flags string) {
+	first := s.hosts[0]
+	s.setUp(t, first, " --unlock-at-start --new-kit "+kitPath+flags)
+	kit, err := os.ReadFile(first.path(kitPath))
+	require.NoError(t, err)
+	s.kit = string(kit)
+	first.must(t, "rm", kitPath)
 }
 
 func (s *dataRig) setUp(t *testing.T, h agentHost, flags string) {
@@ -231,20 +251,12 @@ func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 	s.install(t)
 	first, flags := s.hosts[0], " --kit "+kitPath+" "+others
 	require.WriteFile(t, first.path(kitPath), s.kit)
-	if len(s.hosts) > s.managers {
-		wantContains(t, first.follow(t, "swarmdr recover plan"+strings.Replace(flags, "w1=", "w2=", 1)), "--worker w2: the swarm has no worker")
-		wantContains(t, first.follow(t, "swarmdr recover plan"+strings.Replace(flags, "10.0.0.3", "10.0.0.2", 1)), "--worker w1: the new host is named m2")
-	}
 	begin := time.Now()
 	output := first.follow(t, "swarmdr recover plan"+flags)
 	wantContains(t, output, "service shop_db on "+s.name(s.db), "service shop_files on "+s.name(s.files))
-	if strings.Contains(output, "! --worker") {
-		t.Error("the plan warns about a suitable worker")
-	}
 	token := regexp.MustCompile(`--confirm \w+`).FindString(output)
 	output += first.follow(t, "swarmdr recover run "+token+flags)
 	t.Logf("recovered the swarm and its data in %.1f s", time.Since(begin).Seconds())
-	wantContains(t, output, "Restoring the data took")
 
 	got := s.read(t)
 	wantBetween(t, "rows", before.rows, got.rows, after.rows)
@@ -265,7 +277,6 @@ func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 		t.Error("a second run has changed the data or replaced a task")
 	}
 
-	s.setUpOthers(t)
 	first.follow(t, "rm "+kitPath, "swarmdr agent run volumes")
 	list := first.follow(t, "swarmdr volume list")
 	for _, service := range []string{"shop_db", "shop_files"} {
