@@ -5,6 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +18,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -23,44 +28,102 @@ import (
 // Both restores read the same repository, because restic calibrates the cost of each key separately.
 func BenchmarkVolume(b *testing.B) {
 	v := newVolumeBench(b)
-	var bareBackup, backup, bareRestore, bareSync, restore cost
-	var inPlace time.Duration
+	v.writeLargeFiles()
+	var bareBackup, backup cost
+	var restores restoreCosts
 	for b.Loop() {
 		v.sh(`rm -rf bare cache store/volume-* "$state"/restic-cache; sync`)
 		v.timed(&bareBackup, `restic init -q && restic backup -q "$data"`)
 		v.sh(`sync`)
 		v.timed(&backup, `swarmdr volume backup`)
-
-		v.sh(`find "$data" -mindepth 1 -delete; sync`)
-		v.timed(&bareRestore, `restic restore -q latest --target restored --repo store/volume-data/*/*/* --password-file "$state"/volume.key`)
-		v.timed(&bareSync, `sync -f restored`)
-		v.sh(`rm -r restored; sync`)
-		var plan struct{ Token string }
-		const command = "swarmdr volume restore files --identity identity.txt"
-		require.NoError(b, json.Unmarshal(v.sh(command+` -o json 2>/dev/null || test $? = 3`), &plan))
-		placed, ok := v.timed(&restore, command+" --confirm "+plan.Token)["starting and releasing the service"]
-		if !ok {
-			b.Fatal("the restore has not reported that the data is in place")
-		}
-		inPlace += placed
-		v.sh(`cksum "$data"/* | cmp - sums`)
+		v.restore(&restores, `--repo store/volume-data/*/*/*`)
 	}
-	for unit, c := range map[string]cost{
-		"restic-backup-s": bareBackup, "backup-s": backup, "restic-restore-s": bareRestore, "restic-sync-s": bareSync, "restore-s": restore,
-	} {
-		b.ReportMetric(c.wall.Seconds()/float64(b.N), unit)
-	}
+	b.ReportMetric(bareBackup.wall.Seconds()/float64(b.N), "restic-backup-s")
+	b.ReportMetric(backup.wall.Seconds()/float64(b.N), "backup-s")
 	bareBackup.report(b, backup, "backup-of-restic")
-	bareRestore.report(b, restore, "restore-of-restic")
-	b.ReportMetric(inPlace.Seconds()/bareRestore.wall.Seconds(), "in-place-of-restic")
-	b.ReportMetric(inPlace.Seconds()/float64(b.N), "in-place-s")
+	restores.report(b)
 }
 
-// volumeBench is a manager that runs the service files, whose volume has 500 random files of 2 MB.
+// BenchmarkRestoreDirectories restores 10,000 directories with one small file each, from a MinIO whose
+// answers are delayed by 30 ms. Both restores begin with an empty cache.
+func BenchmarkRestoreDirectories(b *testing.B) {
+	server := s3test.MinIO(b)
+	bucket := server.Bucket(b)
+	v := newVolumeBench(b)
+	endpoint := v.delayed(server.Endpoint, 30*time.Millisecond)
+	v.sh(fmt.Sprintf(`sed -i 's|url: file://.*|{url: "s3://%s/p", endpoint: "%s", credentials_file: %s}|' "$SWARMDR_CONFIG"`, bucket, endpoint, server.CredentialsFile))
+	for i := range 10_000 {
+		require.WriteFile(b, filepath.Join(v.data, fmt.Sprint(i/100), fmt.Sprint(i%100), "file"), rand.Text())
+	}
+	var made struct {
+		Backups []struct{ Backup struct{ Repository string } }
+	}
+	require.NoError(b, json.Unmarshal(v.sh(`swarmdr volume backup -o json`), &made))
+	v.env = []string{"AWS_ACCESS_KEY_ID=" + server.AccessKey, "AWS_SECRET_ACCESS_KEY=" + server.SecretKey}
+	var restores restoreCosts
+	for b.Loop() {
+		v.restore(&restores, "--repo s3:"+endpoint+"/"+bucket+"/p/"+made.Backups[0].Backup.Repository)
+	}
+	restores.report(b)
+}
+
+// delayed returns the URL of a proxy on the node's loopback.
+func (v *volumeBench) delayed(endpoint string, delay time.Duration) string {
+	target, err := url.Parse(endpoint)
+	require.NoError(v.B, err)
+	var l net.Listener
+	require.NoError(v.B, lab.InNetwork(v.node.NetNS(), func() (err error) {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+		return err
+	}))
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(*http.Response) error {
+		time.Sleep(delay)
+		return nil
+	}
+	server := &http.Server{Handler: proxy}
+	go server.Serve(l)
+	v.Cleanup(func() { server.Close() })
+	return "http://" + l.Addr().String()
+}
+
+// restoreCosts has restic's restore with a sync, and swarmdr's until the data is in place and until it exits.
+type restoreCosts struct {
+	bare, whole cost
+	inPlace     time.Duration
+}
+
+// restore empties the volume of the running service, and restores it both ways. repository is a flag of restic.
+func (v *volumeBench) restore(c *restoreCosts, repository string) {
+	const sums = `(cd "$data"; find . -type f -exec cksum {} + | sort)`
+	v.sh(sums + ` >sums; find "$data" -mindepth 1 -delete; rm -rf cache "$state"/restic-cache; sync`)
+	v.timed(&c.bare, `restic restore -q latest --target restored --password-file "$state"/volume.key `+repository+` && sync -f restored`)
+	v.sh(`rm -r restored; sync`)
+	var plan struct{ Token string }
+	const command = "swarmdr volume restore files --identity identity.txt"
+	require.NoError(v.B, json.Unmarshal(v.sh(command+` -o json 2>/dev/null || test $? = 3`), &plan))
+	placed, ok := v.timed(&c.whole, command+" --confirm "+plan.Token)["starting and releasing the service"]
+	if !ok {
+		v.Fatal("the restore has not reported that the data is in place")
+	}
+	c.inPlace += placed
+	v.sh(sums + ` | cmp - sums`)
+}
+
+func (c *restoreCosts) report(b *testing.B) {
+	for unit, d := range map[string]time.Duration{"restic-restore-s": c.bare.wall, "in-place-s": c.inPlace, "restore-s": c.whole.wall} {
+		b.ReportMetric(d.Seconds()/float64(b.N), unit)
+	}
+	c.bare.report(b, c.whole, "restore-of-restic")
+	b.ReportMetric(c.inPlace.Seconds()/c.bare.wall.Seconds(), "in-place-of-restic")
+}
+
+// volumeBench is a manager that runs the service files, which has a volume.
 type volumeBench struct {
 	*testing.B
 	node      *lab.Node
 	dir, data string
+	env       []string
 }
 
 func newVolumeBench(b *testing.B) *volumeBench {
@@ -71,18 +134,22 @@ func newVolumeBench(b *testing.B) *volumeBench {
 	require.NoError(b, os.WriteFile(filepath.Join(v.dir, "identity.txt"), []byte(identity+"\n"), 0o600))
 	v.sh(`mkdir store && printf 'stores:\n  - url: file://%s/store\nrecipients: [` + recipient + `]\n' "$PWD" >> "$SWARMDR_CONFIG"`)
 	v.sh(`docker service create --quiet --no-resolve-image --name files --label swarmdr.backup=true --mount src=files,dst=/data ` + lab.TaskImage)
+	return v
+}
+
+// writeLargeFiles writes 500 random files of 2 MB.
+func (v *volumeBench) writeLargeFiles() {
 	content := make([]byte, 2e6)
 	for i := range 500 {
 		rand.Read(content)
-		require.NoError(b, os.WriteFile(filepath.Join(v.data, fmt.Sprint(i)), content, 0o600))
+		require.NoError(v.B, os.WriteFile(filepath.Join(v.data, fmt.Sprint(i)), content, 0o600))
 	}
-	v.sh(`cksum "$data"/* > sums`)
-	return v
 }
 
 func (v *volumeBench) command(script string) *lab.Cmd {
 	c := v.node.Command(v.Context(), "bash", "-ec", `cd "$0"; `+script, v.dir)
 	c.Env = append(c.Env, "data="+v.data, "state="+filepath.Join(v.node.Dir(), "swarmdr"), "RESTIC_REPOSITORY=bare", "RESTIC_CACHE_DIR=cache", "RESTIC_PASSWORD=bench")
+	c.Env = append(c.Env, v.env...)
 	return c
 }
 
@@ -119,6 +186,7 @@ func (v *volumeBench) timed(c *cost, script string) map[string]time.Duration {
 // file system is on a loop device, and is paired with a bare `cp --archive` of the same files there.
 func BenchmarkPause(b *testing.B) {
 	v := newVolumeBench(b)
+	v.writeLargeFiles()
 	for _, kind := range []string{"ext4", "xfs"} {
 		v.sh(`truncate -s 4G ` + kind + `.img && mkfs -t ` + kind + ` -q ` + kind + `.img && mkdir ` + kind)
 		disk := filepath.Join(v.dir, kind)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -131,5 +132,39 @@ func (f *fixture) wantOnlyPrefix(owner *s3test.Server, credentialsFile, bucket, 
 		if !isDenied(o.Err) {
 			f.Errorf("the worker may list %s: %v", o.Key, o.Err)
 		}
+	}
+}
+
+// TestLostWorkerOntoAnotherNode gives the services of a lost worker to a node that has a label and a service
+// of its own. Swarm never restarts one of them.
+func TestLostWorkerOntoAnotherNode(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := newVolumeRig(t, lab.Options{Managers: 1, Workers: 2})
+	v.configure("")
+	a := v.agents()
+	a.startAgent("w1", "w2")
+	v.succeed("m1", "docker node update --label-add lost=true w1 && docker node update --label-add own=true w2")
+	v.createService("once", "--restart-condition none --constraint node.hostname==w1 "+lab.TaskImage)
+	v.createService("labelled", "--constraint node.labels.lost==true "+lab.TaskImage)
+	v.createService("own", "--constraint node.labels.own==true "+lab.TaskImage)
+	want := map[string]map[string]string{}
+	for service, node := range map[string]string{"once": "w1", "labelled": "w1", "own": "w2"} {
+		want[service] = v.fill(v.volumeDir(node, service))
+	}
+	v.must("volume", "backup")
+	want["own"] = v.fill(v.volumeDir("w2", "own"))
+	task := v.succeed("w2", "echo "+containerOf("own"))
+	a.endAgent("w1", syscall.SIGTERM)
+	v.kill("w1")
+	v.waitFor("w1 to be down", func() bool { return strings.Contains(v.succeed("m1", "docker node ls"), " Down ") })
+
+	flags := []string{"--identity", v.identity(), "--worker", "w1=" + v.node("w2").DockerHost()}
+	v.must(recoverRun(v.plan("m1", flags).Token, flags)...)
+	for service, files := range want {
+		v.wantFiles(v.volumeDir("w2", service), files)
+		v.wantReleased(service, "w2")
+	}
+	if v.succeed("w2", "echo "+containerOf("own")) != task {
+		t.Error("the node's own task was replaced")
 	}
 }

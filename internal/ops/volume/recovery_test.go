@@ -19,7 +19,7 @@ func TestRestores(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"recovery": testRecovery, "nested": testNested, "slots": testSlots, "failed dump": testFailedDump,
-		"earlier time": testEarlierTime, "failed download": testFailedDownload, "fresh disk": testFreshDisk,
+		"earlier time": testEarlierTime, "failed download": testFailedDownload, "fresh disk": testFreshDisk, "by hand": testRestoreByHand,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -157,6 +157,14 @@ func testFailedDump(w *world) {
 	w.edit("db", func(s *workload.Service) { s.Labels[workload.RestoreLabel] = "cat >>db/rows" })
 	w.mustRecover(restore)
 	w.want(w.nodes["a"].VolumeDir("tables"), files{"rows": "a row"})
+}
+
+// After a recovery that has not restored the data, the service has one home, and that has the old backups.
+func testRestoreByHand(w *world) {
+	w.deployApp()
+	w.loseAll(renamed)
+	w.mustRestore("app", RestoreOptions{})
+	w.want(w.nodes["a"].VolumeDir("uploads"), photos)
 }
 
 func testEarlierTime(w *world) {

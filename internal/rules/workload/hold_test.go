@@ -268,3 +268,37 @@ func TestRescheduleChangesThePlacementAndNotTheNodes(t *testing.T) {
 		t.Errorf("after Unpin: %v", s.Constraints)
 	}
 }
+
+func TestReplicaWithoutItsData(t *testing.T) {
+	var w world
+	w.addNode(t, "w1", nil)
+	w.addNode(t, "w2", nil)
+	w.addService(t, "db", []string{"volume=pg-{{.Task.Slot}}"})
+	w.addSlot("db", []string{"w1"})
+	w.addSlot("db", []string{"w2"})
+	m := workload.New(w.Swarm)
+	m.Guards(func(workload.Home) bool { return true }, true)[0].Apply(w.service("db"))
+	w.Tasks[0].NodeID, w.Tasks[1].NodeID = w.Tasks[1].NodeID, w.Tasks[0].NodeID
+	if short := workload.New(w.Swarm).Shortfalls(m.Running()); len(short) != 1 || short[0].Running != 0 || !strings.Contains(short[0].Reason, "does not have its volume pg-") {
+		t.Errorf("swapped replicas have the shortfalls %+v", short)
+	}
+	w.service("db").AddReplicaData("id-w1", []workload.Data{{Kind: workload.Volume, Source: "pg-2"}})
+	w.service("db").AddReplicaData("id-w2", []workload.Data{{Kind: workload.Volume, Source: "pg-1"}})
+	if short := workload.New(w.Swarm).Shortfalls(m.Running()); len(short) != 0 {
+		t.Errorf("with copies on both nodes, they have the shortfalls %+v", short)
+	}
+}
+
+func TestTaskThatIsNeverRestartedKeepsItsHome(t *testing.T) {
+	var w world
+	w.addNode(t, "w1", []string{"down"})
+	w.addService(t, "db", []string{"volume=pg"})
+	w.addSlot("db", []string{"w1"})
+	w.Tasks[0].Desired = "shutdown"
+	for replicas, want := range []int{0, 1} {
+		w.service("db").Replicas = replicas
+		if homes := workload.New(w.Swarm).DataServices()[0].Homes; len(homes) != want {
+			t.Errorf("with %d replicas, it has the homes %v", replicas, homes)
+		}
+	}
+}

@@ -34,7 +34,12 @@ func (m *Model) homes(s *service) []Home {
 	}
 	for _, t := range s.slots {
 		if t.home != "" {
-			add(t.home, t.Slot)
+			add(m.successor(t.home), t.Slot)
+		}
+	}
+	for _, t := range s.abandoned { // the restart policy allows no other task
+		if i, ok := m.byID[t.NodeID]; ok && !m.nodes[i].Ready {
+			add(t.NodeID, t.Slot)
 		}
 	}
 	for _, n := range m.idleHomes(s) {

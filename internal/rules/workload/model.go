@@ -18,6 +18,8 @@ type Model struct {
 	nodes    []node
 	byID     map[string]int // index in nodes
 	services []*service     // by name
+	// replacedBy has the ID of the node with each ReplacesLabel.
+	replacedBy map[string]string
 }
 
 // node is a Node, also in the form that swarmkit's constraints take.
@@ -51,6 +53,8 @@ type service struct {
 	slots       []slot
 	lastError   string   // of the newest task that has one
 	stoppedOn   []string // IDs of the nodes of a global service's tasks that have run and ended
+	// abandoned are the tasks with data that Swarm has given up while they ran, and has not replaced.
+	abandoned []*Task
 }
 
 // slot is a task that should be running, with the history of its slot.
@@ -64,11 +68,16 @@ type slot struct {
 
 // New indexes a swarm. The model shares the maps and slices of s, and does not change them.
 func New(s Swarm) *Model {
-	m := &Model{byID: make(map[string]int, len(s.Nodes))}
+	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}}
 	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
 	}) {
 		m.nodes, m.byID[n.ID] = append(m.nodes, newNode(n)), i
+		for key := range n.Labels {
+			if strings.HasPrefix(key, ReplacesLabel("")) {
+				m.replacedBy[key] = n.ID
+			}
+		}
 	}
 	tasks := map[string][]*Task{}
 	for i := range s.Tasks {
@@ -86,7 +95,12 @@ func newService(spec Service, tasks []*Task) *service {
 	s := &service{Service: spec, data: spec.LocalData(), constraints: parseConstraints(spec.Constraints)}
 	slices.SortFunc(tasks, func(a, b *Task) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
 	ranOn := map[int][]string{} // by slot, the newest first
+	hasNewer := map[int]bool{}
 	for _, t := range tasks {
+		if len(s.data) > 0 && !s.Global && !s.Job && !hasNewer[t.Slot] && t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned") {
+			s.abandoned = append(s.abandoned, t)
+		}
+		hasNewer[t.Slot] = true
 		s.lastError = cmp.Or(s.lastError, t.Error)
 		if len(s.data) > 0 && !s.Global && t.started() && !slices.Contains(ranOn[t.Slot], t.NodeID) {
 			ranOn[t.Slot] = append(ranOn[t.Slot], t.NodeID)
@@ -104,6 +118,7 @@ func newService(spec Service, tasks []*Task) *service {
 			s.slots = append(s.slots, slot{t, nodes[0], nodes[1:]})
 		}
 	}
+	s.abandoned = s.abandoned[:min(len(s.abandoned), max(s.Replicas-len(s.slots), 0))]
 	return s
 }
 

@@ -107,7 +107,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	if len(s.data) > 0 {
 		n.DataNodes = m.nodeNames(homes)
-		maps.DeleteFunc(earlier, func(id string, _ bool) bool { return homes[id] || m.isReplaced(id, homes) })
+		maps.DeleteFunc(earlier, func(id string, _ bool) bool { return homes[id] || homes[m.successor(id)] })
 		n.addDataRisks(s, m.nodeNames(earlier))
 	}
 	if !n.Has(IsHeld) {

@@ -125,12 +125,10 @@ func (s *Service) ChangeConstraints(changes ConstraintChanges) {
 	}
 }
 
-// isReplaced reports whether one of these nodes has taken the place of the node with this ID.
-func (m *Model) isReplaced(id string, by map[string]bool) bool {
-	for other := range by {
-		if i, exists := m.byID[other]; exists && m.nodes[i].Labels[ReplacesLabel(id)] != "" {
-			return true
-		}
+// successor returns the ID of the node that has replaced a removed one, or else id.
+func (m *Model) successor(id string) string {
+	if _, exists := m.byID[id]; exists {
+		return id
 	}
-	return false
+	return cmp.Or(m.replacedBy[ReplacesLabel(id)], id)
 }
