@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -83,6 +84,9 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		}
 		if t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
 			fmt.Fprintln(s.Err, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
+		}
+		if names := hostsWithoutSetup(&j.Plan); t.Kit() != nil && !o.noSetup && !o.json() && setupErr == nil && len(names) > 0 {
+			fmt.Fprintf(s.Out, "\nTo resume the backups there, run `swarmdr setup` on %s.\n", sanitize.Text(words.List(names)))
 		}
 		return cmp.Or(setupErr, err)
 	})

@@ -59,3 +59,14 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 	}
 	return nil
 }
+
+// hostsWithoutSetup returns the new hosts that the run could not log in to.
+func hostsWithoutSetup(p *recovery.Plan) (names []string) {
+	for _, h := range p.Mapping {
+		isSetUp := slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepSetUp && s.Target == h.Option })
+		if !isSetUp && !h.IsHere() && !h.Member {
+			names = append(names, h.String())
+		}
+	}
+	return names
+}

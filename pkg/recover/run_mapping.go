@@ -15,10 +15,10 @@ type joinedHost struct {
 	now   Status
 }
 
-// joinedHosts leaves out the workers that could not be joined.
+// joinedHosts leaves out the workers that could not be joined, or whose step comes later.
 func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	for _, h := range r.plan().Mapping {
-		if r.journal.hasFailed(StepReplaceWorker, h) {
+		if h.Worker && (r.journal.hasFailed(StepReplaceWorker, h) || !r.journal.IsDone(slices.Index(r.plan().Steps, h.replaceStep()))) {
 			continue
 		}
 		d, err := r.mappedDaemon(h)

@@ -181,11 +181,11 @@ func testRestoreKilled(v *volumeRig) {
 	v.must("volume", "backup")
 	v.empty(dir)
 	restore := v.confirmed("files")
-	v.killAt("holding the service", theCommand, restore...)
 	for _, who := range []victim{theCommand, theNode} {
 		v.killAt("restoring volume files", who, restore...)
-		v.wantUnfinished("files")
+		v.wantReleased("files", "m1")
 	}
+	v.killAt("holding the service", theCommand, restore...)
 	v.killAt("into place", theCommand, restore...)
 	v.wantUnfinished("files")
 	if nodes := v.runningOn("files"); len(nodes) > 0 {
@@ -287,10 +287,10 @@ func TestVolumeSharerTakesOver(t *testing.T) {
 	v.must("volume", "backup")
 	v.must("backup", "--mode", "hot")
 	v.succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm app")
-	v.killAt("app on m1: restoring volume app", theNode, recoverRun(v.plan("m1", v.snapshotFlags()).Token, append(v.snapshotFlags(), "--wait", "20s"))...)
-	v.wantUnfinished("app")
+	v.killAt("other on m1: restoring volume app", theNode, recoverRun(v.plan("m1", v.snapshotFlags()).Token, append(v.snapshotFlags(), "--wait", "20s"))...)
+	v.wantUnfinished("other")
 
-	v.must(v.restoreArgs("other")...)
+	v.must(v.restoreArgs("app")...)
 	v.wantFiles(dir, want)
 	v.wantReleased("other", "m1")
 	v.wantReleased("app", "m1")

@@ -267,7 +267,7 @@ func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ..
 	killed := false
 	var restorer *os.Process // found early, because the steps after the download are shorter than the search
 	said, err := v.runWatching("m1", args, func(line string, command *os.Process) {
-		if who == theNode && restorer == nil && strings.Contains(line, "restoring volume") {
+		if who == theNode && !killed && (strings.Contains(line, "restoring volume") || strings.Contains(line, "waiting: container")) {
 			if workers, _ := v.nodeProcesses(); len(workers) > 0 {
 				restorer, _ = os.FindProcess(workers[0]) // it never fails on Linux
 			}

@@ -32,9 +32,14 @@ func (m *Model) homes(s *service) []Home {
 		}
 		byID[id] = h
 	}
+	awaited := m.awaited(s)
 	for _, t := range s.slots {
-		if t.home != "" {
-			add(m.successor(t.home), t.Slot)
+		id := m.successor(t.home)
+		if id != t.home && slices.ContainsFunc(awaited, func(h Home) bool { return h.NodeID == t.home }) {
+			id = t.home // a restore keeps its home until it has finished
+		}
+		if id != "" {
+			add(id, t.Slot)
 		}
 	}
 	for _, t := range s.abandoned { // the restart policy allows no other task
@@ -48,7 +53,7 @@ func (m *Model) homes(s *service) []Home {
 		}
 	}
 	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
-	for _, h := range m.awaited(s) {
+	for _, h := range awaited {
 		h.Awaited = true
 		byID[h.NodeID] = h
 	}
