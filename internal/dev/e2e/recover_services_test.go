@@ -102,7 +102,7 @@ func testHeldService(t *testing.T, c swarmCase) {
 
 	flags := f.snapshotFlags()
 	f.wantPrinted("m1", recoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
-		"service db does not start without volume db on m1", "the constraints of service named match only m1")
+		"service db does not start without volume db on m1", "changes node.hostname==m1 to node.hostname==fresh in service named")
 	run := recoverRun(f.plan("m1", flags).Token, flags)
 	if said, err := f.runWatching("m1", run, func(line string, p *os.Process) {
 		if strings.Contains(line, "compare every object") {
@@ -112,8 +112,8 @@ func testHeldService(t *testing.T, c swarmCase) {
 		f.Fatalf("the run was not killed:\n%s", said)
 	}
 	app.awaitTask("m1", "web")
-	f.wantProblems("m1", run, "It waits for its data: volume db on m1.", "Load or build image localhost:1/built:here on the node",
-		"service named: It runs 0 of 1 tasks. No node matches node.hostname==m1.")
+	f.wantProblems("m1", run, "It waits for its data: volume db on m1.", "Load or build image localhost:1/built:here on the node")
+	app.awaitTask("m1", "named")
 	f.wantNoVolumes("db")
 	if out, _, _ := f.try("m1", "status"); !strings.Contains(out, "1 is held: db") {
 		f.Errorf("status does not show the held service:\n%s", out)

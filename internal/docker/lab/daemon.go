@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -36,8 +37,9 @@ func (n *Node) launch() (process, error) {
 	if err != nil {
 		return process{}, err
 	}
-	if err := os.RemoveAll(n.engine().PIDFile()); err != nil {
-		return process{}, fmt.Errorf("remove stale pid file: %v", err)
+	// Docker 29 waits for a socket that is missing, but exits if it refuses connections.
+	if err := errors.Join(os.RemoveAll(n.engine().PIDFile()), os.RemoveAll(n.engine().ContainerdSocket())); err != nil {
+		return process{}, fmt.Errorf("remove stale files: %v", err)
 	}
 	if _, err := n.spawn("containerd.log", containerd, n.engine().ContainerdArgs()...); err != nil {
 		return process{}, err

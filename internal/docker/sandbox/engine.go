@@ -37,7 +37,8 @@ func (e Engine) Exists() bool {
 	return daemonErr == nil && containerdErr == nil
 }
 
-func (e Engine) containerdSocket() string { return e.path("containerd.sock") }
+// ContainerdSocket returns the path of containerd's socket.
+func (e Engine) ContainerdSocket() string { return e.path("containerd.sock") }
 
 // containerdConfig disables the plugins that listen, or keep files, at fixed places of the machine
 // (CRI; NRI and the /opt plugin since containerd 1.7). The format is version 2, which containerd 1.4
@@ -63,7 +64,7 @@ disabled_plugins = [
 
 // WriteConfigs writes the configuration files of both daemons.
 func (e Engine) WriteConfigs() error {
-	ctrd := fmt.Sprintf(containerdConfig, e.path("containerd/root"), e.path("containerd/state"), e.containerdSocket())
+	ctrd := fmt.Sprintf(containerdConfig, e.path("containerd/root"), e.path("containerd/state"), e.ContainerdSocket())
 	return errors.Join(
 		os.WriteFile(e.path("containerd.toml"), []byte(ctrd), 0o600),
 		os.WriteFile(e.path("daemon.json"), []byte(e.daemonJSON()), 0o600),
@@ -91,7 +92,7 @@ func (e Engine) DockerdArgs() []string {
 		"--exec-root", e.path("exec"),
 		"--pidfile", e.PIDFile(),
 		"--host", e.Host(),
-		"--containerd", e.containerdSocket(),
+		"--containerd", e.ContainerdSocket(),
 		"--exec-opt", "native.cgroupdriver=cgroupfs",
 		"--bridge", "none",
 		"--iptables=false",
