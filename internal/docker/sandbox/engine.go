@@ -97,7 +97,8 @@ func (e Engine) DockerdArgs() []string {
 		"--bridge", "none",
 		"--iptables=false",
 	}
-	if major(e.Version) >= 29 { // a new installation uses containerd's image store; native is its vfs
+	_, err := os.Stat(filepath.Join(e.DataRoot(), "image", "vfs"))
+	if major(e.Version) >= 29 && err != nil { // a new installation uses containerd's image store; native is its vfs
 		args = append(args, "--feature", "containerd-snapshotter=true", "--storage-driver", "native")
 	} else {
 		args = append(args, "--storage-driver", "vfs")
