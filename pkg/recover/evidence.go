@@ -41,7 +41,7 @@ type Evidence struct {
 	Peers []Peer `json:"peers"`
 	// Managers are the dockerd processes that the operator named, to join them again.
 	Managers []Manager `json:"managers"`
-	// NewWorkers are the hosts that replace lost workers. Their NodeID and Hostname are those of the old nodes.
+	// NewWorkers are the hosts that replace lost workers. Their NodeID and Hostname identify the old nodes.
 	NewWorkers []Manager `json:"new_workers,omitempty"`
 	// DataPath is the --data-path-addr of this manager, empty if it has none.
 	DataPath string `json:"data_path,omitempty"`

@@ -113,7 +113,7 @@ type inspector struct {
 	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
 	// made by provisioning than the data of a service.
 	newDisk bool
-	// isMember means that the host is another node, whose volumes are not those of the node that it replaces.
+	// isMember means that the host is another node, which does not have the volumes of the node that it replaces.
 	isMember bool
 }
 

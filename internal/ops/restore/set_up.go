@@ -61,11 +61,11 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 }
 
 func credentialsAdvice(h recovery.MappedHost) string {
-	return fmt.Sprintf("Run `swarmdr setup --store URL --credentials-file FILE` on %s with credentials of its own, or add --share-credentials to give it those of the managers", h)
+	return fmt.Sprintf("Run `swarmdr setup --store URL --credentials-file FILE` on %s with credentials of its own, or add --share-credentials to give it the managers' credentials", h)
 }
 
-// settingsFor returns nil if the old node had no backups of data. A worker gets its own old stores, or those of the
-// managers if they need no credentials or the user has asked for that.
+// settingsFor returns nil if the old node had no backups of data. A worker gets its own old stores, or the managers'
+// stores if they need no credentials or the user has asked for that.
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
 	s, err := t.data.SettingsOf(ctx, p, h.NodeID)
 	if err != nil || !h.Worker || !o.ShareCredentials && (s == nil || s.Stores != nil) {

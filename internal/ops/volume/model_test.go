@@ -289,7 +289,7 @@ func (m *model) checkRestore(b *volumes.Backup) {
 	}
 }
 
-// seen returns what the tasks of a service have in their mounts, or those of all services.
+// seen returns what the tasks of a service have in their mounts. An empty name means all services.
 func (m *model) seen(service string) map[string]files {
 	all := map[string]files{}
 	for _, t := range m.state.Tasks {

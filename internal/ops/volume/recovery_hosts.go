@@ -58,7 +58,7 @@ func (r *Recovery) SettingsOf(ctx context.Context, p *recovery.Plan, nodeID stri
 		}
 	}
 	all, err := r.index.Newest(ctx, "", r.Point(e))
-	isOwn := func(b *volumes.Backup) bool { // a host that has made no backup yet has those of its predecessor
+	isOwn := func(b *volumes.Backup) bool { // a host that has made no backup yet uses its predecessor's
 		return b.NodeID == nodeID || slices.ContainsFunc(p.Services.Restores, func(r recovery.DataBackup) bool { return r.NodeID == nodeID && r.Name == b.Name() })
 	}
 	own := slices.DeleteFunc(all, func(b *volumes.Backup) bool { return !isOwn(b) })

@@ -62,7 +62,7 @@ type Backup struct {
 	// Labels are the service's labels for backups, without the commands. See EncryptCommands for those.
 	Labels   map[string]string `json:"labels,omitempty"`
 	Commands string            `json:"commands,omitempty"`
-	// Settings are those of the node. See EncryptSettings.
+	// Settings are the node's own. See EncryptSettings.
 	Settings string `json:"settings,omitempty"`
 	// Signer is the verifier of the manager that has signed the record.
 	Signer string `json:"signer"`

@@ -52,7 +52,7 @@ func TestApplicationOnOneServer(t *testing.T) {
 }
 
 // applicationStack has no virtual IPs, because the kernel may lack IPVS. The web application migrates its
-// database all the time, and the restore command fails if a table exists. The binds of the proxy are nested in that of
+// database all the time, and the restore command fails if a table exists. The binds of the proxy are inside the bind of
 // the service files.
 const applicationStack = `version: "3.8"
 x-task: &task
@@ -183,7 +183,7 @@ func (h agentHost) nodeID(t *testing.T) string {
 	return h.must(t, "docker", "info", "--format", "{{.Swarm.NodeID}}")
 }
 
-// prepare installs the programs, and replaces the login of root with that of a user with sudo.
+// prepare installs the programs, and lets only a user with sudo log in.
 func (a *application) prepare(t *testing.T, i int) {
 	h := a.hosts[i]
 	a.installPrograms(t, h)
