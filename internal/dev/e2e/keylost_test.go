@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // TestKeyLost: the unlock key is lost, but one manager still runs unlocked. Its key unlocks a second
@@ -47,7 +48,7 @@ func loseKey(t *testing.T, c swarmCase) {
 	flags := append(f.managerFlags([]string{"m1", "m2"}), "--unlock-key-file", found)
 	p := f.plan("m3", flags)
 	f.on("m3", append([]string{"recover", "run", "--confirm", p.Token}, flags...)...)
-	f.wantManagers("m3")
+	f.wantManagers("m3", quorum.CodeKeyUnknown)
 	f.wantSecrets("m3", acked)
 }
 

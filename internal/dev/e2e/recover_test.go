@@ -133,15 +133,11 @@ func (f *fixture) wantManagers(node string, expected ...string) {
 	f.wantVoters(node, 3, expected...)
 }
 
-// wantVoters waits until there are n managers, all healthy. It ignores the expected findings, and
-// findings about hosts, such as a nearly full disk.
+// wantVoters waits until there are n managers, and no finding but those that the test expects. The size
+// and the speed of this machine's disk are not the test's concern.
 func (f *fixture) wantVoters(node string, n int, expected ...string) {
 	f.Helper()
-	hosts := []string{
-		quorum.CodeZone, quorum.CodeZoneNow, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeEngines, quorum.CodeDynamic, quorum.CodeKeyWrong, quorum.CodeKeyUnknown,
-		quorum.CodeChurn, // elections from before the recovery still count
-		quorum.CodeDisk, quorum.CodeFsync, quorum.CodeCertificate, quorum.CodeRoot, quorum.CodeClock, quorum.CodeBackup, quorum.CodeNoBackup,
-	}
+	expected = slices.Concat(expected, []string{quorum.CodeDisk, quorum.CodeFsync})
 	var last string
 	f.Cleanup(func() {
 		if f.Failed() && last != "" {
@@ -153,7 +149,7 @@ func (f *fixture) wantVoters(node string, n int, expected ...string) {
 		last, _, _ = f.try(node, "quorum", "-o", "json")
 		f.decode(last, &q)
 		return q.HasQuorum && q.Voters == n && q.Reachable == n && !slices.ContainsFunc(q.Findings, func(found quorum.Finding) bool {
-			return found.Status != quorum.StatusOK && !slices.Contains(hosts, found.Code) && !slices.Contains(expected, found.Code)
+			return found.Status != quorum.StatusOK && !slices.Contains(expected, found.Code)
 		})
 	})
 	last = ""
