@@ -1,16 +1,21 @@
 package volume
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -20,6 +25,7 @@ func TestRestores(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"recovery": testRecovery, "nested": testNested, "slots": testSlots, "failed dump": testFailedDump,
 		"earlier time": testEarlierTime, "failed download": testFailedDownload, "fresh disk": testFreshDisk, "by hand": testRestoreByHand,
+		"inspection": testInspection, "mount point": testMountPoint,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -201,4 +207,43 @@ func testFreshDisk(w *world) {
 	if w.want(dir, photos); strings.Contains(strings.Join(w.steps, "\n"), "existing data") {
 		w.Errorf("lost+found counts as data: %q", w.steps)
 	}
+}
+
+// A host that could not restore its data must say so before the recovery changes anything.
+func testInspection(w *world) {
+	w.deployApp()
+	b := w.backups("app")[0]
+	index, err := ReadIndex(w.Context(), w.host, w.cluster)
+	require.NoError(w, err)
+	password, err := w.restoreOptions(RestoreOptions{}).password(w.Context(), w.host, index, b)
+	require.NoError(w, err)
+	backend, err := host.ResticBackend(b.Store)
+	require.NoError(w, err)
+	request := node.Request{
+		Op: node.Inspect, DataRoot: w.TempDir(), Repository: b.Repository, Password: password, Backend: &backend, Mounts: []node.Mount{{Part: b.Parts[0]}},
+	}
+	if result, err := w.nodes["n2"].Do(request); err != nil || len(result.Obstacles) > 0 {
+		w.Errorf("a suitable host reports %+v, %v", result.Obstacles, err)
+	}
+	request.Repository += "0"
+	request.Mounts[0].Size, request.Mounts[0].Allocated = 1<<60, 1<<60
+	result, err := w.nodes["n2"].Do(request)
+	if err != nil || len(result.Obstacles) != 2 || !errors.Is(result.Obstacles[0].Err(), node.ErrNoSpace) || !errors.Is(result.Obstacles[1].Err(), node.ErrUnreadable) {
+		w.Errorf("a host without the store and without space reports %+v, %v", result.Obstacles, err)
+	}
+}
+
+// The bound directory is the top of a new file system.
+func testMountPoint(w *world) {
+	tier.NeedRoot(w.T)
+	dir := w.nodes["n1"].Binds + "/disk"
+	w.write(dir, photos)
+	w.deploy("app", labels("=true"), bindAt(dir, "/data"))
+	w.backUp("")
+	restore := w.loseAll(renamed)
+	require.NoError(w, os.Mkdir(dir, 0o755))
+	require.NoError(w, syscall.Mount("tmpfs", dir, "tmpfs", 0, ""))
+	defer func() { require.NoError(w, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
+	w.mustRecover(restore)
+	w.want(dir, photos)
 }
