@@ -33,14 +33,14 @@ func TestApplication(t *testing.T) {
 
 	a.recoverWithKills(t, a.lose(t, 0, 1, 2, 3))
 	a.wantProtected(t)
-	a.hosts[3].follow(t, "grep -qx '# for w1' /etc/swarmdr/s3-credentials")
+	a.hosts[3].follow(t, "grep :9001 /etc/swarmdr/config.yaml")
 
 	name := a.name(3)
 	flags = a.lose(t, 3)
 	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep -e '--worker "+name+"='")
 	a.recoverWith(t, flags+" --share-credentials")
 	a.wantProtected(t)
-	a.hosts[3].follow(t, "grep -qx '# for m1' /etc/swarmdr/s3-credentials")
+	a.hosts[3].follow(t, "grep :9000 /etc/swarmdr/config.yaml")
 }
 
 func TestApplicationOnOneServer(t *testing.T) {

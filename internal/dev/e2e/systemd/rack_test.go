@@ -173,11 +173,16 @@ func (r *rack) awaitManagers(t *testing.T) {
 // forward lets the hosts reach a server on this machine's loopback, and returns its URL.
 func (r *rack) forward(t *testing.T, endpoint string) string {
 	t.Helper()
+	return r.forwardAt(t, endpoint, "9000")
+}
+
+func (r *rack) forwardAt(t *testing.T, endpoint, port string) string {
+	t.Helper()
 	target, err := url.Parse(endpoint)
 	require.NoError(t, err)
 	var l net.Listener
 	require.NoError(t, lab.InNetwork(r.netns, func() (err error) {
-		l, err = net.Listen("tcp", switchAddr+":9000")
+		l, err = net.Listen("tcp", switchAddr+":"+port)
 		return err
 	}))
 	proxy := &http.Server{Handler: httputil.NewSingleHostReverseProxy(target)}

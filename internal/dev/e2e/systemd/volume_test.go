@@ -183,7 +183,7 @@ func (s *dataRig) setUpFirst(t *testing.T, flags string) {
 
 func (s *dataRig) setUp(t *testing.T, h agentHost, flags string) {
 	require.WriteFile(t, h.path("/root/s3-credentials"),
-		fmt.Sprintf("# for %s\n[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", h.must(t, "cat", "/etc/hostname"), s.server.AccessKey, s.server.SecretKey))
+		fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", s.server.AccessKey, s.server.SecretKey))
 	h.follow(t, "swarmdr setup --store s3://"+s.bucket+"/prod --endpoint "+s.endpoint+" --credentials-file s3-credentials"+flags)
 }
 
@@ -192,7 +192,8 @@ func (s *dataRig) setUpOthers(t *testing.T) {
 		h.follow(t, "swarmdr setup")
 	}
 	for _, h := range s.hosts[s.managers:] {
-		s.setUp(t, h, "")
+		// The server has only one account, so the port shows whose settings a host has.
+		s.setUp(t, h, " --endpoint "+s.forwardAt(t, s.server.Endpoint, "9001"))
 	}
 }
 
