@@ -61,8 +61,8 @@ func faults() []fault {
 func TestCauses(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	engines := labtest.Engines(t)
-	for name, dockerd := range map[string]string{"installed": "", "newest": engines[len(engines)-2]} {
+	// Docker 29 refuses userns-remap together with the containerd image store, which the lab enables.
+	for name, dockerd := range map[string]string{"installed": "", "28": labtest.Engine(t, "28")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f, acked := newCausesLab(t, dockerd)
