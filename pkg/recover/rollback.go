@@ -80,7 +80,7 @@ func (s Step) joins() bool {
 //
 // Errors are ErrNoJournal, ErrEvidenceChanged for the token of another recovery, ErrJoined,
 // ErrOldLost, ErrLocked while a recovery runs, ErrServicesDown if a node stays outside the gossip, and
-// those of Control.
+// errors from Control.
 func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, error) {
 	if err := durable.MkdirAll(o.StateDir); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)

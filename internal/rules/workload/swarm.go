@@ -83,7 +83,7 @@ type Service struct {
 	// Updating means that the swarm is replacing the tasks, for an update or a rollback.
 	Updating bool
 	// Restarts counts the forced updates. Exposed means that it has a network or a published port, and Isolated that
-	// those are set aside. Only the Docker API supplies these three.
+	// IsolatedLabel has them. Only the Docker API supplies these three.
 	Restarts          uint64
 	Exposed, Isolated bool
 }
