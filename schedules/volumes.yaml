@@ -1,5 +1,5 @@
-# Every six hours, by one agent for all nodes: the data of each service that has the label
-# swarmdr.backup. The nodes with that data need restic.
+# Every six hours, by one agent for all nodes: the data and the images that the swarm's policy
+# or the labels of a service cover. The nodes with that data need restic.
 schedules:
   - name: volumes
     cron: "25 */6 * * *"

@@ -53,6 +53,7 @@ type Agent struct {
 	store     *observer
 	changes   *observer
 	kit       *observer
+	causes    *observer
 	notifier  *notifier
 	waiters   waiters
 	shipping  shipping
@@ -113,6 +114,8 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("ship the log", a.ship)
 	start("list the stores", a.store.run)
 	start("update the kit", a.kit.run)
+	start("diagnose dockerd", a.causes.run)
+	start("back up new data", a.backUpPending)
 	start("read the log", a.changes.run)
 	start("restart dockerd", a.restartEngine)
 	start("resume paused tasks", a.resumeTasks)
@@ -150,7 +153,9 @@ func (a *Agent) setUp() error {
 		},
 	})
 	a.agents = rpc.NewClient(a.identity)
-	a.store = newObserver(a, storeInterval, topicStore)
+	a.store = newStoreObserver(a)
+	a.causes = newObserver(a, changesInterval, topicCauses)
+	a.causes.isUrgent = func() bool { return len(a.causes.last().Causes) > 0 }
 	a.kit = newKitObserver(a)
 	a.changes = newObserver(a, changesInterval, topicChanges)
 	a.shipping.changed = make(chan struct{}, 1)

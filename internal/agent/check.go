@@ -46,9 +46,10 @@ func newChecker(a *Agent) *checker {
 	l.monitor = health.NewMonitor(a.client, health.MonitorOptions{
 		Local: health.LocalOptions{
 			Version: a.host().Options().Version, Dir: a.dir, StateDir: a.initial.StateDir,
-			Key:       a.unlockKey,
-			Escrow:    func() bool { return len(a.config().Recipients) > 0 },
-			KeySource: func() quorum.KeySource { return health.KeySourceOf(a.host()) },
+			Key:            a.unlockKey,
+			Escrow:         func() bool { return len(a.config().Recipients) > 0 },
+			KeySource:      func() quorum.KeySource { return health.KeySourceOf(a.host()) },
+			SignerUnlisted: func() bool { return a.host().IsSignerUnlisted() },
 		},
 		CacheTTL: maxLocalAge, OnVoters: l.setRoster,
 	})

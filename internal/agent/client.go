@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
@@ -41,7 +42,7 @@ var (
 // ReadRecords returns the report of this host's agent, if it answers within the timeout, and the last
 // drill. It logs read errors.
 func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) health.Records {
-	r := health.Records{Agent: recentReport(ctx, cfg.Agent.Socket, timeout)}
+	r := health.Records{Agent: recentReport(ctx, cfg.Agent.Socket, timeout), CheckNodes: volume.CheckNodes}
 	r.Drill, r.DrillErr = drill.Last(cfg.StateDir)
 	if r.HasAgent() {
 		return r

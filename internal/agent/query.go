@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -24,6 +26,7 @@ const (
 	topicRoots   = "roots"   // the CA certificates in the log
 	topicVoters  = "voters"  // the voters in the log
 	topicKit     = "kit"     // updates and reports the records of the recovery kit
+	topicCauses  = "causes"  // why this manager is down, or would be after a restart
 	topicRestart = "restart" // not a query: restarts a dockerd without overlay networks
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
@@ -46,6 +49,7 @@ type Observed struct {
 	Members  savedMembers     `json:"members,omitzero"`
 	Problems []config.Problem `json:"problems,omitempty"`
 	Kit      *quorum.Kit      `json:"kit,omitempty"`
+	Causes   []quorum.Finding `json:"causes,omitempty"`
 	// Drill is the last drill in the records of the kit.
 	Drill *health.Drill `json:"drill,omitempty"`
 	// Error explains why the query failed.
@@ -78,6 +82,8 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 		return queryVoters(ctx, h)
 	case topicKit:
 		return updateKit(ctx, h)
+	case topicCauses:
+		return queryCauses(ctx, h)
 	case topicRestart:
 		return Observed{}, restartForOverlay(ctx, h)
 	}
@@ -123,9 +129,24 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	}
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
-	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm))
-	d.Services = d.Services[:min(len(d.Services), maxEntries)]
+	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)
+	d.Services, d.Protection = d.Services[:min(len(d.Services), maxEntries)], d.Protection[:min(len(d.Protection), maxEntries)]
+	d.Findings, d.Outside = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)], d.Outside[:min(len(d.Outside), maxEntries)]
 	return d
+}
+
+func queryCauses(ctx context.Context, h *host.Host) (Observed, error) {
+	c, err := health.NewCollector(h)
+	if err != nil {
+		return Observed{}, err
+	}
+	result, err := c.Check(ctx, health.Records{})
+	result, err = c.Diagnose(ctx, result, err)
+	if diagnosed, ok := errors.AsType[health.DiagnosedError](err); ok {
+		result.Quorum.Causes = diagnosed.Causes
+	}
+	hostname, err := os.Hostname()
+	return Observed{Causes: health.FindingsOf(hostname, result.Quorum.Causes)}, err
 }
 
 func queryChanges(ctx context.Context, h *host.Host) (Observed, error) {

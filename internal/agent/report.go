@@ -19,7 +19,7 @@ func (w *watcher) report() *health.Report {
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}
 	r.Autopilot = w.a.pilot.Status()
-	r.Local.Drill = w.a.lastDrill()
+	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes
 	if !errors.Is(w.failure, errDemoted) {
 		r.Local.Shipping = w.a.shippingHealth()
 	}

@@ -1,14 +1,19 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -56,4 +61,52 @@ func (a *Agent) cleanUpAfterPause(ctx context.Context) error {
 		_, err = node.ParseResult(result)
 	}
 	return err
+}
+
+// urgentPeriod is how long the agent looks every minute for the end of a problem with the data. An operator is most
+// likely to be working on it then.
+const urgentPeriod = time.Hour
+
+func newStoreObserver(a *Agent) *observer {
+	o := newObserver(a, storeInterval, topicStore)
+	var known string
+	var since time.Time
+	o.isUrgent = func() bool {
+		data := cmp.Or(o.last().Data, &health.DataBackups{})
+		problems := ""
+		if data.Waiting {
+			problems = "waiting"
+		}
+		for _, f := range data.Findings {
+			if f.Status != quorum.StatusOK {
+				problems += f.Code + f.Subject
+			}
+		}
+		if problems != known {
+			known, since = problems, time.Now()
+		}
+		return problems != "" && time.Since(since) < urgentPeriod
+	}
+	return o
+}
+
+// backUpPending makes the first backup of what the policy covers, so that a new service or node need not wait for the
+// schedule.
+func (a *Agent) backUpPending(ctx context.Context) error {
+	var last time.Time
+	return await.Until(ctx, resumeInterval, func() (bool, error) {
+		r := a.Newest()
+		if r == nil || r.Data == nil || len(r.Data.Pending) == 0 || !r.Data.At.After(last) || !r.IsFirstAgent() ||
+			slices.ContainsFunc(r.Schedules, func(s health.Schedule) bool { return s.Running && strings.HasPrefix(s.Command, "volume backup") }) {
+			return false, nil
+		}
+		s, begin := config.Schedule{Name: "first backups", Run: append([]string{"volume", "backup"}, r.Data.Pending...)}, time.Now()
+		result := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
+		last = time.Now()
+		if result.exit != 0 { // the error may have left no note in the swarm, and must not repeat at once
+			last = last.Add(time.Minute)
+		}
+		a.recordJob(s, begin, result)
+		return false, nil
+	})
 }

@@ -39,7 +39,12 @@ func (w *watcher) wake() { trySend(w.woken) }
 
 func (w *watcher) run(ctx context.Context) error {
 	for n := 0; ctx.Err() == nil; n++ {
+		before := w.engineState()
 		w.check(ctx)
+		if n > 0 && w.engineState() != before {
+			w.a.causes.latest.Store(nil)
+			w.a.causes.wake()
+		}
 		w.publish()
 		w.sd.alive(w.result.Quorum.Sentence)
 		if n == startupChecks {
@@ -53,6 +58,9 @@ func (w *watcher) run(ctx context.Context) error {
 	}
 	return nil
 }
+
+// engineState changes when the causes may have changed.
+func (w *watcher) engineState() string { return w.result.Local.State + " " + w.result.Quorum.Source }
 
 // startupChecks is the number of checks that count as startup.
 const startupChecks = 1
@@ -148,7 +156,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 		return local, err
 	}
 	local.Drill, local.Shipping = w.a.lastDrill(), w.a.shippingHealth()
-	local.Kit = w.a.kitHealth()
+	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
 		local.Failing, local.UnitDisabled, local.Undelivered = r.Failing(), r.Local.UnitDisabled, r.Local.Undelivered

@@ -42,10 +42,9 @@ The drill runs its own dockerd in a network namespace with only a loopback, and
 keeps all files in private memory. It has no contact with the swarm and starts no
 task. It leaves nothing behind, even if it is killed.
 
-With --volumes, the drill also restores the data of each service that has the label
-swarmdr.backup, and verifies every file. It fails if such a service has no backup. It
-does not load a dump into a database. The report lists the local data of the other
-services, which a recovery does not restore. That does not make the drill fail.
+With --volumes, the drill also restores the backups of data and images, and verifies every
+file. It fails if a requested backup is missing, or if the swarm has data and no backup at
+all. It does not load a dump into a database. The verdict names what was not covered.
 
 It needs memory for twice the decrypted snapshot, plus what dockerd needs: 200 MiB
 for a small swarm, ten to forty times the snapshot for a large one, more with many

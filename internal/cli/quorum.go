@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -208,7 +210,11 @@ func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {
 }
 
 func quorumText(seen health.Result) string {
-	text := seen.Verdict.Describe() + stopText(seen.Quorum)
+	v := seen.Verdict
+	text := v.Describe() + stopText(seen.Quorum)
+	if causes := seen.Quorum.Causes; len(causes) > 0 && !slices.ContainsFunc(v.Findings, func(f quorum.Finding) bool { return f.Status >= v.Status }) {
+		text = strings.Replace(text, ": ", ": "+sanitize.Text(causes[0].Text)+"\n  ", 1) // the cause alone has raised the status
+	}
 	if name := cmp.Or(cause.Runbook(seen.Quorum.Causes), seen.Verdict.Runbook()); name != "" {
 		text += fmt.Sprintf("what to do: swarmdr runbook %s\n", name)
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,9 @@ import (
 func nagiosLine(seen health.Result) string {
 	v := seen.Verdict
 	text := append([]string{v.Sentence()}, v.Warnings...)
+	if i := slices.IndexFunc(text, func(s string) bool { return strings.HasPrefix(s, v.Headline()) }); i > 0 {
+		text = slices.Concat(text[i:i+1], text[:i], text[i+1:])
+	}
 	for _, c := range seen.Quorum.Causes {
 		text = append(text, c.Text)
 	}

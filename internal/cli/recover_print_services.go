@@ -20,8 +20,12 @@ type dataPlan struct {
 	at        time.Time // zero for the newest backups
 }
 
-func (d dataPlan) restores(service, nodeID string) bool {
-	return slices.ContainsFunc(d.forecasts, func(f volume.Forecast) bool { return f.Restores && f.Service == service && f.NodeID == nodeID })
+func (d dataPlan) restores(service, nodeID string) bool { return d.supplies(service, nodeID, false) }
+
+func (d dataPlan) supplies(service, nodeID string, image bool) bool {
+	return slices.ContainsFunc(d.forecasts, func(f volume.Forecast) bool {
+		return f.Restores && f.Service == service && f.NodeID == nodeID && (f.Backup.Method == workload.Save) == image
+	})
 }
 
 // summarizeLoss returns a sentence with the age of the oldest data that is restored, and one for the data without a backup.
@@ -51,7 +55,7 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 		switch {
 		case f.Restores:
 			line("restore", "service %s on %s gets %s", f.Service, f.Hostname, f.Backup)
-			for _, text := range volume.Cautions(f.Backup, f.Skipped) {
+			for _, text := range append(volume.Cautions(f.Backup, f.Skipped), f.ImageCautions...) {
 				line("caution", "service %s: %s", f.Service, text)
 			}
 			for _, kept := range f.Kept {
@@ -81,7 +85,7 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 	}
 	for _, h := range p.Evidence.Hosts {
 		for _, r := range h.Missing {
-			if r.Kind == workload.Image || !data.restores(r.Service, h.NodeID) {
+			if !data.supplies(r.Service, h.NodeID, r.Kind == workload.Image) {
 				line("missing", "on %s: %s", h.Name, r)
 			}
 		}

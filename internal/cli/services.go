@@ -38,7 +38,7 @@ has on them. For each risk, print the remedy. It reads the running swarm, or wit
 --snapshot or --dir a raft log, and changes nothing.
 
 DATA BACKUP is the age of the newest backup of a service's local data, on the node
-where that is oldest. It is "none" if the label swarmdr.backup requests no backup, and
+where that is oldest. It is "none" if neither the policy nor a label requests one, and
 "unknown" if the stores do not answer within 5 s. It does not change the exit code.
 
 Swarm moves a task when its node stops or is drained, but not the task's local

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -32,8 +31,10 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 			add("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
 		}
 		if !b.Requested {
-			if len(b.Excluded) > 0 {
-				add("No backup of its data is requested. Put %s: \"true\" below deploy.labels in its stack file, or run `docker service update --label-add %[1]s=true %s`.", workload.BackupLabel, b.Service)
+			if b.IsUnprotected() {
+				add("No backup of its data is requested. Run `swarmdr setup --volumes all` on each host.")
+			} else if b.GetsNoBackups() {
+				add("It gets no backups, because %s.", b.Exclusion)
 			}
 			continue
 		}
@@ -44,7 +45,7 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 			add("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {
-			add("Its labels exclude %s from the backup.", health.ListData(b.Excluded))
+			add("Its labels or the policy exclude %s from the backup.", health.ListData(b.Excluded))
 		}
 		for _, text := range b.Warnings {
 			add("On %s: %s", b.Hostname, text)

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -55,9 +56,15 @@ the bucket and the signers from a running agent, on port 2378. If all managers a
 set up at once, only one makes a kit, and the others wait for its agent. If no
 manager has the settings any more, --kit restores them from the store.
 
-If a service has the label swarmdr.backup, it adds the schedule volumes. Run it also on
-each worker that has such data, with --store and that worker's own credentials. A worker
-needs restic, and gets an agent but no unlock key, kit or schedule.
+--volumes all protects all local data of the swarm, and the images that no outside
+registry has, also for services that are deployed later. Setup shows this node's data,
+its size and its method, and allows the paths that the node needs. The agents then make
+the first backups. --volumes external records that you back up data in another way.
+"swarmdr volume policy" adds exclusions.
+
+Each node with data needs restic. Run setup on each worker too, with --volumes all,
+--store and that worker's own credentials. A worker gets an agent, but no unlock key,
+kit or schedule.
 
 You can run it again. It keeps the configuration and changes only what a flag names.
 It also saves a new unlock key, and lists the signers that the agent has learned.
@@ -111,7 +118,8 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	o.identityOptions.AddFlags(c)
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
-	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, from "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if a service has backup labels)")
+	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, from "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if data is backed up)")
+	f.StringVar(&o.setup.Answers.Volumes, "volumes", "", "`WHICH` data to back up: all, labels (only services with labels), or external (like labels, without warnings)")
 	f.StringArrayVar(&o.setup.Answers.BindPaths, "bind-path", nil, "`DIR` of this host below which bind mounts may be backed up and restored; repeat it for several")
 	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "do not configure systemd; start the agent yourself, or use cron")
@@ -128,6 +136,9 @@ func (o *setupOptions) Validate() error {
 		if !slices.Contains(schedules.Names(), name) {
 			return usagef("no schedule %q: expected one of %s", name, strings.Join(schedules.Names(), ", "))
 		}
+	}
+	if !slices.Contains([]string{"", workload.AllData, workload.LabelledData, workload.ExternalData}, o.setup.Answers.Volumes) {
+		return usagef("--volumes %s: expected all, labels or external", o.setup.Answers.Volumes)
 	}
 	return o.outputOptions.Validate()
 }
@@ -151,7 +162,11 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 		o.setup.Kit = h.Kit()
 	}
 	if s.IsInteractive() && !o.json() {
-		o.setup.Ask = (&prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.flags != nil && o.flags.Changed("new-identity")}).ask
+		asker := &prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.flags != nil && o.flags.Changed("new-identity")}
+		o.setup.Ask = asker.ask
+		if o.setup.Kit == nil { // a recovery must not wait for an answer
+			o.setup.Offer = asker.offerVolumes
+		}
 	}
 	o.Version, o.Notice = version, notice(s)
 	result, err := setup.Run(ctx, o.Options, o.setup)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -62,14 +63,26 @@ func (p setupPrinter) workerSteps(r *setup.Result) {
 	if r.NoAgent {
 		p.field("To do", "start `swarmdr agent` here. The managers call it to back up this worker's data")
 	}
-	p.field("To do", "give your services the label swarmdr.backup=true. Then, on each manager, run `swarmdr setup` to add the schedule, and on one of them `swarmdr volume backup`")
+	if r.Volumes == workload.AllData {
+		p.field("Done", "the managers back up this worker's data once they are set up with --volumes all. `swarmdr status` there shows when")
+		return
+	}
+	p.field("To do", "run `swarmdr setup --volumes all` here and on each manager, or give your services the label swarmdr.backup=true")
 }
 
 func (p setupPrinter) nextSteps(r *setup.Result) {
 	if !r.Notifies && r.Changed {
 		p.warn("nobody is notified if backups fail or the quorum is lost. Run `swarmdr setup --notify-urls-file FILE` on each manager, or alert on the metrics")
 	}
+	if r.Unprotected && r.Volumes != workload.AllData {
+		p.warn("some services have data without a backup. Add --volumes all, or --volumes external if you back it up in another way")
+	}
 	fmt.Fprintln(p.s.Out)
+	if r.Volumes == workload.AllData && r.Changed && r.NoAgent {
+		p.field("To do", "make the first backups of the data: swarmdr volume backup")
+	} else if r.Volumes == workload.AllData && r.Changed {
+		p.field("Next", "the agents make the first backups of the data. `swarmdr status` shows when they are done")
+	}
 	if r.Kit != "" {
 		drill := "rehearse: swarmdr drill --kit " + shellQuote(r.Kit)
 		if r.Identity == "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -44,6 +45,21 @@ func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, 
 		a.Credentials, p.err = readCredentials(credentials)
 	}
 	return p.err
+}
+
+// offerVolumes is a setup.Options.Offer.
+func (p *prompter) offerVolumes(ctx context.Context) (string, error) {
+	question := "Should swarmdr back up all local data and images, including those of later services? It needs restic on each node. Answer external if you back them up in another way."
+	for {
+		switch strings.ToLower(p.prompt(ctx, question, "yes, no or external [yes]")) {
+		case "", "y", "yes", workload.AllData:
+			return workload.AllData, p.err
+		case "n", "no":
+			return "", nil
+		case workload.ExternalData:
+			return workload.ExternalData, nil
+		}
+	}
 }
 
 // askNotifyURL asks until it gets a valid URL, or returns nil for an empty answer.

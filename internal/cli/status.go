@@ -44,9 +44,11 @@ data, or are pinned to a node ID. They do not change the exit code, but a servic
 is held is a warning. If the swarm does not list its tasks within 5 s, the services are
 shown as not known.
 
-It shows the age of each service's data backup. For services with the label
-swarmdr.backup, it warns of a backup that is missing or too old, of wrong labels, of a
-missing schedule, and of a node that is unreachable or lacks restic 0.14 or newer.
+It shows which services would return after the loss of all hosts, and the age of their
+data. It warns of data or an image without a backup, of a backup that has failed, is too
+old or has a live copy of a database, and of a node that cannot make backups. It lists
+the containers outside the swarm, which a recovery does not start. The status page, the
+metrics and the notifications have the same findings.
 
 On a worker, it only checks restic. The exit code is 3 unless the host is set up as a
 worker, with a store and without recipients or schedules.
@@ -85,9 +87,8 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	if services, err := r.Services(); err != nil {
 		summary.ServicesError = err.Error()
 	} else {
-		summary.SetServices(services)
+		summary.Services = new(services.Summary())
 	}
-	checkDataNodes(ctx, h, &summary)
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, summary)
 	} else {

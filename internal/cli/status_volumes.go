@@ -2,61 +2,16 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
-
-func checkDataNodes(ctx context.Context, h *host.Host, summary *status.Summary) {
-	var nodeIDs []string
-	for _, b := range summary.Data.All() {
-		if b.Requested && !b.Unchanged && b.NodeID != "" && (b.Problem == "" || !b.At.IsZero()) {
-			nodeIDs = append(nodeIDs, b.NodeID)
-		}
-	}
-	if summary.ServicesError != "" || len(nodeIDs) == 0 {
-		return
-	}
-	problems, err := volume.CheckNodes(ctx, h, nodeIDs)
-	if err != nil {
-		summary.WarnOfNode("data-node-unreachable", "", "the nodes with data cannot be checked: "+err.Error())
-	}
-	for _, p := range slices.Backward(problems) {
-		code, remedy := "data-node-unreachable", ""
-		if errors.Is(p.Err, restic.ErrUnusable) {
-			code, remedy = "restic-unusable", ". Install restic on "+p.Hostname
-		} else if errors.Is(p.Err, volume.ErrNoAgent) {
-			remedy = ". Run `swarmdr setup` on " + p.Hostname + ", or start its agent"
-		}
-		if errors.Is(p.Err, volume.ErrNodeDown) && !p.Manager {
-			summary.WarnOfNode(code, p.Hostname, describeLostWorker(summary, p))
-			continue
-		}
-		summary.WarnOfNode(code, p.Hostname, fmt.Sprintf("%s cannot back up its data: %v%s", p.Hostname, p.Err, remedy))
-	}
-}
-
-func describeLostWorker(summary *status.Summary, p volume.NodeProblem) string {
-	var services []string
-	for _, b := range summary.Data.All() {
-		if b.NodeID == p.NodeID {
-			services = append(services, b.Service)
-		}
-	}
-	return fmt.Sprintf("the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan --kit FILE --worker %s=ssh://root@ADDRESS` with the address of a new host or of another node",
-		p.Hostname, words.List(services), shellQuote(p.Hostname))
-}
 
 // isWorker is false for a manager that fails to start, which still lists itself as a manager.
 func isWorker(ctx context.Context, h *host.Host) bool {

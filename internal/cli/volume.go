@@ -13,7 +13,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -23,7 +22,7 @@ import (
 
 func newVolumeCommand(s *terminal.Streams) *cobra.Command {
 	return group("volume", "Back up and restore the data of services",
-		newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
+		newVolumePolicyCommand(s), newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
 }
 
 // volumeProgress prints steps on stderr, also in a log, because a transfer may take hours.
@@ -41,22 +40,27 @@ func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup [SERVICE...]",
 		Short: "Back up the data of services, on the nodes that have it",
-		Long: `Back up the local volumes and bind mounts of each service that has the service label
-swarmdr.backup=true or has had it, or of the named ones. Run it on a manager. Each
-node copies its own data with restic, into its own repository in each store, and
-checks that repository. The other nodes need a running agent. Afterwards, the
-retention policy removes old backups.
+		Long: `Back up the local volumes and bind mounts of the named services, or of all that the
+swarm's policy or their labels cover. After "swarmdr setup --volumes all", it also backs
+up each image that no outside registry has. Run it on a manager. Each node copies its
+own data with restic, into its own repository in each store, and checks that
+repository. The other nodes need a running agent. Afterwards, the retention policy
+removes old backups.
 
+The files decide the method. A database is copied during a pause of at most 5 s, and
+other files while the service runs. A PostgreSQL, MySQL or MariaDB server that is too
+large for that is dumped. For any other, the backup fails. These labels override that:
+
+  swarmdr.backup               true or false
   swarmdr.backup.mounts        the mounts to back up, separated by commas (default: all)
+  swarmdr.backup.exclude       patterns of files to leave out, separated by commas
+  swarmdr.backup.pause.max     the limit of the pause for a database (default: 5s)
   swarmdr.backup.dump          a command in the task's container that prints a dump
   swarmdr.backup.restore       a command there that reads the dump
   swarmdr.backup.dump.mounts   the mounts that the dump replaces; the others are copied
   swarmdr.backup.dump.timeout  how long the dump may take (default: 4h)
-  swarmdr.backup.pause         true, or the longest pause of the tasks during the copy
+  swarmdr.backup.pause         true or a limit, to pause for all files; false never pauses
   swarmdr.backup.compare       false for data that normally varies, such as a queue
-
-Without a dump or a pause, files are copied while the service writes to them. That
-is not safe for a database.
 
 If the data has shrunk to less than half, or is on another volume, node or file
 system, the backup is stored as suspect, and the command fails. The last good backup
@@ -86,24 +90,21 @@ is kept. Restore it, or check the data and run the command again with --accept.
 	return c
 }
 
-const liveCaution = "A live copy is safe for files that are written once. A database needs the label " + workload.DumpLabel + " or " + workload.PauseLabel + "."
-
 func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 	if len(outcomes) == 0 {
-		fmt.Fprintf(s.Out, "No service with local data has the label %s=true, so nothing was backed up.\n", workload.BackupLabel)
+		fmt.Fprintln(s.Out, "Nothing was backed up, because no label and no policy requests it. `swarmdr setup --volumes all` covers all data.")
 	}
-	live := false
 	for _, o := range outcomes {
 		b := o.Backup
 		if b == nil {
 			continue
 		}
-		text := fmt.Sprintf("Backed up service %s on %s: %s, %s, method %s, in %s.", o.Service, o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
+		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", volumes.DescribeService(o.Service), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
 		if len(b.Suspect) > 0 {
 			text = strings.Replace(text, "Backed up", "Stored a suspect backup of", 1)
 		}
 		for _, d := range b.Excluded {
-			text += " Its labels exclude " + d.String() + "."
+			text += " It excludes " + d.String() + "."
 		}
 		if o.Expired > 0 {
 			text += " Removed " + words.Count(o.Expired, "expired backup", "expired backups") + "."
@@ -112,10 +113,6 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		for _, warning := range b.Warnings {
 			fmt.Fprintf(s.Err, "warning: service %s: %s\n", sanitize.Text(o.Service), sanitize.Text(warning))
 		}
-		live = live || b.Method == workload.Live
-	}
-	if live {
-		fmt.Fprintln(s.Out, liveCaution)
 	}
 }
 

@@ -111,7 +111,7 @@ func Default() Config {
 			Listen: ":2378", Socket: "/run/swarmdr/agent.sock",
 			Interval: Duration(15 * time.Second), PeersTimeout: Duration(1500 * time.Millisecond),
 		},
-		Notify: Notify{On: []string{OnFailure, OnRecovery, OnMissed, OnQuorum}},
+		Notify: Notify{On: []string{OnFailure, OnRecovery, OnMissed, OnQuorum, OnWarning}},
 	}
 }
 

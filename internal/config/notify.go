@@ -16,10 +16,10 @@ type Notify struct {
 	URLsFile string `yaml:"urls_file" example:"credential:notify-urls"`
 	// URLsCommand prints one URL per line. It runs without a shell.
 	URLsCommand []string `yaml:"urls_command" example:"[pass, show, swarm/notify]"`
-	// On selects the events to report. They are failure (a schedule fails), recovery or its
-	// alias resolved (the schedule works again), missed (a slot had no run) and quorum (the
-	// quorum becomes critical or recovers). The list must not be empty. To send nothing, set
-	// no URLs.
+	// On selects the events to report. They are failure (a schedule fails), missed (a slot had
+	// no run, or data is not backed up), quorum (a critical finding), warning (any other warning
+	// that lasts for ten minutes) and recovery or its alias resolved (the problem has ended).
+	// The list must not be empty. To send nothing, set no URLs.
 	On []string `yaml:"on"`
 	// Heartbeats are URLs that the agent requests after each successful run of a schedule,
 	// so that an outside service notices when the runs stop.
@@ -37,6 +37,7 @@ const (
 	OnRecovery = "recovery"
 	OnMissed   = "missed"
 	OnQuorum   = "quorum"
+	OnWarning  = "warning"
 
 	// OnResolved is an alias of OnRecovery that cannot be mistaken for disaster recovery.
 	OnResolved = "resolved"
@@ -64,7 +65,7 @@ type Heartbeat struct {
 func (c *Config) checkNotify(addProblem func(field, text string)) {
 	for i, on := range c.Notify.Events() {
 		if !slices.Contains(Default().Notify.On, on) {
-			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: expected failure, recovery (or resolved), missed or quorum", on))
+			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: expected failure, recovery (or resolved), missed, quorum or warning", on))
 		}
 	}
 	for i, h := range c.Notify.Heartbeats {

@@ -122,6 +122,10 @@ volumes:
   # bind_paths are the directories of this host below which bind mounts may be
   # backed up and restored. If it is empty, only named volumes are backed up.
   # bind_paths: [/srv]
+  # task_binds also allows the paths that containers on this host mount, so
+  # that a new service needs no entry in bind_paths. It never allows system
+  # paths or shared file systems.
+  # task_binds: true
   # restic is the path of the restic program; default: restic in PATH.
   # restic: /usr/local/bin/restic
   # retention sets how many backups `volume backup` keeps for each service and
@@ -270,10 +274,11 @@ notify:
   # urls_command prints one URL per line. It runs without a shell.
   # urls_command: [pass, show, swarm/notify]
   # on selects the events to report. They are failure (a schedule fails),
-  # recovery or its alias resolved (the schedule works again), missed (a slot
-  # had no run) and quorum (the quorum becomes critical or recovers). The list
-  # must not be empty. To send nothing, set no URLs.
-  on: [failure, recovery, missed, quorum]
+  # missed (a slot had no run, or data is not backed up), quorum (a critical
+  # finding), warning (any other warning that lasts for ten minutes) and
+  # recovery or its alias resolved (the problem has ended). The list must not
+  # be empty. To send nothing, set no URLs.
+  on: [failure, recovery, missed, quorum, warning]
   # heartbeats are URLs that the agent requests after each successful run of a
   # schedule, so that an outside service notices when the runs stop.
   heartbeats:

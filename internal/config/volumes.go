@@ -5,12 +5,15 @@ import (
 	"path/filepath"
 )
 
-// Volumes configures the backups of local volumes and bind mounts. A service requests them with
-// the label swarmdr.backup.
+// Volumes configures the backups of local volumes and bind mounts. The swarm's policy and the
+// labels of the services request them.
 type Volumes struct {
 	// BindPaths are the directories of this host below which bind mounts may be backed up and
 	// restored. If it is empty, only named volumes are backed up.
 	BindPaths []string `yaml:"bind_paths" example:"[/srv]"`
+	// TaskBinds also allows the paths that containers on this host mount, so that a new
+	// service needs no entry in bind_paths. It never allows system paths or shared file systems.
+	TaskBinds bool `yaml:"task_binds" example:"true"`
 	// Restic is the path of the restic program; default: restic in PATH.
 	Restic string `yaml:"restic" example:"/usr/local/bin/restic"`
 	// Retention sets how many backups `volume backup` keeps for each service and node;

@@ -48,6 +48,12 @@ func (h *Host) IsOwnSigner(verifier string) bool {
 	return slices.Contains(own, verifier)
 }
 
+// IsSignerUnlisted reports whether the configuration has trusted signers, and lacks this host's own.
+func (h *Host) IsSignerUnlisted() bool {
+	own, _ := readSigners(h.VerifierFile()) // a host without one has signed nothing
+	return len(own) > 0 && len(h.Config.TrustedSigners) > 0 && !slices.ContainsFunc(h.Config.TrustedSigners, h.IsOwnSigner)
+}
+
 // readSigners returns no signers for a missing file.
 func readSigners(path string) ([]string, error) {
 	text, err := textfile.Read(path)

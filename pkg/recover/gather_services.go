@@ -98,7 +98,8 @@ func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload
 }
 
 func decodeWorkloads(s *raftlog.State) (workload.Swarm, error) {
-	return workload.Decode(s.OfKind(raftlog.KindNode), s.OfKind(raftlog.KindService), s.OfKind(raftlog.KindTask))
+	policy := slices.DeleteFunc(s.OfKind(raftlog.KindConfig), func(o raftlog.Object) bool { return o.Name != workload.PolicyConfig })
+	return workload.Decode(s.OfKind(raftlog.KindNode), s.OfKind(raftlog.KindService), s.OfKind(raftlog.KindTask), policy)
 }
 
 // inspector looks for volumes, paths and images on one host.

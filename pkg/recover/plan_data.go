@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -28,6 +29,8 @@ type DataBackup struct {
 	Started time.Time `json:"started"`
 	// Stopped means that the service has no task.
 	Stopped bool `json:"stopped,omitempty"`
+	// Image is set if the backup has this image of the service, and not its data. The node may run the service.
+	Image string `json:"image,omitempty"`
 }
 
 var (
@@ -42,13 +45,25 @@ func (p *Plan) planData() {
 	}
 	p.Services.Restores = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
 		h, isMapped := p.HostOf(b.NodeID)
+		if b.Image != "" {
+			return true
+		}
 		if b.Stopped { // only its host can tell whether it has the data
 			return !p.removes(b.NodeID) && (!isMapped || h.IsHere() && p.Evidence.Snapshot == nil)
 		}
 		return !isMapped || !slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == b.Service && g.IsMissing(b.NodeID) })
 	})
-	if len(p.Services.Restores) > 0 {
+	p.Services.Images = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
+		h, isMapped := p.HostOf(b.NodeID)
+		needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
+		isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
+		return b.Image == "" || !isMapped || !isMissing && !h.Worker && p.Evidence.Snapshot == nil
+	})
+	if len(p.Services.Restores)+len(p.Services.Images) > 0 {
 		p.Steps = append(p.Steps, restoreDataStep)
+	}
+	if outside := p.Evidence.services.Policy().Runs.Outside; len(outside) > 0 && p.Evidence.Snapshot != nil {
+		p.Warnings = append(p.Warnings, "these containers ran outside the swarm, and are not recovered: "+strings.Join(outside, ", "))
 	}
 }
 

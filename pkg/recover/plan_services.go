@@ -25,6 +25,8 @@ type ServicePlan struct {
 	// earlier release made the plan, so that the DataRestorer chooses them when it restores.
 	Restores []DataBackup `json:"restores,omitempty"`
 	Unchosen bool         `json:"unchosen,omitempty"`
+	// Images are the backups of images that the hosts load, unless they have an image with that name.
+	Images []DataBackup `json:"images,omitempty"`
 	// Renamings are the constraints that follow new host names, and Pinned has them unchanged, by service ID.
 	Renamings []Renaming          `json:"renamings,omitempty"`
 	Pinned    map[string][]string `json:"pinned,omitempty"`

@@ -250,14 +250,14 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       # Data for which no label requests a backup never alerts.
-      - alert: SwarmdrDataNotBackedUp # Finding `no-data-backup`, `data-backup-stale`, `data-backup-labels`, `data-backup-unscheduled`, `data-backup-suspect` or `data-backup-damaged`.
+      - alert: SwarmdrDataNotBackedUp # A warning about the backups of data or images, such as `data-unprotected` or `data-backup-failed`.
         expr: |
-          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged"}
+          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged|data-backup-failed|data-unprotected|no-image-backup|live-database|anonymous-volume|data-node-unreachable|restic-unusable"}
           unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The data of {{ or $labels.subject \"a service\" }} is not backed up as its labels request"
+          summary: "The data of {{ or $labels.subject \"a service\" }} is not backed up"
           description: "The finding is {{ $labels.code }}. `swarmdr status` names the node and the remedy."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
@@ -497,12 +497,12 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
       # A rolling backup causes one election.
-      - alert: SwarmdrLeaderChanges # There were more than 3 elections within an hour.
-        expr: max by (cluster, job) (max_over_time(swarmdr_raft_term[1h]) - min_over_time(swarmdr_raft_term[1h])) > 3
+      - alert: SwarmdrLeaderChanges # The leader has changed more than 3 times within an hour.
+        expr: max by (cluster, job) (swarmdr_quorum_leader_changes) > 3
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} elections within an hour"
+          summary: "The leader has changed {{ $value }} times within an hour"
           description: The network between the managers, or a manager's disk, is too slow.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
@@ -512,12 +512,12 @@ groups:
         expr: |
           max by (cluster, job, code, subject, severity) (swarmdr_finding{
             severity!="ok",
-            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|log-lag|log-growth|port-closed|gossip-split|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host"
+            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|log-lag|log-growth|port-closed|gossip-split|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host|kit-recipients|signer-unlisted|service-held|engine-fault|outside-container"
           } unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 30m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
-          summary: "swarmdr quorum reports {{ $labels.code }} {{ $labels.subject }}"
-          description: "Run `swarmdr quorum` on a manager for details and the runbook."
+          summary: "swarmdr reports {{ $labels.code }} {{ $labels.subject }}"
+          description: "Run `swarmdr status` on a manager for details and the runbook."
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md

@@ -352,8 +352,8 @@ tests:
         values: 0.02x100 2x100
       - series: 'swarmdr_raft_fsync_seconds{job="swarmdr", instance="m1", write="slowest"}'
         values: 0.02x100 2x100
-      - series: 'swarmdr_raft_term{job="swarmdr", instance="m1"}'
-        values: 3x150 3+1x10 13x40
+      - series: 'swarmdr_quorum_leader_changes{job="swarmdr", instance="m1"}'
+        values: 0x150 0+1x10 10x40
     alert_rule_test:
       - eval_time: 60m
         alertname: SwarmdrDiskLow

@@ -39,7 +39,7 @@ func HostWarnings(c *config.Config, warn func(field, text string)) {
 		warn("volumes.restic", c.Volumes.Restic+" is not a program on this host. Install restic, or correct the path.")
 	}
 	for i, dir := range c.Volumes.BindPaths {
-		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && !c.Volumes.TaskBinds { // setup copies the paths of other managers
 			warn(fmt.Sprintf("volumes.bind_paths[%d]", i), dir+" does not exist on this host. Create the directory, or correct the path.")
 		}
 	}

@@ -42,6 +42,8 @@ type Records struct {
 	// AskAgents, if set, returns the replies of the other managers' agents by node ID. It supplies
 	// their links and autopilot findings if Agent is zero.
 	AskAgents func(ctx context.Context) map[string]Local
+	// CheckNodes is required for Gather and Refresh.
+	CheckNodes NodeChecker
 }
 
 // HasAgent reports whether an agent runs on this host.
@@ -79,8 +81,9 @@ func NewCollector(h *host.Host) (*Collector, error) {
 	monitor := NewMonitor(client, MonitorOptions{
 		Local: LocalOptions{
 			Version: h.Options().Version, Dir: cfg.SwarmDir, StateDir: cfg.StateDir, Key: h.UnlockKey,
-			Escrow:    func() bool { return len(cfg.Recipients) > 0 },
-			KeySource: func() quorum.KeySource { return KeySourceOf(h) },
+			Escrow:         func() bool { return len(cfg.Recipients) > 0 },
+			KeySource:      func() quorum.KeySource { return KeySourceOf(h) },
+			SignerUnlisted: h.IsSignerUnlisted,
 		},
 		FindDir: h.DirOnDisk,
 	})
@@ -97,7 +100,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
 		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens,
-		Data:    report.Data.requested(report.Schedules),
+		Data:    report.Data.requested(report.Schedules, false),
 		Ages:    func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {

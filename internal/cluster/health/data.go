@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -25,6 +26,17 @@ type DataBackups struct {
 	Services []DataBackup `json:"services,omitempty"`
 	// Error explains why a store could not be read. That store may have newer backups.
 	Error string `json:"error,omitempty"`
+	// Policy is workload.Policy.Volumes.
+	Policy string `json:"policy,omitempty"`
+	// Findings and Protection lack what depends on the schedules. See Report.Problems and Report.Protection.
+	Findings   quorum.Findings `json:"findings,omitempty"`
+	Protection []Protection    `json:"protection,omitempty"`
+	// Outside names the containers outside the swarm, with their nodes.
+	Outside []string `json:"outside_containers,omitempty"`
+	// Waiting means that the policy covers data or images without a backup. Pending are the services among those that
+	// can be backed up now.
+	Waiting bool     `json:"waiting,omitempty"`
+	Pending []string `json:"pending,omitempty"`
 }
 
 // DataBackup is the coverage of one service on one node.
@@ -43,8 +55,12 @@ func (b DataBackup) Describe(now time.Time) string {
 		return "unknown"
 	case !b.Requested && len(b.SharedWith) > 0 && len(b.Excluded) == 0:
 		return "with " + b.SharedWith[0]
+	case !b.Requested && b.Exclusion != "":
+		return "excluded"
 	case !b.Requested:
 		return "none"
+	case b.At.IsZero() && len(b.SharedWith) > 0 && len(b.Missing) == 0:
+		return "with " + b.SharedWith[0]
 	case b.At.IsZero():
 		return "none yet"
 	case len(b.Suspect) > 0:
@@ -67,19 +83,31 @@ func ListData(data []workload.Data) string {
 }
 
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
-// too, because a deployment may have dropped those.
-func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model) *DataBackups {
-	d, services := &DataBackups{At: time.Now()}, model.DataServices()
+// too, because a deployment may have dropped those. Without check, it returns only the field Services.
+func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
+	d, services := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}, model.DataServices()
+	var nodes []NodeReport
+	var asking sync.WaitGroup
+	if check != nil && len(model.Services())+len(services) > 0 {
+		asking.Go(func() { // a slow store must not use up the time of the nodes
+			var err error
+			if nodes, err = check(ctx, h, volumes.NewInventory(model, nil)); err != nil {
+				d.Findings.Add(quorum.StatusWarning, quorum.CodeDataNode, "", "the nodes with data cannot be checked: %v", err)
+			}
+		})
+	}
 	var newest []*volumes.Backup
-	isLabelled := slices.ContainsFunc(services, func(s workload.DataService) bool { return s.Policy != nil || s.Err != nil })
+	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, func(s workload.DataService) bool { return s.Policy != nil || s.Err != nil })
 	if isLabelled || cluster != "" && len(h.StoreConfigs()) > 0 && slices.ContainsFunc(services, func(s workload.DataService) bool { return !s.OptsOut() }) {
 		var err error
 		if newest, err = newestDataBackups(ctx, h, cluster); err != nil {
 			d.Error = err.Error()
 		}
 	}
+	asking.Wait()
 	var others []DataBackup
-	for _, c := range volumes.NewInventory(model, newest).Assess() {
+	inventory := volumes.NewInventory(model, newest)
+	for _, c := range inventory.Assess() {
 		switch {
 		case !c.Requested:
 			others = append(others, DataBackup{Coverage: c})
@@ -91,6 +119,9 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		}
 	}
 	d.Services = append(d.Services, others...)
+	if check != nil {
+		(&assessment{d, inventory, model.Policy(), nodes}).run()
+	}
 	return d
 }
 
@@ -139,11 +170,12 @@ func Oldest(all []DataBackup) (oldest []DataBackup) {
 	return oldest
 }
 
-// requested returns the input of the findings. Only an agent knows the schedules.
-func (d *DataBackups) requested(schedules []Schedule) (all []quorum.DataBackup) {
+// requested returns the input of the findings, for the backups that the policy or else the labels request. Only
+// an agent knows the schedules.
+func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quorum.DataBackup) {
 	for _, b := range d.All() {
-		if !b.Requested {
-			break
+		if !b.Requested || b.ByPolicy != byPolicy {
+			continue
 		}
 		every := d.interval(b.Service, schedules)
 		one := b.facts(d.At) // another manager may have made a backup since
@@ -158,7 +190,7 @@ func (d *DataBackups) requested(schedules []Schedule) (all []quorum.DataBackup) 
 
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
-		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, Missing: ListData(b.Missing),
+		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, Missing: ListData(b.Missing),
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 	}
 	if len(b.Omitted) > 0 {

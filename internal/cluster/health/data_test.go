@@ -29,11 +29,11 @@ func TestDataSchedules(t *testing.T) {
 		"the shorter":     {[]Schedule{{Command: "volume backup db", Every: time.Hour}, {Command: "volume backup", Every: day}}, time.Hour, false},
 	} {
 		want := []quorum.DataBackup{{Service: "db", Age: time.Minute, Every: c.every, Unscheduled: c.unscheduled}}
-		if diff := cmp.Diff(want, d.requested(c.schedules)); diff != "" {
+		if diff := cmp.Diff(want, d.requested(c.schedules, false)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	if d.Error = "timeout"; d.requested(nil)[0].Age != 0 {
+	if d.Error = "timeout"; d.requested(nil, false)[0].Age != 0 {
 		t.Error("a backup can be too old although a store is unreachable")
 	}
 	r := Report{Schedules: []Schedule{{Command: "volume backup", Every: time.Hour}}, SnapshotsAt: read}

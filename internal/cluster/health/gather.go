@@ -13,10 +13,6 @@ import (
 // Gather checks the swarm and this manager, and lists the stores. After an error, the report
 // holds what is known.
 func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error) {
-	return gather(ctx, h, records, false)
-}
-
-func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (*Report, error) {
 	r := &Report{At: time.Now(), Version: h.Options().Version, Quorum: Quorum{Status: "unknown"}, servicesErr: errNoAPI}
 	c, err := NewCollector(h)
 	if err != nil {
@@ -24,28 +20,27 @@ func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (
 	}
 	c.findExpectedCluster(ctx)
 	result, err := c.Check(ctx, records)
-	if diagnose {
-		result, err = c.Diagnose(ctx, result, err)
-	}
+	result, err = c.Diagnose(ctx, result, err)
 	if err != nil {
 		r.Local, _ = c.monitor.Local(ctx) // this manager may answer although the swarm does not
 		return r, err
 	}
 	r.At, r.Quorum, r.Local = time.Now(), result.Quorum, result.Local
+	r.Local.Causes = FindingsOf(r.Local.Hostname, result.Quorum.Causes)
 	dir, _ := c.monitor.Dir(ctx) // without it, r has no cluster ID either
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if r.services, r.servicesErr = Services(ctx, h, result.Quorum); r.servicesErr == nil {
 			ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 			defer cancel()
-			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services)
+			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services, records.CheckNodes)
 		}
 	})
 	err = r.AddSnapshots(ctx, h, dir)
 	wg.Wait()
 	view := result.Verdict.View
 	if r.Data != nil {
-		view.Data = r.Data.requested(records.Agent.Schedules)
+		view.Data = r.Data.requested(records.Agent.Schedules, false)
 	}
 	if !r.SnapshotsAt.IsZero() {
 		view.Stores = r.currentStores()
@@ -61,11 +56,11 @@ func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (
 const RefreshTimeout = 10 * time.Second
 
 // Refresh brings the agent's report up to date: its list of snapshots may be minutes old.
-// It adds the causes. It works without an agent too, and fails only if the voters are unknown.
+// It works without an agent too, and fails only if the voters are unknown.
 func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
 	defer cancel()
-	now, err := gather(ctx, h, records, true)
+	now, err := Gather(ctx, h, records)
 	if err != nil && now.Quorum.Voters == 0 {
 		return Report{}, err
 	}

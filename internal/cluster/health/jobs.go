@@ -79,7 +79,7 @@ func (s Result) Rejudge(r *Report) Result {
 	view := s.Verdict.View
 	view.Backup, view.Drill = r.Ages()
 	view.Failing, view.Autopilot = r.Failing(), r.Autopilot.QuorumFindings()
-	view.Stores, view.Data = r.currentStores(), r.Data.requested(r.Schedules)
+	view.Stores, view.Data = r.currentStores(), r.Data.requested(r.Schedules, false)
 	return s.judge(view)
 }
 

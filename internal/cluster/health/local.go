@@ -29,6 +29,8 @@ type LocalOptions struct {
 	Escrow func() bool
 	// KeySource describes where a wrong key comes from.
 	KeySource func() quorum.KeySource
+	// SignerUnlisted returns Local.SignerUnlisted.
+	SignerUnlisted func() bool
 	// Timeout is DefaultTimeout if 0.
 	Timeout time.Duration
 }
@@ -82,6 +84,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	local.setStatus(st, stErr, l.o.Status != nil)
 	local.UpSince = l.upSince(local.State == string(engine.StateActive) && !local.plannedOutage())
 	local.addError(fsyncErr)
+	local.SignerUnlisted = l.o.SignerUnlisted != nil && l.o.SignerUnlisted()
 	local.At = time.Now()
 	return *local, nil
 }

@@ -63,7 +63,7 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	}
 	r, err := check(ctx, o)
 	m.lease, m.outside = r.Lease, r.Quorum.Outside
-	m.Samples = quorum.AddSample(m.Samples, quorum.Sample{At: time.Now(), Term: r.Local.Term, Index: r.Local.Index, LogBytes: r.Local.LogBytes})
+	m.Samples = quorum.AddSample(m.Samples, quorum.Sample{At: time.Now(), Term: r.Local.Term, Index: r.Local.Index, LogBytes: r.Local.LogBytes, Leader: r.Verdict.Leader})
 	return r, err
 }
 

@@ -140,6 +140,10 @@ type Local struct {
 	Failing []quorum.Failing `json:"failing,omitempty"`
 	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
+	// Causes explain why its dockerd does not work, or would not after a restart.
+	Causes []quorum.Finding `json:"cause_findings,omitempty"`
+	// SignerUnlisted means that it has trusted_signers, and that its own signer is not among them.
+	SignerUnlisted bool `json:"signer_unlisted,omitempty"`
 	// UnitDisabled means that systemd runs the agent, and will not start it after a reboot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
 	// Undelivered lists the destinations that the agent's notifications do not reach, and why.
@@ -283,6 +287,8 @@ type Drill struct {
 	// Recovery is Took without the steps that only a drill has, or 0 if unknown.
 	Recovery time.Duration `json:"recovery_ns,omitempty"`
 	Phases   []DrillPhase  `json:"phases,omitempty"`
+	// NotCovered names what a successful drill has not tested.
+	NotCovered string `json:"not_covered,omitempty"`
 	// LastGood is set if this drill failed and an earlier one succeeded.
 	LastGood *Drill `json:"last_good,omitempty"`
 }

@@ -41,6 +41,8 @@ type Options struct {
 	Key unlock.Key
 	// Anchor is the kit's private key. With it, Sync makes this manager's signer trusted.
 	Anchor string
+	// Identity is the content of that kit's identity, if it has one.
+	Identity []byte
 	// Signers get an endorsement record, in addition to the signers that this manager trusts.
 	Signers []string
 	// Managers are read from dockerd by default.
@@ -80,7 +82,7 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 		return nil, err
 	}
 	author := kit.Author{Cluster: m.Cluster, Key: key}
-	if err := errors.Join(h.Revoke(m.all.Revoked()), m.repeatRevocations(), m.endorse(author), m.addKeys(author)); err != nil {
+	if err := errors.Join(h.Revoke(m.all.Revoked()), m.repeatRevocations(), m.endorse(author), m.addKeys(author), m.noteRecipients(author)); err != nil {
 		return nil, err
 	}
 	settings, failed := m.settings(ctx, author)

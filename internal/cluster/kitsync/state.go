@@ -28,6 +28,8 @@ type State struct {
 	HasKey, HasSettings bool
 	// Outdated means that no store in the kit is configured any more, with the kit's access key.
 	Outdated bool
+	// OtherRecipients means that the kit decrypts for none of the configured recipients.
+	OtherRecipients bool
 	// Drills are the records of drills that the anchor has signed, the newest first.
 	Drills []*kit.Record
 }
@@ -49,11 +51,13 @@ func (m *manager) state() *State {
 		return len(stores) > 0 && !slices.ContainsFunc(stores, func(s *store) bool { return !has(s.ledger) })
 	}
 	isInKit := func(c config.Store) bool { return host.IsInKit(m.config.Stores, c) }
+	ofKit := m.kitRecipients()
 	return &State{
-		Read:     len(stores),
-		Trusted:  inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
-		Endorsed: slices.Contains(m.all.Trusted(), m.own),
-		Revoked:  slices.Contains(m.all.Revoked(), m.own),
+		OtherRecipients: ofKit != nil && !slices.ContainsFunc(m.recipients.Names(), func(name string) bool { return slices.Contains(ofKit, name) }),
+		Read:            len(stores),
+		Trusted:         inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
+		Endorsed:        slices.Contains(m.all.Trusted(), m.own),
+		Revoked:         slices.Contains(m.all.Revoked(), m.own),
 		HasKey: !m.Key.IsZero() && inAll(func(l *kit.Ledger) bool {
 			return slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return m.hasKey(r, m.Key) })
 		}),

@@ -1,8 +1,18 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
 
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/image"
 	"github.com/moby/moby/client"
 )
 
@@ -12,5 +22,102 @@ func (c *Client) CheckImage(ctx context.Context, image, credentials string) erro
 	_, err := query(ctx, c, "inspect image", func(ctx context.Context, o client.DistributionInspectOptions) (client.DistributionInspectResult, error) {
 		return c.api.DistributionInspect(ctx, image, o)
 	}, client.DistributionInspectOptions{EncodedRegistryAuth: credentials})
+	return err
+}
+
+// Image is an image on dockerd's host.
+type Image struct {
+	ID string
+	// Fingerprint identifies the contents. Unlike ID, it is the same in both of Docker's image stores.
+	Fingerprint string
+	// Size is in bytes.
+	Size int64
+	// Repositories are those that the image is known to have been pulled from or pushed to.
+	Repositories []string
+}
+
+// Image takes a reference or an ID. It returns nil if the host has no such image.
+func (c *Client) Image(ctx context.Context, name string) (found *Image, err error) {
+	err = c.call(ctx, "inspect image "+name, callTimeout, func(ctx context.Context) error {
+		r, err := c.api.ImageInspect(ctx, name)
+		if err == nil {
+			found = describeImage(r.InspectResponse)
+		} else if errdefs.IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
+	return found, err
+}
+
+func describeImage(r image.InspectResponse) *Image {
+	created, _ := time.Parse(time.RFC3339Nano, r.Created) // reproducible builds have none
+	contents := fmt.Appendf(nil, "%q %d", r.RootFS.Layers, created.Unix())
+	if c := r.Config; c != nil {
+		contents = fmt.Appendf(contents, "%q %q %q %q %q", c.Env, c.Entrypoint, c.Cmd, c.User, c.WorkingDir)
+	}
+	found := &Image{ID: r.ID, Fingerprint: fmt.Sprintf("%.12x", sha256.Sum256(contents)), Size: r.Size}
+	for _, pull := range cmp.Or(r.Identity, &image.Identity{}).Pull {
+		found.Repositories = append(found.Repositories, pull.Repository)
+	}
+	// containerd's store gives each image a digest, even one that was built here. That digest is its ID.
+	for _, named := range r.RepoDigests {
+		if repository, digest, _ := strings.Cut(named, "@"); digest != r.ID && r.Descriptor == nil {
+			found.Repositories = append(found.Repositories, repository)
+		}
+	}
+	return found
+}
+
+// transferTimeout applies to a whole image.
+const transferTimeout = 12 * time.Hour
+
+// SaveImage writes the image with an ID as `docker save` does, without any name.
+func (c *Client) SaveImage(ctx context.Context, id string, to io.Writer) error {
+	return c.call(ctx, "save image "+id, transferTimeout, func(ctx context.Context) error {
+		archive, err := c.api.ImageSave(ctx, []string{id})
+		if err != nil {
+			return err
+		}
+		defer archive.Close()
+		_, err = io.Copy(to, archive)
+		return err
+	})
+}
+
+// LoadImage loads what SaveImage has written, and returns the ID that the image has here.
+func (c *Client) LoadImage(ctx context.Context, from io.Reader) (id string, err error) {
+	err = c.call(ctx, "load image", transferTimeout, func(ctx context.Context) error {
+		out, err := c.api.ImageLoad(ctx, from, client.ImageLoadWithQuiet(true))
+		if err != nil {
+			return err
+		}
+		defer out.Close()
+		for messages := json.NewDecoder(out); messages.More(); {
+			var m struct {
+				Stream      string
+				ErrorDetail struct{ Message string }
+			}
+			if err := messages.Decode(&m); err != nil {
+				return err
+			}
+			if m.ErrorDetail.Message != "" {
+				return errors.New(m.ErrorDetail.Message)
+			}
+			if loaded, ok := strings.CutPrefix(m.Stream, "Loaded image ID: "); ok {
+				id = strings.TrimSpace(loaded)
+			}
+		}
+		if id == "" {
+			return errors.New("the archive has no image without a name")
+		}
+		return nil
+	})
+	return id, err
+}
+
+// TagImage gives an image a name, which must have no digest.
+func (c *Client) TagImage(ctx context.Context, id, name string) error {
+	_, err := query(ctx, c, "tag image "+name, c.api.ImageTag, client.ImageTagOptions{Source: id, Target: name})
 	return err
 }

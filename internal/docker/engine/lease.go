@@ -10,6 +10,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 var _ lease.Store = (*Client)(nil)
@@ -68,5 +69,9 @@ func (c *Client) UpdateLabels(ctx context.Context, o lease.Object) error {
 func outOfSequence(err error) bool { return strings.Contains(err.Error(), "update out of sequence") }
 
 func labelled(name string, labels map[string]string) swarm.ConfigSpec {
-	return swarm.ConfigSpec{Annotations: swarm.Annotations{Name: name, Labels: labels}, Data: []byte(leaseText)}
+	text := leaseText
+	if name == workload.PolicyConfig {
+		text = "The labels of this config have the policy for backups. See `swarmdr volume policy`.\n"
+	}
+	return swarm.ConfigSpec{Annotations: swarm.Annotations{Name: name, Labels: labels}, Data: []byte(text)}
 }

@@ -53,6 +53,7 @@ func (c *Client) CreateVolume(ctx context.Context, name string, options map[stri
 // Container is a container that is running or paused.
 type Container struct {
 	ID, Name string
+	ImageID  string
 	// ServiceID is empty unless the container belongs to a task.
 	ServiceID string
 	Paused    bool
@@ -74,7 +75,7 @@ type ContainerMount struct {
 func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 	list, err := query(ctx, c, "list containers", c.api.ContainerList, client.ContainerListOptions{})
 	for _, item := range list.Items {
-		one := Container{ID: item.ID, Name: item.ID, Paused: item.State == container.StatePaused, Starting: strings.Contains(item.Status, "health: starting")}
+		one := Container{ID: item.ID, Name: item.ID, ImageID: item.ImageID, Paused: item.State == container.StatePaused, Starting: strings.Contains(item.Status, "health: starting")}
 		if len(item.Names) > 0 {
 			one.Name = strings.TrimPrefix(item.Names[0], "/")
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// Workloads returns the nodes, services and tasks of the swarm, read one after another. It
+// Workloads returns the nodes, services, tasks and the policy of the swarm, read one after another. It
 // needs a leader.
 func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 	var w workload.Swarm
@@ -34,6 +34,11 @@ func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 		for _, n := range nodes.Items {
 			w.Nodes = append(w.Nodes, workloadNode(n))
 		}
+		policy, err := c.policyObject(ctx)
+		if err != nil {
+			return err
+		}
+		w.Policy = workload.ParsePolicy(policy.Labels)
 		w.Tasks, err = c.workloadTasks(ctx, w.Services)
 		return err
 	})

@@ -50,6 +50,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r.Host, _ = os.Hostname() // empty if unknown
 	d := &driller{Options: o, report: r}
 	err := d.run(ctx)
+	if err == nil && d.services != nil {
+		r.NotCovered = r.findUncovered(d.services)
+	}
 	r.end(err)
 	return r, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -106,6 +107,7 @@ func forHealth(r *Report) *health.Drill {
 	}
 	d := &health.Drill{
 		At: r.Ended, Snapshot: string(r.Snapshot), Took: r.Took(), OK: r.OK, Error: r.Error, Recovery: r.Recovery(),
+		NotCovered: sanitize.Text(strings.Join(r.NotCovered, "; ")),
 	}
 	for _, p := range r.Phases {
 		d.Phases = append(d.Phases, health.DrillPhase{Name: p.Name, Took: time.Duration(p.MS) * time.Millisecond})

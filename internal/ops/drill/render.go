@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -80,7 +81,11 @@ func (r *Report) Summary() []byte {
 
 func (r *Report) verdict(b *strings.Builder) {
 	if r.OK {
-		fmt.Fprintf(b, verified+"%s can be recovered%s. The recovery took %s.\n", r.Snapshot, r.condition(), units.Seconds(r.Recovery()))
+		fmt.Fprintf(b, verified+"%s can be recovered%s. The recovery took %s.", r.Snapshot, r.condition(), units.Seconds(r.Recovery()))
+		if len(r.NotCovered) > 0 {
+			fmt.Fprintf(b, " Not covered: %s.", sanitize.Text(strings.Join(r.NotCovered, "; ")))
+		}
+		b.WriteString("\n")
 	} else {
 		fmt.Fprintf(b, failed+"%s\n", sanitize.Text(r.Error))
 	}
@@ -168,9 +173,9 @@ func (r *Report) services(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, "services  in the snapshot: %s\n", sanitize.Text(r.Services.String()))
 	for _, v := range r.Volumes {
-		text := fmt.Sprintf("service %s on %s: restored and verified %s from %s (%s)", v.Service, v.Hostname, units.Size(v.Bytes), units.Time(v.Started), v.Method)
+		text := fmt.Sprintf("%s on %s: restored and verified %s from %s (%s)", volumes.DescribeService(v.Service), v.Hostname, units.Size(v.Bytes), units.Time(v.Started), v.Method)
 		if v.Error != "" {
-			text = fmt.Sprintf("service %s on %s: FAILED: %s", v.Service, cmp.Or(v.Hostname, "no node"), v.Error)
+			text = fmt.Sprintf("%s on %s: FAILED: %s", volumes.DescribeService(v.Service), cmp.Or(v.Hostname, "no node"), v.Error)
 		}
 		fmt.Fprintf(b, "volumes   %s\n", sanitize.Text(text))
 		for _, caution := range v.Cautions {
@@ -184,7 +189,7 @@ func (r *Report) services(b *strings.Builder) {
 		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
 	})
 	if len(data) > 0 {
-		b.WriteString("data      A recovery does not restore the following data. Back it up separately.\n")
+		b.WriteString("data      A recovery does not restore the following data. To back it up, run `swarmdr setup --volumes all`.\n")
 	}
 	for _, d := range data[:min(len(data), maxDataLines)] {
 		fmt.Fprintf(b, "          %s\n", sanitize.Text(d.String()))
@@ -235,7 +240,7 @@ func (r *Report) JUnit() ([]byte, error) {
 			{"recovery_seconds", seconds(r.Recovery())}, {"tool", r.Tool},
 		},
 	}
-	for _, p := range []junitProp{{"kind", r.Kind}, {"relied_on", strings.Join(r.ReliedOn, "; ")}, {"caution", r.Caution}} {
+	for _, p := range []junitProp{{"kind", r.Kind}, {"relied_on", strings.Join(r.ReliedOn, "; ")}, {"caution", r.Caution}, {"not_covered", strings.Join(r.NotCovered, "; ")}} {
 		if p.Value != "" {
 			s.Props = append(s.Props, junitProp{p.Name, sanitize.Text(p.Value)})
 		}

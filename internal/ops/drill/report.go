@@ -69,6 +69,8 @@ type Report struct {
 	Volumes []volume.Verified `json:"volumes,omitempty"`
 	// BackedUp names the services that request a backup of their data.
 	BackedUp []string `json:"backed_up,omitempty"`
+	// NotCovered describes what a successful drill has not tested.
+	NotCovered []string `json:"not_covered,omitempty"`
 }
 
 // Phase is a part of a drill.

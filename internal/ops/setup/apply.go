@@ -46,6 +46,7 @@ func (r *run) claimFirst(ctx context.Context) error {
 // exchangeSigners runs before the first backup, so that the other managers trust that backup at once.
 func (r *run) exchangeSigners(ctx context.Context) error {
 	own, err := r.host.WithConfig(r.plan.Config).OwnSigner()
+	r.manager.OwnSigner = own
 	if err != nil || !r.plan.Config.TrustManagers {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/swarmdr/swarmdr/internal/config/document"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +11,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/config/document"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
@@ -36,7 +38,9 @@ type fakeSwarm struct {
 	unlockKey string // empty without autolock
 	claim     map[string]string
 	managers  []*fakeManager
-	services  []workload.DataService
+	services  workload.Swarm
+	policy    workload.Policy
+	found     node.Result
 }
 
 // fakeManager fakes the dockerd, systemd and agent of one manager, and its connection to the other
@@ -108,7 +112,7 @@ func (m *fakeManager) setUp(o Options) (*Result, error) {
 	r.system = system{
 		engine: m, systemd: systemd{root: m.root, systemctl: m.systemctl}, findAgents: m.findAgents,
 		syncKit:        m.syncKit,
-		dataServices:   func(context.Context) ([]workload.DataService, error) { return m.services, nil },
+		data:           m,
 		preflight:      func(context.Context, engine.Status) error { return nil },
 		openSocket:     func(string) localAgent { return m },
 		backUpDirectly: func(ctx context.Context) error { return m.putSnapshot(ctx, "backup directly") },

@@ -131,9 +131,9 @@ func (r *run) kitOf(ctx context.Context, p rpc.Peer) (config.Kit, []config.Store
 func (r *run) updateKit(ctx context.Context) error {
 	o := kitsync.Options{Cluster: r.node.ClusterID, Key: r.manager.UnlockKey}
 	if r.Kit != nil {
-		o.Anchor = r.Kit.Anchor
+		o.Anchor, o.Identity = r.Kit.Anchor, r.Kit.Identity
 	} else if k, _ := r.ownKit(); k != nil && k.Verifier() == r.plan.Config.Kit.Anchor {
-		o.Anchor = k.Anchor
+		o.Anchor, o.Identity = k.Anchor, k.Identity
 	}
 	h, deadline := r.host.WithConfig(r.plan.Config), time.Now().Add(endorseTimeout)
 	asked := h.Config.TrustManagers && len(r.others) > len(r.result.WithoutAgent)

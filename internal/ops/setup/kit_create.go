@@ -252,7 +252,7 @@ func (r *kitRun) storeRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := kitsync.Options{Cluster: r.node.ClusterID, Key: r.manager.UnlockKey, Anchor: r.kit.Anchor}
+	o := kitsync.Options{Cluster: r.node.ClusterID, Key: r.manager.UnlockKey, Anchor: r.kit.Anchor, Identity: r.kit.Identity}
 	for _, p := range r.others {
 		signer, err := r.agents.ExchangeSigners(ctx, p, own)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config/document"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 
 	"go.yaml.in/yaml/v3"
 
@@ -38,6 +39,7 @@ type Answers struct {
 	NotifyURLs                []byte   // the content of a file for notify.urls_file
 	Schedules                 []string // a subset of schedules.Names
 	BindPaths                 []string
+	Volumes                   string // a value of workload.Policy.Volumes
 	// Kit replaces the configured kit if it has an anchor. SeparateUnlockKey overrides its
 	// StoreUnlockKey.
 	Kit               config.Kit
@@ -51,8 +53,12 @@ type Manager struct {
 	Shared     *rpc.Settings // from another manager, or from the worker that this one replaces; may be nil
 	UnlockKey  unlock.Key    // zero without autolock
 	Signers    []string      // its own signer, and the signers received from others
+	OwnSigner  string        // empty until it has one
 	IsWorker   bool
-	HasVolumes bool // a service of the swarm has backup labels
+	HasVolumes bool // the policy or a label requests backups of data
+	// TaskBinds turns on volumes.task_binds, unless that is set. ProposedPaths are added to volumes.bind_paths.
+	TaskBinds     bool
+	ProposedPaths []string
 }
 
 // Has reports whether the configuration sets a field already.
@@ -163,9 +169,7 @@ func (e *editor) setAnswers() error {
 	if len(e.Stores) > 0 {
 		document.Set(e.root, "stores", e.namedStores())
 	}
-	if len(e.BindPaths) > 0 {
-		document.Set(e.root, "volumes.bind_paths", document.Sequence(e.BindPaths))
-	}
+	e.setBindPaths()
 	document.SetIfGiven(e.root, "metrics.textfile", e.Textfile)
 	if e.NotifyURLs != nil {
 		path := e.besideConfig("notify-urls")
@@ -181,6 +185,28 @@ func (e *editor) setAnswers() error {
 		document.Remove(e.root, "single_manager")
 	}
 	return nil
+}
+
+// setBindPaths proposes no path if the operator has turned volumes.task_binds off.
+func (e *editor) setBindPaths() {
+	if e.TaskBinds && !e.Has("volumes.task_binds") {
+		document.Set(e.root, "volumes.task_binds", document.Bool(true))
+	}
+	old := document.Values(document.Get(e.root, "volumes.bind_paths"))
+	paths := slices.Clone(old)
+	if len(e.BindPaths) > 0 {
+		paths = slices.Clone(e.BindPaths)
+	}
+	if isOn := false; document.Get(e.root, "volumes.task_binds").Decode(&isOn) == nil && isOn {
+		for _, path := range slices.Sorted(slices.Values(e.ProposedPaths)) {
+			if !slices.ContainsFunc(paths, func(dir string) bool { return volumes.IsWithin(path, filepath.Clean(dir)) }) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	if !slices.Equal(paths, old) {
+		document.Set(e.root, "volumes.bind_paths", document.Sequence(paths))
+	}
 }
 
 // namedStores keeps the settings of stores that are configured already.
@@ -292,6 +318,8 @@ func (e *editor) addDefaults() error {
 	}
 	if trusts := false; document.Get(e.root, "trust_managers").Decode(&trusts) == nil && trusts {
 		document.AddSigners(e.root, e.Signers)
+	} else if e.Has("trusted_signers") && e.OwnSigner != "" {
+		document.AddSigners(e.root, []string{e.OwnSigner})
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ type Result struct {
 	NeedsUnlockKey bool `json:"needs_unlock_key,omitempty"`
 	// Prefix is set on a worker. It is the only part of a store that the worker uses.
 	Prefix string `json:"prefix,omitempty"`
+	// Volumes is the swarm's policy, as far as this node knows. Unprotected means that it leaves data without a backup.
+	Volumes     string `json:"volumes,omitempty"`
+	Unprotected bool   `json:"unprotected_data,omitempty"`
 	// NoAgent means that nothing runs the schedules yet, as far as this run knows.
 	NoAgent    bool   `json:"-"`
 	HasKit     bool   `json:"-"`

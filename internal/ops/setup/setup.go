@@ -22,7 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -35,6 +35,8 @@ type Options struct {
 	// Ask, if set, completes the answers on the first manager. localStore is the URL of the
 	// default store.
 	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
+	// Offer, if set, asks for Answers.Volumes if the swarm has no policy yet. It may return "".
+	Offer func(ctx context.Context) (string, error)
 	// Checks validate the new configuration.
 	Checks []config.Check
 	// WarningChecks are checks that add warnings about the new configuration once its files are written.
@@ -87,7 +89,7 @@ type system struct {
 	openSocket     func(path string) localAgent
 	backUpDirectly func(context.Context) error
 	preflight      func(context.Context, engine.Status) error
-	dataServices   func(context.Context) ([]workload.DataService, error)
+	data           dataHost
 	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
@@ -149,6 +151,7 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	if o.Node != nil && len(r.Answers.BindPaths) == 0 && !m.Has("volumes.bind_paths") {
 		r.Answers.BindPaths = o.Node.BindPaths
 	}
+	m.TaskBinds = o.Node != nil && o.Node.TaskBinds
 	if !o.DryRun {
 		if r.result.Changed, err = r.host.ReplaceRevokedSigner(); err != nil {
 			return nil, err
@@ -172,10 +175,7 @@ func systemOf(h *host.Host) (system, error) {
 			}
 			return a.Client, a.Peers, nil
 		},
-		dataServices: func(ctx context.Context) ([]workload.DataService, error) {
-			swarm, err := engine.Daemon{Client: client}.Workloads(ctx)
-			return workload.New(swarm).DataServices(), err
-		},
+		data:       localData{client, node.Node{Host: h, Engine: client}},
 		openSocket: func(path string) localAgent { return rpc.OpenSocket(path) },
 		backUpDirectly: func(ctx context.Context) error {
 			configured, err := host.Open(h.Options())
@@ -197,13 +197,13 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 	}()
 	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.findData, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	// findEngine reports why there is no status.
-	if node, err := r.engine.Status(ctx); err == nil && node.State == engine.StateActive && !node.ControlAvailable {
-		r.node, r.manager.IsWorker, steps = node, true, r.workerSteps()
+	if st, err := r.engine.Status(ctx); err == nil && st.State == engine.StateActive && !st.ControlAvailable {
+		r.node, r.manager.IsWorker, steps = st, true, r.workerSteps()
 	} else if r.DryRun {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -8,45 +8,16 @@ import (
 	"io"
 	"maps"
 	"os"
-	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
-
-// findData looks for services that request backups of their data. With a kit, a missing restic is
-// only a warning: a recovered manager needs its own backups first.
-func (r *run) findData(ctx context.Context) error {
-	services, err := r.dataServices(ctx)
-	if err != nil {
-		r.warnf("cannot determine whether a service requests backups of its data: %v", err)
-	}
-	var local string
-	for _, s := range services {
-		r.manager.HasVolumes = r.manager.HasVolumes || s.Policy != nil || s.Err != nil
-		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
-			local = s.Name
-		}
-	}
-	if local == "" {
-		return nil
-	}
-	if err = r.findRestic(ctx); err == nil {
-		return nil
-	}
-	if err = fmt.Errorf("%s has data of the service %s: %w", r.node.Hostname, local, err); r.Kit == nil {
-		return err
-	}
-	r.warnf("%v. Until restic is installed, that data is not backed up", err)
-	return nil
-}
 
 func (r *run) findRestic(ctx context.Context) error {
 	p, err := restic.Find(ctx, r.host.Config.Volumes.Restic)
@@ -58,7 +29,7 @@ func (r *run) findRestic(ctx context.Context) error {
 
 // workerSteps prepare a worker to back up and restore its data when a manager calls its agent.
 func (r *run) workerSteps() []func(context.Context) error {
-	steps := []func(context.Context) error{r.takeOverStores, r.checkWorker, r.findRestic, r.checkSystemd, r.makePlan, r.tryStores}
+	steps := []func(context.Context) error{r.takeOverStores, r.checkWorker, r.findWorkerData, r.findRestic, r.checkSystemd, r.makePlan, r.tryStores}
 	if r.DryRun {
 		return append(steps, r.previewFiles, r.reviewConfig)
 	}

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -8,13 +9,66 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 )
 
-func dataOn(nodeID string) []workload.DataService {
-	return []workload.DataService{{Service: workload.Service{Name: "db"}, Policy: &workload.BackupPolicy{}, Homes: []workload.Home{{NodeID: nodeID}}}}
+func dataOn(nodeID string, labels ...string) workload.Swarm {
+	db := workload.Service{ID: "db", Name: "db", Replicas: 1, Labels: map[string]string{}, Mounts: []workload.Mount{{Type: workload.Bind, Source: "/srv/db"}}}
+	for _, label := range labels {
+		db.Labels[label] = "true"
+	}
+	return workload.Swarm{Services: []workload.Service{db}, Tasks: []workload.Task{{ServiceID: "db", Slot: 1, NodeID: nodeID, State: "running", Desired: "running"}}}
+}
+
+func (m *fakeManager) Workloads(context.Context) (workload.Swarm, error) {
+	m.services.Policy = m.policy
+	return m.services, nil
+}
+
+func (m *fakeManager) EditPolicy(_ context.Context, edit func(*workload.Policy) error) (bool, error) {
+	before := m.policy.Volumes
+	err := edit(&m.policy)
+	return m.policy.Volumes != before, err
+}
+
+func (m *fakeManager) Containers(context.Context) ([]engine.Container, error) { return nil, nil }
+
+func (m *fakeManager) Propose(context.Context, []workload.Data, map[string]string) (node.Result, error) {
+	return m.found, nil
+}
+
+func TestAllVolumes(t *testing.T) {
+	tier.NeedCommands(t, "restic")
+	m := newFakeSwarm(t, 1)[0]
+	m.services = dataOn("m1")
+	m.found.Found = []node.Found{
+		{Data: workload.Data{Kind: workload.Bind, Source: "/srv/db"}, Path: "/srv/db", OnHost: true, Size: 5e6, Databases: []node.Database{{Name: node.PostgreSQL}}},
+		{Data: workload.Data{Kind: workload.Bind, Source: "/mnt/nfs"}, Path: "/mnt/nfs", OnHost: true, Shared: "export"},
+	}
+	if result := m.mustSetUp(m.withStore()); !result.Unprotected || m.policy.Volumes != "" || len(m.volumeSchedules()) > 0 {
+		t.Errorf("setup has chosen a policy by itself, or has not noticed the data: %+v", result)
+	}
+	m.mustSetUp(Options{DryRun: true, Answers: Answers{Volumes: workload.AllData}})
+	if m.policy.Volumes != "" {
+		t.Error("a dry run has set the policy")
+	}
+	m.mustSetUp(Options{Offer: func(context.Context) (string, error) {
+		if shown := strings.Join(m.steps, "\n"); !strings.Contains(shown, "path /srv/db, 5.0 MB; PostgreSQL, pause of at most 5 seconds") {
+			t.Errorf("the offer does not follow the data:\n%s", shown)
+		}
+		return workload.AllData, nil
+	}})
+	if v := m.host().Config.Volumes; m.policy.Volumes != workload.AllData || len(m.volumeSchedules()) != 1 || !v.TaskBinds || !slices.Equal(v.BindPaths, []string{"/srv/db"}) {
+		t.Errorf("got the policy %+v and the settings %+v", m.policy, v)
+	}
+	if m.mustSetUp(Options{}).Changed {
+		t.Error("a second setup has changed something")
+	}
 }
 
 func (m *fakeManager) volumeSchedules() []config.Schedule {
@@ -27,7 +81,7 @@ func TestVolumeScheduleFollowsLabels(t *testing.T) {
 	if m.mustSetUp(m.withStore()); len(m.volumeSchedules()) > 0 {
 		t.Error("the schedule was added without a label")
 	}
-	m.services = dataOn("w1")
+	m.services = dataOn("w1", workload.BackupLabel)
 	m.mustSetUp(Options{})
 	if got := m.volumeSchedules(); len(got) != 1 || !got[0].Once || m.mustSetUp(Options{}).Changed {
 		t.Errorf("want one schedule with once, and then no change: %+v", got)
@@ -38,16 +92,16 @@ func TestMissingResticOnlyWarnsWithAKit(t *testing.T) {
 	t.Setenv("PATH", "")
 	m := newFakeSwarm(t, 1)[0]
 	bare := m.read(configFile)
-	m.services = dataOn("m1")
+	m.services = dataOn("m1", workload.BackupLabel)
 	_, err := m.setUp(m.withStore())
 	wantError(t, err, restic.ErrUnusable)
 	m.wantUntouched()
 
-	m.services = nil
+	m.services = workload.Swarm{}
 	m.mustSetUp(m.withStore())
 	require.WriteFile(t, m.path(configFile), bare)
 	require.NoError(t, os.RemoveAll(m.path("state")))
-	m.services = dataOn("m1")
+	m.services = dataOn("m1", workload.BackupLabel)
 	h, err := host.New(config.Default(), host.Options{}).WithKit(t.Context(), NewKit{}.options(m.path(identityFile)))
 	require.NoError(t, err)
 	result := m.mustSetUp(Options{Kit: h.Kit()})

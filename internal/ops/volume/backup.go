@@ -29,7 +29,7 @@ var ErrNodeDown = errors.New("the node is down")
 
 // BackupOptions define a run of BackUp.
 type BackupOptions struct {
-	// Services are names. The default is every service that has labels for backups, or had them.
+	// Services are names. The default is every service that the policy or its labels cover.
 	Services []string
 	// Accept takes the data of the named services as good, whatever the earlier backups have.
 	Accept bool
@@ -62,6 +62,8 @@ type backupRun struct {
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
+	// withoutData is as in workload.Runs.
+	withoutData []string
 	// indexMutex protects the index while the nodes work.
 	indexMutex sync.Mutex
 }
@@ -83,16 +85,17 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	defer s.reportWarnings()
 	r := &backupRun{BackupOptions: o, swarm: s}
 	services, err := r.chooseServices(ctx)
-	if err == nil && slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil }) {
+	if err == nil && (r.coversAll() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	jobs := r.plan(ctx, services)
+	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
+	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
 	byNode := map[string][]*job{}
 	for _, j := range jobs {
-		if j.err == nil {
+		if j.err == nil && j.Backup == nil {
 			byNode[j.item.NodeID] = append(byNode[j.item.NodeID], j)
 		}
 	}
@@ -105,6 +108,9 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		}
 	}
 	_ = g.Wait() // each job has its own error
+	if err := r.noteRun(ctx, jobs, surveys); err != nil {
+		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
+	}
 	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
 	for _, j := range jobs {
 		err := j.failure()
@@ -129,27 +135,36 @@ func (j *job) failure() error {
 
 func describe(service, hostname string) string {
 	if hostname == "" {
-		return "service " + service
+		return volumes.DescribeService(service)
 	}
-	return "service " + service + " on " + hostname
+	return volumes.DescribeService(service) + " on " + hostname
+}
+
+func (r *backupRun) coversAll() bool { return r.inventory.Model.Policy().Volumes == workload.AllData }
+
+func (r *backupRun) isNamed(s workload.Service) bool {
+	return len(r.Services) == 0 || slices.Contains(r.Services, s.Name) || slices.Contains(r.Services, s.ID)
 }
 
 func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, error) {
-	if slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool { return !s.OptsOut() }) {
+	if err := r.inventory.Model.Policy().Err; err != nil {
+		r.host.Noticef("warning: %v", err)
+	}
+	if r.coversAll() || slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool { return !s.OptsOut() }) {
 		if err := r.readBackups(ctx, time.Time{}); err != nil {
 			return nil, err
 		}
 	}
 	for _, name := range r.Services {
-		if s, err := r.service(name); err != nil {
+		switch s, err := r.service(name); {
+		case r.coversAll() && r.isService(name): // it may have an image
+		case err != nil:
 			return nil, err
-		} else if !s.Requested() {
-			return nil, host.Usagef("service %s requests no backup: give it the label %s=true, in its stack file if it has one", s.Name, workload.BackupLabel)
+		case !s.Requested():
+			return nil, host.Usagef("service %s requests no backup: run `swarmdr setup --volumes all`, or give it the label %s=true", s.Name, workload.BackupLabel)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool {
-		return !s.Requested() || len(r.Services) > 0 && !slices.Contains(r.Services, s.Name) && !slices.Contains(r.Services, s.ID)
-	}), nil
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool { return !s.Requested() || !r.isNamed(s.Service) }), nil
 }
 
 func (r *backupRun) open(ctx context.Context) error {

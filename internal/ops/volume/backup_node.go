@@ -30,11 +30,24 @@ const (
 // and returns the damage.
 func (r *backupRun) backUpNode(ctx context.Context, n workload.Node, jobs []*job) error {
 	damage := r.runJobs(ctx, n, jobs, false)
+	var again []*job
+	for _, j := range jobs {
+		if damage == nil && j.pauses && errors.Is(j.err, node.ErrPauseTooLong) {
+			stepsOf(r.Progress, j.Service, j.Hostname)("the pause has reached its limit")
+			if j.err = j.avoidPause(); j.err == nil {
+				again = append(again, j)
+			}
+		}
+	}
+	if len(again) > 0 {
+		damage = r.runJobs(ctx, n, again, false)
+	}
 	if damage == nil {
 		return nil
 	}
+	isHopeless := func(j *job) bool { return len(j.found) == 0 && j.imageID == "" }
 	r.Progress(fmt.Sprintf("%s: beginning a new repository after this error: %v", n.Name(), damage))
-	return fmt.Errorf("check the backups of %s: %w", n.Name(), errors.Join(damage, r.runJobs(ctx, n, jobs, true)))
+	return fmt.Errorf("check the backups of %s: %w", n.Name(), errors.Join(damage, r.runJobs(ctx, n, slices.DeleteFunc(slices.Clone(jobs), isHopeless), true)))
 }
 
 // runJobs stops at the first damage, and returns it. Other errors are in the jobs.
@@ -86,7 +99,7 @@ func nextBatch(copied <-chan *job, left int) []*job {
 
 func (r *backupRun) startTransfers(ctx context.Context, wg *sync.WaitGroup, n workload.Node, all []*transfer) {
 	var turn sync.Mutex
-	for _, method := range []workload.Method{workload.Dump, workload.Pause, workload.Live} {
+	for _, method := range []workload.Method{workload.Dump, workload.Pause, workload.Live, workload.Save} {
 		slots := make(chan struct{}, maxTransfers)
 		wg.Go(func() {
 			for _, t := range all {
@@ -121,7 +134,7 @@ func (r *backupRun) transfer(ctx context.Context, n workload.Node, t *transfer) 
 func checkResult(request node.Request, result node.Result) error {
 	ok := len(result.Copies) > 0
 	for _, c := range result.Copies {
-		ok = ok && volumes.IsRepositoryOf(c.Repository, request.Cluster, request.Hostname) && (c.Dump != "") == (request.Method == workload.Dump)
+		ok = ok && volumes.IsRepositoryOf(c.Repository, request.Cluster, request.Hostname) && (c.Dump != "") == (request.Method == workload.Dump || request.Method == workload.Save)
 		for _, p := range c.Parts {
 			ok = ok && slices.ContainsFunc(request.Mounts, func(m node.Mount) bool { return m.Data == p.Data }) && (p.Snapshot == "") == (c.Dump != "")
 		}
@@ -138,7 +151,7 @@ func (r *backupRun) awaitTransfers(ctx context.Context, j *job, transfers []*tra
 		<-t.done
 		failed = errors.Join(failed, t.err)
 	}
-	if failed != nil {
+	if failed != nil || j.service.IsIncluded() {
 		return failed
 	}
 	hold, _, err := r.manager.Hold(ctx, j.service.ID)

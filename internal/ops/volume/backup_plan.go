@@ -2,16 +2,15 @@ package volume
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // job is the backup of one service on one node.
@@ -28,6 +27,13 @@ type job struct {
 	// has the values of volumes.Part.Dumped.
 	found, files []node.Found
 	dumped       map[workload.Data]string
+	// databases are those in found that no other service backs up. pauses means that the job has chosen a pause for them.
+	databases map[workload.Data][]node.Database
+	pauses    bool
+	// running counts the tasks on the node.
+	running int
+	// imageID is set in the backup of an image, which has no found data.
+	imageID string
 }
 
 func (j *job) warnf(format string, args ...any) {
@@ -43,15 +49,19 @@ func (j *job) omit(d workload.Data, cause error) {
 }
 
 // plan completes the inventory, and returns the jobs. Those that cannot begin have an error.
-func (r *backupRun) plan(ctx context.Context, services []*volumes.Service) (jobs []*job) {
-	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
+func (r *backupRun) plan(services []*volumes.Service, surveys map[string]*survey) (jobs []*job) {
 	for _, s := range services {
 		if s.Policy == nil {
 			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: s.Err})
 			continue
 		}
-		if r.addFound(s, surveys); len(s.Items) == 0 {
-			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: r.notFound(surveys)})
+		r.addFound(s, surveys)
+		if len(s.Items) == 0 {
+			if err := r.notFound(surveys); errors.Is(err, errNoData) && s.ByPolicy && !s.IsIncluded() {
+				r.withoutData = append(r.withoutData, s.Name)
+			} else {
+				jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: err})
+			}
 		}
 		for _, it := range s.Items {
 			v := cmp.Or(surveys[it.NodeID], &survey{err: errors.New("the node has left the swarm")})
@@ -60,15 +70,30 @@ func (r *backupRun) plan(ctx context.Context, services []*volumes.Service) (jobs
 				continue
 			}
 			j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
-			j.err, jobs = r.planJob(j, v), append(jobs, j)
+			if j.err = r.planJob(j, v, surveys); !errors.Is(j.err, errOnlyShared) {
+				jobs = append(jobs, j)
+			}
 		}
 	}
 	return jobs
 }
 
-var errAwaited = errors.New("the service is waiting for its data on that node")
+var (
+	errAwaited    = errors.New("the service is waiting for its data on that node")
+	errOnlyShared = errors.New("another node backs up the same shared files")
+)
 
-func (r *backupRun) planJob(j *job, v *survey) error {
+// isSharedWithOther reports whether another node backs up the same directory of a shared file system: the first that may.
+func (r *backupRun) isSharedWithOther(nodeID string, f node.Found, surveys map[string]*survey) bool {
+	first, found := find(r.nodes, func(n workload.Node) bool {
+		return slices.ContainsFunc(surveys[n.ID].Found, func(other node.Found) bool {
+			return other.Shared == f.Shared && other.Data == f.Data && other.Err() == nil && r.isInUse(n.ID, f.Data)
+		})
+	})
+	return f.Shared != "" && found && first.ID != nodeID
+}
+
+func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error {
 	s, it := j.service, j.item
 	if hold, _ := s.Hold(); it.Awaited && len(s.Homes) > 0 || hold.IsRestoring(it.NodeID) {
 		return errAwaited
@@ -78,30 +103,44 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 	}
 	j.template = volumes.Backup{
 		Cluster: r.self.ClusterID, Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname,
-		Method: s.Policy.Method, Labels: r.inventory.RecordedLabels(s),
+		Method: s.Policy.Method, Labels: r.inventory.RecordedLabels(s), ByPolicy: s.ByPolicy, ExcludedFiles: s.Policy.ExcludeFiles,
 	}
-	wanted := s.Wanted(it)
+	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
+		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
+	}
+	wanted, isShared := s.Wanted(it), false
 	for _, d := range it.Data {
-		if f := v.find(d); !slices.Contains(wanted, d) {
+		switch f := v.find(d); {
+		case !slices.Contains(wanted, d):
 			j.template.Excluded = append(j.template.Excluded, d)
-		} else if f.Err() != nil {
-			j.omit(d, f.Err())
-		} else {
+		case s.ByPolicy && r.isSharedWithOther(it.NodeID, f, surveys):
+			j.template.Excluded, isShared = append(j.template.Excluded, d), true
+		case f.Err() != nil:
+			j.omit(d, explainRefusal(f, it.Hostname))
+		default:
 			j.found = append(j.found, f)
 		}
 	}
-	if len(j.found) == 0 {
+	if len(j.found) == 0 && isShared && j.gaps == nil {
+		return errOnlyShared
+	} else if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)
 	}
-	switch j.files = slices.Clone(j.found); {
+	r.findDatabases(j)
+	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
+	switch {
+	case s.Policy.Automatic:
+		if err := j.chooseMethod(); err != nil {
+			return err
+		}
 	case s.Policy.Method != workload.Dump:
-	case len(j.tasks(v)) == 0:
+	case j.running == 0:
 		j.template.Method = workload.Pause
 		j.warnf("No task was running, so the files were copied in place of a dump.")
 	default:
 		j.planDump()
 	}
-	if errors.Is(s.Err, volumes.ErrLabelsDropped) {
+	if errors.Is(s.Err, volumes.ErrLabelsDropped) && !s.ByPolicy {
 		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
 	}
 	j.noteUnseen(v)
@@ -111,38 +150,59 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 // ErrNothingLeft means that a node has none of the data that a service requests a backup of.
 var ErrNothingLeft = errors.New("nothing is left to back up")
 
-// planDump decides which directories the dump replaces. In doubt, the files are copied too.
-func (j *job) planDump() {
-	var writable []node.Found
-	var mains int
-	isNamed, servers := false, map[workload.Data][]node.Server{}
+func explainRefusal(f node.Found, hostname string) error {
+	if !errors.Is(f.Err(), node.ErrNotAllowed) || f.Kind != workload.Bind {
+		return f.Err()
+	}
+	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or `swarmdr volume policy --exclude %s`",
+		f.Err(), sanitize.ShellWord(f.Source), hostname, sanitize.ShellWord("mount:"+f.Source))
+}
+
+func (j *job) writableMounts(f node.Found) []workload.Mount {
+	if f.File || !slices.Contains(j.item.InUse, f.Data) {
+		return nil
+	}
+	return slices.DeleteFunc(j.service.MountsOf(f.Data), func(m workload.Mount) bool { return m.ReadOnly })
+}
+
+// findServers returns the directories of database servers that the task writes to. isKnown means that they belong to one
+// server, and that each mount has at most one.
+func (j *job) findServers() (servers map[workload.Data]node.Database, isKnown bool) {
+	servers, mains, count := map[workload.Data]node.Database{}, 0, 0
 	for _, f := range j.found {
-		var named []workload.Mount
-		if named, isNamed = j.service.Policy.DumpedMounts(f.Data); f.File || !slices.Contains(j.item.InUse, f.Data) {
-			continue
-		}
-		if len(named) > 0 {
-			j.dumped[f.Data] = path.Clean(named[0].Subpath)
-		}
-		mounts := slices.DeleteFunc(j.service.MountsOf(f.Data), func(m workload.Mount) bool { return m.ReadOnly })
-		if len(mounts) > 0 {
-			writable = append(writable, f)
-		}
-		for _, server := range f.Servers {
-			if isVisible(server, mounts) && !isInOtherMount(f, server, j.found) {
-				servers[f.Data] = append(servers[f.Data], server)
-				if !server.Auxiliary {
-					mains++
-				}
+		for _, d := range f.Databases {
+			if !d.Server || !isVisible(d, j.writableMounts(f)) || isInOtherMount(f, d, j.found) {
+				continue
+			}
+			servers[f.Data], count = d, count+1
+			if !d.Auxiliary {
+				mains++
 			}
 		}
 	}
-	isAmbiguous := slices.ContainsFunc(writable, func(f node.Found) bool { return len(servers[f.Data]) > 1 })
-	switch {
+	return servers, mains == 1 && count == len(servers)
+}
+
+// planDump decides which directories the dump replaces. In doubt, the files are copied too.
+func (j *job) planDump() {
+	var writable []node.Found
+	isNamed := false
+	for _, f := range j.found {
+		var named []workload.Mount
+		named, isNamed = j.service.Policy.DumpedMounts(f.Data)
+		if len(named) > 0 && !f.File && slices.Contains(j.item.InUse, f.Data) {
+			j.dumped[f.Data] = path.Clean(named[0].Subpath)
+		}
+		if len(j.writableMounts(f)) > 0 {
+			writable = append(writable, f)
+		}
+	}
+	switch servers, isKnown := j.findServers(); {
 	case isNamed:
-	case mains == 1 && !isAmbiguous:
-		for d, found := range servers {
-			if j.dumped[d] = found[0].Dir; found[0].Alone && j.service.MountOf(d).Subpath == "" {
+	case isKnown:
+		for d, server := range servers {
+			j.dumped[d] = server.Path
+			if server.Alone && j.service.MountOf(d).Subpath == "" {
 				j.dumped[d] = volumes.WholeMount
 			}
 		}
@@ -158,102 +218,15 @@ func (j *job) planDump() {
 	j.files = slices.DeleteFunc(j.files, func(f node.Found) bool { return j.dumped[f.Data] == volumes.WholeMount })
 }
 
-func isVisible(server node.Server, mounts []workload.Mount) bool {
+func isVisible(server node.Database, mounts []workload.Mount) bool {
 	return slices.ContainsFunc(mounts, func(m workload.Mount) bool {
-		return volumes.IsWithin(path.Join("/", server.Dir), path.Join("/", m.Subpath))
+		return volumes.IsWithin(path.Join("/", server.Path), path.Join("/", m.Subpath))
 	})
 }
 
 // isInOtherMount reports whether a mount inside f has the server.
-func isInOtherMount(f node.Found, server node.Server, all []node.Found) bool {
+func isInOtherMount(f node.Found, server node.Database, all []node.Found) bool {
 	return slices.ContainsFunc(all, func(inner node.Found) bool {
-		return len(inner.Path) > len(f.Path) && volumes.IsWithin(path.Join(f.Path, server.Dir), inner.Path)
+		return len(inner.Path) > len(f.Path) && volumes.IsWithin(path.Join(f.Path, server.Path), inner.Path)
 	})
-}
-
-// transfer is one request for a backup. It may serve several jobs.
-type transfer struct {
-	request node.Request
-	// service names the transfer in the progress. paths are those of the request's mounts.
-	service string
-	paths   []string
-
-	done              chan struct{}
-	started, finished time.Time
-	result            node.Result
-	err               error
-}
-
-func (t *transfer) add(found ...node.Found) {
-	for _, f := range found {
-		if !t.has(f.Data) {
-			t.request.Mounts, t.paths = append(t.request.Mounts, node.Mount{Part: volumes.Part{Data: f.Data}}), append(t.paths, f.Path)
-		}
-	}
-}
-
-func (t *transfer) has(d workload.Data) bool {
-	return slices.ContainsFunc(t.request.Mounts, func(m node.Mount) bool { return m.Data == d })
-}
-
-func (t *transfer) contains(name string) bool {
-	return slices.ContainsFunc(t.paths, func(dir string) bool { return volumes.IsWithin(name, dir) })
-}
-
-// join adds t to all, merged with the transfers of the same method whose paths overlap with its own.
-func (t *transfer) join(all []*transfer) []*transfer {
-	all = slices.DeleteFunc(all, func(other *transfer) bool {
-		if other.request.Method != t.request.Method || !slices.ContainsFunc(t.paths, other.contains) && !slices.ContainsFunc(other.paths, t.contains) {
-			return false
-		}
-		for i, m := range other.request.Mounts {
-			t.add(node.Found{Data: m.Data, Path: other.paths[i]})
-		}
-		t.service, t.request.Timeout = min(t.service, other.service), min(t.request.Timeout, other.request.Timeout)
-		return true
-	})
-	return append(all, t)
-}
-
-// planTransfers returns the transfers of a node, and those that each job needs, with its dump last. Shared
-// and nested data is copied once, unless the inner data needs a pause and the outer data does not.
-func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
-	newTransfer := func(j *job, method workload.Method, timeout time.Duration, found ...node.Found) *transfer {
-		t := &transfer{service: j.Service, request: node.Request{Op: node.Backup, Method: method, Timeout: timeout}, done: make(chan struct{})}
-		t.add(found...)
-		return t
-	}
-	for _, j := range jobs {
-		if j.template.Method == workload.Pause {
-			all = newTransfer(j, workload.Pause, cmp.Or(j.service.Policy.MaxPause, workload.DefaultMaxPause), j.files...).join(all)
-		}
-	}
-	paused := slices.Clone(all)
-	for _, j := range jobs {
-		for _, f := range j.files {
-			if t, ok := find(paused, func(t *transfer) bool { return t.contains(f.Path) }); ok {
-				t.add(f)
-			} else {
-				all = newTransfer(j, workload.Live, 0, f).join(all)
-			}
-		}
-	}
-	needs, copies := map[*job][]*transfer{}, slices.Clone(all)
-	for _, j := range jobs {
-		needs[j] = slices.DeleteFunc(slices.Clone(copies), func(t *transfer) bool {
-			return !slices.ContainsFunc(j.files, func(f node.Found) bool { return t.has(f.Data) })
-		})
-		if j.template.Method != workload.Dump {
-			continue
-		}
-		replaced := slices.DeleteFunc(slices.Clone(j.found), func(f node.Found) bool { return j.dumped[f.Data] == "" })
-		t := newTransfer(j, workload.Dump, j.service.Policy.DumpTimeout, replaced...)
-		if t.request.ServiceID = j.service.ID; !j.service.Remembered {
-			t.request.Command = j.service.Policy.Dump
-		} else if j.item.Backup != nil {
-			t.request.EncryptedCommands = j.item.Backup.Commands
-		}
-		all, needs[j] = append(all, t), append(needs[j], t)
-	}
-	return all, needs
 }

@@ -68,29 +68,37 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			b.Omitted = append(b.Omitted, volumes.Omission{Data: f.Data, Reason: "the node could not copy it"})
 			continue
 		}
-		p.Dumped, p.Target = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target)
+		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Shared != ""
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
-		if b.Parts = append(b.Parts, p); p.HasFiles() && !slices.ContainsFunc(j.files, isOuter) {
+		if p.HasFiles() && !slices.ContainsFunc(j.files, isOuter) {
 			b.Bytes += p.Size
 		}
-		isLive := slices.ContainsFunc(transfers, func(t *transfer) bool { return t.request.Method == workload.Live && t.has(f.Data) })
-		if isLive && p.HasFiles() {
-			b.Warnings = append(b.Warnings, liveWarnings(p, f.Database)...)
+		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
+			j.noteLive(&b, &p, f, t)
 		}
+		b.Parts = append(b.Parts, p)
 	}
-	return b, len(b.Parts) > 0
+	return b, len(b.Parts) > 0 || b.Method == workload.Save
 }
 
-func liveWarnings(p volumes.Part, database string) (all []string) {
+// noteLive records what a transfer has copied of a part while it could be written to.
+func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, t *transfer) {
 	if p.Changed > 0 {
-		all = append(all, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
+		b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
 			p.Data, words.Count(p.Changed, "file or directory", "files or directories")))
 	}
-	if database != "" && p.Dumped == "" {
-		all = append(all, fmt.Sprintf("In %s, there are files of %s, and a live copy of a database may be unusable. Set the label %s or %s.",
-			p.Data, database, workload.DumpLabel, workload.PauseLabel))
+	for _, d := range f.Databases {
+		p.Database = cmp.Or(p.Database, d.Name)
+		if t.pauses(path.Join(f.Path, d.Path)) || p.Dumped != "" && volumes.IsWithin(d.Path, p.Dumped) {
+			continue
+		}
+		p.LiveDatabase = true
+		if text := fmt.Sprintf("%s in %s", d.Name, p.Data); slices.Contains(j.databases[f.Data], d) && !slices.Contains(b.Unsafe, text) {
+			b.Unsafe = append(b.Unsafe, text)
+			b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, there are files of %s, and a live copy of a database may be unusable. Set the label %s or %s.",
+				p.Data, d.Name, workload.DumpLabel, workload.PauseLabel))
+		}
 	}
-	return all
 }
 
 // compare completes a record with what follows from the earlier ones.

@@ -26,7 +26,8 @@ const (
 // survey is what a node really has.
 type survey struct {
 	node.Result
-	err error
+	asked bool
+	err   error
 }
 
 func (v *survey) find(d workload.Data) node.Found {
@@ -55,9 +56,13 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 				}
 			}
 		}
-		if surveys[n.ID] = v; !n.Ready {
+		if len(request.Mounts) > 0 || r.coversAll() {
+			request.Images, v.asked = r.inventory.ImagesToFind(n.ID), true
+		}
+		surveys[n.ID] = v
+		if !n.Ready {
 			v.err = ErrNodeDown
-		} else if len(request.Mounts) > 0 {
+		} else if v.asked {
 			g.Go(func() error {
 				ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the node has not listed its data in time"))
 				defer cancel()
@@ -85,6 +90,12 @@ func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 			}
 		}
 	}
+	if s.IsIncluded() {
+		add(func(_ workload.Node, f node.Found, _, _ bool) bool {
+			return !f.Empty && f.Path != "" || errors.Is(f.Err(), node.ErrNotAllowed)
+		})
+		return
+	}
 	isUnknown := len(s.Items) == 0
 	add(func(n workload.Node, f node.Found, isSlot, _ bool) bool {
 		return f.Err() == nil && (f.Kind == workload.Volume || isSlot) && (isUnknown || !f.Empty && !r.isInUse(n.ID, f.Data))
@@ -106,6 +117,8 @@ func (r *backupRun) isInUse(nodeID string, d workload.Data) bool {
 	})
 }
 
+var errNoData = errors.New("the service has no task, and no node has its data")
+
 // notFound explains why a service has no item.
 func (r *backupRun) notFound(surveys map[string]*survey) error {
 	var unasked []string
@@ -115,7 +128,7 @@ func (r *backupRun) notFound(surveys map[string]*survey) error {
 		}
 	}
 	if len(unasked) == 0 {
-		return errors.New("the service has no task, and no node has its data")
+		return errNoData
 	}
 	return fmt.Errorf("the service has no task, and its data was not found, but %s could not be asked", words.List(unasked))
 }

@@ -7,43 +7,57 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 const checkTimeout = 5 * time.Second
 
-// NodeProblem describes why a node cannot back up its data.
-type NodeProblem struct {
-	NodeID, Hostname string
-	Manager          bool
-	Err              error
-}
-
-// CheckNodes asks each of these nodes that is in the swarm whether it answers and has a usable restic.
-func CheckNodes(ctx context.Context, h *host.Host, nodeIDs []string) ([]NodeProblem, error) {
-	s, err := openSwarm(ctx, h)
+// CheckNodes is a health.NodeChecker. It asks this node, those with data, and those whose tasks may have a local
+// image. If the policy covers all data, it asks every node.
+func CheckNodes(ctx context.Context, h *host.Host, x *volumes.Inventory) ([]health.NodeReport, error) {
+	s, err := connect(ctx, h)
 	if err != nil {
 		return nil, err
 	}
-	return s.checkNodes(ctx, nodeIDs), nil
+	s.nodes, s.inventory = x.Model.Nodes(), x
+	return s.checkNodes(ctx), nil
 }
 
-func (s *swarm) checkNodes(ctx context.Context, nodeIDs []string) []NodeProblem {
+func (s *swarm) checkNodes(ctx context.Context) []health.NodeReport {
 	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("the node did not answer within "+checkTimeout.String()))
 	defer cancel()
-	all := make([]NodeProblem, len(s.nodes))
-	var wg sync.WaitGroup
+	all := make([]health.NodeReport, len(s.nodes))
+	var g sync.WaitGroup
 	for i, n := range s.nodes {
-		all[i] = NodeProblem{NodeID: n.ID, Hostname: n.Name(), Manager: n.Manager}
-		switch {
-		case !slices.Contains(nodeIDs, n.ID):
-		case !n.Ready:
-			all[i].Err = ErrNodeDown
-		default:
-			wg.Go(func() { _, all[i].Err = s.call(ctx, n, node.Request{Op: node.Check}, func(string) {}) })
+		request := node.Request{Op: node.Check, Images: s.inventory.ImagesToFind(n.ID)}
+		hasData := slices.ContainsFunc(s.inventory.Services, func(service *volumes.Service) bool {
+			return itemOf(service, workload.Home{NodeID: n.ID}) != nil
+		})
+		if hasData || len(request.Images) > 0 || n.ID == s.self.NodeID || s.inventory.Model.Policy().Volumes == workload.AllData {
+			g.Go(func() { all[i] = s.checkNode(ctx, n, request) })
 		}
 	}
-	wg.Wait()
-	return slices.DeleteFunc(all, func(p NodeProblem) bool { return p.Err == nil })
+	g.Wait()
+	return slices.DeleteFunc(all, func(r health.NodeReport) bool { return r.ID == "" })
+}
+
+func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Request) health.NodeReport {
+	result, err := node.Result{}, ErrNodeDown
+	if n.Ready {
+		result, err = s.call(ctx, n, request, func(string) {})
+	}
+	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
+	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
+	for _, task := range result.Tasks {
+		r.Anonymous[task.ServiceID] = append(r.Anonymous[task.ServiceID], task.Anonymous...)
+	}
+	for _, c := range result.Outside {
+		r.Outside[c.Name] = c.Data
+	}
+	return r
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -41,6 +42,8 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
+	kept := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return slices.Contains(expired, b) })
+	expired = slices.DeleteFunc(expired, func(b *volumes.Backup) bool { return isImageNeeded(b, kept) })
 	removed, err := r.remove(ctx, removal{index: index, all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
@@ -51,12 +54,15 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 // continues reports whether the job's new backup succeeds b. A host may have got a new node ID, or a
 // new host may have taken its name.
 func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
-	return b.Service == j.Service && (b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository || r.inventory.IsPredecessor(b, j.item.Home))
+	return b.Service == j.Service && (b.Method == workload.Save || b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository || r.inventory.IsPredecessor(b, j.item.Home))
 }
 
 // chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A
 // suspect or damaged backup displaces no good one, so the policy first applies to the good ones alone.
 func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, policy snapshot.Policy) (expired []*volumes.Backup, err error) {
+	if len(own) == 0 {
+		return nil, nil
+	}
 	byName := map[snapshot.Name]*volumes.Backup{}
 	var candidates []snapshot.Candidate
 	for _, b := range own {
@@ -84,7 +90,7 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 			candidates[i].Protected = slices.ContainsFunc(plan.Keep, func(k snapshot.Kept) bool { return k.Name == c.Name })
 		}
 	}
-	policy.AllowShrink = r.AllowShrink
+	policy.AllowShrink = r.AllowShrink || own[0].Method == workload.Save // many deployments on one day replace each other
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())
 	if shrink, ok := errors.AsType[*snapshot.ShrinkError](err); ok {
 		// Locked backups pile up without a change of the policy, and must not count as removed.

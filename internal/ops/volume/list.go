@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -87,6 +88,8 @@ func (s *swarm) whyUnused(b *volumes.Backup) string {
 	switch service := s.inventory.Service(b.Service); {
 	case s.inventory.Needs(b):
 		return ""
+	case b.Method == workload.Save:
+		return "no service runs the image"
 	case service == nil:
 		return "the service is removed, or has no local data"
 	case !service.Requested():

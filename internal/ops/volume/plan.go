@@ -38,6 +38,8 @@ type Step struct {
 	Isolates bool `json:"isolates,omitempty"`
 	// Copies means that the node also gets the data of replicas that ran on other nodes.
 	Copies bool `json:"copies,omitempty"`
+	// ImageCautions explain that the service may start another image than it should.
+	ImageCautions []string `json:"image_cautions,omitempty"`
 	// Done means that the data is restored. OldPaths are where the earlier data is kept.
 	Done     bool     `json:"done"`
 	OldPaths []string `json:"old_paths,omitempty"`
@@ -69,7 +71,7 @@ func (s *Step) String() string {
 	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
 	}
-	return strings.Join(append([]string{text}, Cautions(s.Backup, s.Skipped)...), " ")
+	return strings.Join(slices.Concat([]string{text}, Cautions(s.Backup, s.Skipped), s.ImageCautions), " ")
 }
 
 // Cautions returns the sentences that a user must read before b is restored in place of skipped, which

@@ -132,7 +132,7 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 }
 
 // divide gives each volume and path of a node to one step: the one that loads a dump into it, or else the one with
-// the newest backup. A step leaves the paths of other steps alone, also inside its own.
+// the newest backup, unless that has only a live copy of a database. A step leaves the paths of other steps alone, also inside its own.
 func (r *restorer) divide(steps []*Step) {
 	var taken []workload.Data
 	for _, b := range r.restored[steps[0].node.ID] {
@@ -141,10 +141,14 @@ func (r *restorer) divide(steps []*Step) {
 		}
 	}
 	owners := map[workload.Data]*Step{}
+	replaces := func(step, old *Step, m node.Mount) bool {
+		p, _ := old.Backup.Part(m.Data)
+		return step.loads(m.Data) || !old.loads(m.Data) && (!m.LiveDatabase || p.LiveDatabase)
+	}
 	for _, step := range slices.SortedStableFunc(slices.Values(steps), func(a, b *Step) int { return a.Backup.Started.Compare(b.Backup.Started) }) {
 		for _, f := range step.fills {
 			for _, m := range f.request.Mounts {
-				if old := owners[m.Data]; !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || !old.loads(m.Data) || step.loads(m.Data)) {
+				if old := owners[m.Data]; !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || replaces(step, old, m)) {
 					owners[m.Data] = step
 				}
 			}
@@ -176,10 +180,15 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 	for _, f := range step.fills {
 		request := f.request
 		request.Op, request.Password, request.Command = node.Check, "", nil
+		if step.Backup.Image != nil {
+			request.Images = map[string]string{step.service.ID: step.service.Image}
+		}
 		result, err := r.call(ctx, step.node, request, func(string) {})
 		if err != nil {
 			return err
 		}
+		image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
+		step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
 		for _, m := range request.Mounts {
 			switch present := slices.Contains(result.Present, m.Data); {
 			case m.Uncovered && !present:
@@ -204,6 +213,9 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 
 // restoreCommand prefers the label, because the user may have corrected it since the backup.
 func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
+	if online, isOnline := node.OnlineMethod(step.Backup.Online); isOnline {
+		return workload.ParseCommand(online.Restore)
+	}
 	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
 		return s.Policy.Restore, nil
 	}

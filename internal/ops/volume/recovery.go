@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -45,6 +46,8 @@ type Forecast struct {
 	Problem  string `json:"problem,omitempty"`
 	// Kept is the data that the host has already, and that the backup does not replace.
 	Kept []workload.Data `json:"kept,omitempty"`
+	// ImageCautions are as in Step.
+	ImageCautions []string `json:"image_cautions,omitempty"`
 }
 
 var errUnused = errors.New("no task uses this data, so the run leaves it in the backup")
@@ -53,8 +56,9 @@ var errUnused = errors.New("no task uses this data, so the run leaves it in the 
 func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *workload.Model) (chosen []recovery.DataBackup, err error) {
 	identities, err := r.Host.Identities(r.Identities)
 	services := model.DataServices()
-	mayHaveBackups := e.Snapshot != nil || slices.ContainsFunc(services, func(s workload.DataService) bool { return workload.HasBackupLabel(s.Labels) })
-	if err != nil || len(services) == 0 || identities == nil && !(r.Describe && mayHaveBackups) {
+	coversAll := model.Policy().Volumes == workload.AllData
+	mayHaveBackups := e.Snapshot != nil || coversAll || slices.ContainsFunc(services, func(s workload.DataService) bool { return workload.HasBackupLabel(s.Labels) })
+	if err != nil || len(services) == 0 && !coversAll || identities == nil && !(r.Describe && mayHaveBackups) {
 		return nil, err
 	}
 	inventory, index, _, err := readInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
@@ -63,21 +67,38 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	}
 	r.index, r.forecasts = index, nil
 	problems := map[string]error{} // a hardware key may ask for a touch each time
+	problem := func(b *volumes.Backup) error {
+		key := b.Signer + b.Repository
+		if _, known := problems[key]; !known {
+			_, problems[key] = r.password(ctx, r.Host, index, b)
+		}
+		return problems[key]
+	}
+	for _, s := range model.Services() {
+		b := inventory.ImageBackup(s)
+		for _, n := range model.Nodes() {
+			if b == nil || !model.MayRun(s, n.ID) {
+				continue
+			}
+			f := Forecast{Service: s.Name, NodeID: n.ID, Hostname: n.Name(), Backup: b, Problem: errlist.Text(problem(b)), ImageCautions: imageCautions(inventory, s, b, "")}
+			r.forecasts = append(r.forecasts, f)
+			if f.Problem == "" {
+				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: n.ID, Name: b.Name(), Started: b.Started, Image: s.Image})
+			}
+		}
+	}
 	for _, s := range inventory.Services {
 		for _, it := range s.Items {
 			f, isStopped := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}, len(s.Homes) == 0
 			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || isStopped && !s.Requested() {
 				continue
 			}
-			key := f.Backup.Signer + f.Backup.Repository
-			if _, known := problems[key]; !known {
-				_, problems[key] = r.password(ctx, r.Host, index, f.Backup)
-			}
+			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
 			switch isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID }); {
 			case !isStopped && !isHome:
 				f.Problem = errUnused.Error()
-			case problems[key] != nil:
-				f.Problem = problems[key].Error()
+			case problem(f.Backup) != nil:
+				f.Problem = problem(f.Backup).Error()
 			default:
 				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped})
 			}
@@ -96,7 +117,18 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 	p.Warnings = append(p.Warnings, r.index.Warnings...)
 	for _, f := range r.forecasts {
 		h, isMapped := p.HostOf(f.NodeID)
+		f.Restores = slices.ContainsFunc(slices.Concat(p.Services.Restores, p.Services.Images), func(b recovery.DataBackup) bool {
+			return b.Name == f.Backup.Name() && b.NodeID == f.NodeID
+		})
+		if f.Backup.Method == workload.Save {
+			f.Hostname = h.String()
+			if f.Restores || isMapped && f.Problem != "" && p.Evidence.Snapshot != nil {
+				all = append(all, f)
+			}
+			continue
+		}
 		if !isMapped {
+			f.Restores = false
 			if f.Problem != errUnused.Error() && p.Evidence.Serving == nil {
 				f.Problem = ""
 				all = append(all, f)
@@ -105,7 +137,6 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 		}
 		guard, _ := find(p.Services.Guards, func(g workload.Guard) bool { return g.Service == f.Service })
 		f.Hostname = h.String()
-		f.Restores = slices.ContainsFunc(p.Services.Restores, func(b recovery.DataBackup) bool { return b.Service == f.Service && b.NodeID == f.NodeID })
 		if home, found := find(guard.Homes(), func(h workload.Home) bool { return h.NodeID == f.NodeID }); found || !f.Restores {
 			f.Kept = keptData(p, f, home)
 		}
@@ -143,12 +174,13 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 // recover leaves the release of the running services to the recovery.
 func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
-	if len(r.inventory.Services) == 0 {
+	if len(r.inventory.Services)+len(p.Services.Images) == 0 {
 		return nil, nil
 	}
 	if err := r.readBackups(ctx, r.At); err != nil {
 		return nil, err
 	}
+	problems = r.recoverImages(ctx, p.Services.Images, nodeIDs)
 	chosen := p.Services.Restores
 	if p.Services.Unchosen {
 		chosen = r.chooseNow(nodeIDs)
@@ -167,7 +199,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 			r.Progress(step.String())
 			continue
 		}
-		if len(step.service.Homes) == 0 { // it must not start on an empty volume when it is scaled up
+		if len(step.service.Homes) == 0 && !step.service.IsIncluded() { // it must not start on an empty volume when it is scaled up
 			step.home.Tasks = 1
 			_, err := r.hold(ctx, step.service, step.home, func(*workload.Service) {})
 			step.err = errors.Join(step.err, err)
@@ -182,6 +214,27 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	}
 	r.releasesStopped = true
 	return problems, r.releaseRestored(ctx, isGuarded)
+}
+
+func (r *restorer) recoverImages(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (problems []recovery.Problem) {
+	var steps []*Step
+	for _, b := range chosen {
+		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
+		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
+			step := r.imageStep(s, n, r.index.Find(ctx, b.Name))
+			steps = append(steps, step)
+			if step.Backup == nil {
+				step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, b.Name)
+			}
+		}
+	}
+	r.loadImages(ctx, steps)
+	for _, step := range steps {
+		if step.err != nil {
+			problems = append(problems, recovery.Problem{Node: step.Hostname, Reason: fmt.Sprintf("The image of service %s was not loaded: %v.", step.Service, step.err)})
+		}
+	}
+	return problems
 }
 
 // chooseNow returns the backups for a plan that has not chosen them.

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -65,7 +66,9 @@ func (r *Recovery) SettingsOf(ctx context.Context, p *recovery.Plan, nodeID stri
 	if err != nil || len(own) == 0 {
 		return nil, err
 	}
-	newest := slices.MaxFunc(own, func(a, b *volumes.Backup) int { return a.Started.Compare(b.Started) })
+	newest := slices.MaxFunc(own, func(a, b *volumes.Backup) int {
+		return cmp.Or(min(len(a.Settings), 1)-min(len(b.Settings), 1), a.Started.Compare(b.Started)) // a second record of an image has none
+	})
 	if newest.Settings != "" {
 		password, err := r.password(ctx, r.Host, r.index, newest)
 		if err != nil {

@@ -39,9 +39,10 @@ func (w *world) loseAll(mapping map[string]string) func() []recovery.Problem {
 	r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
 	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.cluster
-	var err error
-	p.Services.Restores, err = r.Choose(w.Context(), &p.Evidence, model)
+	chosen, err := r.Choose(w.Context(), &p.Evidence, model)
 	require.NoError(w, err)
+	p.Services.Images = slices.DeleteFunc(slices.Clone(chosen), func(b recovery.DataBackup) bool { return b.Image == "" })
+	p.Services.Restores = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Image != "" })
 	for old, now := range mapping {
 		w.editNode(old, func(n *workload.Node) { n.Labels = map[string]string{} })
 		p.Mapping = append(p.Mapping, recovery.MappedHost{NodeID: old, Name: old, Option: now})

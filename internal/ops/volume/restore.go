@@ -97,10 +97,14 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 
 func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, err error) {
 	defer r.reportWarnings()
+	if r.inventory.Service(service) != nil || r.isService(service) {
+		if err := r.readBackups(ctx, r.At); err != nil {
+			return nil, err
+		}
+	}
 	s, err := r.service(service)
-	if err == nil {
-		err = r.readBackups(ctx, r.At)
-		s = r.inventory.Service(service)
+	if images := r.imageSteps(service); err != nil && len(images) > 0 {
+		return r.restoreImage(ctx, images)
 	}
 	if err == nil && len(r.Workers) > 0 {
 		if steps, err = r.previewWorkers(ctx, s); err != nil {
@@ -132,6 +136,13 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		}
 	}
 	if err := r.prefetch(ctx, steps); err != nil {
+		return steps, err
+	}
+	images := slices.DeleteFunc(r.imageSteps(service), func(image *Step) bool {
+		return !slices.ContainsFunc(steps, func(s *Step) bool { return s.node.ID == image.node.ID })
+	})
+	r.loadImages(ctx, images)
+	if err := errorOf(images); err != nil {
 		return steps, err
 	}
 	r.carryOut(ctx, steps)
@@ -193,6 +204,9 @@ func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *volumes.Service)
 }
 
 func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
+	if s.IsIncluded() {
+		return nil
+	}
 	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
 	o := recovery.ReleaseOptions{Wait: r.Wait}
 	if r.releasesStopped {

@@ -18,6 +18,9 @@ import (
 func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	r.steps = pending(steps)
 	for _, own := range groupBy(r.steps, serviceOf) {
+		if own[0].service.IsIncluded() {
+			continue
+		}
 		if err := r.begin(ctx, own); err != nil {
 			fail(own, fmt.Errorf("hold the service: %w", err))
 		}
@@ -188,10 +191,7 @@ func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (re
 func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	all, _ := r.index.All(ctx, b.Service) // the first error is more useful
-	return slices.DeleteFunc(all, func(other *volumes.Backup) bool {
-		return other.Name() != b.Name() || other.Store.URL() == b.Store.URL()
-	})
+	return slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(other *volumes.Backup) bool { return other.Store.URL() == b.Store.URL() })
 }
 
 func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {
@@ -221,6 +221,10 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 
 // finish lets the service start on the node of a step.
 func (r *restorer) finish(ctx context.Context, step *Step) error {
+	if step.service.IsIncluded() {
+		step.Done = true
+		return r.editSharers(ctx, step, (*workload.Service).FinishRestore)
+	}
 	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ import (
 // manager is the part of engine.Client that is needed beside recovery.ServiceEditor.
 type manager interface {
 	Hold(ctx context.Context, serviceID string) (h workload.Hold, held bool, err error)
+	EditPolicy(ctx context.Context, edit func(*workload.Policy) error) (changed bool, err error)
 }
 
 // swarm is a running swarm, and the ways to its nodes. Only call is safe for concurrent use.
@@ -53,14 +54,20 @@ type swarm struct {
 }
 
 func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
+	s, err := connect(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.refresh(ctx)
+}
+
+// connect returns a swarm without nodes and inventory.
+func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 	client, err := h.Engine()
 	if err != nil {
 		return nil, err
 	}
 	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}}
-	if err := s.refresh(ctx); err != nil {
-		return nil, err
-	}
 	if s.self, err = client.Status(ctx); err != nil {
 		return nil, err
 	}
@@ -185,6 +192,11 @@ func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workloa
 		return nil, fmt.Errorf("%w at %s", ErrNoAgent, peer.Addr)
 	}
 	return result, err
+}
+
+// isService reports whether the swarm has a service with this name or ID, even one without data.
+func (s *swarm) isService(name string) bool {
+	return slices.ContainsFunc(s.inventory.Model.Services(), func(one workload.Service) bool { return one.Name == name || one.ID == name })
 }
 
 // stepsOf returns a function that reports the steps for one service on one node.

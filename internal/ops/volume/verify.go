@@ -19,7 +19,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Verified is the result of a trial restore of one service's data on one node.
@@ -35,6 +37,8 @@ type Verified struct {
 	Error   string          `json:"error,omitempty"`
 	// Cautions are doubts that a trial restore cannot remove.
 	Cautions []string `json:"cautions,omitempty"`
+
+	fingerprint string
 }
 
 // VerifyOptions define a run of Verify.
@@ -47,7 +51,8 @@ type VerifyOptions struct {
 	Progress func(string)
 }
 
-// ErrNotRestorable is returned by Verify if a service would not get all the data that its labels request.
+// ErrNotRestorable is returned by Verify if a service would not get all the data that is requested, or if
+// there is data but nothing to restore.
 var ErrNotRestorable = errors.New("the data of a service cannot be restored")
 
 // Verify restores the newest backup of each service that requests one into scratch space, has restic
@@ -57,23 +62,39 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range inventory.Assess() {
-		if !c.Requested {
-			continue
-		}
-		v, begin := Verified{Service: c.Service, Hostname: c.Hostname}, time.Now()
-		if err = checkCoverage(c); err == nil {
-			b := itemOf(inventory.Service(c.Service), workload.Home{NodeID: c.NodeID}).Backup
+	try := func(v Verified, b *volumes.Backup, err error) {
+		begin := time.Now()
+		if err == nil {
 			v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
 			err = o.verify(ctx, h, index, b)
 		}
-		if ctx.Err() != nil {
-			return all, context.Cause(ctx)
-		}
-		if v.MS = time.Since(begin).Milliseconds(); err != nil {
-			v.Error, failed = err.Error(), errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(c.Service, c.Hostname), err))
+		v.MS, v.Error = time.Since(begin).Milliseconds(), errlist.Text(err)
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(v.Service, v.Hostname), err))
 		}
 		all = append(all, v)
+	}
+	var unprotected []string
+	for _, c := range inventory.Assess() {
+		it := cmp.Or(itemOf(inventory.Service(c.Service), workload.Home{NodeID: c.NodeID}), &volumes.Item{})
+		switch {
+		case c.IsUnprotected():
+			unprotected = append(unprotected, c.Service)
+		case c.Requested && (it.Backup != nil || len(c.Missing) > 0 || len(c.SharedWith) == 0):
+			try(Verified{Service: c.Service, Hostname: c.Hostname}, it.Backup, checkCoverage(c))
+		}
+	}
+	for _, s := range model.Services() {
+		b := inventory.ImageBackup(s)
+		if b != nil && !slices.ContainsFunc(all, func(v Verified) bool { return v.fingerprint == b.Image.Fingerprint }) {
+			try(Verified{Service: b.Service, Hostname: b.Hostname, fingerprint: b.Image.Fingerprint}, b, nil)
+		}
+	}
+	if ctx.Err() != nil {
+		return all, context.Cause(ctx)
+	}
+	if len(all) == 0 && len(unprotected) > 0 {
+		return nil, fmt.Errorf("%w: there is no backup of %s. Run `swarmdr setup --volumes all`", ErrNotRestorable, words.List(slices.Compact(unprotected)))
 	}
 	return all, failed
 }
@@ -110,7 +131,7 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	for _, id := range b.SnapshotIDs() {
 		restore := func(dir string) error {
 			r.CacheDir = filepath.Join(dir, "cache") // a new one, so that everything is read from the store
-			return r.Restore(ctx, id, nestedPath(b, id), filepath.Join(dir, "files"), true)
+			return r.Restore(ctx, id, nestedPaths(b, id), filepath.Join(dir, "files"), true)
 		}
 		if o.Scratch == "" {
 			err = inMemory(sizeOf(b, id), restore)
@@ -124,13 +145,13 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	return nil
 }
 
-// nestedPath returns the path of b in a snapshot that has the data of other services too, or "".
-func nestedPath(b *volumes.Backup, id string) string {
+// nestedPaths returns the paths of b in a snapshot that has the data of other services too, or nil.
+func nestedPaths(b *volumes.Backup, id string) []string {
 	parts := slices.DeleteFunc(slices.Clone(b.Parts), func(p volumes.Part) bool { return p.Snapshot != id })
 	if len(parts) == 1 && parts[0].Nested {
-		return parts[0].Path
+		return parts[0].Paths()
 	}
-	return ""
+	return nil
 }
 
 // sizeOf returns the bytes in a snapshot of b. Earlier versions have recorded only the total.

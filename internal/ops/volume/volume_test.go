@@ -143,7 +143,9 @@ func testStopped(w *world) {
 
 	w.editNode("n2", func(n *workload.Node) { n.Ready = false })
 	w.backUp("", "db")
-	if problems := w.open().checkNodes(w.Context(), []string{"n1", "n2"}); len(problems) != 1 || !errors.Is(problems[0].Err, ErrNodeDown) {
+	s := w.open()
+	s.inventory = w.inventory()
+	if problems := s.checkNodes(w.Context()); len(problems) != 1 || !errors.Is(problems[0].Err, ErrNodeDown) {
 		w.Errorf("got the problems %v", problems)
 	}
 }

@@ -63,7 +63,7 @@ func newWorld(t *testing.T, nodes ...string) *world {
 func (w *world) Workloads(context.Context) (workload.Swarm, error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	s := workload.Swarm{Nodes: slices.Clone(w.state.Nodes), Services: slices.Clone(w.state.Services), Tasks: slices.Clone(w.state.Tasks)}
+	s := workload.Swarm{Nodes: slices.Clone(w.state.Nodes), Services: slices.Clone(w.state.Services), Tasks: slices.Clone(w.state.Tasks), Policy: w.state.Policy}
 	for i := range s.Nodes {
 		s.Nodes[i].Labels = maps.Clone(s.Nodes[i].Labels)
 	}

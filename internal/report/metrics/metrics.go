@@ -69,9 +69,9 @@ func reportMetrics() []metric {
 		},
 		{
 			name: "swarmdr_finding", labels: []string{"code", "severity", "subject"},
-			help: "1 for each finding. The subject is a host name, a service name, or empty. At most " + strconv.Itoa(maxSeries) + ".",
+			help: "1 for each finding, as `swarmdr status` reports it. The subject is a host name, a service name, or empty. At most " + strconv.Itoa(maxSeries) + ".",
 			collect: func(r *health.Report, emit series) {
-				for _, f := range r.Quorum.Findings {
+				for _, f := range r.Problems() {
 					emit(1, f.Code, f.Status.String(), f.Subject)
 				}
 			},

@@ -30,6 +30,11 @@ func quorumMetrics() []metric {
 			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(min(q.MayFail, q.Reachable-q.Majority))) }),
 		},
 		{
+			name: "swarmdr_quorum_leader_changes", agent: true,
+			help:    "Number of changes of the leader that this agent has seen within the last hour.",
+			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(q.Rates.LeaderChanges)) }),
+		},
+		{
 			name:    "swarmdr_quorum_safe_to_stop",
 			help:    "1 if the quorum survives stopping this manager. Services are not considered.",
 			collect: ofVoters(func(q health.Quorum, emit series) { emit(boolValue(q.SafeToStop)) }),

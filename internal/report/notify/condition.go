@@ -28,9 +28,8 @@ const (
 	lostQuorum = "quorum"
 )
 
-// findings returns the problems to report. Most warnings are not among them: they
-// belong on the status page and in Prometheus. People who get messages for every
-// warning stop reading them.
+// findings returns the warnings and the critical findings of a report. The schedules and the autopilot have messages
+// of their own.
 func findings(r *health.Report) []finding {
 	all := autopilotFindings(r)
 	for _, s := range r.Schedules {
@@ -39,22 +38,27 @@ func findings(r *health.Report) []finding {
 	if isQuorumCritical(r) {
 		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
 	}
-	for _, f := range r.Quorum.Findings {
-		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled || f.Code == quorum.CodeDataSuspect || f.Code == quorum.CodeDataDamaged { // these can occur without a failing schedule
-			all = append(all, finding{critical + f.Code + " " + f.Subject, Missed, true, "warning: " + f.Text, f.Runbook})
+	for _, f := range r.Problems() {
+		one := finding{critical + f.Code + " " + f.Subject, Warning, true, f.Status.String() + ": " + f.Text, f.Runbook}
+		switch {
+		case f.Status == quorum.StatusOK, aboutQuorum(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
+			continue
+		case slices.ContainsFunc(all, func(other finding) bool { return other.key == one.key }):
+			continue
+		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause:
+			one.kind = Quorum
+		case slices.Contains(missedCodes, f.Code):
+			one.kind = Missed
+		case f.Code == quorum.CodeStore || f.Code == quorum.CodeSpooled: // each manager has its own
+			one.swarm = false
 		}
-		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
-			all = append(all, finding{critical + f.Code + " " + f.Subject, Quorum, true, "critical: " + f.Text, f.Runbook})
-		}
-	}
-	for _, s := range r.Snapshots {
-		if s.IsBad() {
-			text := fmt.Sprintf("critical: the snapshot %s is bad: it does not match its manifest", s.Name)
-			all = append(all, finding{bad + s.Name, Quorum, true, text, "snapshot-bad"})
-		}
+		all = append(all, one)
 	}
 	return all
 }
+
+// missedCodes are urgent, and can occur without a failing schedule.
+var missedCodes = []string{quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged}
 
 func quorumRunbook(r *health.Report) string {
 	if r.Quorum.SingleManager {
@@ -114,10 +118,13 @@ func ended(r *health.Report, key string) (gone, known bool) {
 	}
 	if of, ok := strings.CutPrefix(key, critical); ok {
 		code, subject, _ := strings.Cut(of, " ")
+		if code == quorum.CodeSnapshotBad {
+			return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
+		}
 		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)
 	}
-	if strings.HasPrefix(key, bad) {
-		return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
+	if strings.HasPrefix(key, bad) { // from an earlier version
+		return true, true
 	}
 	return false, decided && !slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
 		return f.Code == quorum.CodeNoLeader || f.Code == quorum.CodeLeader // no all-clear without a leader
@@ -133,7 +140,11 @@ func isEndKnown(r *health.Report, code string) bool {
 	switch code {
 	case quorum.CodeBackup:
 		return !backup.At.IsZero()
-	case quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged:
+	case quorum.CodeStore, quorum.CodeNoBackup:
+		return hasSnapshotList(r)
+	case quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeNoDataBackup,
+		quorum.CodeServiceHeld, quorum.CodeDataNode, quorum.CodeRestic, quorum.CodeDataFailed, quorum.CodeUnprotected,
+		quorum.CodeLiveDatabase, quorum.CodeAnonymous, quorum.CodeNoImageBackup, quorum.CodeOutside, quorum.CodeDataLabels:
 		return r.Data != nil && r.Data.Error == ""
 	case quorum.CodeDrill:
 		return !drill.At.IsZero()

@@ -27,8 +27,9 @@ type Kind string
 // The kinds of messages.
 const (
 	Failure  Kind = "failure"  // a schedule fails
-	Missed   Kind = "missed"   // a slot of a schedule passed without a run
+	Missed   Kind = "missed"   // a slot of a schedule passed without a run, or data is not backed up
 	Quorum   Kind = "quorum"   // a lost quorum or another critical problem of the swarm, and its resolution
+	Warning  Kind = "warning"  // any other warning that lasts
 	Recovery Kind = "recovery" // one of the above is resolved
 )
 

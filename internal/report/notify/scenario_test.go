@@ -88,6 +88,7 @@ func report(t *testing.T, fields []string) *health.Report {
 	t.Helper()
 	now := at(t, fields[0])
 	r := &health.Report{At: now, SnapshotsAt: now, Local: health.Local{At: now, Hostname: "m1", ClusterID: "abcdefghijk"}}
+	r.Snapshots = []health.Snapshot{{Hostname: "m1"}}
 	r.Quorum.Status, r.Quorum.Sentence = "ok", "you can lose 1 more manager"
 	for _, field := range fields[1:] {
 		word, value, _ := strings.Cut(field, "=")
@@ -137,7 +138,7 @@ func add(t *testing.T, r *health.Report, word, value string) {
 	case "listed":
 		r.SnapshotsAt = time.Time{}
 	case "bad":
-		r.Snapshots = append(r.Snapshots, health.Snapshot{Name: name, Proof: "bad"})
+		r.Snapshots = append(r.Snapshots, health.Snapshot{Name: name, Hostname: "m2", Proof: "bad"})
 	case "agents":
 		for _, id := range strings.Split(value, ",") {
 			r.Quorum.Managers = append(r.Quorum.Managers, member(id))

@@ -28,6 +28,8 @@ type Condition struct {
 	Seen  time.Time `json:"seen"`
 	// Notified is when a message about it was last queued.
 	Notified time.Time `json:"told"`
+	// Warning means that its kind is Warning.
+	Warning bool `json:"warning,omitempty"`
 	// Delivered means that a target has that message, or that it is not to be sent.
 	Delivered bool `json:"delivered"`
 }
@@ -78,9 +80,29 @@ const (
 	resolveDelay = time.Minute
 	// reminderInterval is the time between two messages about a problem that lasts.
 	reminderInterval = 24 * time.Hour
+	// Most warnings end by themselves or are not urgent. People who get a message for each stop reading them.
+	warningDelay    = 10 * time.Minute
+	warningReminder = 7 * reminderInterval
 	// maxConditions limits the state that a report can create.
 	maxConditions = 256
 )
+
+func (f finding) delay() time.Duration {
+	switch {
+	case f.kind == Warning:
+		return warningDelay
+	case isOfSwarm(f.key):
+		return reportDelay
+	}
+	return 0
+}
+
+func (f finding) reminder() time.Duration {
+	if f.kind == Warning {
+		return warningReminder
+	}
+	return reminderInterval
+}
 
 // change updates s and returns the messages to send.
 func (s *State) change(r *health.Report) []event {
@@ -107,9 +129,12 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		}
 		c, s.changed = Condition{Since: r.At}, true
 	}
-	c.Seen = r.At
-	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= reminderInterval
-	if !due || f.swarm && (!reportsForSwarm(r) || r.At.Sub(c.Since) < reportDelay) {
+	if f.kind == Quorum && c.Warning { // it has become critical
+		c.Notified = time.Time{}
+	}
+	c.Seen, c.Warning = r.At, f.kind == Warning
+	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= f.reminder()
+	if !due || f.swarm && !r.IsFirstAgent() || r.At.Sub(c.Since) < f.delay() {
 		s.Conditions[f.key] = c
 		return nil
 	}
@@ -133,22 +158,10 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 	if gone || !notified {
 		return nil // the agent that reported it also reports its end
 	}
-	return &event{key, Recovery, recoveryMessage(r, key, c)}
-}
-
-// reportsForSwarm reports whether this agent reports problems of the whole swarm. The first of the
-// agents that can reach each other does so.
-func reportsForSwarm(r *health.Report) bool {
-	self, first := "", ""
-	for _, m := range r.Quorum.Managers {
-		if m.Self {
-			self = m.NodeID
-		}
-		if (m.Self || m.Local != nil) && (first == "" || m.NodeID < first) {
-			first = m.NodeID
-		}
+	if c.Warning {
+		return &event{key, Warning, recoveryMessage(r, key, c)}
 	}
-	return self == first || self == ""
+	return &event{key, Recovery, recoveryMessage(r, key, c)}
 }
 
 func isOfSwarm(key string) bool {

@@ -1,89 +1,45 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// Summarize collects the findings of the quorum, and what is wrong with the backups.
-// agent is true if this manager's agent responds, and scheduled if it has schedules.
+// Summarize adds to the problems of a report what only a command can notice. agent is true if this manager's agent
+// responds, and scheduled if it has schedules.
 func Summarize(r health.Report, agent, scheduled bool) Summary {
-	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
-	for i, p := range s.Problems {
-		if p.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
-			s.Problems[i].Status = quorum.StatusWarning
-		}
-	}
+	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Protection: r.Protection()}
+	all := quorum.Findings(r.Problems())
 	if scheduled && !agent {
-		s.warn("agent-down", "agent-down", "the agent on this manager is unreachable, so its schedules do not run")
+		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run")
 	}
-	if r.SnapshotsError != "" {
-		s.warn("store-error", "backup-failing", "a store cannot be read: "+r.SnapshotsError)
-	} else if len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
-		s.warn(quorum.CodeNoBackup, "backup-failing", "no backup has succeeded yet")
-	}
-	if r.SnapshotsError == "" && r.Data != nil && r.Data.Error != "" {
-		s.warn("store-error", "backup-failing", "the backups of volumes cannot be read: "+r.Data.Error)
-	}
-	if r.Spool != nil && r.Spool.Snapshots > 0 {
-		s.warn("spooled", "backup-failing", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are")+" waiting in the spool for upload")
-	}
-	for _, one := range r.Snapshots {
-		if one.IsBad() {
-			s.warn("snapshot-bad", "snapshot-bad", "the newest snapshot of "+cmp.Or(one.Hostname, one.NodeID)+" is bad")
-		}
-	}
-	if r.Drill != nil && !r.Drill.OK {
-		s.warn("drill-failed", "rehearsal", "the last drill failed"+onHost(r.Drill)+": "+r.Drill.Error)
-	}
-	s.rank()
-	return s
-}
-
-// SetServices summarizes the services, and lists held services before the other warnings.
-func (s *Summary) SetServices(m *workload.Model) {
-	services := m.Summary()
-	s.Services = &services
-	for i, h := range m.Held() {
-		text := "service " + h.Name + " is held. " + h.Text + " " + h.Remedy
-		s.Problems = slices.Insert(s.Problems, i, quorum.Finding{Code: "service-held", Status: quorum.StatusWarning, Text: text})
-	}
-	s.rank()
-}
-
-// WarnOfNode adds a warning that a node cannot back up its data. It precedes the warnings that result
-// from it.
-func (s *Summary) WarnOfNode(code, hostname, text string) {
-	s.Problems = slices.Insert(s.Problems, 0, quorum.Finding{Code: code, Status: quorum.StatusWarning, Subject: hostname, Text: text, Runbook: "backup-failing"})
-	s.rank()
-}
-
-func (s *Summary) rank() {
-	slices.SortStableFunc(s.Problems, func(a, b quorum.Finding) int { return severity(b.Status) - severity(a.Status) })
+	s.Problems = quorum.WorstFirst(all)
 	if len(s.Problems) > 0 {
 		s.Status = s.Problems[0].Status
 	}
 	if len(s.Causes) > 0 {
 		s.Status = max(s.Status, quorum.StatusWarning)
 	}
+	return s
 }
 
-func (s *Summary) warn(code, runbook, text string) {
-	if !slices.ContainsFunc(s.Quorum.Findings, func(f quorum.Finding) bool { return f.Code == code }) {
-		s.Problems = append(s.Problems, quorum.Finding{Code: code, Status: quorum.StatusWarning, Text: text, Runbook: runbook})
+// isShownAbove reports whether the cause or the line about the quorum has the text of a problem.
+func (s Summary) isShownAbove(p quorum.Finding) bool {
+	return p.Text == s.Quorum.Sentence || len(s.Causes) > 0 && p.Code == quorum.CodeCause && p.Subject == s.Local.Hostname
+}
+
+// headline names the worst problem, unless the next lines do.
+func (s Summary) headline() []row {
+	isWorst := func(p quorum.Finding) bool { return p.Status == s.Status }
+	if s.Status == quorum.StatusOK || !slices.ContainsFunc(s.Problems, isWorst) || slices.ContainsFunc(s.Problems, func(p quorum.Finding) bool { return isWorst(p) && s.isShownAbove(p) }) {
+		return nil
 	}
-}
-
-func severity(s quorum.Status) int {
-	return slices.Index([]quorum.Status{quorum.StatusOK, quorum.StatusWarning, quorum.StatusUnknown, quorum.StatusCritical}, s)
+	return []row{{s.Status.String(), s.Problems[0].Problem(), styleOf(s.Status)}}
 }
 
 // maxProblems keeps the summary on one screen.
@@ -112,7 +68,7 @@ func (s Summary) problems() (rows []row) {
 	}
 	for _, p := range s.Problems {
 		switch {
-		case p.Text == s.Quorum.Sentence: // the first line has it
+		case s.isShownAbove(p):
 		case p.Status != quorum.StatusOK:
 			rows = append(rows, row{p.Status.String(), p.Text, styleOf(p.Status)})
 		case s.Status == quorum.StatusOK:

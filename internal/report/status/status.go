@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Summary is a report and its problems.
@@ -25,9 +26,10 @@ type Summary struct {
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
 	// Causes explain why this manager is down, or would be after a restart.
 	Causes []cause.Cause `json:"causes,omitempty"`
-	// Only held services affect Status. If the services are not known, ServicesError explains why.
-	Services      *workload.Summary `json:"services,omitempty"`
-	ServicesError string            `json:"services_error,omitempty"`
+	// Services does not affect Status. If the services are not known, ServicesError explains why.
+	Services      *workload.Summary   `json:"services,omitempty"`
+	ServicesError string              `json:"services_error,omitempty"`
+	Protection    []health.Protection `json:"protection,omitempty"`
 	// ConfigWarnings concern this manager's configuration file. They do not affect Status.
 	ConfigWarnings []config.Problem `json:"config_warnings,omitempty"`
 	health.Report
@@ -45,6 +47,9 @@ const labelWidth = 10
 // Text returns the human-readable summary. Ages count from the time of the report.
 func (s Summary) Text(screen terminal.Screen) string {
 	var blocks []string
+	for _, r := range s.headline() {
+		blocks = append(blocks, screen.Field(r.label, labelWidth, r.style, r.text))
+	}
 	if len(s.Causes) > 0 {
 		blocks = append(blocks, CausesText(screen, s.Causes))
 	}
@@ -110,7 +115,7 @@ func stateOf(m health.Member) (string, terminal.Style) {
 }
 
 func (s Summary) facts() []row {
-	return slices.Concat(s.services(), s.backup(), s.data(), s.shipping(), s.drill(), s.next(), s.autopilot())
+	return slices.Concat(s.services(), s.backup(), s.data(), s.protection(), s.shipping(), s.drill(), s.next(), s.autopilot())
 }
 
 func (s Summary) services() []row {
@@ -166,6 +171,24 @@ func (s Summary) data() []row {
 	return []row{{"Volumes", "last backup of " + strings.Join(parts, ", "), terminal.Plain}}
 }
 
+// protection answers what the loss of all hosts would leave.
+func (s Summary) protection() (rows []row) {
+	list := func(names []string) string { return words.ListSome(names, 6) }
+	if n := len(s.Protection); n > 0 {
+		one := row{"Protected", fmt.Sprintf("%d of %s", len(health.ServicesIn(s.Protection, health.Protected)), words.Count(n, "service", "services")), terminal.Plain}
+		for _, other := range [][2]string{{health.Unprotected, "not protected"}, {health.NotKnown, "not known"}, {health.Excluded, "excluded"}} {
+			if names := health.ServicesIn(s.Protection, other[0]); len(names) > 0 {
+				one.text += "; " + other[1] + ": " + list(names)
+			}
+		}
+		rows = append(rows, one)
+	}
+	if s.Data != nil && len(s.Data.Outside) > 0 {
+		rows = append(rows, row{"Outside", "not recovered: " + words.Plural(len(s.Data.Outside), "container ", "containers ") + list(s.Data.Outside), terminal.Plain})
+	}
+	return rows
+}
+
 func (s Summary) shipping() []row {
 	worst := s.WorstShipping()
 	if worst == nil {
@@ -179,17 +202,14 @@ func (s Summary) drill() []row {
 	case d == nil:
 		return []row{{"Drill", "none yet on a manager", terminal.Plain}}
 	case d.OK:
-		return []row{{"Drill", fmt.Sprintf("%s%s, recovered in %s", s.ago(d.At), onHost(d), units.Seconds(cmp.Or(d.Recovery, d.Took))), terminal.Plain}}
+		text := fmt.Sprintf("%s%s, recovered in %s", s.ago(d.At), d.OnHost(), units.Seconds(cmp.Or(d.Recovery, d.Took)))
+		if d.NotCovered != "" {
+			text += "; not covered: " + d.NotCovered
+		}
+		return []row{{"Drill", text, terminal.Plain}}
 	default:
-		return []row{{"Drill", "failed " + s.ago(d.At) + onHost(d), terminal.Bad}}
+		return []row{{"Drill", "failed " + s.ago(d.At) + d.OnHost(), terminal.Bad}}
 	}
-}
-
-func onHost(d *health.Drill) string {
-	if d.Host == "" {
-		return ""
-	}
-	return " on " + d.Host
 }
 
 func (s Summary) next() (rows []row) {

@@ -1,6 +1,7 @@
 package status_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -8,9 +9,11 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -74,8 +77,11 @@ func TestHeldServiceIsAProblem(t *testing.T) {
 	db := workload.Service{ID: "s", Name: "db"}
 	missing := []workload.Home{{NodeID: "n9", Hostname: "w9", Data: []workload.Data{{Kind: workload.Volume, Source: "rows"}}}}
 	workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "s", Missing: missing}}.Apply(&db)
-	s := status.Summarize(healthy(), true, true)
-	s.SetServices(workload.New(workload.Swarm{Services: []workload.Service{db}}))
+	r, model := healthy(), workload.New(workload.Swarm{Services: []workload.Service{db}})
+	noNodes := func(context.Context, *host.Host, *volumes.Inventory) ([]health.NodeReport, error) { return nil, nil }
+	r.Data = health.ReadDataBackups(t.Context(), nil, "", model, noNodes)
+	s := status.Summarize(r, true, true)
+	s.Services = new(model.Summary())
 	got := s.Text(terminal.Screen{})
 	for _, want := range []string{"1 is held: db", "\nwarning   service db is held.", "volume rows on w9", "`swarmdr services release db --on NODE`"} {
 		if s.Status != quorum.StatusWarning || !strings.Contains(got, want) {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -36,7 +36,7 @@ func faultOf(r *health.Report, problems []problem) fault {
 	for _, p := range problems {
 		all = append(all, p.Finding)
 	}
-	first := cmp.Or(cause.Runbook(q.Causes), quorum.Verdict{Findings: all}.Runbook())
+	first := cmp.Or(ownCause(r).Runbook, quorum.Verdict{Findings: all}.Runbook())
 	f := fault{grade: gradeOf(q.Status), headline: sentence(text(q.Sentence))}
 	p, found := worstProblem(problems, first)
 	switch {
@@ -52,10 +52,18 @@ func faultOf(r *health.Report, problems []problem) fault {
 	case f.grade == ok:
 		f.headline = "No problems found."
 	}
-	if len(q.Causes) > 0 {
-		f.addCause(q.Causes[0])
+	if c := ownCause(r); c.Text != "" && isOutage(f.code) {
+		f.remedy = []line{{Text: sentenceAbout(c.Subject, text(c.Text))}}
 	}
 	return f
+}
+
+// ownCause returns why this manager is down, or the zero value.
+func ownCause(r *health.Report) quorum.Finding {
+	if len(r.Local.Causes) == 0 {
+		return quorum.Finding{}
+	}
+	return r.Local.Causes[0]
 }
 
 // worstProblem ignores advice. Among equally severe problems it prefers a missing quorum, and then
@@ -77,22 +85,6 @@ func worstProblem(problems []problem, runbook string) (problem, bool) {
 
 func isOutage(code string) bool {
 	return code == quorum.CodeLost || code == quorum.CodeNoLeader || code == quorum.CodeUnknown
-}
-
-// addCause uses the diagnosis of this manager if it is critical, or if nothing else is wrong.
-func (f *fault) addCause(c cause.Cause) {
-	if c.Status != quorum.StatusCritical && f.grade != ok {
-		return
-	}
-	f.remedy = nil
-	if isOutage(f.code) {
-		f.remedy = []line{{Text: "On this manager: " + strings.TrimSuffix(text(c.Text), ".") + "."}}
-	} else {
-		*f = fault{grade: c.Status.String(), headline: sentenceAbout("", text(c.Text))}
-	}
-	f.runbooks = append([]string{c.Runbook}, f.runbooks...)
-	// A command that is cut short or lacks its context could do harm, so the page shows none.
-	f.remedy = append(f.remedy, line{Text: "Run `swarmdr status` on this manager for the fix."})
 }
 
 // sentenceAbout is sentence, but keeps the case of a leading host or program name.
@@ -130,7 +122,8 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 var recoveryRisks = []string{
 	quorum.CodeBackup, quorum.CodeNoEscrow, quorum.CodeConflict, quorum.CodeBackwards, quorum.CodeOutdated, quorum.CodeOnHost,
 	quorum.CodeKitUntrusted, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeKitDiffers,
-	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, "store-error", "drill-failed",
+	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeStore, quorum.CodeDrillFailed,
+	quorum.CodeKitRecipients, quorum.CodeSigner, quorum.CodeOutside, quorum.CodeDataFailed,
 }
 
 // recoveryAnswer states what a recovery from the stores would reach if all managers were lost.
@@ -138,19 +131,51 @@ func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) ans
 	a := c.recoveryPoint(r)
 	a.Question = "Can I recover, and to when?"
 	i := slices.IndexFunc(problems, func(p problem) bool { return p.Status != quorum.StatusOK && slices.Contains(recoveryRisks, p.Code) })
-	if i >= 0 && a.Grade == ok {
+	services := r.Protection()
+	switch isGood := a.Grade == ok; {
+	case isGood && len(health.ServicesIn(services, health.Unprotected)) > 0:
+		a.Grade, a.Short = warning, "Only in part,"
+	case isGood && i >= 0:
 		a.Grade, a.Short = warning, "Probably,"
 		risk := "See the problem above."
 		if p := problems[i]; p.Code != f.code {
-			what, _, _ := strings.Cut(p.Text, ". ")
-			risk = sentenceAbout(p.Subject, text(what))
+			risk = sentenceAbout(p.Subject, text(p.Problem()))
 		}
 		a.Lines = append(a.Lines, line{Text: risk})
 	}
+	a.Lines = append(a.Lines, c.serviceLines(services, r.Data)...)
 	if f.code == quorum.CodeLost {
 		a.Lines = append(a.Lines, line{Text: "A surviving manager may have newer state.", Quiet: true})
 	}
 	return a
+}
+
+// serviceLines summarize the section about the services.
+func (c clock) serviceLines(all []health.Protection, d *health.DataBackups) (lines []line) {
+	var oldest time.Time
+	for _, p := range all {
+		if p.State == health.Protected && !p.At.IsZero() && (oldest.IsZero() || p.At.Before(oldest)) {
+			oldest = p.At
+		}
+	}
+	if len(all) > 0 {
+		summary := line{Text: fmt.Sprintf("Protected: %d of %s.", len(health.ServicesIn(all, health.Protected)), count(len(all), "service"))}
+		if !oldest.IsZero() {
+			summary.Text, summary.When = summary.Text+" The oldest data is from", c.when(oldest)
+		}
+		lines = append(lines, summary)
+	}
+	add := func(label string, names []string, quiet bool) {
+		if len(names) > 0 {
+			lines = append(lines, line{Text: label + ": " + text(listHosts(names)) + ".", Quiet: quiet})
+		}
+	}
+	add("Not protected", health.ServicesIn(all, health.Unprotected), false)
+	add("Excluded", health.ServicesIn(all, health.Excluded), true)
+	if d != nil {
+		add("Not recovered, because outside the swarm", d.Outside, true)
+	}
+	return lines
 }
 
 func (c clock) recoveryPoint(r *health.Report) answer {

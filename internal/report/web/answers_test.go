@@ -19,7 +19,7 @@ func finds(f quorum.Finding) func(*health.Report) { return func(r *health.Report
 
 func TestBannerAnswers(t *testing.T) {
 	full := func(r *health.Report) {
-		r.Quorum.Causes = []cause.Cause{{Status: quorum.StatusCritical, Text: "The disk is full.", Runbook: "disk-full"}}
+		r.Local.Causes = health.FindingsOf("m1", []cause.Cause{{Status: quorum.StatusCritical, Text: "The disk is full.", Runbook: "disk-full"}})
 	}
 	shipped := func(s health.ShippingStore) func(*health.Report) {
 		return func(r *health.Report) {
@@ -46,8 +46,8 @@ func TestBannerAnswers(t *testing.T) {
 			changed(three(), finds(quorum.Finding{Code: quorum.CodeNoEscrow, Text: "no copy of the key"})),
 			[]string{"warning : No copy of the key.", "when? Probably,"},
 		},
-		"cause":          {changed(degraded(), full), []string{"critical : The disk is full. Is", "Follow the runbook disk-full"}},
-		"cause and lost": {changed(lost(), full), []string{"critical : The quorum is lost", "On this manager: The disk is full.", "Follow the runbook disk-full", "Then see the runbook quorum-lost"}},
+		"cause":          {changed(degraded(), full), []string{"warning : m1: The disk is full. Is", "Follow the runbook disk-full"}},
+		"cause and lost": {changed(lost(), full), []string{"critical : The quorum is lost", "do? m1: The disk is full.", "Follow the runbook disk-full", "Then see the runbook quorum-lost"}},
 		"newest is bad":  {changed(three(), func(r *health.Report) { r.Snapshots[0].Proof = "bad" }), []string{"warning : The newest snapshot of manager-1 is bad.", "6 h ago"}},
 		"all are bad":    {changed(three(), func(r *health.Report) { r.Snapshots = []health.Snapshot{{Proof: "bad"}} }), []string{"when? Not from the newest snapshot."}},
 		"shipped":        {changed(three(), shipped(health.ShippingStore{Index: 9})), []string{"when? Yes, up to the last write."}},

@@ -1,12 +1,10 @@
 package web
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -38,6 +36,7 @@ var groupTitles = map[string]string{
 	quorum.CodeNotify:        "notifications fail on",
 	quorum.CodeNotSetUp:      "swarmdr is not set up on",
 	quorum.CodeOneWay:        "links to other managers work in one direction only on",
+	quorum.CodeOutside:       "a recovery does not start the containers outside the swarm on",
 	quorum.CodePort:          "swarm ports are closed on",
 	quorum.CodeRoot:          "the CA certificate expires soon or has expired on",
 	quorum.CodeSchedule:      "a schedule fails on",
@@ -54,7 +53,7 @@ type problem struct {
 // problemsOf returns what `swarmdr status` reports, the worst first, with one entry for a finding
 // that several managers share.
 func problemsOf(r *health.Report) []problem {
-	all := status.Summarize(*r, true, false).Problems
+	all := r.Problems()
 	type key struct {
 		code, runbook string
 		status        quorum.Status
@@ -88,12 +87,7 @@ func subjects(all []quorum.Finding) (hosts []string) {
 	return hosts
 }
 
-func listHosts(hosts []string) string {
-	if len(hosts) > maxHosts {
-		hosts = append(slices.Clone(hosts[:maxHosts-1]), fmt.Sprintf("%d more", len(hosts)-maxHosts+1))
-	}
-	return words.List(hosts)
-}
+func listHosts(hosts []string) string { return words.ListSome(hosts, maxHosts) }
 
 // nameUnreachable replaces the count of unreachable managers with their names.
 func nameUnreachable(f quorum.Finding, q health.Quorum) quorum.Finding {

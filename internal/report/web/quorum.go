@@ -22,7 +22,7 @@ func (c clock) facts(r *health.Report) []fact {
 		{"Source", []line{source(q.Source), {Text: "checked", When: c.when(q.At), Quiet: true}}},
 	}
 	if q.Rates.Span > 0 {
-		facts = append(facts, fact{"Last " + units.Age(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.Terms), "election"), q.Rates.EntriesPerSecond(), units.Size(q.Rates.Bytes))}}})
+		facts = append(facts, fact{"Last " + units.Age(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.LeaderChanges), "leader change"), q.Rates.EntriesPerSecond(), units.Size(q.Rates.Bytes))}}})
 	}
 	return facts
 }

@@ -51,6 +51,29 @@ func (c clock) snapshots(all []health.Snapshot) table {
 	return t
 }
 
+// protection lists the services that are not protected first.
+func (c clock) protection(all []health.Protection) table {
+	order := []string{health.Unprotected, health.NotKnown, health.Protected, health.Excluded}
+	all = slices.SortedStableFunc(slices.Values(all), func(a, b health.Protection) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
+	t := table{Columns: []string{"Service", "After the loss of all hosts"}}
+	t.fill(len(all), func(i int) []cell {
+		p := all[i]
+		state := line{Grade: ok, Text: "Protected, with data from", When: c.when(p.At)}
+		switch {
+		case p.State == health.Excluded:
+			state = line{Text: "Excluded: " + text(p.Reason) + ".", Quiet: true}
+		case p.State == health.Unprotected:
+			state = line{Grade: warning, Text: "Not protected: " + text(p.Reason) + "."}
+		case p.State != health.Protected:
+			state = line{Grade: unknown, Text: "Not known: " + text(p.Reason) + "."}
+		case p.At.IsZero():
+			state = line{Grade: ok, Text: "Protected. It has no local data."}
+		}
+		return []cell{{{Text: name(p.Service)}}, {state}}
+	})
+	return t
+}
+
 func (c clock) data(d *health.DataBackups) (t table, notes []line) {
 	t.Columns = []string{"Service", "Node", "Newest backup", "Not backed up"}
 	t.fill(len(d.Services), func(i int) []cell {
@@ -113,6 +136,9 @@ func (c clock) drill(d *health.Drill, q health.Quorum) []line {
 	}
 	if d.OK {
 		lines := []line{{Grade: ok, Text: "Succeeded in " + units.Seconds(d.Took) + " on", When: c.when(d.At)}, from}
+		if d.NotCovered != "" {
+			lines = append(lines, line{Text: "Not covered: " + text(d.NotCovered) + "."})
+		}
 		if d.Recovery > 0 {
 			lines = append(lines, line{Text: "The recovery itself took " + units.Seconds(d.Recovery) + "."})
 		}

@@ -44,6 +44,7 @@ type view struct {
 	Schedules table
 	Store     []line
 	Snapshots table
+	Services  table
 	Data      table
 	DataNotes []line
 	Drill     []line
@@ -94,6 +95,7 @@ func (v *view) sections(r *health.Report, c clock) {
 	v.Snapshots = c.snapshots(r.Snapshots)
 	if r.Data != nil {
 		v.Data, v.DataNotes = c.data(r.Data)
+		v.Services = c.protection(r.Protection())
 	}
 	v.Drill = c.drill(r.Drill, r.Quorum)
 	v.Changes = c.changes(r.Changes, r.Quorum)

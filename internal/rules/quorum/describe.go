@@ -25,7 +25,10 @@ import (
 // and may change.
 func (d Verdict) Describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s\n", d.Status, d.Sentence())
+	fmt.Fprintf(&b, "%s: %s\n", d.Status, d.Headline())
+	if d.Headline() != d.Sentence() {
+		fmt.Fprintf(&b, "  %s\n", d.Sentence())
+	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.TabIndent)
 	for _, m := range d.View.Voters {
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", m.name(), sanitize.Text(m.Addr), m.Reach, mark(m.Leader, "leader"))
@@ -46,6 +49,15 @@ func (d Verdict) Describe() string {
 		}
 	}
 	return trimLines(b.String())
+}
+
+// Headline names the worst finding. It is Sentence if that describes one which is as bad as any other.
+func (d Verdict) Headline() string {
+	all := WorstFirst(d.Findings)
+	if len(all) == 0 || all[0].Status == StatusOK || slices.ContainsFunc(all, func(f Finding) bool { return f.isHeadline() && f.Status >= all[0].Status }) {
+		return d.Sentence()
+	}
+	return all[0].Problem()
 }
 
 func (d Verdict) zoneLossText(z Zone) string {

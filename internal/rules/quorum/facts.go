@@ -102,6 +102,8 @@ type Kit struct {
 	HasSettings bool `json:"has_settings"`
 	// Outdated means that the kit names no configured store with a current access key.
 	Outdated bool `json:"outdated"`
+	// OtherRecipients means that the kit decrypts for none of the manager's recipients.
+	OtherRecipients bool `json:"other_recipients,omitempty"`
 	// OtherSwarm means that the kit belongs to a swarm that this manager was in before.
 	OtherSwarm bool `json:"other_swarm,omitempty"`
 	// Error explains why the last update of the records failed.

@@ -14,6 +14,8 @@ type DataBackup struct {
 	// Problem describes invalid labels. Dropped means that the service has lost its labels.
 	Problem string
 	Dropped bool
+	// ByPolicy means that the swarm's policy requests the backup, or did until it was lost.
+	ByPolicy bool
 	// Missing names the mounts that are in no backup, and Omitted explains what the newest one lacks.
 	Missing, Omitted string
 	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
@@ -37,6 +39,8 @@ func (b DataBackup) findings() (all []dataFinding) {
 	switch {
 	case b.Problem != "":
 		add(CodeDataLabels, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
+	case b.Dropped && b.ByPolicy:
+		add(CodeDataLabels, "the policy that requested the backups of service %s is gone. Its backups continue, but new services get none. Run `swarmdr setup --volumes all`", b.Service)
 	case b.Dropped:
 		add(CodeDataLabels, "service %s has lost its backup labels, for example in a deployment. Its backups continue as before. Put the labels into its stack file, or set swarmdr.backup=false there", b.Service)
 	}
@@ -74,18 +78,19 @@ func (b DataBackup) Advice() (texts []string) {
 	return texts
 }
 
-// findData makes at most one finding of each code for each service, and one for the schedule.
-func (v View) findData(f *findings) {
-	if i := slices.IndexFunc(v.Data, func(b DataBackup) bool { return b.Unscheduled }); i >= 0 {
-		f.add(StatusWarning, CodeDataUnscheduled, "", "service %s requests a backup of its data, but no schedule of this manager runs `volume backup` for it. Run `swarmdr setup` again, which adds the schedule volumes", v.Data[i].Service)
+// FindData makes at most one finding of each code for each service, and one for the schedule.
+func FindData(data []DataBackup) (f Findings) {
+	if i := slices.IndexFunc(data, func(b DataBackup) bool { return b.Unscheduled }); i >= 0 {
+		f.Add(StatusWarning, CodeDataUnscheduled, "", "service %s requests a backup of its data, but no schedule of this manager runs `volume backup` for it. Run `swarmdr setup` again, which adds the schedule volumes", data[i].Service)
 	}
 	reported := map[[2]string]bool{}
-	for _, b := range v.Data {
+	for _, b := range data {
 		for _, one := range b.findings() {
 			if key := [2]string{b.Service, one.code}; !reported[key] {
 				reported[key] = true
-				f.add(StatusWarning, one.code, b.Service, "%s", one.text)
+				f.Add(StatusWarning, one.code, b.Service, "%s", one.text)
 			}
 		}
 	}
+	return f
 }

@@ -42,7 +42,7 @@ func OutsideGossip(nodes []GossipNode, peers []string) []GossipNode {
 
 // findGossip reports a lasting split. A node that has just failed leaves the gossip before Docker lists
 // it as down, and one that has just started joins it within a minute.
-func (v View) findGossip(f *findings) {
+func (v View) findGossip(f *Findings) {
 	self := slices.IndexFunc(v.Voters, func(m Voter) bool { return m.ID == v.Self })
 	if self < 0 {
 		return
@@ -55,16 +55,16 @@ func (v View) findGossip(f *findings) {
 		switch {
 		case n.ID == me.ID && v.changedWithin(overlayStartTimeout, me.returnedAt()):
 		case n.ID == me.ID:
-			f.add(StatusWarning, CodeGossip, n.Hostname, "%s has no overlay networks, so its tasks and published ports are unreachable. Restart and unlock dockerd there, once `swarmdr quorum --safe-to-stop` succeeds", n.Hostname)
+			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s has no overlay networks, so its tasks and published ports are unreachable. Restart and unlock dockerd there, once `swarmdr quorum --safe-to-stop` succeeds", n.Hostname)
 		case v.changedWithin(gossipTimeout, n.Since) && (!isAlive || !isSettled):
 		case n.Manager:
-			f.add(StatusWarning, CodeGossip, n.Hostname, "%s is ready but is not a gossip peer of %s, so overlay networks do not connect them. Open 7946/tcp and 7946/udp between them. If that does not help, restart and unlock dockerd on %[1]s, once `swarmdr quorum --safe-to-stop` succeeds there", n.Hostname, me.name())
+			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s is ready but is not a gossip peer of %s, so overlay networks do not connect them. Open 7946/tcp and 7946/udp between them. If that does not help, restart and unlock dockerd on %[1]s, once `swarmdr quorum --safe-to-stop` succeeds there", n.Hostname, me.name())
 		default:
 			workers = append(workers, n.Hostname)
 		}
 	}
 	if n := len(workers); n > 0 {
-		f.add(StatusWarning, CodeGossip, "", "%s %s ready but outside the gossip of %s, so overlay networks do not connect them. Check that 7946/tcp and 7946/udp are open, and run `swarmdr recover worker --managers %s` on %[1]s",
+		f.Add(StatusWarning, CodeGossip, "", "%s %s ready but outside the gossip of %s, so overlay networks do not connect them. Check that 7946/tcp and 7946/udp are open, and run `swarmdr recover worker --managers %s` on %[1]s",
 			words.List(workers), words.Plural(n, "is", "are"), me.name(), me.Addr)
 	}
 }

@@ -44,7 +44,7 @@ func TestOnlyLastingSplitIsFinding(t *testing.T) {
 		"the observer":                 {GossipNode{ID: "1", Hostname: "m1", Manager: true, Since: now}, old, "m1 has no overlay networks"},
 		"the observer after its start": {GossipNode{ID: "1", Hostname: "m1", Manager: true, Since: now}, now, ""},
 	} {
-		var f findings
+		var f Findings
 		voters := []Voter{{ID: "1", Hostname: "m1", Addr: "10.0.0.1:2377", Reach: Reachable, Changed: c.restarted}, {ID: "2", Hostname: "m2", Reach: Reachable}}
 		View{At: now, Self: "1", Voters: voters, Outside: []GossipNode{c.node}}.findGossip(&f)
 		if (len(f) == 0) != (c.want == "") || len(f) > 0 && !strings.Contains(f[0].Text, c.want) {

@@ -7,30 +7,30 @@ import (
 )
 
 // findLocked ignores the report of a manager that participates in raft: it has been unlocked since.
-func (v View) findLocked(f *findings, m Voter) {
+func (v View) findLocked(f *Findings, m Voter) {
 	if m.Facts.Locked && m.Reach != Reachable && !v.restarting(m) {
-		f.add(StatusWarning, CodeLocked, m.name(), "%s is locked and is waiting for the unlock key", m.name())
+		f.Add(StatusWarning, CodeLocked, m.name(), "%s is locked and is waiting for the unlock key", m.name())
 	}
 }
 
-func findHost(f *findings, name string, h Facts) {
+func findHost(f *Findings, name string, h Facts) {
 	switch h.Key {
 	case KeyWrong:
 		findWrongKey(f, name, h)
 	case KeyUnknown:
-		f.add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified%s", name, reasonSuffix(h.KeyError))
+		f.Add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified%s", name, reasonSuffix(h.KeyError))
 	case KeyNone:
-		f.add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but no unlock key is configured on that host", name)
+		f.Add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but no unlock key is configured on that host", name)
 	}
 	switch {
 	case h.Moved:
-		f.addFor("new-addresses", StatusWarning, CodeDynamic, name, "%s no longer has the address that the other managers use for it", name)
+		f.AddFor("new-addresses", StatusWarning, CodeDynamic, name, "%s no longer has the address that the other managers use for it", name)
 	case h.DynamicAddr:
-		f.add(StatusOK, CodeDynamic, name, "%s has no fixed advertise address, so its address may change after a restart", name)
+		f.Add(StatusOK, CodeDynamic, name, "%s has no fixed advertise address, so its address may change after a restart", name)
 	}
 	findDisk(f, name, h)
 	if skew := max(h.Skew, -h.Skew); skew >= SkewWarn {
-		f.add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, units.DescribeAge(skew), direction(h.Skew))
+		f.Add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, units.DescribeAge(skew), direction(h.Skew))
 	}
 }
 
@@ -41,28 +41,28 @@ func reasonSuffix(reason string) string {
 	return ": " + reason
 }
 
-func (v View) findHold(f *findings, name string, h *Hold) {
+func (v View) findHold(f *Findings, name string, h *Hold) {
 	if h == nil {
 		return
 	}
-	f.add(StatusWarning, CodeHeld, name, "dockerd on %s is kept stopped for a recovery on %s, since %s (token %s). When that recovery is finished or abandoned, run `swarmdr recover unfence` on %s",
+	f.Add(StatusWarning, CodeHeld, name, "dockerd on %s is kept stopped for a recovery on %s, since %s (token %s). When that recovery is finished or abandoned, run `swarmdr recover unfence` on %s",
 		name, v.nameOf(h.From), units.Time(h.Since), h.Token, name)
 }
 
-func findDisk(f *findings, name string, h Facts) {
+func findDisk(f *Findings, name string, h Facts) {
 	if h.DiskSize > 0 && h.DiskFree < DiskWarn {
-		f.add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, units.Size(h.DiskFree))
+		f.Add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, units.Size(h.DiskFree))
 	}
 	switch {
 	case h.FsyncMin >= FsyncWarn:
-		f.add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))
+		f.Add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))
 	case h.FsyncMax >= FsyncCritical:
-		f.add(StatusWarning, CodeFsync, name, "%s's disk is slow at times: one fsync took %s", name, units.Latency(h.FsyncMax))
+		f.Add(StatusWarning, CodeFsync, name, "%s's disk is slow at times: one fsync took %s", name, units.Latency(h.FsyncMax))
 	}
 }
 
 // findCertificate prefers the manager's own report to the certificate on its port.
-func (v View) findCertificate(f *findings, m Voter) {
+func (v View) findCertificate(f *Findings, m Voter) {
 	notBefore, notAfter := m.NotBefore, m.NotAfter
 	if m.Facts != nil && !m.Facts.CertificateNotAfter.IsZero() {
 		notBefore, notAfter = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
@@ -74,11 +74,11 @@ func (v View) findCertificate(f *findings, m Voter) {
 	switch {
 	case notAfter.IsZero():
 	case left <= 0:
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.DescribeAge(-left))
+		f.Add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.DescribeAge(-left))
 	case v.At.Before(notBefore):
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.DescribeAge(notBefore.Sub(v.At)))
+		f.Add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.DescribeAge(notBefore.Sub(v.At)))
 	case lifetimeUsed(notBefore, notAfter, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.DescribeAge(left))
+		f.Add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.DescribeAge(left))
 	}
 	v.findRoot(f, m)
 }
@@ -98,22 +98,22 @@ func lifetimeUsed(notBefore, notAfter, now time.Time) float64 {
 	return 0
 }
 
-func (v View) findRoot(f *findings, m Voter) {
+func (v View) findRoot(f *Findings, m Voter) {
 	if m.Facts == nil || m.Facts.RootNotAfter.IsZero() {
 		return
 	}
 	if left := m.Facts.RootNotAfter.Sub(v.At); left < rootWarn {
-		f.add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), describeExpiry(left))
+		f.Add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), describeExpiry(left))
 	}
 }
 
-func (v View) findAge(f *findings, noun, stale, none string, a Age) {
+func (v View) findAge(f *Findings, noun, stale, none string, a Age) {
 	switch age := v.At.Sub(a.At); {
 	case a.Never:
-		f.add(StatusWarning, none, "", "no %s has succeeded yet", noun)
+		f.Add(StatusWarning, none, "", "no %s has succeeded yet", noun)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
 	case age > staleWarn*a.Every:
-		f.add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
+		f.Add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
 	}
 }
 

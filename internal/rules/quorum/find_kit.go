@@ -25,17 +25,17 @@ func (v View) first(has func(*Facts) bool) string {
 
 func (h *Facts) hasKit() bool { return h.Kit != nil && h.Kit.Anchor != "" }
 
-func findWrongKey(f *findings, name string, h Facts) {
+func findWrongKey(f *Findings, name string, h Facts) {
 	const runbook = "unlock-key-rotated"
 	switch {
 	case h.KeySource.Kind == "":
-		f.add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not unlock %s", name)
+		f.Add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not unlock %s", name)
 	case h.Locked:
-		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "%s is locked, and its saved unlock key is wrong. Unlock it with the key that the swarm had when %[1]s stopped", name)
+		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s is locked, and its saved unlock key is wrong. Unlock it with the key that the swarm had when %[1]s stopped", name)
 	case h.KeySource.Pending:
-		f.addFor(runbook, StatusOK, CodeKeyWrong, name, "the agent of %s has not saved the swarm's current unlock key yet", name)
+		f.AddFor(runbook, StatusOK, CodeKeyWrong, name, "the agent of %s has not saved the swarm's current unlock key yet", name)
 	default:
-		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "%s's saved unlock key is out of date. %s", name, h.KeySource.remedy(name))
+		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s's saved unlock key is out of date. %s", name, h.KeySource.remedy(name))
 	}
 }
 
@@ -62,7 +62,7 @@ func (s KeySource) remedy(host string) string {
 // until the operator confirms that it is stored elsewhere. Only one manager records that confirmation.
 // The finding is advice unless the key has changed since the last escrow, so that it does not change
 // the exit code of `quorum`. `status` raises it to a warning.
-func (v View) findEscrow(f *findings) {
+func (v View) findEscrow(f *Findings) {
 	with := func(state EscrowState) string { return v.first(func(h *Facts) bool { return h.Escrow == state }) }
 	host := v.first(func(h *Facts) bool { return h.Escrow != "" })
 	// findKit reports a key that should be in the stores and is not.
@@ -77,19 +77,19 @@ func (v View) findEscrow(f *findings) {
 	if v.first((*Facts).hasKit) != "" {
 		remedy = "Keep a copy elsewhere, then run `swarmdr key escrow --confirm-copy` on %[2]s"
 	}
-	f.add(status, CodeNoEscrow, "", "%s has no known copy outside the managers, and no backup can be restored without it. "+remedy, key, host)
+	f.Add(status, CodeNoEscrow, "", "%s has no known copy outside the managers, and no backup can be restored without it. "+remedy, key, host)
 }
 
-func (v View) findKit(f *findings) {
+func (v View) findKit(f *Findings) {
 	if v.first((*Facts).hasKit) == "" {
 		if host := v.first(func(h *Facts) bool { return h.Kit != nil }); host != "" {
-			f.add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create --identity FILE` on %s", host)
+			f.Add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create --identity FILE` on %s", host)
 		}
 		return
 	}
 	v.findAnchors(f)
 	if host := v.first(func(h *Facts) bool { return h.hasKit() && h.Kit.Outdated }); host != "" {
-		f.add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE --out NEWFILE` on %[1]s, and replace your copies", host)
+		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE --out NEWFILE` on %[1]s, and replace your copies", host)
 	}
 	for _, m := range v.reporting() {
 		findRecords(f, m.name(), m.Facts)
@@ -97,7 +97,7 @@ func (v View) findKit(f *findings) {
 }
 
 // findAnchors names all kits, because it is unknown which one the operator keeps.
-func (v View) findAnchors(f *findings) {
+func (v View) findAnchors(f *Findings) {
 	var anchors []string
 	hosts := map[string][]string{}
 	for _, m := range v.reporting() {
@@ -115,26 +115,26 @@ func (v View) findAnchors(f *findings) {
 	for _, anchor := range anchors {
 		groups = append(groups, "one on "+words.List(hosts[anchor]))
 	}
-	f.add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s). Run `swarmdr setup --kit FILE` on each of them, with the kit that you keep", strings.Join(groups, "; "))
+	f.Add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s). Run `swarmdr setup --kit FILE` on each of them, with the kit that you keep", strings.Join(groups, "; "))
 }
 
-func findRecords(f *findings, name string, h *Facts) {
+func findRecords(f *Findings, name string, h *Facts) {
 	switch k := h.Kit; {
 	case k == nil:
-		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
+		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
 	case k.Anchor == "":
-		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Run `swarmdr setup` on %[1]s", name)
+		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Run `swarmdr setup` on %[1]s", name)
 	case h.ReplacedCluster != "":
 	case k.OtherSwarm:
-		f.add(StatusWarning, CodeNoKit, name, "the recovery kit of %s belongs to its earlier swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT` on %[1]s, or `swarmdr setup --kit FILE` if this swarm has a kit", name)
+		f.Add(StatusWarning, CodeNoKit, name, "the recovery kit of %s belongs to its earlier swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT` on %[1]s, or `swarmdr setup --kit FILE` if this swarm has a kit", name)
 	case k.Revoked:
-		f.add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
 	case k.IsComplete(h.Key), k.Read == 0 && k.Error == "":
 	case k.Error != "":
-		f.add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. Run `swarmdr store check` on %[1]s", name, k.Error)
+		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. Run `swarmdr store check` on %[1]s", name, k.Error)
 	case !k.Trusted && !k.Endorsed:
-		f.add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s. Run `swarmdr setup --kit FILE` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s. Run `swarmdr setup --kit FILE` on %[1]s", name)
 	default:
-		f.add(StatusWarning, CodeKitIncomplete, name, "a store lacks records that the recovery kit needs from %s. Run `swarmdr backup --mode hot` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitIncomplete, name, "a store lacks records that the recovery kit needs from %s. Run `swarmdr backup --mode hot` on %[1]s", name)
 	}
 }

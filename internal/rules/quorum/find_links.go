@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-func (v View) findLinks(f *findings) {
+func (v View) findLinks(f *Findings) {
 	for i := range v.Voters {
 		for j := range v.Voters {
 			if a, b := &v.Voters[i], &v.Voters[j]; i != j && b.Reach == Reachable && a.sees(b) == Unreachable {
@@ -26,16 +26,16 @@ func (v View) findLinks(f *findings) {
 
 // findLink reports a broken link from a to b. One that is broken both ways is reported only
 // if first is true.
-func findLink(f *findings, a, b *Voter, first bool) {
+func findLink(f *Findings, a, b *Voter, first bool) {
 	switch back := b.sees(a); {
 	case back == Reachable:
-		f.add(StatusWarning, CodeOneWay, a.name(), "%s cannot reach %s, although %s can reach %s", a.name(), b.name(), b.name(), a.name())
+		f.Add(StatusWarning, CodeOneWay, a.name(), "%s cannot reach %s, although %s can reach %s", a.name(), b.name(), b.name(), a.name())
 	case back == Unreachable && a.Reach == Reachable:
 		if first {
-			f.add(StatusWarning, CodeCut, a.name(), "%s and %s cannot reach each other", a.name(), b.name())
+			f.Add(StatusWarning, CodeCut, a.name(), "%s and %s cannot reach each other", a.name(), b.name())
 		}
 	default:
-		f.add(StatusWarning, CodeCut, a.name(), "%s cannot reach %s, although other managers can", a.name(), b.name())
+		f.Add(StatusWarning, CodeCut, a.name(), "%s cannot reach %s, although other managers can", a.name(), b.name())
 	}
 }
 
@@ -62,7 +62,7 @@ func (m *Voter) returnedAt() time.Time {
 }
 
 // findPorts reports the ports of b that others find closed. findLink covers raft's port.
-func (v View) findPorts(f *findings, b Voter) {
+func (v View) findPorts(f *Findings, b Voter) {
 	blocked := map[string][]string{}
 	for _, a := range v.Voters {
 		if a.ID == b.ID || a.Facts == nil || a.sees(&b) != Reachable {
@@ -73,6 +73,6 @@ func (v View) findPorts(f *findings, b Voter) {
 		}
 	}
 	for _, port := range slices.Sorted(maps.Keys(blocked)) {
-		f.add(StatusWarning, CodePort, b.name(), "port %s of %s is closed to %s", port, b.name(), words.List(blocked[port]))
+		f.Add(StatusWarning, CodePort, b.name(), "port %s of %s is closed to %s", port, b.name(), words.List(blocked[port]))
 	}
 }

@@ -11,48 +11,48 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-func (v View) findNode(f *findings, m Voter) {
+func (v View) findNode(f *Findings, m Voter) {
 	name := m.name()
 	if other, swapped := v.swappedWith(m); swapped {
 		if m.ID < other.ID {
-			f.addFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses. Give each manager its original address, so that both votes count again", name, other.name())
+			f.AddFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses. Give each manager its original address, so that both votes count again", name, other.name())
 		}
 	} else if m.UnexpectedNode != "" {
-		f.add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
+		f.Add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
 	}
 	if m.lostSession() && !v.returning(&m) {
-		f.add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft. Check that it can reach port 2377 of the leader%s. If it can, restart its dockerd when `swarmdr quorum --safe-to-stop` succeeds there", name, v.leaderSuffix())
+		f.Add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft. Check that it can reach port 2377 of the leader%s. If it can, restart its dockerd when `swarmdr quorum --safe-to-stop` succeeds there", name, v.leaderSuffix())
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
 	if m.Facts != nil && len(m.Facts.Undelivered) > 0 {
-		f.add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s. Correct the cause, then run `swarmdr notify test` and `systemctl reload swarmdr` on %[1]s", name, strings.Join(m.Facts.Undelivered, "; "))
+		f.Add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s. Correct the cause, then run `swarmdr notify test` and `systemctl reload swarmdr` on %[1]s", name, strings.Join(m.Facts.Undelivered, "; "))
 	}
 }
 
-func (v View) findAgent(f *findings, m Voter) {
+func (v View) findAgent(f *Findings, m Voter) {
 	switch name := m.name(); {
 	case m.Facts != nil && m.Facts.UnitDisabled:
-		f.add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
+		f.Add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
 	case m.AgentError == "" || name == v.stoppedName():
 	case m.NotSetUp && m.Reach == Reachable:
-		f.add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
+		f.Add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
 	default:
-		f.add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s", name, m.AgentError)
+		f.Add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s", name, m.AgentError)
 	}
 }
 
 // findTasks advises a drain only if it is known to harm no service.
-func (v View) findTasks(f *findings, m Voter) {
+func (v View) findTasks(f *Findings, m Voter) {
 	switch name := m.name(); {
 	case m.Tasks == 0:
 	case m.Availability == "drain":
-		f.add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, words.Count(m.Tasks, "task", "tasks"))
+		f.Add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, words.Count(m.Tasks, "task", "tasks"))
 	case v.Workers == 0:
 	case v.Movable == nil:
-		f.add(StatusOK, CodeTasks, name, "%s runs %s. Run `swarmdr services --if-drained %s` to see whether a drain is safe", name, words.Count(m.Tasks, "task", "tasks"), name)
+		f.Add(StatusOK, CodeTasks, name, "%s runs %s. Run `swarmdr services --if-drained %s` to see whether a drain is safe", name, words.Count(m.Tasks, "task", "tasks"), name)
 	case v.Movable[m.ID] > 0:
-		f.add(StatusOK, CodeTasks, name, "%s runs %s that workers could run. Drain %[1]s", name, words.Count(v.Movable[m.ID], "task", "tasks"))
+		f.Add(StatusOK, CodeTasks, name, "%s runs %s that workers could run. Drain %[1]s", name, words.Count(v.Movable[m.ID], "task", "tasks"))
 	}
 }
 
@@ -76,25 +76,25 @@ func (v View) leaderSuffix() string {
 }
 
 // findRotation reports nodes that block a rotation of the CA.
-func (v View) findRotation(f *findings) {
+func (v View) findRotation(f *Findings) {
 	if v.Rotating && len(v.Down) > 0 {
 		names := words.List(v.Down)
-		f.add(StatusWarning, CodeRotation, "", "the CA rotation is blocked by nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
+		f.Add(StatusWarning, CodeRotation, "", "the CA rotation is blocked by nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
 	}
 }
 
-func (v View) findFailing(f *findings) {
+func (v View) findFailing(f *Findings) {
 	for _, s := range v.Failing {
-		f.addFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
+		f.AddFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
 	}
 	for _, m := range v.reporting() {
 		for _, s := range m.Facts.Failing {
-			f.addFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
+			f.AddFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
 		}
 	}
 }
 
-func (v View) findEngines(f *findings) {
+func (v View) findEngines(f *Findings) {
 	names := map[string][]string{}
 	for _, m := range v.Voters {
 		if m.Engine != "" {
@@ -108,10 +108,10 @@ func (v View) findEngines(f *findings) {
 	for _, version := range slices.Sorted(maps.Keys(names)) {
 		parts = append(parts, fmt.Sprintf("%s (%s)", version, strings.Join(names[version], ", ")))
 	}
-	f.add(StatusWarning, CodeEngines, "", "the managers run different Docker Engine versions: %s", strings.Join(parts, ", "))
+	f.Add(StatusWarning, CodeEngines, "", "the managers run different Docker Engine versions: %s", strings.Join(parts, ", "))
 }
 
-func (v View) findLag(f *findings) {
+func (v View) findLag(f *Findings) {
 	var newest uint64
 	for _, m := range v.Voters {
 		if m.Facts != nil {
@@ -123,18 +123,18 @@ func (v View) findLag(f *findings) {
 			continue
 		}
 		if lag := newest - m.Facts.Index; lag >= LagWarn {
-			f.add(severity(lag >= LagCritical), CodeLag, m.name(), "the log of %s is %d entries behind", m.name(), lag)
+			f.Add(severity(lag >= LagCritical), CodeLag, m.name(), "the log of %s is %d entries behind", m.name(), lag)
 		}
 	}
 }
 
-func (v View) findRates(f *findings) {
+func (v View) findRates(f *Findings) {
 	r := v.Rates
-	if r.Terms >= ChurnWarn {
-		f.add(severity(r.Terms >= ChurnCritical), CodeChurn, "", "%d elections within %s%s", r.Terms, units.DescribeAge(r.Span), v.absenceSuffix(r.Span))
+	if r.LeaderChanges >= ChurnWarn {
+		f.Add(severity(r.LeaderChanges >= ChurnCritical), CodeChurn, "", "the leader has changed %d times within %s%s", r.LeaderChanges, units.DescribeAge(r.Span), v.absenceSuffix(r.Span))
 	}
 	if perSecond := r.EntriesPerSecond(); r.Span >= growthSpan && perSecond >= GrowthWarn {
-		f.add(StatusWarning, CodeGrowth, "", "the log grows by %.0f entries a second", perSecond)
+		f.Add(StatusWarning, CodeGrowth, "", "the log grows by %.0f entries a second", perSecond)
 	}
 }
 
@@ -146,7 +146,7 @@ func (v View) absenceSuffix(span time.Duration) string {
 		case m.Reach == Unreachable:
 			names = append(names, m.name()+" is unreachable")
 		case m.Facts != nil && v.At.Sub(m.Facts.UpSince) < span:
-			names = append(names, fmt.Sprintf("%s restarted %s ago", m.name(), units.DescribeAge(v.At.Sub(m.Facts.UpSince))))
+			names = append(names, fmt.Sprintf("%s was out of service until %s ago", m.name(), units.DescribeAge(v.At.Sub(m.Facts.UpSince))))
 		}
 	}
 	if names == nil {

@@ -100,12 +100,12 @@ func (v View) worstShipping() (worst *Shipping, manager string) {
 }
 
 // findShipping makes one finding for all managers: they usually wait for the same store.
-func (v View) findShipping(f *findings) {
+func (v View) findShipping(f *Findings) {
 	switch s, manager := v.worstShipping(); {
 	case s == nil:
 	case s.delayStatus() != StatusOK:
-		f.add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())
+		f.Add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())
 	case s.isUnverified():
-		f.add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s: %s", s.Store, manager, s.Error)
+		f.Add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s: %s", s.Store, manager, s.Error)
 	}
 }

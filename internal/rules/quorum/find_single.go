@@ -12,16 +12,16 @@ const singleBackupInterval = 24 * time.Hour
 // IsSingle reports whether the swarm intentionally has only one manager.
 func (v View) IsSingle() bool { return v.SingleManager && len(v.Voters) == 1 }
 
-func (v View) findSingle(f *findings) {
+func (v View) findSingle(f *Findings) {
 	name := v.Voters[0].name()
 	switch {
 	case !v.SingleManager:
-		f.add(StatusWarning, CodeSingle, "", "the swarm has a single manager, so it has no redundancy. If that is intended, run `swarmdr setup --single-manager`")
+		f.Add(StatusWarning, CodeSingle, "", "the swarm has a single manager, so it has no redundancy. If that is intended, run `swarmdr setup --single-manager`")
 	case len(v.Stores) > 0 && !slices.ContainsFunc(v.Stores, func(s Store) bool { return !s.OnHost }):
-		f.add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it. Run `swarmdr setup --store URL` with a bucket or a mounted share", name)
+		f.Add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it. Run `swarmdr setup --store URL` with a bucket or a mounted share", name)
 		fallthrough
 	default:
-		f.addFor("only-server", StatusOK, CodeSingle, "", "%s is the only manager, as intended. If it is lost, you need the backups", name)
+		f.AddFor("only-server", StatusOK, CodeSingle, "", "%s is the only manager, as intended. If it is lost, you need the backups", name)
 	}
 }
 
@@ -34,7 +34,7 @@ func (v View) backupAge() Age {
 	return a
 }
 
-func (v View) findReplacedSwarm(f *findings) {
+func (v View) findReplacedSwarm(f *Findings) {
 	for _, m := range v.reporting() {
 		old := m.Facts.ReplacedCluster
 		if old == "" {
@@ -44,7 +44,7 @@ func (v View) findReplacedSwarm(f *findings) {
 		if m.Facts.hasKit() {
 			source = "--kit FILE"
 		}
-		f.add(StatusCritical, CodeSwarmReplaced, m.name(), "the swarm of %s was replaced: it was in the cluster %s, and is now in another one. "+
+		f.Add(StatusCritical, CodeSwarmReplaced, m.name(), "the swarm of %s was replaced: it was in the cluster %s, and is now in another one. "+
 			"To put the old swarm back, run `swarmdr recover plan --other-swarm %s` on %[1]s. To keep the new swarm, run `swarmdr recover accept` on %[1]s", m.name(), old, source)
 	}
 }

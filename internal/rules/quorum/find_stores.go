@@ -75,7 +75,7 @@ func (c *Conflict) Worse(other *Conflict) *Conflict {
 }
 
 // findConflict makes one finding for all stores and shippers.
-func (v View) findConflict(f *findings) {
+func (v View) findConflict(f *Findings) {
 	var c *Conflict
 	for _, m := range v.Voters {
 		if m.Facts != nil {
@@ -93,14 +93,14 @@ func (v View) findConflict(f *findings) {
 		other += ", backed up on " + c.Hostname
 	}
 	if c.Displaces {
-		f.add(StatusCritical, CodeConflict, "", "`latest` in %s is ambiguous or is not this swarm, because of %s). If this is the real swarm, stop the other one, make a hot backup, and run `swarmdr snapshot protect latest --timeline ID --accept-breaks --reason TEXT`", c.Store, other)
+		f.Add(StatusCritical, CodeConflict, "", "`latest` in %s is ambiguous or is not this swarm, because of %s). If this is the real swarm, stop the other one, make a hot backup, and run `swarmdr snapshot protect latest --timeline ID --accept-breaks --reason TEXT`", c.Store, other)
 		return
 	}
-	f.add(StatusWarning, CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s). Stop that swarm, or give it a store of its own", c.Store, other)
+	f.Add(StatusWarning, CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s). Stop that swarm, or give it a store of its own", c.Store, other)
 }
 
 // findFork reports the first store that shows a fork.
-func (v View) findFork(f *findings) {
+func (v View) findFork(f *Findings) {
 	for _, s := range v.Stores {
 		fork := s.Fork
 		if fork == nil || fork.Settled && v.At.Sub(fork.At) > forkWarning {
@@ -110,14 +110,14 @@ func (v View) findFork(f *findings) {
 		if fork.Emptied {
 			what = "the log went backwards: the raft directory was lost, and dockerd started an empty swarm"
 		}
-		f.add(severity(!fork.Settled), CodeBackwards, "", "%s. The last snapshot of the earlier history is %s (timeline %s) in %s. Recover from it if objects are missing", what, fork.Snapshot, fork.Timeline, s.URL)
+		f.Add(severity(!fork.Settled), CodeBackwards, "", "%s. The last snapshot of the earlier history is %s (timeline %s) in %s. Recover from it if objects are missing", what, fork.Snapshot, fork.Timeline, s.URL)
 		return
 	}
 }
 
 // findOutdated reports the first store that needs a new snapshot. If all are empty, there is no
 // backup at all, which has its own finding.
-func (v View) findOutdated(f *findings) {
+func (v View) findOutdated(f *Findings) {
 	for _, s := range v.Stores {
 		var what string
 		switch {
@@ -132,7 +132,7 @@ func (v View) findOutdated(f *findings) {
 		default:
 			continue
 		}
-		f.add(StatusWarning, CodeOutdated, "", "%s. Run `swarmdr backup --mode hot`", what)
+		f.Add(StatusWarning, CodeOutdated, "", "%s. Run `swarmdr backup --mode hot`", what)
 		return
 	}
 }

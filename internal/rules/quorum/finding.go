@@ -3,6 +3,7 @@ package quorum
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
@@ -92,7 +93,42 @@ const (
 	CodeDataDamaged     = "data-backup-damaged"
 )
 
-// Codes returns all codes.
+// The codes of the findings that are not part of a Verdict, and so do not change its status.
+const (
+	CodeCause         = "engine-fault"
+	CodeAgentDown     = "agent-down"
+	CodeStore         = "store-error"
+	CodeSpooled       = "spooled"
+	CodeSnapshotBad   = "snapshot-bad"
+	CodeDrillFailed   = "drill-failed"
+	CodeKitRecipients = "kit-recipients"
+	CodeSigner        = "signer-unlisted"
+	CodeServiceHeld   = "service-held"
+	CodeDataNode      = "data-node-unreachable"
+	CodeRestic        = "restic-unusable"
+	CodeDataFailed    = "data-backup-failed"
+	CodeUnprotected   = "data-unprotected"
+	CodeLiveDatabase  = "live-database"
+	CodeAnonymous     = "anonymous-volume"
+	CodeNoImageBackup = "no-image-backup"
+	CodeOutside       = "outside-container"
+)
+
+// WorstFirst sorts findings by their severity. What is unknown ranks between a warning and a critical finding.
+func WorstFirst(all []Finding) []Finding {
+	rank := func(f Finding) int {
+		return slices.Index([]Status{StatusCritical, StatusUnknown, StatusWarning, StatusOK}, f.Status)
+	}
+	return append([]Finding{}, slices.SortedStableFunc(slices.Values(all), func(a, b Finding) int { return rank(a) - rank(b) })...)
+}
+
+// Problem returns the first sentence of the text, without the remedy that follows it.
+func (f Finding) Problem() string {
+	problem, _, _ := strings.Cut(f.Text, ". ")
+	return problem
+}
+
+// Codes returns all codes of a Verdict.
 func Codes() []string {
 	return []string{
 		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnchecked, CodeSingle, CodeEven,
@@ -153,26 +189,31 @@ func runbook(code string) string {
 		return "engine-upgrade"
 	case CodeDynamic:
 		return "new-addresses"
-	case CodeAgent, CodeNotSetUp, CodeDisabled, CodeNotify:
+	case CodeSnapshotBad:
+		return "snapshot-bad"
+	case CodeAgent, CodeAgentDown, CodeNotSetUp, CodeDisabled, CodeNotify:
 		return "agent-down"
 	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
 		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataSuspect, CodeDataDamaged,
-		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete:
+		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete, CodeKitRecipients, CodeSigner, CodeStore, CodeSpooled,
+		CodeDataNode, CodeRestic, CodeDataFailed, CodeUnprotected, CodeLiveDatabase, CodeAnonymous, CodeNoImageBackup, CodeOutside:
 		return "backup-failing"
-	case CodeDrill, CodeNoDrill:
+	case CodeDrill, CodeNoDrill, CodeDrillFailed:
 		return "rehearsal"
 	}
 	return ""
 }
 
-type findings []Finding
+// Findings is a list that is being built.
+type Findings []Finding
 
-func (f *findings) add(status Status, code, subject, format string, args ...any) {
-	f.addFor(runbook(code), status, code, subject, format, args...)
+// Add adds a finding with the runbook of its code, and makes its texts safe to print.
+func (f *Findings) Add(status Status, code, subject, format string, args ...any) {
+	f.AddFor(runbook(code), status, code, subject, format, args...)
 }
 
-// addFor is add with a runbook other than the code's default.
-func (f *findings) addFor(runbook string, status Status, code, subject, format string, args ...any) {
+// AddFor is Add with another runbook.
+func (f *Findings) AddFor(runbook string, status Status, code, subject, format string, args ...any) {
 	*f = append(*f, Finding{
 		Code: code, Status: status, Subject: sanitize.Text(subject),
 		Text: sanitize.Text(fmt.Sprintf(format, args...)), Runbook: runbook,

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -14,6 +15,9 @@ type Sample struct {
 	Term     uint64    `json:"term"`
 	Index    uint64    `json:"index"`
 	LogBytes int64     `json:"log_bytes"`
+	// Leader is the node ID of the last leader that was seen, and LeaderChanges counts its changes. AddSample sets both.
+	Leader        string `json:"leader,omitempty"`
+	LeaderChanges uint64 `json:"leader_changes,omitempty"`
 }
 
 // AddSample appends s and drops the samples that RateWindow does not need. It keeps about
@@ -21,6 +25,13 @@ type Sample struct {
 func AddSample(samples []Sample, s Sample) []Sample {
 	if s.Term == 0 {
 		return samples
+	}
+	if n := len(samples); n > 0 {
+		last := samples[n-1]
+		s.Leader, s.LeaderChanges = cmp.Or(s.Leader, last.Leader), last.LeaderChanges
+		if last.Leader != "" && s.Leader != last.Leader {
+			s.LeaderChanges++
+		}
 	}
 	if n := len(samples); n >= 2 && s.At.Sub(samples[n-2].At) < time.Minute && s.At.After(samples[n-2].At) {
 		samples = samples[:n-1]
@@ -34,9 +45,11 @@ func AddSample(samples []Sample, s Sample) []Sample {
 
 // Rates are how fast a log moved within Span.
 type Rates struct {
-	Span    time.Duration `json:"span_ns"`
-	Terms   uint64        `json:"terms"` // new terms
-	Entries uint64        `json:"entries"`
+	Span  time.Duration `json:"span_ns"`
+	Terms uint64        `json:"terms"` // new terms
+	// LeaderChanges are those that were seen. An isolated manager begins many terms without one.
+	LeaderChanges uint64 `json:"leader_changes"`
+	Entries       uint64 `json:"entries"`
 	// Bytes counts only growth, not what a raft snapshot frees.
 	Bytes int64 `json:"bytes"`
 }
@@ -61,6 +74,7 @@ func Measure(samples []Sample) Rates {
 		}
 		r.Span += b.At.Sub(a.At)
 		r.Terms += b.Term - a.Term
+		r.LeaderChanges += b.LeaderChanges - min(a.LeaderChanges, b.LeaderChanges)
 		r.Entries += b.Index - a.Index
 		r.Bytes += max(b.LogBytes-a.LogBytes, 0)
 	}

@@ -121,7 +121,7 @@ func parseView(t *testing.T, input string) quorum.View {
 				v.Movable["id-"+name] = int(number(t, tasks))
 			}
 		case "rates":
-			v.Rates = quorum.Rates{Span: span(t, f[1]), Terms: uint64(number(t, f[2])), Entries: uint64(number(t, f[3]))}
+			v.Rates = quorum.Rates{Span: span(t, f[1]), Terms: 100, LeaderChanges: uint64(number(t, f[2])), Entries: uint64(number(t, f[3]))}
 		case "backup":
 			v.Backup = parseAge(t, f)
 		case "drill":

@@ -38,9 +38,9 @@ const (
 	LagWarn     = 500
 	LagCritical = 10_000
 
-	// ChurnWarn and ChurnCritical are new terms in an hour. A rolling backup
+	// ChurnWarn and ChurnCritical are changes of the leader in an hour. A rolling backup
 	// costs one.
-	ChurnWarn     = 3
+	ChurnWarn     = 4
 	ChurnCritical = 12
 
 	// joinTimeout is how long a node may take to open port 2377 once it is a manager: about

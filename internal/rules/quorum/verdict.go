@@ -86,7 +86,7 @@ func (d Verdict) status() Status {
 }
 
 func (d Verdict) allFindings() []Finding {
-	f := findings{}
+	f := Findings{}
 	d.View.findReplacedSwarm(&f)
 	d.findQuorum(&f)
 	d.findVoters(&f)
@@ -113,7 +113,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findFork(&f)
 	d.View.findConflict(&f)
 	d.View.findOutdated(&f)
-	d.View.findData(&f)
+	f = append(f, FindData(d.View.Data)...)
 	d.View.findRotation(&f)
 	d.View.findFailing(&f)
 	return append(f, d.View.autopilotFindings()...)
@@ -132,37 +132,37 @@ func (v View) autopilotFindings() []Finding {
 			reported = facts.Autopilot
 		}
 	}
-	var f findings
+	var f Findings
 	for _, r := range reported {
-		f.addFor(sanitize.Text(r.Runbook), min(r.Status, StatusCritical), sanitize.Text(r.Code), r.Subject, "%s", r.Text)
+		f.AddFor(sanitize.Text(r.Runbook), min(r.Status, StatusCritical), sanitize.Text(r.Code), r.Subject, "%s", r.Text)
 	}
 	return f
 }
 
-func (d Verdict) findQuorum(f *findings) {
+func (d Verdict) findQuorum(f *Findings) {
 	switch {
 	case d.undecided():
-		f.add(StatusUnknown, CodeUnknown, "", "%s", d.Sentence())
+		f.Add(StatusUnknown, CodeUnknown, "", "%s", d.Sentence())
 	case !d.HasQuorum && d.View.IsSingle():
-		f.addFor("only-server", StatusCritical, CodeLost, "", "%s", d.Sentence())
+		f.AddFor("only-server", StatusCritical, CodeLost, "", "%s", d.Sentence())
 	case !d.HasQuorum:
-		f.add(StatusCritical, CodeLost, "", "%s", d.Sentence())
+		f.Add(StatusCritical, CodeLost, "", "%s", d.Sentence())
 	case d.leaderless() && d.View.Work != nil:
-		f.addFor("", StatusWarning, CodeNoLeader, "", "%s", d.Sentence()) // an election
+		f.AddFor("", StatusWarning, CodeNoLeader, "", "%s", d.Sentence()) // an election
 	case d.leaderless():
-		f.add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence())
+		f.Add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence())
 	case d.View.IsSingle():
 	case d.MayFail == 0 && d.onlyRestarts():
-		f.add(StatusOK, CodeNoMargin, "", "%s", d.Sentence())
+		f.Add(StatusOK, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0 && d.limitedByLinks():
-		f.addFor("split-brain", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
+		f.AddFor("split-brain", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0 && d.Reachable == d.Voters:
-		f.addFor("too-few-managers", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
+		f.AddFor("too-few-managers", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0:
-		f.add(StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
+		f.Add(StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
 	}
 	if w := d.View.Work; w != nil {
-		f.add(StatusOK, CodeWork, d.View.stoppedName(), "%s", w.describe(d.View.stoppedName()))
+		f.Add(StatusOK, CodeWork, d.View.stoppedName(), "%s", w.describe(d.View.stoppedName()))
 	}
 }
 
@@ -190,43 +190,43 @@ func (w Work) describe(stopped string) string {
 	return fmt.Sprintf("%s: %s is stopped for this operation", w.Text, stopped)
 }
 
-func (d Verdict) findVoters(f *findings) {
+func (d Verdict) findVoters(f *Findings) {
 	missing := StatusWarning
 	if d.onlyPlannedOutage() || d.Reachable == d.Voters && slices.ContainsFunc(d.View.Voters, d.View.restarting) {
 		missing = StatusOK
 	}
 	if gone := d.Voters - d.Reachable - d.Unchecked; gone > 0 && !d.View.IsSingle() {
-		f.add(missing, CodeUnreachable, "", "%s unreachable", managers(gone))
+		f.Add(missing, CodeUnreachable, "", "%s unreachable", managers(gone))
 	}
 	if d.Unchecked > 0 {
-		f.add(missing, CodeUnchecked, "", "%s could not be checked", managers(d.Unchecked))
+		f.Add(missing, CodeUnchecked, "", "%s could not be checked", managers(d.Unchecked))
 	}
 	switch {
 	case d.Voters == 1:
 		d.View.findSingle(f)
 	case d.Voters > 0 && d.Voters%2 == 0:
-		f.add(StatusWarning, CodeEven, "", "%d managers tolerate no more failures than %d", d.Voters, d.Voters-1)
+		f.Add(StatusWarning, CodeEven, "", "%d managers tolerate no more failures than %d", d.Voters, d.Voters-1)
 	}
 	if d.Voters > TooManyVoters {
-		f.add(StatusWarning, CodeTooMany, "", "%d managers: more than %d slow down every write", d.Voters, TooManyVoters)
+		f.Add(StatusWarning, CodeTooMany, "", "%d managers: more than %d slow down every write", d.Voters, TooManyVoters)
 	}
 	if d.HasQuorum && !d.View.LeaderKnown {
-		f.add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
+		f.Add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
 	for _, g := range d.View.StaleNodes {
 		d.View.findStaleNode(f, g)
 	}
 }
 
-func (v View) findStaleNode(f *findings, g StaleNode) {
+func (v View) findStaleNode(f *Findings, g StaleNode) {
 	switch name, recent := cmp.Or(g.Name, g.ID), v.changedWithin(joinTimeout, g.Changed); {
 	case recent && (g.Ready || g.Name == ""):
-		f.add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)
+		f.Add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)
 	case g.Name == "":
-		f.addFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
+		f.AddFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
 	case g.Ready && g.Closed:
-		f.add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
+		f.Add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
 	default:
-		f.add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member", name)
+		f.Add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member", name)
 	}
 }

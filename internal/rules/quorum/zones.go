@@ -46,7 +46,7 @@ func (d Verdict) zone(name string) Zone {
 	return z
 }
 
-func (d Verdict) findZones(f *findings) {
+func (d Verdict) findZones(f *Findings) {
 	zones := d.Zones()
 	if len(zones) == 0 || d.Voters == 1 {
 		return
@@ -58,17 +58,17 @@ func (d Verdict) findZones(f *findings) {
 	for _, z := range zones {
 		switch {
 		case !z.Holds:
-			f.add(StatusWarning, CodeZone, "", "losing zone %s would lose the quorum, because it has %d of %s", z.Name, len(z.Voters), managers(d.Voters))
+			f.Add(StatusWarning, CodeZone, "", "losing zone %s would lose the quorum, because it has %d of %s", z.Name, len(z.Voters), managers(d.Voters))
 		case z.HoldsNow || !d.HasQuorum:
 		case z.LeftNow >= d.Majority:
-			f.add(now, CodeZoneNow, "", "losing zone %s would leave no manager that can lead, because %s", z.Name, d.explainLinks())
+			f.Add(now, CodeZoneNow, "", "losing zone %s would leave no manager that can lead, because %s", z.Name, d.explainLinks())
 		default:
-			f.add(now, CodeZoneNow, "", "with the current failures, losing zone %s would lose the quorum (%d left, %d needed)", z.Name, z.LeftNow, d.Majority)
+			f.Add(now, CodeZoneNow, "", "with the current failures, losing zone %s would lose the quorum (%d left, %d needed)", z.Name, z.LeftNow, d.Majority)
 		}
 	}
 	for _, v := range d.View.Voters {
 		if v.Zone == "" {
-			f.add(StatusOK, CodeZoneless, v.name(), "%s has no zone label", v.name())
+			f.Add(StatusOK, CodeZoneless, v.name(), "%s has no zone label", v.name())
 		}
 	}
 }

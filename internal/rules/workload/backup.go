@@ -23,11 +23,16 @@ const (
 	RestoreLabel = BackupLabel + ".restore"
 	PauseLabel   = BackupLabel + ".pause"
 	CompareLabel = BackupLabel + ".compare"
+	ExcludeLabel = BackupLabel + ".exclude"
 
+	MaxPauseLabel    = PauseLabel + ".max"
 	DumpMountsLabel  = DumpLabel + ".mounts"
 	DumpTimeoutLabel = DumpLabel + ".timeout"
 	IsolateLabel     = RestoreLabel + ".isolate"
 )
+
+// StackLabel has the name of a service's stack.
+const StackLabel = "com.docker.stack.namespace"
 
 // Method is how a backup gets a consistent copy.
 type Method string
@@ -37,16 +42,28 @@ const (
 	Live  Method = "live"
 	Pause Method = "pause"
 	Dump  Method = "dump"
+	// Save is the method of the backups of images.
+	Save Method = "image"
 )
 
 // DefaultMaxPause limits a pause if the labels do not.
 const DefaultMaxPause = 10 * time.Minute
 
-const defaultDumpTimeout = 4 * time.Hour
+// DefaultShortPause limits a pause that swarmdr itself has chosen.
+const DefaultShortPause = 5 * time.Second
+
+// DefaultDumpTimeout limits a dump if the labels do not.
+const DefaultDumpTimeout = 4 * time.Hour
 
 // BackupPolicy is what the labels of a service request.
 type BackupPolicy struct {
 	Method Method
+	// Automatic means that the labels name no method, so that the files decide. Method is then Live, and ShortPause
+	// limits the pause for a database.
+	Automatic  bool
+	ShortPause time.Duration
+	// ExcludeFiles are patterns for MatchesFile.
+	ExcludeFiles []string
 	// Dump and Restore are commands for the task's container. They may contain passwords.
 	Dump, Restore         []string
 	MaxPause, DumpTimeout time.Duration
@@ -67,7 +84,8 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	case !ok && slices.Contains(keys, BackupLabel):
 		return nil, fmt.Errorf("label %s must be true or false", BackupLabel)
 	}
-	p := &BackupPolicy{Method: Live, all: s.Mounts}
+	p := &BackupPolicy{Method: Live, all: s.Mounts, ShortPause: DefaultShortPause}
+	p.Automatic = !slices.Contains(keys, DumpLabel) && !slices.Contains(keys, PauseLabel)
 	for _, key := range keys {
 		if err := p.set(key, strings.TrimSpace(s.Labels[key])); err != nil {
 			return nil, fmt.Errorf("label %s: %w", key, err)
@@ -78,12 +96,12 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 		return nil, fmt.Errorf("the labels %s and %s must both be set", DumpLabel, RestoreLabel)
 	case p.Dump != nil && p.MaxPause > 0:
 		return nil, fmt.Errorf("the labels %s and %s exclude each other", DumpLabel, PauseLabel)
-	case p.Dump == nil && (p.DumpTimeout > 0 || slices.Contains(keys, DumpMountsLabel)):
+	case p.Dump == nil && (p.DumpTimeout > 0 && !p.Automatic || slices.Contains(keys, DumpMountsLabel)):
 		return nil, fmt.Errorf("the labels %s and %s need the label %s", DumpMountsLabel, DumpTimeoutLabel, DumpLabel)
 	case s.Job:
 		return nil, errors.New("the data of a job cannot be backed up")
 	case p.Dump != nil:
-		p.Method, p.DumpTimeout = Dump, cmp.Or(p.DumpTimeout, defaultDumpTimeout)
+		p.Method, p.DumpTimeout = Dump, cmp.Or(p.DumpTimeout, DefaultDumpTimeout)
 	case p.MaxPause > 0:
 		p.Method = Pause
 	}
@@ -162,18 +180,31 @@ func (p *BackupPolicy) set(key, value string) (err error) {
 		} else if on {
 			p.MaxPause = DefaultMaxPause
 		}
+	case MaxPauseLabel:
+		p.ShortPause, err = parseLimit(value)
 	case DumpTimeoutLabel:
-		if p.DumpTimeout, err = units.ParseDuration(value); p.DumpTimeout == 0 {
-			err = errors.New("it must be a duration, such as 30m")
+		p.DumpTimeout, err = parseLimit(value)
+	case ExcludeLabel:
+		for pattern := range strings.SplitSeq(value, ",") {
+			if pattern = strings.TrimSpace(pattern); pattern != "" {
+				p.ExcludeFiles, err = append(p.ExcludeFiles, pattern), cmp.Or(err, checkPattern(pattern))
+			}
 		}
 	case CompareLabel:
 		p.Varies, err = isOff(value)
 	case IsolateLabel:
 		p.Connected, err = isOff(value)
 	default:
-		err = errors.New("no such label exists: use mounts, dump, dump.mounts, dump.timeout, restore, restore.isolate, pause or compare after " + BackupLabel)
+		err = errors.New("no such label exists: use mounts, exclude, dump, dump.mounts, dump.timeout, restore, restore.isolate, pause, pause.max or compare after " + BackupLabel)
 	}
 	return err
+}
+
+func parseLimit(text string) (time.Duration, error) {
+	if limit, _ := units.ParseDuration(text); limit > 0 {
+		return limit, nil
+	}
+	return 0, errors.New("it must be a duration, such as 30s or 2h")
 }
 
 func isOff(text string) (bool, error) {
@@ -231,7 +262,7 @@ func (s Service) namedMounts(label string, local []Mount) (named []Mount, err er
 		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
-		names := []string{path.Clean(name), s.Labels["com.docker.stack.namespace"] + "_" + name}
+		names := []string{path.Clean(name), s.Labels[StackLabel] + "_" + name}
 		i := slices.IndexFunc(local, func(m Mount) bool {
 			return slices.Contains(names, path.Clean(m.Source)) || names[0] == path.Clean(m.Target)
 		})

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 )
 
-// DataService is a service that has local data or requests a backup. It contains secrets.
+// DataService is a service that has local data or requests a backup. Its labels include those that the swarm's
+// policy stands for. It contains secrets.
 type DataService struct {
 	Service
 	// Homes are the nodes to which its tasks belong.
@@ -15,18 +17,69 @@ type DataService struct {
 	// label that is invalid or has no effect, so there may be both.
 	Policy *BackupPolicy
 	Err    error
+	// ByPolicy means that the service has no labels of its own for backups.
+	ByPolicy bool
+	// Exclusion explains why the operator wants no backup of it, if that is so.
+	Exclusion string
 }
 
-// DataServices returns the services that have local data or request a backup, ordered by name.
+// DataServices returns the services that have local data or request a backup, ordered by name, and then those
+// that stand for included data.
 func (m *Model) DataServices() (all []DataService) {
 	for _, s := range m.services {
-		d := DataService{Service: s.Service, Homes: m.homes(s)}
-		d.Policy, d.Err = s.BackupPolicy()
-		if d.Err = cmp.Or(d.Err, s.ignoredLabels()); len(s.data) > 0 || d.Err != nil {
+		d := m.policy.apply(s.Service)
+		if len(s.data) > 0 || d.Err != nil {
+			d.Homes = m.homes(s)
 			all = append(all, d)
 		}
 	}
+	always := m.policy
+	always.Volumes = AllData
+	for _, s := range m.included {
+		all = append(all, always.apply(s.Service))
+	}
 	return all
+}
+
+// Policy returns the swarm's policy for backups.
+func (m *Model) Policy() Policy { return m.policy }
+
+// Exclusion returns DataService.Exclusion for any service.
+func (m *Model) Exclusion(s Service) string { return m.policy.apply(s).Exclusion }
+
+// NodesOf returns the IDs of the nodes to which the tasks of a service are assigned.
+func (m *Model) NodesOf(name string) (ids []string) {
+	for _, t := range cmp.Or(m.service(name), &service{}).slots {
+		if t.NodeID != "" {
+			ids = append(ids, t.NodeID)
+		}
+	}
+	return ids
+}
+
+// IsSteady reports whether a service is not held, and all its tasks run and were created before a time.
+func (m *Model) IsSteady(name string, before time.Time) bool {
+	s := cmp.Or(m.service(name), &service{})
+	_, held := s.Hold()
+	return !held && !slices.ContainsFunc(s.slots, func(t slot) bool { return !s.Job && (t.State != "running" || t.Created.After(before)) })
+}
+
+// service also finds included data. It may return nil.
+func (m *Model) service(name string) *service {
+	if i, found := slices.BinarySearchFunc(m.services, name, func(s *service, name string) int { return cmp.Compare(s.Name, name) }); found {
+		return m.services[i]
+	}
+	if i := slices.IndexFunc(m.included, func(s *service) bool { return s.Name == name }); i >= 0 {
+		return m.included[i]
+	}
+	return nil
+}
+
+// MayRun reports whether the constraints of a service allow a node, apart from its hold.
+func (m *Model) MayRun(s Service, nodeID string) bool {
+	s.Unpin()
+	i, exists := m.byID[nodeID]
+	return exists && newService(s, nil).matches(&m.nodes[i])
 }
 
 // Services returns all services, ordered by name.
@@ -58,11 +111,10 @@ const anySlot = -1
 // DataOn returns the names that the local data of a service has on a node, and whether the service's
 // constraints allow that node.
 func (m *Model) DataOn(serviceName, nodeID string) (all []Data, allowed bool) {
-	at, found := slices.BinarySearchFunc(m.services, serviceName, func(s *service, name string) int { return cmp.Compare(s.Name, name) })
-	if !found {
+	s := m.service(serviceName)
+	if s == nil {
 		return nil, false
 	}
-	s := m.services[at]
 	expand := m.expander(s)
 	for _, d := range s.data {
 		all = append(all, Data{d.Kind, expand(d.Source, anySlot, nodeID)})

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,6 +17,8 @@ type Model struct {
 	nodes    []node
 	byID     map[string]int // index in nodes
 	services []*service     // by name
+	included []*service     // see Service.IsIncluded
+	policy   Policy
 	// replacedBy has the ID of the node with each ReplacesLabel.
 	replacedBy map[string]string
 }
@@ -68,7 +69,7 @@ type slot struct {
 
 // New indexes a swarm. The model shares the maps and slices of s, and does not change them.
 func New(s Swarm) *Model {
-	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}}
+	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy}
 	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
 	}) {
@@ -86,6 +87,9 @@ func New(s Swarm) *Model {
 	}
 	for _, spec := range s.Services {
 		m.services = append(m.services, newService(spec, tasks[spec.ID]))
+	}
+	for _, spec := range s.Policy.included() {
+		m.included = append(m.included, newService(spec, nil))
 	}
 	slices.SortFunc(m.services, func(a, b *service) int { return cmp.Compare(a.Name, b.Name) })
 	return m
@@ -171,13 +175,7 @@ func goArch(arch string) string {
 }
 
 // list joins names, and names at most five.
-func list(names []string) string {
-	const maxNames = 5
-	if n := len(names); n > maxNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames-1], ", "), n-maxNames+1)
-	}
-	return words.List(names)
-}
+func list(names []string) string { return words.ListSome(names, 5) }
 
 func listData(data []Data) string {
 	var names []string

@@ -71,11 +71,18 @@ func (m Mount) isLocalData() bool {
 
 // isLocalDevice reads the options of the local driver, which are mount(8) options.
 func isLocalDevice(options map[string]string) bool {
-	switch kind, _, _ := strings.Cut(strings.ToLower(options["type"]), "."); kind {
-	case "tmpfs", "nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "fuse":
+	if kind := strings.ToLower(options["type"]); kind == "tmpfs" || strings.HasPrefix(kind, "fuse") && kind != "fuseblk" || IsSharedFileSystem(kind) {
 		return false
 	}
 	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !IsSystemPath(options["device"])
+}
+
+// IsSharedFileSystem takes a type as mount(8) does.
+func IsSharedFileSystem(kind string) bool {
+	return slices.Contains([]string{
+		"nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "gfs2", "ocfs2", "beegfs",
+		"ceph-fuse", "sshfs", "s3fs", "rclone", "juicefs", "seaweedfs", "mfs", "lizardfs",
+	}, strings.TrimPrefix(kind, "fuse."))
 }
 
 // IsSystemPath reports whether every host has the path, and a container mounts it to see the
@@ -93,4 +100,13 @@ func IsSystemPath(name string) bool {
 	}
 	return slices.ContainsFunc([]string{"/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/lib/modules/", "/usr/share/zoneinfo/"},
 		func(dir string) bool { return strings.HasPrefix(name+"/", dir) })
+}
+
+// IsHostPath is like IsSystemPath, but includes the paths in which a service keeps data only by mistake. Only a label
+// can request their backup.
+func IsHostPath(name string) bool {
+	name = path.Clean(name)
+	return IsSystemPath(name) || slices.Contains([]string{
+		"/bin", "/boot", "/etc", "/etc/group", "/etc/passwd", "/etc/shadow", "/lib", "/sbin", "/tmp", "/usr", "/usr/bin", "/usr/lib", "/var", "/var/lib", "/var/tmp",
+	}, name) || strings.HasPrefix(name, "/var/log/")
 }

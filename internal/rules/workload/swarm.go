@@ -24,7 +24,8 @@ type Swarm struct {
 	Services []Service
 	// Tasks must include the finished tasks of each service with local data, because they show where
 	// that data is. Other services need only the tasks that should run.
-	Tasks []Task
+	Tasks  []Task
+	Policy Policy
 }
 
 // The availabilities of a node.

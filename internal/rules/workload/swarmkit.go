@@ -9,8 +9,8 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// Decode returns the swarm that swarmkit's nodes, services and tasks describe, as a raft log stores
-// them. It ignores other objects.
+// Decode returns the swarm that swarmkit's nodes, services, tasks and PolicyConfig describe, as a raft log stores
+// them. The lists must have no other config.
 func Decode[O interface {
 	Value() (api.StoreObject, error)
 }](lists ...[]O) (Swarm, error) {
@@ -28,6 +28,8 @@ func Decode[O interface {
 				w.Services = append(w.Services, decodeService(v))
 			case *api.Task:
 				w.Tasks = append(w.Tasks, decodeTask(v))
+			case *api.Config:
+				w.Policy = ParsePolicy(v.Spec.Annotations.Labels)
 			}
 		}
 	}

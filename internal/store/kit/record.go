@@ -28,6 +28,8 @@ const (
 	UnlockKey Kind = "unlock-key"
 	// SettingsOf has the encrypted Settings of a manager. Subject changes whenever they do.
 	SettingsOf Kind = "settings"
+	// Recipients has those for which the kit decrypts in Subject, one in each line.
+	Recipients Kind = "recipients"
 	// Drill has the report of a drill with the kit, in JSON. Subject is "ok" or "failed".
 	Drill Kind = "drill"
 )

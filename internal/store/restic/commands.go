@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,12 +28,26 @@ type Snapshot struct {
 // Init creates the repository.
 func (r *Repository) Init(ctx context.Context) error { return r.run(ctx, call{args: []string{"init"}}) }
 
-// Backup stores a file or a directory, given by its absolute path. Files may be removed meanwhile,
-// but every other file must be readable. With reread, restic does not trust the times of the files.
-func (r *Repository) Backup(ctx context.Context, path, tag string, reread bool) (s Snapshot, err error) {
+// Files select what Backup stores.
+type Files struct {
+	// Paths are absolute. Exclude has restic's patterns.
+	Paths, Exclude []string
+	// Reread means that restic does not trust the times of the files.
+	Reread bool
+}
+
+// Literal returns a pattern that matches only this path.
+func Literal(path string) string { return regexp.MustCompile(`[\\*?\[]`).ReplaceAllString(path, `\$0`) }
+
+// Backup stores files and directories. Files may be removed meanwhile, but every other file must be readable.
+func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Snapshot, err error) {
+	args := []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", files.Reread)}
+	for _, pattern := range files.Exclude {
+		args = append(args, "--exclude", pattern)
+	}
 	begin, unread, removed := time.Now().Add(-time.Second), "", false
 	err = r.runUnlocked(ctx, call{
-		args: []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", reread), "--", path}, out: r.summary(&s),
+		args: slices.Concat(args, []string{"--"}, files.Paths), out: r.summary(&s),
 		errs: &lineWriter{handle: func(line []byte) {
 			var e struct{ Item string }
 			switch {
@@ -136,12 +151,12 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 }
 
 // Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
-// empty, it writes just that path. With verify, restic reads the files back. Like Dump, it needs only
+// empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
 // read access to the store.
-func (r *Repository) Restore(ctx context.Context, id, only, dir string, verify bool) error {
+func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	args := []string{"restore", "--no-lock", "--quiet", "--target", dir, fmt.Sprint("--verify=", verify)}
-	if only != "" {
-		args = append(args, "--include", regexp.MustCompile(`[\\*?\[]`).ReplaceAllString(only, `\$0`))
+	for _, path := range only {
+		args = append(args, "--include", Literal(path))
 	}
 	if r.Program.atLeast("0.15") {
 		args = append(args, "--sparse")

@@ -81,14 +81,14 @@ func TestFilesWithTheOperatorsVariables(t *testing.T) {
 	}
 	r, from, to := newRepository(t), t.TempDir(), t.TempDir()
 	require.WriteFile(t, filepath.Join(from, "file"), "content")
-	s, err := r.Backup(t.Context(), from, "test", false)
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{from}}, "test")
 	require.NoError(t, err)
-	require.NoError(t, r.Restore(t.Context(), s.ID, "", to, true))
+	require.NoError(t, r.Restore(t.Context(), s.ID, nil, to, true))
 	if got, _ := os.ReadFile(filepath.Join(to, from, "file")); string(got) != "content" || s.Bytes != 7 {
 		t.Errorf("restored %q from %+v", got, s)
 	}
 	r.Password += "-wrong"
-	if err := r.Restore(t.Context(), s.ID, "", to, false); err == nil || !strings.Contains(err.Error(), "wrong password") || strings.Contains(err.Error(), password) {
+	if err := r.Restore(t.Context(), s.ID, nil, to, false); err == nil || !strings.Contains(err.Error(), "wrong password") || strings.Contains(err.Error(), password) {
 		t.Errorf("with a wrong password: %v", err)
 	}
 	if log, err := os.ReadFile(r.Program.Path + ".log"); err != nil || bytes.Contains(log, []byte(password)) {
@@ -141,7 +141,7 @@ func TestUnreadableFile(t *testing.T) {
 	time.Sleep(1100 * time.Millisecond) // a newer file counts as created again
 	backUp := func(then string) error {
 		r.Program.Path = script(t, `setpriv --bounding-set -dac_override,-dac_read_search `+program+` "$@" 2> "$0.err"; code=$?; `+then+`; cat "$0.err" >&2; exit $code`)
-		_, err := r.Backup(t.Context(), dir, "test", false)
+		_, err := r.Backup(t.Context(), restic.Files{Paths: []string{dir}}, "test")
 		return err
 	}
 	if err := backUp("touch " + file); err == nil || !strings.Contains(err.Error(), file) {
@@ -159,7 +159,7 @@ func TestRetriesAreReported(t *testing.T) {
 	require.WriteFile(t, filepath.Join(r.String(), "data"), "")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r.Retrying = func(message string) { cancel(errors.New(message)) }
-	if _, err := r.Backup(ctx, t.TempDir(), "test", false); ctx.Err() == nil || !strings.Contains(err.Error(), "not a directory") {
+	if _, err := r.Backup(ctx, restic.Files{Paths: []string{t.TempDir()}}, "test"); ctx.Err() == nil || !strings.Contains(err.Error(), "not a directory") {
 		t.Errorf("got %v, want the message of a retry", err)
 	}
 }

@@ -53,6 +53,18 @@ type Backup struct {
 	// Excluded is the data that the labels leave out. Omitted is what they request in vain.
 	Excluded []workload.Data `json:"excluded,omitempty"`
 	Omitted  []Omission      `json:"omitted,omitempty"`
+	// ExcludedFiles are the patterns of the files that are left out.
+	ExcludedFiles []string `json:"excluded_files,omitempty"`
+	// Image has written the data. With the method workload.Save, the dump is that image.
+	Image *Image `json:"image,omitempty"`
+	// ByPolicy means that the swarm's policy has requested the backup, and no label.
+	ByPolicy bool `json:"by_policy,omitempty"`
+	// ShortPause is the limit of the pause if the files have decided the method. Online names the database if its
+	// built-in dump was used.
+	ShortPause time.Duration `json:"short_pause_ns,omitempty"`
+	Online     string        `json:"online,omitempty"`
+	// Unsafe describes the databases of which there is only a live copy.
+	Unsafe []string `json:"unsafe,omitempty"`
 	// Suspect explains why the data may not be what the service had before. The last good backup is
 	// then the newest one of the node with the ID ComparedWith that is not suspect.
 	Suspect      []string `json:"suspect,omitempty"`
@@ -103,6 +115,14 @@ type Part struct {
 	// if only the dump has its data.
 	Snapshot string `json:"snapshot,omitempty"`
 	Path     string `json:"path,omitempty"`
+	// Paused is a second path in that snapshot, if only the databases were copied during a pause. Its files belong
+	// into Path, which lacks them.
+	Paused string `json:"paused,omitempty"`
+	// Database names a database in the mount. LiveDatabase means that one was copied live.
+	Database     string `json:"database,omitempty"`
+	LiveDatabase bool   `json:"live_database,omitempty"`
+	// Shared means that the path is on a file system that other nodes have too.
+	Shared bool `json:"shared,omitempty"`
 	// Nested means that the snapshot is the copy of a directory above Path.
 	Nested bool `json:"nested,omitempty"`
 	// File is true if a single file was mounted.
@@ -145,6 +165,11 @@ type Owner struct {
 
 // HasFiles reports whether a restore writes files into the mount.
 func (p Part) HasFiles() bool { return p.Snapshot != "" && p.Dumped != WholeMount }
+
+// Paths returns where its files are in its snapshot.
+func (p Part) Paths() []string {
+	return slices.DeleteFunc([]string{p.Path, p.Paused}, func(name string) bool { return name == "" })
+}
 
 // IsLoadedInto reports whether the load of a dump may write to d. That applies to each part, unless
 // some are known to be replaced by the dump.
@@ -207,6 +232,9 @@ func (b *Backup) String() string {
 	if b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
 		kind = "dump and the files"
 	}
+	if b.Method == workload.Save {
+		kind = "backup"
+	}
 	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Started), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
 
@@ -230,10 +258,13 @@ func (b *Backup) Cautions() (all []string) {
 	return append(all, b.Warnings...)
 }
 
-// Mounts lists the parts.
-func (c *Contents) Mounts() string {
+// Mounts lists the parts, or names the image.
+func (b *Backup) Mounts() string {
+	if b.Method == workload.Save && b.Image != nil {
+		return "image " + b.Image.Name
+	}
 	var names []string
-	for _, p := range c.Parts {
+	for _, p := range b.Parts {
 		names = append(names, p.Data.String())
 	}
 	return strings.Join(names, ", ")
@@ -274,7 +305,7 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 		return nil, err
 	}
 	header := recordHeader
-	if len(b.Suspect) > 0 || b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
+	if len(b.Suspect) > 0 || b.Method == workload.Save || slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Paused != "" || b.Dump != "" && p.HasFiles() }) {
 		header = strictHeader
 	}
 	return note.Sign(&note.Note{Text: header + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)

@@ -43,7 +43,7 @@ func TestRestoreVolumeByHand(t *testing.T) {
 	r := restic.Repository{Program: program, Backend: restic.Backend{URL: m.dir}, Path: RepositoryPath("c", "w1", password), Password: password}
 	require.NoError(t, r.Init(t.Context()))
 	require.WriteFile(t, filepath.Join(volume, "file"), "rows")
-	files, err := r.Backup(t.Context(), volume, "test", false)
+	files, err := r.Backup(t.Context(), restic.Files{Paths: []string{volume}}, "test")
 	require.NoError(t, err)
 	dump, err := r.BackupStream(t.Context(), "test", func(_ context.Context, w io.Writer) error { _, err := io.WriteString(w, "rows"); return err })
 	require.NoError(t, err)

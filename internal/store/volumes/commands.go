@@ -62,6 +62,7 @@ func DecryptCommands(encrypted, password string) (c Commands, err error) {
 // NodeSettings are what a host that replaces a node needs to continue its backups. They contain secrets.
 type NodeSettings struct {
 	BindPaths []string `json:"bind_paths,omitempty"`
+	TaskBinds bool     `json:"task_binds,omitempty"`
 	// Stores are a worker's stores, with its own credentials.
 	Stores *document.Shared `json:"stores,omitempty"`
 }

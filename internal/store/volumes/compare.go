@@ -110,7 +110,7 @@ func shrunk(base, b *Backup, p Part) string {
 	old, found := base.Part(p.Data)
 	what, before, now := p.Data.String(), old.Size, p.Size
 	switch {
-	case !found:
+	case !found, !slices.Equal(base.ExcludedFiles, b.ExcludedFiles):
 		return ""
 	case base.Dump != "" && b.Dump != "" && (p.Dumped != "" || old.Snapshot == ""):
 		what, before, now = "the dump", cmp.Or(base.DumpBytes, base.Bytes), b.DumpBytes

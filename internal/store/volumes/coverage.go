@@ -22,6 +22,11 @@ type Coverage struct {
 	Requested bool   `json:"requested"`
 	Dropped   bool   `json:"labels_dropped,omitempty"`
 	Problem   string `json:"problem,omitempty"`
+	// ByPolicy means that the swarm's policy has requested it. Exclusion is as in workload.DataService.
+	ByPolicy  bool   `json:"by_policy,omitempty"`
+	Exclusion string `json:"exclusion,omitempty"`
+	// Job means that no backup is possible.
+	Job bool `json:"job,omitempty"`
 	// At is when the newest backup started. It is zero if there is none.
 	At       time.Time       `json:"at,omitzero"`
 	Method   workload.Method `json:"method,omitempty"`
@@ -32,7 +37,10 @@ type Coverage struct {
 	Excluded []workload.Data `json:"excluded,omitempty"`
 	// SharedWith names the other services whose backups contain data that would be Excluded otherwise.
 	SharedWith []string `json:"shared_with,omitempty"`
-	// Omitted and Suspect are as in the newest backup. LastGood is when the last good backup started.
+	// SharedAt is when the oldest of those backups started.
+	SharedAt time.Time `json:"shared_at,omitzero"`
+	// Unsafe, Omitted and Suspect are as in the newest backup. LastGood is when the last good backup started.
+	Unsafe   []string   `json:"unsafe,omitempty"`
 	Omitted  []Omission `json:"omitted,omitempty"`
 	Suspect  []string   `json:"suspect,omitempty"`
 	LastGood time.Time  `json:"last_good,omitzero"`
@@ -45,10 +53,18 @@ type Coverage struct {
 	NewestDamaged bool   `json:"newest_damaged,omitempty"`
 }
 
-// Assess returns the coverage of each item, and of each service that requests a backup but has no item.
+// GetsNoBackups reports whether there is data that no later backup will contain.
+func (c Coverage) GetsNoBackups() bool {
+	return !c.Requested && (len(c.Excluded) > 0 || !c.At.IsZero())
+}
+
+// IsUnprotected is like GetsNoBackups, unless the operator has chosen that.
+func (c Coverage) IsUnprotected() bool { return c.GetsNoBackups() && c.Exclusion == "" }
+
+// Assess returns the coverage of each item, and of each service without an item that may have data.
 func (x *Inventory) Assess() (all []Coverage) {
 	for _, s := range x.Services {
-		if len(s.Items) == 0 && s.Requested() {
+		if len(s.Items) == 0 && !(s.ByPolicy && slices.Contains(x.Model.Policy().Runs.WithoutData, s.Name)) {
 			all = append(all, x.CoverageOf(s, &Item{Home: workload.Home{Data: s.LocalData()}}))
 		}
 		for _, it := range s.Items {
@@ -60,7 +76,8 @@ func (x *Inventory) Assess() (all []Coverage) {
 
 // CoverageOf compares an item with its newest backup.
 func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
-	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested()}
+	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested(), Exclusion: s.Exclusion, Job: s.Job}
+	c.ByPolicy = c.Requested && s.ByPolicy
 	if c.Dropped = errors.Is(s.Err, ErrLabelsDropped); !c.Dropped {
 		c.Problem = errlist.Text(s.Err)
 	}
@@ -75,12 +92,15 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
 		}
-		if slices.Contains(wanted, d) {
+		if other, isShared := x.BackupContaining(it.NodeID, d); slices.Contains(wanted, d) && !(isShared && s.ByPolicy) {
 			c.Missing = append(c.Missing, d)
-		} else if other := x.backupContaining(it.NodeID, d); other == nil {
+		} else if other == nil {
 			c.Excluded = append(c.Excluded, d)
 		} else if !slices.Contains(c.SharedWith, other.Service) {
 			c.SharedWith = append(c.SharedWith, other.Service)
+			if c.SharedAt.IsZero() || other.Started.Before(c.SharedAt) {
+				c.SharedAt = other.Started
+			}
 		}
 	}
 	return c
@@ -89,6 +109,10 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	b := it.Backup
 	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
+	c.Unsafe = b.Unsafe
+	if b.Labels == nil && b.Method == workload.Live && slices.ContainsFunc(b.Warnings, func(text string) bool { return strings.Contains(text, "database") }) {
+		c.Unsafe = []string{"its database"} // an earlier version has only warned
+	}
 	if len(b.Suspect) > 0 && it.Good != nil {
 		c.LastGood = it.Good.Started
 	}
@@ -100,19 +124,34 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	}
 }
 
-// backupContaining returns a good backup of any service that has the data of a node, or nil.
-func (x *Inventory) backupContaining(nodeID string, d workload.Data) *Backup {
-	contains := func(p Part) bool {
-		return p.Data == d || p.Kind == workload.Bind && d.Kind == workload.Bind && p.HasFiles() && IsWithin(path.Clean(d.Source), path.Clean(p.Source))
-	}
+// BackupContaining returns a good backup of any service that has the data of a node, or nil. isShared means that
+// the data is on a shared file system, so that the backup may be from another node.
+func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup, isShared bool) {
 	for _, s := range x.Services {
 		for _, it := range s.Items {
-			if b := it.Backup; s.Policy != nil && it.NodeID == nodeID && b != nil && b == it.Good && slices.ContainsFunc(b.Parts, contains) {
-				return b
+			if s.Policy == nil || it.Backup == nil || it.Backup != it.Good {
+				continue
+			}
+			for _, p := range it.Backup.Parts {
+				isInside := p.Kind == workload.Bind && d.Kind == workload.Bind && p.HasFiles() && IsWithin(path.Clean(d.Source), path.Clean(p.Source))
+				if (p.Data == d || isInside) && (it.NodeID == nodeID || p.Shared) {
+					return it.Backup, p.Shared
+				}
 			}
 		}
 	}
-	return nil
+	return nil, false
+}
+
+// Requests reports whether the backups of a service or of included data will have the data of a node.
+func (x *Inventory) Requests(nodeID string, d workload.Data) bool {
+	contains := func(outer workload.Data) bool {
+		return outer == d || outer.Kind == workload.Bind && IsWithin(path.Clean(d.Source), path.Clean(outer.Source))
+	}
+	return slices.ContainsFunc(x.Services, func(s *Service) bool {
+		return s.IsIncluded() && slices.ContainsFunc(s.LocalData(), contains) ||
+			slices.ContainsFunc(s.Items, func(it *Item) bool { return it.NodeID == nodeID && slices.ContainsFunc(s.Wanted(it), contains) })
+	})
 }
 
 // IsWithin reports whether a clean path is dir, or is below it.

@@ -56,7 +56,7 @@ func TestAssess(t *testing.T) {
 		{Service: "db", NodeID: "n1", Hostname: "w1", Requested: true, At: day, Method: workload.Live, Excluded: []workload.Data{cache}},
 		{Service: "db", NodeID: "n2", Hostname: "w2", Requested: true, Missing: []workload.Data{pg}, Excluded: []workload.Data{cache}},
 		{Service: "dropped", NodeID: "n1", Hostname: "w1", Requested: true, Dropped: true, At: day, Method: workload.Live},
-		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: []workload.Data{cache}, SharedWith: []string{"db"}},
+		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: []workload.Data{cache}, SharedWith: []string{"db"}, SharedAt: day},
 		{Service: "stopped", Requested: true, Missing: []workload.Data{cache}},
 		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Missing: []workload.Data{cache}},
 	}

@@ -101,6 +101,16 @@ func (x *Index) Find(ctx context.Context, name string) *Backup {
 	return nil
 }
 
+// Copies returns the backup with this name in each store that can be read.
+func (x *Index) Copies(ctx context.Context, name string) (all []*Backup) {
+	for _, e := range x.entriesOf(name) {
+		if problem, err := x.read(ctx, e); problem == "" && err == nil && e.backup != nil {
+			all = append(all, e.backup)
+		}
+	}
+	return all
+}
+
 func (x *Index) entriesOf(name string) []*entry {
 	return slices.DeleteFunc(slices.Clone(x.series[path.Dir(name)]), func(e *entry) bool { return !strings.HasSuffix(e.object, "/"+name+recordSuffix) })
 }

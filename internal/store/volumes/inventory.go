@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -64,8 +65,9 @@ func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 		for _, home := range s.Homes {
 			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: x.forHome(s, home)})
 		}
-		if len(x.newest[s.Name]) > 0 && s.Policy == nil && !s.OptsOut() {
-			s.remember(x.newest[s.Name][0])
+		// The backups of a policy end with another policy, but not with the loss of its config.
+		if earlier := x.newest[s.Name]; len(earlier) > 0 && s.Policy == nil && !s.OptsOut() && (!earlier[0].ByPolicy || model.Policy().Volumes == "") {
+			s.remember(earlier[0])
 		}
 		x.addRecorded(s)
 	}
@@ -123,6 +125,7 @@ func (s *Service) remember(b *Backup) {
 		policy, _ = s.WithBackupLabels(labels).BackupPolicy() // Err is set below
 	}
 	s.Policy, s.Remembered, s.Err = policy, policy != nil, cmp.Or(s.Err, ErrLabelsDropped)
+	s.ByPolicy, s.Exclusion = b.ByPolicy, ""
 }
 
 // forHome chooses the newest backup of a home, or returns nil. A host with a new node ID gets the backups of
@@ -299,6 +302,9 @@ func (x *Inventory) Service(name string) *Service {
 
 // Needs reports whether the backups of b's service on b's node protect data of the inventory.
 func (x *Inventory) Needs(b *Backup) bool {
+	if name, isImage := strings.CutPrefix(b.Service, ImagePrefix); isImage {
+		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == name && x.ImageBackup(s) != nil })
+	}
 	s := x.Service(b.Service)
 	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
 	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool {

@@ -3,6 +3,7 @@ package words
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -17,6 +18,14 @@ func Plural[N int | int64 | uint64](n N, one, many string) string {
 		return one
 	}
 	return many
+}
+
+// ListSome is List, but replaces the end of a list that is longer than limit by a count.
+func ListSome(names []string, limit int) string {
+	if len(names) > limit {
+		names = append(slices.Clone(names[:limit-1]), fmt.Sprintf("%d more", len(names)-limit+1))
+	}
+	return List(names)
 }
 
 // List joins names: "m1", "m1 and m2", "m1, m2 and m3".

@@ -36,12 +36,13 @@ type Node struct {
 	t          testing.TB
 	mutex      sync.Mutex
 	containers []engine.Container
+	images     map[string]string // the contents by name or ID
 	states     map[string]engine.ContainerState
 }
 
 // New returns a node that backs up into the directories stores. The test needs Main.
 func New(t testing.TB, stores ...string) *Node {
-	n := &Node{t: t, Dir: t.TempDir(), Binds: t.TempDir(), states: map[string]engine.ContainerState{}}
+	n := &Node{t: t, Dir: t.TempDir(), Binds: t.TempDir(), states: map[string]engine.ContainerState{}, images: map[string]string{}}
 	cfg := config.Default()
 	cfg.StateDir, cfg.Stores = filepath.Join(n.Dir, "state"), nil
 	cfg.Volumes = config.Volumes{BindPaths: []string{n.Binds}, Restic: fastRestic(t)}
@@ -119,6 +120,35 @@ func (n *Node) edit(change func()) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	change()
+}
+
+func (n *Node) Status(context.Context) (engine.Status, error) {
+	return engine.Status{DataRoot: n.Dir}, nil
+}
+
+// Image returns an image whose contents are its ID and its fingerprint.
+func (n *Node) Image(_ context.Context, name string) (found *engine.Image, _ error) {
+	n.edit(func() {
+		if contents, ok := n.images[name]; ok {
+			found = &engine.Image{ID: contents, Fingerprint: contents}
+		}
+	})
+	return found, nil
+}
+
+func (n *Node) SaveImage(_ context.Context, id string, to io.Writer) error {
+	_, err := io.WriteString(to, id)
+	return err
+}
+
+func (n *Node) LoadImage(_ context.Context, from io.Reader) (string, error) {
+	contents, err := io.ReadAll(from)
+	return string(contents), err
+}
+
+func (n *Node) TagImage(_ context.Context, id, name string) error {
+	n.edit(func() { n.images[name] = id })
+	return nil
 }
 
 func (n *Node) Volume(_ context.Context, name string) (*engine.Volume, error) {

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -25,6 +28,9 @@ type source struct {
 	isFile bool
 	// from is where restic reads the files: at path, or in a staged copy.
 	from string
+	// databases are absolute paths. paused is a staged copy that has only those, if from does not.
+	databases []string
+	paused    string
 }
 
 // outermost returns the sources that are not inside another one. sources are ordered by path.
@@ -87,13 +93,16 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 		if err == nil && s.isFile && w.Method == workload.Dump {
 			err = errors.New("a dump cannot replace a single file")
 		}
+		for _, name := range m.Databases {
+			s.databases = append(s.databases, filepath.Join(s.path, filepath.Clean("/"+name)))
+		}
 		if err != nil {
 			skipped = append(skipped, fmt.Errorf("%s is not backed up: %w", m.Data, err))
 		} else {
 			sources = append(sources, s)
 		}
 	}
-	if len(sources) == 0 && (len(w.Mounts) > 0 || w.Method != workload.Dump) {
+	if len(sources) == 0 && (len(w.Mounts) > 0 || w.Method != workload.Dump && w.Method != workload.Save) {
 		return nil, errors.Join(append(skipped, errors.New("nothing is left to back up"))...)
 	}
 	w.addProblems(skipped)
@@ -112,12 +121,13 @@ func (w *worker) findSource(ctx context.Context, d workload.Data, containers []e
 		return s, ErrAbsent
 	} else if s.onDevice && !isMounted {
 		return s, errors.New("its device is mounted only while a task runs")
-	} else if err := w.checkAllowed(s.location); err != nil {
-		return s, err
 	}
 	info, err := os.Stat(s.path)
 	if errors.Is(err, os.ErrNotExist) {
 		return s, ErrAbsent
+	}
+	if err := w.checkAllowed(ctx, d, s.location); err != nil {
+		return s, err
 	}
 	s.Data, s.from, s.isFile = d, s.path, err == nil && !info.IsDir()
 	return s, err
@@ -139,6 +149,9 @@ func (b *backup) run(ctx context.Context) (err error) {
 	case workload.Dump:
 		b.toEachStore(ctx, b.dump)
 		return b.measure(time.Time{})
+	case workload.Save:
+		b.toEachStore(ctx, b.saveImage)
+		return nil
 	case workload.Pause:
 		return b.copyPaused(ctx)
 	case workload.Live:
@@ -163,18 +176,68 @@ func (b *backup) toEachStore(ctx context.Context, write func(context.Context, *r
 	}
 }
 
-// copy reads every file of a paused copy, because a write through mmap need not change a file's times.
+// filesOf returns what restic reads for a root. It reads every file of a paused copy, because a write through mmap
+// need not change a file's times. A staged copy of the databases alone has new times anyway.
+func (b *backup) filesOf(root source) restic.Files {
+	files := restic.Files{Paths: []string{root.from}, Reread: b.Method == workload.Pause && root.paused == ""}
+	for _, pattern := range b.ExcludeFiles {
+		hidesMount := func(s source) bool {
+			return len(s.path) > len(root.path) && volumes.IsWithin(s.path, root.path) && workload.MatchesFile([]string{pattern}, s.path[len(root.path)+1:])
+		}
+		if slices.ContainsFunc(b.sources, hidesMount) {
+			continue
+		}
+		if !filepath.IsAbs(pattern) {
+			pattern = "/**/" + pattern
+		}
+		files.Exclude = append(files.Exclude, restic.Literal(root.from)+strings.TrimSuffix(pattern, "/"))
+	}
+	for _, path := range b.databasesIn(root) {
+		if root.paused == "" {
+			if len(b.ExcludeFiles) > 0 {
+				files.Exclude = append(files.Exclude, "!"+restic.Literal(root.from+path[len(root.path):]))
+			}
+			continue
+		}
+		for _, suffix := range append([]string{"-shm"}, journalSuffixes...) { // SQLite rebuilds the shared memory
+			files.Exclude = append(files.Exclude, restic.Literal(path+suffix))
+		}
+	}
+	if root.paused != "" {
+		files.Paths = append(files.Paths, root.paused)
+	}
+	return files
+}
+
+// journalSuffixes lead from the path of a database to its files.
+var journalSuffixes = []string{"", "-wal", "-journal"}
+
+// databasesIn returns the outermost databases of all sources inside a root.
+func (b *backup) databasesIn(root source) (paths []string) {
+	var all []string
+	for _, s := range b.sources {
+		all = append(all, s.databases...)
+	}
+	for _, path := range slices.Sorted(slices.Values(all)) {
+		if volumes.IsWithin(path, root.path) && !slices.ContainsFunc(paths, func(dir string) bool { return volumes.IsWithin(path, dir) }) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) error {
 	for _, root := range outermost(b.sources) {
 		b.reportProgress(r.Repository, "copying "+root.Data.String())
-		stored, err := r.Backup(ctx, root.from, "swarmdr", b.Method == workload.Pause)
+		stored, err := r.Backup(ctx, b.filesOf(root), "swarmdr")
 		if err != nil {
 			return fmt.Errorf("copy %s: %w", root.Data, err)
 		}
 		c.Bytes += stored.Bytes
 		for i, s := range b.sources {
 			if volumes.IsWithin(s.path, root.path) {
-				c.Parts[i].Snapshot, c.Parts[i].Path, c.Parts[i].Nested = stored.ID, s.from, s.path != root.path
+				p := &c.Parts[i]
+				p.Snapshot, p.Path, p.Paused, p.Nested = stored.ID, s.from, s.paused, s.path != root.path
 			}
 		}
 	}
@@ -188,7 +251,7 @@ func (b *backup) measure(live time.Time) error {
 		return err
 	}
 	for i, s := range b.sources {
-		t, err := tally(s.from, live)
+		t, err := tally(s.from, live, b.ExcludeFiles...)
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}

@@ -1,80 +1,168 @@
 package node
 
 import (
-	"cmp"
+	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
-// Server is a directory of a database server.
-type Server struct {
-	// Dir is relative to the mount.
-	Dir string `json:"dir"`
-	// Auxiliary means that the directory belongs to a server whose main directory is elsewhere.
-	Auxiliary bool `json:"auxiliary,omitempty"`
-	// Alone means that the mount has nothing but this directory.
-	Alone bool `json:"alone,omitempty"`
-}
-
-type databaseFile struct {
-	pattern, name       string
-	isServer, auxiliary bool
-}
-
-// databaseFiles are the files by which a database is recognized.
-var databaseFiles = []databaseFile{
-	{pattern: "PG_VERSION", name: "PostgreSQL", isServer: true},
-	{pattern: "archive_status", name: "PostgreSQL", isServer: true, auxiliary: true},   // the WAL
-	{pattern: "PG_[0-9]*_[0-9]*", name: "PostgreSQL", isServer: true, auxiliary: true}, // a tablespace
-	{pattern: "ibdata1", name: "MySQL or MariaDB", isServer: true},
-	{pattern: "WiredTiger", name: "MongoDB", isServer: true},
-	{pattern: "appendonlydir", name: "Redis"},
-	{pattern: "MANIFEST-[0-9]*", name: "LevelDB or RocksDB"},
-	{pattern: "*.sqlite", name: "SQLite"},
-	{pattern: "*.sqlite3", name: "SQLite"},
-	{pattern: "*.db", name: "SQLite or BoltDB"},
-}
-
-// The search for databases reads only the first entries near the top, because a volume may have millions.
+// The names of the database servers that swarmdr can dump by itself.
 const (
-	searchedDepth   = 3
-	searchedEntries = 100
+	PostgreSQL = "PostgreSQL"
+	MySQL      = "MySQL or MariaDB"
 )
 
-func recognize(names ...string) (databaseFile, bool) {
-	for _, known := range databaseFiles {
-		if slices.ContainsFunc(names, func(name string) bool { matches, _ := filepath.Match(known.pattern, name); return matches }) {
-			return known, true
+// Database is a file or a directory that must not be copied while it is written to.
+type Database struct {
+	Name string `json:"name"`
+	// Path is relative to the mount.
+	Path string `json:"path"`
+	// Server means that a dump can replace the directory. Auxiliary means that the server's main directory is
+	// elsewhere, and Alone that the mount has nothing else.
+	Server    bool `json:"server,omitempty"`
+	Auxiliary bool `json:"auxiliary,omitempty"`
+	Alone     bool `json:"alone,omitempty"`
+	// Size is in bytes. Reflinks means that its file system may copy it in constant time.
+	Size     int64 `json:"size"`
+	Files    int64 `json:"files"`
+	Reflinks bool  `json:"reflinks,omitempty"`
+}
+
+// markers are the entries by which the directory of a database is recognized. The first match counts.
+var markers = []struct {
+	pattern string
+	Database
+}{
+	{"PG_VERSION", Database{Name: PostgreSQL, Server: true}},
+	{"archive_status", Database{Name: PostgreSQL, Server: true, Auxiliary: true}},   // the WAL
+	{"PG_[0-9]*_[0-9]*", Database{Name: PostgreSQL, Server: true, Auxiliary: true}}, // a tablespace
+	{"ibdata1", Database{Name: MySQL, Server: true}},
+	{"ib_logfile0", Database{Name: MySQL, Server: true, Auxiliary: true}},
+	{"#innodb_redo", Database{Name: MySQL, Server: true, Auxiliary: true}},
+	{"WiredTiger", Database{Name: "MongoDB", Server: true}},
+	{"appendonlydir", Database{Name: "Redis"}},
+	{"appendonly.aof", Database{Name: "Redis"}},
+	{"MANIFEST-[0-9][0-9][0-9][0-9][0-9][0-9]*", Database{Name: "LevelDB or RocksDB"}},
+	{"write.lock", Database{Name: "Lucene or Elasticsearch"}},
+}
+
+func recognizeDir(entries []os.DirEntry) (Database, bool) {
+	for _, m := range markers {
+		if slices.ContainsFunc(entries, func(e os.DirEntry) bool { matches, _ := filepath.Match(m.pattern, e.Name()); return matches }) {
+			return m.Database, true
 		}
 	}
-	return databaseFile{}, false
+	return Database{}, false
 }
 
-// search calls found for each directory with a known file. It does not look inside a server's directory.
-func search(path string, depth int, alone bool, found func(dir string, known databaseFile, alone bool)) {
-	if info, err := os.Lstat(path); err != nil || !info.IsDir() || depth == 0 {
+// recognizeFile reads the header of a file that consists of whole pages. It returns "" for any other file.
+func recognizeFile(path string, info os.FileInfo) string {
+	const minPage = 512
+	if !info.Mode().IsRegular() {
+		return ""
+	}
+	if slices.Contains([]string{".sqlite", ".sqlite3"}, filepath.Ext(path)) { // it may be encrypted, or still empty
+		return "SQLite"
+	}
+	if info.Size() == 0 || info.Size()%minPage != 0 {
+		return ""
+	}
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK|syscall.O_NOATIME, 0)
+	if err != nil {
+		return "" // the copy reports it
+	}
+	defer f.Close()
+	header := make([]byte, 20)
+	_, _ = f.Read(header) // zeros match nothing
+	switch {
+	case bytes.HasPrefix(header, []byte("SQLite format 3\x00")):
+		return "SQLite"
+	case bytes.Equal(header[16:], []byte{0xed, 0xda, 0x0c, 0xed}):
+		return "BoltDB"
+	}
+	return ""
+}
+
+// maxSearched limits the search, because a volume may have millions of entries. It takes the top levels first.
+const maxSearched = 200_000
+
+// searchedDir is relative to the mount. database is an index in Found.Databases, or -1 outside of them.
+type searchedDir struct {
+	path     string
+	alone    bool
+	database int
+}
+
+// search sets the size and the databases of a mount.
+func (f *Found) search() {
+	reflinks := mayHaveReflinks(f.Path)
+	if info, err := os.Stat(f.Path); err == nil && !info.IsDir() {
+		f.addFile(".", info, -1, reflinks)
 		return
 	}
-	names, _ := dataEntries(path, searchedEntries) // an unreadable directory is reported by the copy
-	known, ok := recognize(names...)
-	if ok {
-		found(path, known, alone)
-	}
-	for i := 0; i < len(names) && !known.isServer; i++ {
-		search(filepath.Join(path, names[i]), depth-1, alone && len(names) == 1, found)
+	for queue, left := []searchedDir{{".", true, -1}}, maxSearched; len(queue) > 0 && !f.Larger; queue = queue[1:] {
+		dir := queue[0]
+		entries := readDir(filepath.Join(f.Path, dir.path), left)
+		left -= len(entries)
+		f.Larger = left == 0
+		if d, ok := recognizeDir(entries); ok && dir.database < 0 {
+			d.Path, d.Alone, d.Reflinks = dir.path, dir.alone, reflinks
+			dir.database, f.Databases = len(f.Databases), append(f.Databases, d)
+		}
+		for _, e := range entries {
+			name := filepath.Join(dir.path, e.Name())
+			if e.IsDir() {
+				queue = append(queue, searchedDir{name, dir.alone && len(entries) == 1, dir.database})
+			} else if info, err := e.Info(); err == nil {
+				f.addFile(name, info, dir.database, reflinks)
+			}
+		}
 	}
 }
 
-// findDatabases returns the values of Found.Database and Found.Servers.
-func findDatabases(path string) (name string, servers []Server) {
-	single, _ := recognize(filepath.Base(path))
-	name = single.name
-	search(path, searchedDepth, true, func(dir string, known databaseFile, alone bool) {
-		name = cmp.Or(name, known.name)
-		if rel, err := filepath.Rel(path, dir); err == nil && known.isServer {
-			servers = append(servers, Server{rel, known.auxiliary, alone})
+func (f *Found) addFile(name string, info os.FileInfo, database int, reflinks bool) {
+	f.Size += info.Size()
+	if database >= 0 {
+		f.Databases[database].Size += min(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*512) // it may be sparse
+		f.Databases[database].Files++
+		return
+	}
+	f.SavedRedis = f.SavedRedis || name == "dump.rdb"
+	if kind := recognizeFile(filepath.Join(f.Path, name), info); kind != "" {
+		f.Databases = append(f.Databases, Database{Name: kind, Path: name, Size: info.Size(), Files: 1, Reflinks: reflinks})
+	}
+}
+
+// readDir leaves it to the copy to report an error.
+func readDir(path string, limit int) []os.DirEntry {
+	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close()
+	entries, _ := dir.ReadDir(limit)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !data.IsData(e.Name()) })
+}
+
+// The speeds of a local copy on a fast disk. A slower one exceeds the limit of the pause, which then ends.
+const (
+	copiedBytesPerSecond = 400e6
+	copiedFilesPerSecond = 20e3
+)
+
+// MayFitPause reports whether a local copy of the databases may finish within a limit.
+func MayFitPause(all []Database, limit time.Duration) bool {
+	var seconds float64
+	for _, d := range all {
+		seconds += float64(d.Files) / copiedFilesPerSecond
+		if !d.Reflinks {
+			seconds += float64(d.Size) / copiedBytesPerSecond
 		}
-	})
-	return name, servers
+	}
+	return seconds <= limit.Seconds()
 }

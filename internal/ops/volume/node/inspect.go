@@ -88,7 +88,7 @@ func outermostTargets(targets []target) (outer []target) {
 
 // ownSettings leaves out the stores of a manager, because the kit has them.
 func (w *worker) ownSettings() volumes.NodeSettings {
-	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths}
+	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths, TaskBinds: w.Host.Config.Volumes.TaskBinds}
 	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {
 		s.Stores, _ = document.ShareStores(text) // a recovery reports that they are missing
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -26,6 +27,16 @@ func (w *worker) load(ctx context.Context) error {
 		return err
 	}
 	w.reportProgress(r, "loading the dump into "+task.Name)
+	return w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
+		if err := w.Engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
+			return fmt.Errorf("load the dump into %s: %w", task.Name, err)
+		}
+		return nil
+	})
+}
+
+// readDump cancels read if restic fails, before read can see the end of its input.
+func (w *worker) readDump(ctx context.Context, r *restic.Repository, read func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	in, out := io.Pipe()
 	done := make(chan struct{})
@@ -36,8 +47,10 @@ func (w *worker) load(ctx context.Context) error {
 		}
 		_ = out.Close() // closing a pipe cannot fail
 	}()
-	if err := w.Engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
-		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
+	if err := read(ctx, in); err != nil {
+		cancel(err)
+	} else if w.Op == LoadImage {
+		_, _ = io.Copy(io.Discard, in) // dockerd need not read the padding of the archive
 	}
 	_ = in.Close()
 	<-done

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -21,9 +22,15 @@ type totals struct {
 	changed int64
 }
 
-// tally skips what is removed meanwhile. If since is zero, nothing counts as changed.
-func tally(path string, since time.Time) (t totals, err error) {
-	err = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
+// tally skips what is removed meanwhile, and what the patterns exclude. If since is zero, nothing counts as changed.
+func tally(path string, since time.Time, exclude ...string) (t totals, err error) {
+	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
+		if name != path && workload.MatchesFile(exclude, name[len(path)+1:]) {
+			if e.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
+		}
 		var info fs.FileInfo
 		if err == nil {
 			info, err = e.Info()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -412,15 +413,15 @@ func TestSurvey(t *testing.T) {
 	result := r.must(node.Request{Op: node.Survey, Mounts: mounts(volume("data-"+workload.AnySlot), volume("absent"), bind(root), bind(r.Binds))})
 	want := node.Result{
 		Found: []node.Found{
-			{Data: volume("data-1"), Path: r.VolumeDir("data-1"), Database: "PostgreSQL", Servers: []node.Server{{Dir: "18/docker", Alone: true}}},
-			{Data: volume("data-12"), Path: r.VolumeDir("data-12"), Database: "MySQL or MariaDB", Servers: []node.Server{{Dir: "db"}}},
+			{Data: volume("data-1"), Path: r.VolumeDir("data-1"), Databases: []node.Database{{Name: node.PostgreSQL, Path: "18/docker", Server: true, Alone: true, Files: 1}}},
+			{Data: volume("data-12"), Path: r.VolumeDir("data-12"), Databases: []node.Database{{Name: node.MySQL, Path: "db", Server: true, Files: 1}}},
 			{Data: volume("absent"), Failure: node.Failure{Error: node.ErrAbsent.Error(), Code: "absent"}},
-			{Data: bind(root), Failure: node.Failure{Error: node.ErrNotAllowed.Error(), Code: "not-allowed"}},
-			{Data: bind(r.Binds), Path: r.Binds, Empty: true},
+			{Data: bind(root), OnHost: true, Failure: node.Failure{Error: node.ErrNotAllowed.Error(), Code: "not-allowed"}},
+			{Data: bind(r.Binds), Path: r.Binds, OnHost: true, Empty: true},
 		},
 		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Stale: []string{"/bound"}}},
 	}
-	if diff := cmp.Diff(want, result); diff != "" {
+	if diff := cmp.Diff(want, result, cmpopts.IgnoreFields(node.Database{}, "Reflinks")); diff != "" {
 		t.Error(diff)
 	}
 }

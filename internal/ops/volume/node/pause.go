@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -70,17 +71,21 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 		return 0, err
 	}
 	var begin time.Time
-	defer func() {
-		for _, id := range ids { // at once, because resumeLocked writes to a disk that the copy keeps busy
+	resume := sync.OnceValue(func() time.Duration { // before resumeLocked, which writes to a disk that the copy keeps busy
+		for _, id := range ids {
 			_ = w.Engine.Unpause(context.WithoutCancel(ctx), id) // resumeLocked repeats it
 		}
-		paused, err = time.Since(begin), errors.Join(err, w.resumeLocked(context.WithoutCancel(ctx)))
+		return time.Since(begin)
+	})
+	defer func() {
+		paused = resume()
+		err = errors.Join(err, w.resumeLocked(context.WithoutCancel(ctx)))
 	}()
 	if err := w.StartGuard(); err != nil {
 		return 0, fmt.Errorf("start the guard of the pause: %w", err)
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, w.Timeout,
-		fmt.Errorf("the copy took longer than the %s that the label %s allows", units.DescribeDuration(w.Timeout), workload.PauseLabel))
+		remoteError{fmt.Sprintf("the copy took longer than the %s that the label %s allows", units.DescribeDuration(w.Timeout), workload.PauseLabel), ErrPauseTooLong})
 	defer cancel()
 	begin = time.Now()
 	for _, id := range ids {
@@ -89,8 +94,9 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 		}
 	}
 	w.step("the tasks are paused")
-	if err := work(limited); err != nil {
-		return 0, err
+	stop := context.AfterFunc(limited, func() { resume() }) // a program may be slow to exit
+	if err := work(limited); !stop() || err != nil {
+		return 0, cmp.Or(err, context.Cause(limited))
 	}
 	return 0, w.checkNoWriter(ctx, sources)
 }

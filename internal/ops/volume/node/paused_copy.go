@@ -66,12 +66,12 @@ func (b *backup) copyStaged(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = cmp.Or(b.removeStaged(record), err) }()
-	if err := prepareStaging(roots, dirs); err != nil {
+	if err := b.prepareStaging(roots, dirs); err != nil {
 		return err
 	}
 	paused, err := b.whilePaused(ctx, b.sources, func(ctx context.Context) (err error) {
 		for i := 0; i < len(roots) && err == nil; i++ {
-			err = copyLocally(ctx, roots[i].path, filepath.Join(dirs[i], "data"))
+			err = b.stage(ctx, roots[i], filepath.Join(dirs[i], "data"))
 		}
 		return err
 	})
@@ -81,10 +81,49 @@ func (b *backup) copyStaged(ctx context.Context) (err error) {
 	b.step("the tasks have resumed after %s", units.Milliseconds(paused))
 	for i, s := range b.sources {
 		root := slices.IndexFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) })
-		b.sources[i].from = filepath.Join(dirs[root], "data", s.path[len(roots[root].path):])
+		staged := filepath.Join(dirs[root], "data", s.path[len(roots[root].path):])
+		if slices.ContainsFunc(b.stagedPaths(roots[root]), func(path string) bool { return volumes.IsWithin(s.path, path) }) {
+			b.sources[i].from = staged
+		} else if pathExists(staged) {
+			b.sources[i].paused = staged
+		}
 	}
 	b.toEachStore(ctx, b.copy)
 	return b.measure(time.Time{})
+}
+
+// maxDatabases keeps the command lines of cp and restic short. With more, their whole mount is staged.
+const maxDatabases = 500
+
+// stagedPaths returns the root itself, or some of the paths inside it.
+func (b *backup) stagedPaths(root source) []string {
+	if paths := b.databasesIn(root); b.OnlyDatabases && len(paths) > 0 && len(paths) <= maxDatabases {
+		return paths
+	}
+	return []string{root.path}
+}
+
+// stage runs during the pause, when no container can put a symbolic link in the way of cp.
+func (b *backup) stage(ctx context.Context, root source, to string) error {
+	paths := b.stagedPaths(root)
+	if paths[0] == root.path {
+		return copyLocally(ctx, "/", "--no-target-directory", "--", root.path, to)
+	}
+	var names []string
+	for _, path := range paths {
+		if dir, err := filepath.EvalSymlinks(filepath.Dir(path)); err == nil && dir != filepath.Dir(path) {
+			return errors.New("the directory of a database was replaced by a symbolic link")
+		}
+		for _, suffix := range journalSuffixes {
+			if pathExists(path + suffix) {
+				names = append(names, path[len(root.path)+1:]+suffix)
+			}
+		}
+	}
+	if err := errors.Join(os.Mkdir(to, 0o700), copyAttributes(root.path, to)); err != nil || len(names) == 0 {
+		return err
+	}
+	return copyLocally(ctx, root.path, append([]string{"--parents", "--target-directory", to, "--"}, names...)...)
 }
 
 // copyUnstaged first uploads the live data, so that the pause covers reading, but little uploading.
@@ -94,7 +133,9 @@ func (b *backup) copyUnstaged(ctx context.Context) error {
 		var ids []string
 		for _, root := range outermost(b.sources) {
 			b.reportProgress(r.Repository, "preparing "+root.Data.String())
-			if s, err := r.Backup(ctx, root.path, "swarmdr", false); err == nil { // otherwise the copy reports the error
+			files := b.filesOf(root)
+			files.Reread = false
+			if s, err := r.Backup(ctx, files, "swarmdr"); err == nil { // otherwise the copy reports the error
 				ids = append(ids, s.ID)
 			}
 		}
@@ -102,7 +143,7 @@ func (b *backup) copyUnstaged(ctx context.Context) error {
 	}
 	paused, err := b.whilePaused(ctx, b.sources, func(ctx context.Context) error {
 		b.toEachStore(ctx, b.copy)
-		return b.measure(time.Time{})
+		return cmp.Or(context.Cause(ctx), b.measure(time.Time{}))
 	})
 	if err == nil {
 		b.step("the tasks have resumed after %s", units.Milliseconds(paused))
@@ -147,24 +188,28 @@ func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id strin
 }
 
 // prepareStaging creates the directories, and checks the free space.
-func prepareStaging(roots []source, dirs []string) error {
+func (b *backup) prepareStaging(roots []source, dirs []string) error {
 	needed := map[uint64]int64{}
 	for i, dir := range dirs {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return fmt.Errorf("%w: %v", errCannotStage, err)
 		}
-		t, err := tally(roots[i].path, time.Time{}) // this also fills the kernel's cache of inodes
-		if err != nil {
-			return err
+		var allocated int64
+		for _, path := range b.stagedPaths(roots[i]) {
+			t, err := tally(path, time.Time{}) // this also fills the kernel's cache of inodes
+			if err != nil {
+				return err
+			}
+			allocated += t.allocated
 		}
 		if hasReflinks(dir) {
 			// A reflink waits until the file's pages are written.
 			if err := durable.SyncFileSystem(dir); err != nil {
 				return err
 			}
-			t.allocated = 0
+			allocated = 0
 		}
-		needed[device(dir)] += t.allocated
+		needed[device(dir)] += allocated
 		free, err := durable.Free(dir)
 		if need := needed[device(dir)] + reservedSpace; err == nil && int64(free) < need {
 			err = fmt.Errorf("%w: it needs %s in %s, but %s are free", errCannotStage, units.Size(need), filepath.Dir(dir), units.Size(int64(free)))
@@ -185,9 +230,9 @@ func hasReflinks(dir string) bool {
 }
 
 // copyLocally uses GNU cp, which keeps links, holes and all attributes.
-func copyLocally(ctx context.Context, from, to string) error {
-	cmd := exec.CommandContext(ctx, "cp", "--archive", "--reflink=auto", "--no-target-directory", "--", from, to)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+func copyLocally(ctx context.Context, dir string, args ...string) error {
+	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", "--reflink=auto"}, args...)...)
+	cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
 	defer runtime.UnlockOSThread()
 	out, err := cmd.CombinedOutput()

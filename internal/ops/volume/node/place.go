@@ -97,20 +97,20 @@ func mountPointError(path string) error {
 	return fmt.Errorf("%s is a mount point, so its old data cannot be kept beside it: move the data elsewhere", path)
 }
 
-// staged returns where restic has put the data. It refuses a symbolic link on the way, with which
+// staged returns where restic has put a path of the snapshot. It refuses a symbolic link on the way, with which
 // the snapshot of a compromised node could lead to any directory of this host.
-func (t target) staged() (string, error) {
-	path := filepath.Join(t.stagingDir(), filepath.Clean("/"+t.Path))
+func (t target) staged(name string) (string, error) {
+	path := filepath.Join(t.stagingDir(), filepath.Clean("/"+name))
 	resolved, err := filepath.EvalSymlinks(path)
 	if err == nil && resolved != path {
-		err = fmt.Errorf("%s in the backup is a symbolic link", t.Path)
+		err = fmt.Errorf("%s in the backup is a symbolic link", name)
 	}
 	return path, err
 }
 
 // moveIntoPlace can be repeated after an interruption, and after it has finished.
 func (t target) moveIntoPlace() error {
-	from, err := t.staged()
+	from, err := t.staged(t.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return durable.Remove(t.stagingDir())

@@ -30,7 +30,8 @@ type Op string
 
 // The operations. All can be repeated.
 const (
-	// Check changes nothing. It verifies that restic works, and reports which mounts have data.
+	// Check changes nothing. It verifies that restic works, and reports which mounts have data. It also describes the
+	// containers and the images, as Survey does.
 	Check Op = "check"
 	// Survey changes nothing, and needs no restic. It reports which of the mounts exist, and what the
 	// containers of the services really have mounted.
@@ -54,6 +55,8 @@ const (
 	Restore Op = "restore"
 	// Load waits for the task, and feeds the dump to its restore command.
 	Load Op = "load"
+	// LoadImage loads the backup of an image, unless the host has an image with that name.
+	LoadImage Op = "load-image"
 	// AwaitExit waits until the service has no running container.
 	AwaitExit Op = "await-exit"
 )
@@ -72,6 +75,14 @@ type Request struct {
 	Commands map[string]volumes.Commands `json:"commands,omitempty"`
 	// ReadData makes Verify read all objects, and not a sample.
 	ReadData bool `json:"read_data,omitempty"`
+	// ExcludeFiles are patterns for workload.MatchesFile. They never apply inside a database.
+	ExcludeFiles []string `json:"exclude_files,omitempty"`
+	// OnlyDatabases makes a pause last only for the copy of the databases. The other files are copied live.
+	OnlyDatabases bool `json:"only_databases,omitempty"`
+	// Images are the references that Survey and Check look for, by service ID.
+	Images map[string]string `json:"images,omitempty"`
+	// Image is the ID of the image to save, or the reference of the one to load.
+	Image string `json:"image,omitempty"`
 	// Timeout limits a pause, a dump, or the wait for a task.
 	Timeout time.Duration `json:"timeout_ns,omitempty"`
 
@@ -99,9 +110,11 @@ type Request struct {
 	DataRoot string `json:"data_root,omitempty"`
 }
 
-// Mount is a volume or a bind mount. A backup needs only its Data.
+// Mount is a volume or a bind mount. A backup needs only its Data and its Databases.
 type Mount struct {
 	volumes.Part
+	// Databases are values of Database.Path.
+	Databases []string `json:"databases,omitempty"`
 	// Options are those with which a missing volume is created.
 	Options map[string]string `json:"options,omitempty"`
 	// Uncovered means that the backup does not have this mount. Only Check looks at it.
@@ -123,16 +136,18 @@ type Result struct {
 	// Version and Obstacles are the result of Inspect.
 	Version   string    `json:"version,omitempty"`
 	Obstacles []Failure `json:"obstacles,omitempty"`
-	// Found and Tasks are the result of Survey.
-	Found []Found `json:"found,omitempty"`
-	Tasks []Task  `json:"tasks,omitempty"`
+	// These are the result of Survey.
+	Found   []Found              `json:"found,omitempty"`
+	Tasks   []Task               `json:"tasks,omitempty"`
+	Images  []volumes.FoundImage `json:"images,omitempty"`
+	Outside []Container          `json:"outside,omitempty"`
 	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`
-	// Untouched means that a restore has failed before any attempt changed a mount.
+	// Untouched means that a restore has failed before any attempt changed a mount, or that no image was loaded.
 	Untouched bool `json:"untouched,omitempty"`
 
 	Failure
@@ -189,13 +204,15 @@ var (
 	ErrAbsent = errors.New("it does not exist")
 	// ErrNoSpace means that a restore would fill a file system.
 	ErrNoSpace = errors.New("not enough disk space")
+	// ErrPauseTooLong means that a pause has ended at its limit, before the copy was complete.
+	ErrPauseTooLong = errors.New("the pause is too long")
 	// ErrBusy means that nothing was forgotten, because a backup is running.
 	ErrBusy = errors.New("another backup is using the repository")
 )
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
-	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace,
+	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong,
 }
 
 type remoteError struct {

@@ -75,8 +75,10 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	if !m.Uncovered && t.onDevice {
 		return t, errors.New("Docker mounts its device only for a container, so it must be restored by hand") //nolint:staticcheck // a name
 	}
-	if err := w.checkAllowed(t.location); err != nil && w.Restricted && !m.Uncovered {
-		return t, err
+	if w.Restricted && !m.Uncovered {
+		if err := w.checkAllowed(ctx, m.Data, t.location); err != nil {
+			return t, err
+		}
 	}
 	for _, d := range w.Except {
 		if inner, err := resolve(d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {

@@ -93,11 +93,26 @@ func (w *worker) stage(ctx context.Context, t target) error {
 			return err
 		}
 	}
-	dir, err := t.staged()
+	dir, err := t.staged(t.Path)
+	if err == nil && t.Paused != "" {
+		err = t.addPaused(dir)
+	}
 	for _, name := range t.emptied {
 		err = cmp.Or(err, empty(dir, name))
 	}
 	return err
+}
+
+func (t target) addPaused(dir string) error {
+	paused, err := t.staged(t.Paused)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(merge(paused, dir), os.Chtimes(dir, time.Time{}, info.ModTime()), durable.SyncFileSystem(dir))
 }
 
 // empty removes a file below dir, or the contents of a directory. Links do not lead it out of dir.
@@ -130,9 +145,9 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		return err
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
-	only := ""
+	var only []string
 	if t.Nested {
-		only = t.Path
+		only = t.Paths()
 	}
 	if err := syncDuring(dir, func() error { return r.Restore(ctx, t.Snapshot, only, dir, false) }); err != nil {
 		return remoteError{err.Error(), ErrUnreadable}

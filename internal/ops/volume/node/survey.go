@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // Found is a mount of a survey. Its Failure explains why it cannot be backed up.
@@ -21,9 +22,22 @@ type Found struct {
 	Path  string `json:"path,omitempty"`
 	File  bool   `json:"file,omitempty"`
 	Empty bool   `json:"empty,omitempty"`
-	// Database names any database in the mount, and Servers are the directories of database servers.
-	Database string   `json:"database,omitempty"`
-	Servers  []Server `json:"servers,omitempty"`
+	// OnHost means that the path needs the permission of the configuration. Shared is set on a shared file system,
+	// and is the same on each node that has that directory.
+	OnHost bool   `json:"on_host,omitempty"`
+	Shared string `json:"shared,omitempty"`
+	// Size is in bytes. Larger means that the search has stopped before it had seen all files.
+	Size      int64      `json:"size,omitempty"`
+	Larger    bool       `json:"larger,omitempty"`
+	Databases []Database `json:"databases,omitempty"`
+	// SavedRedis means that it has the periodic save of Redis, and no append-only file.
+	SavedRedis bool `json:"saved_redis,omitempty"`
+}
+
+// Container is a running container that does not belong to a service.
+type Container struct {
+	Name string          `json:"name"`
+	Data []workload.Data `json:"data,omitempty"`
 }
 
 // Task describes a running container of a service, where that differs from the service's spec.
@@ -33,6 +47,32 @@ type Task struct {
 	Anonymous []string `json:"anonymous,omitempty"`
 	// Stale are the targets at which the container does not see what the host has at the source now.
 	Stale []string `json:"stale,omitempty"`
+}
+
+// Propose is a Survey of this host for its own operator. It shows what volumes.task_binds would allow if containers had
+// mounted the data.
+func (n Node) Propose(ctx context.Context, data []workload.Data, images map[string]string) (Result, error) {
+	cfg := n.Host.Config
+	cfg.Volumes.TaskBinds = true
+	n.Host = n.Host.WithConfig(cfg)
+	w := &worker{Node: n, Request: Request{Op: Survey, Images: images}, proposes: true}
+	for _, d := range data {
+		w.Mounts = append(w.Mounts, Mount{Part: volumes.Part{Data: d}})
+	}
+	err := w.survey(ctx)
+	return w.result, err
+}
+
+// DataOf returns the volumes and the paths that a container has mounted, apart from those of the host's system.
+func DataOf(c engine.Container) (all []workload.Data) {
+	for _, m := range c.Mounts {
+		if m.Volume != "" {
+			all = append(all, workload.Data{Kind: workload.Volume, Source: m.Volume})
+		} else if m.Path != "" && !workload.IsHostPath(m.Path) {
+			all = append(all, workload.Data{Kind: workload.Bind, Source: m.Path})
+		}
+	}
+	return all
 }
 
 func (w *worker) survey(ctx context.Context) error {
@@ -47,22 +87,32 @@ func (w *worker) survey(ctx context.Context) error {
 	for _, m := range w.Mounts {
 		for _, d := range expandSlots(m.Data, names) {
 			s, err := w.findSource(ctx, d, containers)
-			f := Found{Data: d, Failure: newFailure(err)}
+			f := Found{Data: d, Failure: newFailure(err), OnHost: s.onHost}
+			if s.onHost {
+				f.Shared = sharedAs(s.path)
+			}
 			if err == nil {
 				has, _ := hasData(s.path) // the copy reports an error
 				f.Path, f.File, f.Empty = s.path, s.isFile, !has
-				f.Database, f.Servers = findDatabases(s.path)
+				f.search()
 			}
 			w.result.Found = append(w.result.Found, f)
 		}
 	}
+	return w.describeContainers(ctx)
+}
+
+func (w *worker) describeContainers(ctx context.Context) error {
+	containers, err := w.Engine.Containers(ctx)
 	for _, c := range containers {
-		if c.ServiceID != "" {
-			task, taskErr := w.describeTask(ctx, c)
-			w.result.Tasks, err = append(w.result.Tasks, task), errors.Join(err, taskErr)
+		if c.ServiceID == "" {
+			w.result.Outside = append(w.result.Outside, Container{c.Name, DataOf(c)})
+			continue
 		}
+		task, taskErr := w.describeTask(ctx, c)
+		w.result.Tasks, err = append(w.result.Tasks, task), errors.Join(err, taskErr)
 	}
-	return err
+	return errors.Join(err, w.findImages(ctx, containers))
 }
 
 // expandSlots replaces workload.AnySlot by each number for which the data exists.
@@ -81,12 +131,13 @@ func expandSlots(d workload.Data, names []string) (all []workload.Data) {
 	return all
 }
 
-var isAnonymous = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
+// IsAnonymous reports whether Docker has chosen the name of a volume.
+var IsAnonymous = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
 
 func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, error) {
 	task, hasBind := Task{ServiceID: c.ServiceID}, false
 	for _, m := range c.Mounts {
-		if hasBind = hasBind || m.Volume == ""; !isAnonymous(m.Volume) {
+		if hasBind = hasBind || m.Volume == ""; !IsAnonymous(m.Volume) {
 			continue
 		}
 		v, err := w.Engine.Volume(ctx, m.Volume)

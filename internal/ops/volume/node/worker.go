@@ -18,7 +18,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -26,6 +25,11 @@ import (
 
 // Engine is the part of engine.Client that a node uses.
 type Engine interface {
+	Status(ctx context.Context) (engine.Status, error)
+	Image(ctx context.Context, name string) (*engine.Image, error)
+	SaveImage(ctx context.Context, id string, to io.Writer) error
+	LoadImage(ctx context.Context, from io.Reader) (id string, err error)
+	TagImage(ctx context.Context, id, name string) error
 	Volume(ctx context.Context, name string) (*engine.Volume, error)
 	VolumeNames(ctx context.Context) ([]string, error)
 	CreateVolume(ctx context.Context, name string, options map[string]string) (*engine.Volume, error)
@@ -63,6 +67,8 @@ type worker struct {
 	result  Result
 	// locks are released when the request ends.
 	locks []*os.File
+	// proposes means that a path counts as mounted by a container.
+	proposes bool
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
@@ -75,6 +81,10 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return w.inspect(ctx)
 	case AwaitExit:
 		return w.awaitExit(ctx)
+	case Check:
+		if err := w.describeContainers(ctx); err != nil {
+			return err
+		}
 	}
 	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err != nil {
 		return err
@@ -84,6 +94,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	}
 	do := map[Op]func(context.Context) error{
 		Backup: w.backUp, Verify: w.verify, Forget: w.forget, Fetch: w.fetch, Discard: w.discard, Restore: w.restore, Load: w.load,
+		LoadImage: w.loadImage,
 	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
@@ -244,15 +255,4 @@ func resolve(path string) (string, error) {
 	}
 	parent, err := resolve(filepath.Dir(filepath.Clean(path)))
 	return filepath.Join(parent, filepath.Base(path)), err
-}
-
-func (w *worker) checkAllowed(l location) error {
-	isAbove := func(dir string) bool {
-		dir, err := resolve(dir)
-		return err == nil && volumes.IsWithin(l.path, dir)
-	}
-	if l.onHost && !slices.ContainsFunc(w.Host.Config.Volumes.BindPaths, isAbove) {
-		return ErrNotAllowed
-	}
-	return nil
 }

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+func newVolumePolicyCommand(s *terminal.Streams) *cobra.Command {
+	o, out, change := hostOptions{}, outputOptions{}, volume.PolicyChange{}
+	c := &cobra.Command{
+		Use:   "policy",
+		Short: "Show or change which data is backed up",
+		Long: `Show the swarm's policy for backups, or change its rules. Run it on a manager. The policy is
+kept in the swarm, so it applies to all nodes, and survives deployments and recoveries.
+The labels of a service override it. "swarmdr setup --volumes" turns it on or off.
+
+  --exclude service:NAME     the data of a service
+  --exclude stack:NAME       the data of all services of a stack
+  --exclude mount:NAME       a volume, or a path and all mounts below it
+  --exclude files:PATTERN    files and directories, such as *.log; /tmp is at the top of a mount
+  --exclude image:NAME       an image, with any tag
+  --exclude container:NAME   a container outside the swarm, which is then not reported
+
+--set stands for a label that you cannot keep on the service: db:pause.max=30s is the label
+swarmdr.backup.pause.max=30s on the service db. *:pause.max=10s applies to all services.
+` + exitHelp,
+		Example: `  swarmdr volume policy --exclude stack:monitoring --exclude 'files:*.log'
+  swarmdr volume policy`,
+		Args: cobra.NoArgs,
+		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			p, err := volume.ChangePolicy(ctx, h, change)
+			if err != nil {
+				return err
+			}
+			p.Volumes = cmp.Or(p.Volumes, workload.LabelledData)
+			if out.json() {
+				return terminal.WriteJSON(s.Out, p)
+			}
+			_, err = fmt.Fprint(s.Out, describePolicy(s.Screen, p))
+			return err
+		}),
+	}
+	o.AddFlags(c, withEngine)
+	out.AddFlags(c)
+	f := c.Flags()
+	f.StringArrayVar(&change.Exclude, "exclude", nil, "add an exclusion of the form `KIND:NAME` (repeatable)")
+	f.StringArrayVar(&change.Include, "include", nil, "also back up the volume or the absolute path `NAME`, on each node that has it (repeatable)")
+	f.StringArrayVar(&change.Set, "set", nil, "add a setting of the form `SERVICE:NAME=VALUE` (repeatable)")
+	f.StringArrayVar(&change.Remove, "remove", nil, "remove this `RULE`, as the command prints it (repeatable)")
+	return c
+}
+
+func describePolicy(screen terminal.Screen, p workload.Policy) string {
+	var b strings.Builder
+	b.WriteString(screen.Field("volumes", setupIndent, terminal.Plain, p.Volumes+": "+map[string]string{
+		workload.AllData:      "all local data is backed up, and each image that no outside registry has",
+		workload.LabelledData: "only services with labels are backed up",
+		workload.ExternalData: "only services with labels are backed up, and you back up the rest in another way",
+	}[p.Volumes]))
+	for i, rules := range [][]string{p.Exclude, p.Include, p.Set} {
+		for _, rule := range rules {
+			b.WriteString(screen.Field([]string{"exclude", "include", "set"}[i], setupIndent, terminal.Plain, rule))
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,143 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// Problems returns all findings, the worst first. Status, the page, the metrics and the notifications show this list.
+// It contains Quorum.Findings, which alone decide the status of the quorum.
+func (r *Report) Problems() []quorum.Finding {
+	all := slices.Clone(quorum.Findings(r.Quorum.Findings))
+	for i, f := range all {
+		if f.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
+			all[i].Status = quorum.StatusWarning
+		}
+	}
+	add := func(status quorum.Status, code, subject, format string, args ...any) {
+		if !slices.ContainsFunc(all, func(f quorum.Finding) bool { return f.Code == code && f.Subject == subject }) {
+			all.Add(status, code, subject, format, args...)
+		}
+	}
+	switch {
+	case r.SnapshotsError != "":
+		add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", r.SnapshotsError)
+	case r.Data != nil && r.Data.Error != "":
+		add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", r.Data.Error)
+	}
+	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
+		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "no backup has succeeded yet")
+	}
+	if r.Spool != nil && r.Spool.Snapshots > 0 {
+		add(quorum.StatusWarning, quorum.CodeSpooled, "", "%s waiting in the spool for upload", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are"))
+	}
+	for _, s := range r.Snapshots {
+		if name := cmp.Or(s.Hostname, s.NodeID); s.IsBad() {
+			add(quorum.StatusWarning, quorum.CodeSnapshotBad, name, "the newest snapshot of %s is bad. %s has failed its verification", name, s.Name)
+		}
+	}
+	if d := r.Drill; d != nil && !d.OK {
+		add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s: %s", d.OnHost(), d.Error)
+	}
+	var first quorum.Findings
+	for _, l := range r.locals() {
+		first = append(first, l.Causes...)
+		if l.Kit != nil && l.Kit.OtherRecipients {
+			add(quorum.StatusWarning, quorum.CodeKitRecipients, l.Hostname, "the recovery kit cannot decrypt the backups of %s, whose recipients have changed. Add the kit's recipient again, or run `swarmdr kit create --new-anchor --identity NEWIDENTITY --out NEWKIT` on %[1]s", l.Hostname)
+		}
+		if l.SignerUnlisted && (l.Kit == nil || !l.Kit.Endorsed) {
+			add(quorum.StatusWarning, quorum.CodeSigner, l.Hostname, "the signer of %s is missing from its trusted_signers, so a recovery with that configuration skips its backups. Run `swarmdr setup` on %[1]s", l.Hostname)
+		}
+	}
+	if r.Data != nil {
+		first = append(first, r.Data.Findings...)
+		for _, f := range quorum.FindData(r.Data.requested(r.Schedules, true)) {
+			add(f.Status, f.Code, f.Subject, "%s", f.Text)
+		}
+	}
+	// Among equals, a cause comes before its effects.
+	isCause := func(f quorum.Finding) bool {
+		return slices.Contains([]string{quorum.CodeCause, quorum.CodeServiceHeld, quorum.CodeDataNode, quorum.CodeRestic, quorum.CodeDataFailed}, f.Code)
+	}
+	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
+	return quorum.WorstFirst(all)
+}
+
+// locals returns the reports of this manager and of the others' agents.
+func (r *Report) locals() []*Local {
+	all := []*Local{&r.Local}
+	for _, m := range r.Quorum.Managers {
+		if m.Local != nil && !m.Self {
+			all = append(all, m.Local)
+		}
+	}
+	return all
+}
+
+// FindingsOf returns the value of Local.Causes. They are warnings, as the loss of one manager is, and leave a lost quorum
+// to its own finding.
+func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
+	for _, c := range causes {
+		if c.Runbook != "quorum-lost" {
+			all.AddFor(c.Runbook, quorum.StatusWarning, quorum.CodeCause, hostname, "%s: %s Run `swarmdr status` on %[1]s for the fix", hostname, c.Text)
+		}
+	}
+	return all
+}
+
+// OnHost returns words that name the host of a drill, with a leading space, or "" if it is not known.
+func (d *Drill) OnHost() string {
+	if d.Host == "" {
+		return ""
+	}
+	return " on " + d.Host
+}
+
+// Protection returns the state of each service, or nil if the services are not known.
+func (r *Report) Protection() []Protection {
+	if r.Data == nil {
+		return nil
+	}
+	all := slices.Clone(r.Data.Protection)
+	for _, f := range r.Problems() {
+		i := slices.IndexFunc(all, func(p Protection) bool { return p.Service == f.Subject && p.State != Unprotected })
+		if i >= 0 && slices.Contains(lossCodes, f.Code) {
+			all[i].State, all[i].Reason = Unprotected, f.Problem()
+		}
+	}
+	return all
+}
+
+// lossCodes are the findings about a service that would lose more than the time between two backups.
+var lossCodes = []string{
+	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeNoImageBackup, quorum.CodeAnonymous,
+}
+
+// ServicesIn returns the names of the services that have a state.
+func ServicesIn(all []Protection, state string) (names []string) {
+	for _, p := range all {
+		if p.State == state {
+			names = append(names, p.Service)
+		}
+	}
+	return names
+}
+
+// IsFirstAgent reports whether this agent acts for the whole swarm. The first of the agents that can reach each other
+// does so.
+func (r *Report) IsFirstAgent() bool {
+	self, first := "", ""
+	for _, m := range r.Quorum.Managers {
+		if m.Self {
+			self = m.NodeID
+		}
+		if (m.Self || m.Local != nil) && (first == "" || m.NodeID < first) {
+			first = m.NodeID
+		}
+	}
+	return self == first || self == ""
+}

@@ -1,0 +1,205 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// dataHost is this node's view of the data.
+type dataHost interface {
+	Workloads(ctx context.Context) (workload.Swarm, error)
+	EditPolicy(ctx context.Context, edit func(*workload.Policy) error) (changed bool, err error)
+	Containers(ctx context.Context) ([]engine.Container, error)
+	Propose(ctx context.Context, data []workload.Data, images map[string]string) (node.Result, error)
+}
+
+type localData struct {
+	*engine.Client
+	node.Node
+}
+
+// findData applies the policy and the labels to this manager. With a kit, a missing restic is only a warning: a
+// recovered manager needs its own backups first.
+func (r *run) findData(ctx context.Context) error {
+	swarm, err := r.data.Workloads(ctx)
+	if err != nil && r.Answers.Volumes != "" {
+		return err
+	} else if err != nil {
+		r.warnf("cannot determine whether a service requests backups of its data: %v", err)
+	}
+	if err := r.chooseVolumes(ctx, swarm); err != nil {
+		return err
+	}
+	swarm.Policy.Volumes = cmp.Or(r.Answers.Volumes, swarm.Policy.Volumes)
+	r.manager.HasVolumes, r.result.Volumes = swarm.Policy.Volumes == workload.AllData, swarm.Policy.Volumes
+	need, isRequired := "", r.Answers.Volumes == workload.AllData
+	if r.manager.HasVolumes {
+		need = "the policy covers all data"
+	}
+	for _, s := range workload.New(swarm).DataServices() {
+		r.manager.HasVolumes = r.manager.HasVolumes || s.Policy != nil || s.Err != nil
+		r.result.Unprotected = r.result.Unprotected || s.Policy == nil && s.Exclusion == ""
+		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
+			need, isRequired = fmt.Sprintf("%s has data of the service %s", r.node.Hostname, s.Name), true
+		}
+	}
+	if need == "" {
+		return nil
+	}
+	if err = r.findRestic(ctx); err != nil && isRequired && r.Kit == nil {
+		return fmt.Errorf("%s: %w", need, err)
+	} else if err != nil {
+		r.warnf("%s: %v. Until restic is installed, no data on this node is backed up", need, err)
+	}
+	return nil
+}
+
+// chooseVolumes shows what the policy for all data covers, if that is chosen, in effect, or on offer.
+func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {
+	chosen := cmp.Or(r.Answers.Volumes, swarm.Policy.Volumes)
+	swarm.Policy.Volumes = workload.AllData
+	inventory := volumes.NewInventory(workload.New(swarm), nil)
+	isOffered := chosen == "" && r.Offer != nil && (r.isFirst() || len(inventory.Services) > 0)
+	if chosen != workload.AllData && !isOffered {
+		return nil
+	}
+	paths, err := r.showData(ctx, inventory)
+	if err != nil {
+		return err
+	}
+	if isOffered {
+		if r.Answers.Volumes, err = r.Offer(ctx); err != nil || r.Answers.Volumes != workload.AllData {
+			return err
+		}
+	}
+	r.manager.TaskBinds, r.manager.ProposedPaths = true, paths
+	return nil
+}
+
+// showData lists the data of each service, and returns the paths that this node needs. Only the data on this node can be
+// measured, because the others may have no agent yet.
+func (r *run) showData(ctx context.Context, x *volumes.Inventory) (paths []string, err error) {
+	var local []workload.Data
+	for _, s := range x.Services {
+		for _, it := range s.Items {
+			if it.NodeID == r.node.NodeID {
+				local = append(local, s.Wanted(it)...)
+			}
+		}
+		if s.IsIncluded() {
+			local = append(local, s.LocalData()...)
+		}
+	}
+	found, err := r.data.Propose(ctx, local, x.ImagesToFind(r.node.NodeID))
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range x.Services {
+		if s.Policy == nil {
+			r.progressf("Data", "%s is left out, because %s", s.Name, cmp.Or(s.Exclusion, "it is a job, or its labels are wrong"))
+		}
+		for _, it := range s.Items {
+			for _, d := range s.Wanted(it) {
+				if i := slices.IndexFunc(found.Found, func(f node.Found) bool { return f.Data == d }); i >= 0 && it.NodeID == r.node.NodeID && s.Policy != nil {
+					r.showFound(s.Name, found.Found[i], s.Policy)
+				} else {
+					r.progressf("Data", "%s: %s on %s, which its own setup measures", s.Name, d, it.Hostname)
+				}
+			}
+		}
+	}
+	for _, it := range x.Images(map[string][]volumes.FoundImage{r.node.NodeID: found.Images}) {
+		if it.Found != nil && !x.Model.Policy().ExcludesImage(it.Service.Image) {
+			r.progressf("Image", "%s: %s, %s, saved once, because no outside registry is known to have it", it.Service.Name, it.Service.Image, units.Size(it.Found.Size))
+		}
+	}
+	return r.showRest(found), nil
+}
+
+func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolicy) {
+	switch err := f.Err(); {
+	case errors.Is(err, node.ErrNotAllowed) && f.Shared != "":
+		r.warnf("%s: %s is on a shared file system. To back it up once, add --bind-path for it on one node", owner, f.Data)
+	case err != nil:
+		r.warnf("%s: %s is left out: %v", owner, f.Data, err)
+	case f.Larger:
+		r.progressf("Data", "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+	default:
+		r.progressf("Data", "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+	}
+}
+
+// showRest lists the containers outside the swarm, and returns the paths that volumes.bind_paths should allow.
+func (r *run) showRest(found node.Result) (paths []string) {
+	for _, c := range found.Outside {
+		r.progressf("Outside", "the container %s is not part of the swarm, so a recovery does not start it", c.Name)
+	}
+	for _, f := range found.Found {
+		if f.OnHost && f.Shared == "" && f.Err() == nil {
+			paths = append(paths, f.Path)
+		}
+	}
+	paths = slices.Compact(slices.Sorted(slices.Values(paths)))
+	if len(paths) > 0 {
+		r.progressf("Paths", "backups on this node need %s, and later any path that a container mounts", strings.Join(paths, ", "))
+	}
+	return paths
+}
+
+// findWorkerData sees only the containers, because a worker can read neither the services nor the policy.
+func (r *run) findWorkerData(ctx context.Context) error {
+	switch r.Answers.Volumes {
+	case "":
+		return nil
+	case workload.AllData:
+	default:
+		return host.Usagef("%s is a worker. Run `swarmdr setup --volumes %s` on a manager", r.node.Hostname, r.Answers.Volumes)
+	}
+	containers, err := r.data.Containers(ctx)
+	if err != nil {
+		return err
+	}
+	var data []workload.Data
+	owners := map[workload.Data]string{}
+	for _, c := range containers {
+		for _, d := range node.DataOf(c) {
+			if service, _, _ := strings.Cut(c.Name, "."); c.ServiceID != "" && owners[d] == "" && !node.IsAnonymous(d.Source) {
+				data, owners[d] = append(data, d), service
+			}
+		}
+	}
+	found, err := r.data.Propose(ctx, data, nil)
+	for _, f := range found.Found {
+		r.showFound(owners[f.Data], f, &workload.BackupPolicy{Method: workload.Live, Automatic: true, ShortPause: workload.DefaultShortPause})
+	}
+	r.manager.TaskBinds, r.manager.ProposedPaths, r.result.Volumes = true, r.showRest(found), workload.AllData
+	return err
+}
+
+// setPolicy precedes the first backup, so that the snapshot has the policy.
+func (r *run) setPolicy(ctx context.Context) error {
+	if r.Answers.Volumes == "" {
+		return nil
+	}
+	changed, err := r.data.EditPolicy(ctx, func(p *workload.Policy) error {
+		p.Volumes = r.Answers.Volumes
+		return nil
+	})
+	if changed {
+		r.result.Changed = true
+		r.progressf("Policy", "volumes: %s, for the whole swarm. See `swarmdr volume policy`", r.Answers.Volumes)
+	}
+	return err
+}

@@ -1,0 +1,153 @@
+package volume
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// ErrTooLargeToPause means that a database has no safe method that needs no decision of the operator.
+var ErrTooLargeToPause = errors.New("its database cannot be copied within the limit of the pause")
+
+// findDatabases notes the databases that the job itself must keep consistent.
+func (r *backupRun) findDatabases(j *job) {
+	j.databases = map[workload.Data][]node.Database{}
+	for i, f := range j.found {
+		f.Databases = slices.DeleteFunc(slices.Clone(f.Databases), func(d node.Database) bool {
+			return d.Path != "." && workload.MatchesFile(j.template.ExcludedFiles, d.Path)
+		})
+		j.found[i] = f
+		for _, d := range f.Databases {
+			if !r.belongsToOther(j, f, d) {
+				j.databases[f.Data] = append(j.databases[f.Data], d)
+			}
+		}
+		if f.SavedRedis && len(f.Databases) == 0 {
+			j.warnf("Redis keeps no append-only file in %s, so the backup has only what it had last saved. Start it with --appendonly yes.", f.Data)
+		}
+	}
+}
+
+// belongsToOther reports whether the backups of another service have a consistent copy of the database. That service
+// writes to it, and has mounted it more closely, or is the only writer, or has a method in its labels.
+func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
+	writes := func(s *volumes.Service, data workload.Data) bool {
+		return slices.ContainsFunc(s.MountsOf(data), func(m workload.Mount) bool { return !m.ReadOnly })
+	}
+	database := f.Data
+	if f.Kind == workload.Bind {
+		database.Source = path.Join(f.Source, d.Path)
+	}
+	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
+		it := itemOf(s, j.item.Home)
+		if s == j.service || it == nil || s.Policy == nil || !s.Policy.Automatic && s.Policy.Method == workload.Live {
+			return false
+		}
+		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {
+			return contains(f.Data, other) && contains(other, database) && writes(s, other) &&
+				(!contains(other, f.Data) || !writes(j.service, f.Data) || !s.Policy.Automatic)
+		})
+	})
+}
+
+func (j *job) allDatabases() (all []node.Database) {
+	for _, f := range j.found {
+		all = append(all, j.databases[f.Data]...)
+	}
+	return all
+}
+
+// chooseMethod prefers a short pause, which needs no password and keeps all files of a server.
+func (j *job) chooseMethod() error {
+	limit, all := j.service.Policy.ShortPause, j.allDatabases()
+	j.template.ShortPause = limit
+	if len(all) == 0 {
+		return nil
+	}
+	j.template.Method, j.pauses = workload.Pause, true
+	if j.running > 0 && (!node.MayFitPause(all, limit) || j.wasTooLarge()) {
+		return j.avoidPause()
+	}
+	return nil
+}
+
+// wasTooLarge avoids a pause that the last backup has tried in vain, unless the data has shrunk.
+func (j *job) wasTooLarge() bool {
+	last := j.item.Backup
+	return last != nil && last.Online != "" && last.ShortPause == j.template.ShortPause && slices.ContainsFunc(j.found, func(f node.Found) bool {
+		p, _ := last.Part(f.Data)
+		return p.Dumped != "" && f.Size >= p.Size*3/4
+	})
+}
+
+// avoidPause replaces the pause by a built-in dump. Without one, it leaves out the mounts with databases.
+func (j *job) avoidPause() error {
+	if j.planOnline() {
+		return nil
+	}
+	j.template.Method, j.template.Online, j.pauses = workload.Live, "", false
+	if last := j.item.Backup; last != nil && last.Method == workload.Live && last.ShortPause == 0 && !j.service.ByPolicy {
+		j.template.ShortPause = 0 // an earlier version has begun these backups, and a finding reports them as unsafe
+		return nil
+	}
+	j.found = slices.DeleteFunc(j.found, func(f node.Found) bool {
+		if all := j.databases[f.Data]; len(all) > 0 {
+			j.omit(f.Data, fmt.Errorf("%w, which is %s (%s, %s). Allow more with `swarmdr volume policy --set %s:pause.max=1m`, or set a dump command",
+				ErrTooLargeToPause, units.DescribeDuration(j.template.ShortPause), all[0].Name, units.Size(sizeOfAll(all)), j.Service))
+		}
+		return len(j.databases[f.Data]) > 0
+	})
+	j.files, j.dumped = slices.Clone(j.found), map[workload.Data]string{}
+	if len(j.found) == 0 {
+		return j.gaps
+	}
+	return nil
+}
+
+func sizeOfAll(all []node.Database) (size int64) {
+	for _, d := range all {
+		size += d.Size
+	}
+	return size
+}
+
+// planOnline needs one task that writes to exactly one server. Other databases keep their pause.
+func (j *job) planOnline() bool {
+	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
+	others := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return d.Server })
+	if len(mains) != 1 || j.running != 1 || j.template.Online != "" || !node.MayFitPause(others, j.template.ShortPause) {
+		return false
+	}
+	online, exists := node.OnlineMethod(mains[0].Name)
+	if _, isKnown := j.findServers(); !exists || !isKnown {
+		return false
+	}
+	j.planDump()
+	j.warnf("%s", online.Caution)
+	j.template.Method, j.template.Online, j.pauses = workload.Dump, mains[0].Name, len(others) > 0
+	for data, all := range j.databases {
+		j.databases[data] = slices.DeleteFunc(all, func(d node.Database) bool { return d.Server })
+	}
+	return true
+}
+
+// DescribeMethod returns the method that a backup would choose for a mount.
+func DescribeMethod(f node.Found, policy *workload.BackupPolicy) string {
+	if !policy.Automatic || len(f.Databases) == 0 {
+		return map[workload.Method]string{workload.Live: "live copy", workload.Pause: "pause", workload.Dump: "its dump command"}[policy.Method]
+	}
+	name := f.Databases[0].Name
+	if node.MayFitPause(f.Databases, policy.ShortPause) {
+		return fmt.Sprintf("%s, pause of at most %s", name, units.DescribeDuration(policy.ShortPause))
+	}
+	if _, exists := node.OnlineMethod(name); exists {
+		return name + ", online dump"
+	}
+	return name + ", too large for a short pause, so it needs a setting"
+}

@@ -1,0 +1,74 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// The swarm keeps a failure in an object of its raft log, so the notes are limited.
+const (
+	maxNotes     = 200
+	maxNoteBytes = 600
+)
+
+// noteRun records in the swarm what no record shows, for the findings of all managers.
+func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string]*survey) error {
+	if ctx.Err() != nil {
+		return nil //nolint:nilerr // the jobs report the interruption
+	}
+	failures := map[string]workload.Failure{}
+	for _, j := range jobs {
+		if j.err != nil && j.Backup == nil && j.service.Policy != nil {
+			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")
+			if j.Hostname != "" {
+				text = "on " + j.Hostname + ", " + text
+			}
+			failures[j.Service] = workload.Failure{
+				At: time.Now().UTC(), Error: strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], ""), Lasting: errors.Is(j.err, ErrTooLargeToPause),
+			}
+		}
+	}
+	isCovered := func(name string) bool {
+		return len(r.Services) == 0 || slices.Contains(r.Services, strings.TrimPrefix(name, volumes.ImagePrefix))
+	}
+	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		all := maps.Collect(maps.All(p.Runs.Failures))
+		maps.DeleteFunc(all, func(name string, _ workload.Failure) bool { return isCovered(name) })
+		for _, name := range slices.Sorted(maps.Keys(failures))[:min(len(failures), maxNotes)] {
+			all[name] = failures[name]
+		}
+		p.Runs.Failures = all
+		p.Runs.WithoutData = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.WithoutData, isCovered), r.withoutData...)))
+		if p.Volumes == workload.AllData {
+			p.Runs.Outside = r.outside(p.Runs.Outside, surveys)
+		}
+		return nil
+	})
+	return err
+}
+
+// outside keeps the earlier entries of the nodes that this run has not asked.
+func (r *backupRun) outside(earlier []string, surveys map[string]*survey) (all []string) {
+	for _, n := range r.nodes {
+		v, suffix := surveys[n.ID], " on "+n.Name()
+		for _, old := range earlier {
+			if strings.HasSuffix(old, suffix) && (!v.asked || v.err != nil) {
+				all = append(all, old)
+			}
+		}
+		for _, c := range v.Outside {
+			if !r.inventory.Model.Policy().Excludes("container", c.Name) {
+				all = append(all, c.Name+suffix)
+			}
+		}
+	}
+	slices.Sort(all)
+	return all[:min(len(all), maxNotes)]
+}

@@ -1,0 +1,74 @@
+package node
+
+import "github.com/swarmdr/swarmdr/internal/store/volumes"
+
+// Online is a built-in dump of a whole database server. Its commands need only the programs and the variables of
+// the official image.
+type Online struct {
+	volumes.Commands
+	// Caution describes what the dump lacks.
+	Caution string
+}
+
+// OnlineMethod takes a Database.Name.
+func OnlineMethod(name string) (o Online, exists bool) {
+	o, exists = map[string]Online{
+		PostgreSQL: {
+			volumes.Commands{Dump: postgresLogin + postgresDump, Restore: postgresLogin + postgresRestore},
+			"The dump has all roles and databases, but not your changes to postgresql.conf and pg_hba.conf in the data directory.",
+		},
+		MySQL: {
+			volumes.Commands{Dump: mysqlLogin + mysqlDump, Restore: mysqlLogin + mysqlRestore},
+			"The dump has all users and databases, but only InnoDB tables are dumped at the same instant.",
+		},
+	}[name]
+	return o, exists
+}
+
+// shellFunctions has setting, which prints the first of some variables that is set, or the contents of its _FILE form.
+// await waits for the server on TCP, because the temporary server that initializes a volume has only a Unix socket.
+const shellFunctions = `setting() {
+	for name; do
+		eval "value=\${$name:-} file=\${${name}_FILE:-}"
+		if [ -n "$value" ]; then printf %s "$value"; return; elif [ -n "$file" ]; then cat "$file"; return; fi
+	done
+}
+await() {
+	tries=0
+	until "$@" >/dev/null 2>&1; do
+		[ $((tries += 1)) -lt 600 ] || { echo "the server does not listen on 127.0.0.1" >&2; exit 1; }
+		sleep 1
+	done
+}
+`
+
+const (
+	postgresLogin = shellFunctions + `PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
+export PGUSER="${PGUSER:-postgres}" PGPASSWORD
+`
+	postgresDump = `exec pg_dumpall --no-password --clean --if-exists`
+	// The new server has the superuser already, which can be neither dropped nor created.
+	postgresRestore = `await pg_isready -h 127.0.0.1 -d postgres
+LC_ALL=C sed -e '/^\\connect /,$b' -e '/^DROP ROLE /d' \
+	-e 's/^CREATE ROLE .*;$/DO $swarmdr$BEGIN & EXCEPTION WHEN duplicate_object THEN END$swarmdr$;/' |
+	psql --no-password --no-psqlrc --quiet --set ON_ERROR_STOP=1 --dbname postgres >/dev/null`
+)
+
+const (
+	// MariaDB's images have only the new names of its programs since version 11.
+	mysqlLogin = shellFunctions + `MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD)
+export MYSQL_PWD
+program() { command -v "$1" || echo "$2"; }
+`
+	mysqlDump = `exec "$(program mariadb-dump mysqldump)" --user=root --all-databases --single-transaction --routines --events \
+	--hex-blob --flush-privileges --max-allowed-packet=1G`
+	// MariaDB's image has given its health check a new password, which the dump replaces.
+	mysqlRestore = `await "$(program mariadb-admin mysqladmin)" --host=127.0.0.1 --user=root ping
+check=$(sed -n 's/^password=//p' /var/lib/mysql/.my-healthcheck.cnf 2>/dev/null | sed "s/[\\\\']/&&/g")
+{
+	cat
+	[ -z "$check" ] || for host in 127.0.0.1 ::1 localhost; do
+		printf "CREATE USER IF NOT EXISTS healthcheck@'%s'; SET PASSWORD FOR healthcheck@'%s' = PASSWORD('%s');\n" $host $host "$check"
+	done
+} | "$(program mariadb mysql)" --user=root --max-allowed-packet=1G`
+)

@@ -1,0 +1,83 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// imageStep returns the step that loads the backup of a service's image on a node.
+func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Backup) *Step {
+	return &Step{
+		Service: s.Name, Hostname: n.Name(), Backup: b, node: n, report: stepsOf(r.Progress, s.Name, n.Name()),
+		service: &volumes.Service{DataService: workload.DataService{Service: s}},
+	}
+}
+
+// imageSteps returns a step for each ready node on which a service may run, if its image has a backup.
+func (r *restorer) imageSteps(name string) (steps []*Step) {
+	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
+	b := r.inventory.ImageBackup(s)
+	for _, n := range r.nodes {
+		if b != nil && n.Ready && r.inventory.Model.MayRun(s, n.ID) {
+			steps = append(steps, r.imageStep(s, n, b))
+		}
+	}
+	return steps
+}
+
+// loadImages leaves each step with an error, or done if its node has lacked the image.
+func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
+	var loaded sync.Map
+	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
+		for _, step := range onNode {
+			f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image}}
+			if step.err = r.setSource(ctx, step, f); step.err != nil {
+				continue
+			}
+			result, err := r.ask(ctx, step, f, node.LoadImage)
+			step.err, step.Done = err, err == nil && !result.Untouched
+			if step.Done {
+				loaded.Store(step.service.Image, true)
+			}
+		}
+	})
+	// The restart policy may allow no task after those that have failed for lack of the image.
+	for _, need := range r.inventory.Model.Needs() {
+		own := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return s.Service != need.Name })
+		if _, isNew := loaded.Load(need.Image); isNew && len(own) > 0 && need.Running == 0 && need.Has(workload.NotRunning) && !need.Has(workload.IsHeld) {
+			fail(own, r.editor.EditService(ctx, need.ID, func(s *workload.Service) { s.Restarts++ }))
+		}
+	}
+}
+
+// restoreImage is the restore of a service without data.
+func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
+	r.loadImages(ctx, steps)
+	if err := errorOf(steps); err != nil || slices.ContainsFunc(steps, func(s *Step) bool { return s.Done }) {
+		return steps, err
+	}
+	return nil, errors.New("the service has no data, and each node on which it may run has its image")
+}
+
+// imageCautions returns the sentences about the image that a service starts on the data of b. fingerprint is set if
+// the node has an image with that name.
+func imageCautions(inventory *volumes.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {
+	if tag, _, isPinned := strings.Cut(s.Image, "@"); isPinned && b.Method == workload.Save {
+		return []string{fmt.Sprintf("Docker finds a digest only in a registry. If that registry does not return, run `docker service update --no-resolve-image --image %s %s`.", tag, s.Name)}
+	}
+	if stored := inventory.ImageBackup(s); stored != nil && fingerprint == "" {
+		fingerprint = stored.Image.Fingerprint
+	}
+	if text := b.ImageCaution(s.Image, fingerprint); text != "" {
+		all = append(all, text)
+	}
+	return all
+}

@@ -1,0 +1,301 @@
+package workload
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// PolicyConfig is the config of the swarm whose labels have the Policy. It is part of every snapshot, and no
+// deployment changes it.
+const PolicyConfig = "swarmdr-volumes"
+
+// The values of Policy.Volumes.
+const (
+	// AllData backs up all local data, and the images that no outside registry has.
+	AllData = "all"
+	// LabelledData backs up the services that have labels for that. It is the default.
+	LabelledData = "labels"
+	// ExternalData is like LabelledData, but the operator backs up the rest in another way.
+	ExternalData = "external"
+)
+
+// Policy decides for the whole swarm which data is backed up. The labels of a service override it.
+type Policy struct {
+	// Volumes is empty until the operator has chosen.
+	Volumes string `json:"volumes,omitempty"`
+	// Exclude has rules of the form KIND:NAME.
+	Exclude []string `json:"exclude,omitempty"`
+	// Include has the volumes and the absolute paths that are backed up although no service mounts them.
+	Include []string `json:"include,omitempty"`
+	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME. They may contain
+	// passwords.
+	Set []string `json:"set,omitempty"`
+
+	Runs Runs `json:"-"`
+	// Err means that the stored policy cannot be read. The other fields are then empty.
+	Err error `json:"-"`
+}
+
+// Runs is what the backups have found out, for the other managers and for a recovery.
+type Runs struct {
+	// Failures has the services whose last backup has failed.
+	Failures map[string]Failure `json:"failures,omitempty"`
+	// WithoutData are the stopped services of which no node has data.
+	WithoutData []string `json:"without_data,omitempty"`
+	// Outside describes the containers outside the swarm.
+	Outside []string `json:"outside,omitempty"`
+}
+
+// Failure is a failed backup.
+type Failure struct {
+	At    time.Time `json:"at"`
+	Error string    `json:"error"`
+	// Lasting means that another attempt would pause the service in vain.
+	Lasting bool `json:"lasting,omitempty"`
+}
+
+const (
+	policyLabel = "policy"
+	runsLabel   = "runs"
+)
+
+// ParsePolicy takes the labels of PolicyConfig, or nil.
+func ParsePolicy(labels map[string]string) (p Policy) {
+	if json.Unmarshal([]byte(cmp.Or(labels[policyLabel], "{}")), &p) != nil {
+		p = Policy{Err: fmt.Errorf("the policy in the config %s is damaged. Run `docker config rm %[1]s`, and set it again", PolicyConfig)}
+	}
+	_ = json.Unmarshal([]byte(labels[runsLabel]), &p.Runs) // the next run replaces it
+	return p
+}
+
+// EditPolicy returns the labels of PolicyConfig after an edit. A label that the edit does not change keeps the
+// fields of newer versions.
+func EditPolicy(labels map[string]string, edit func(*Policy) error) (map[string]string, error) {
+	encode := func(p Policy) map[string]string {
+		policy, _ := json.Marshal(p) // both have only strings and times
+		runs, _ := json.Marshal(p.Runs)
+		return map[string]string{policyLabel: string(policy), runsLabel: string(runs)}
+	}
+	p := ParsePolicy(labels)
+	before, edited := encode(p), maps.Collect(maps.All(labels))
+	if err := cmp.Or(p.Err, edit(&p)); err != nil {
+		return nil, err
+	}
+	for key, value := range encode(p) {
+		if value != before[key] {
+			edited[key] = value
+		}
+	}
+	return edited, nil
+}
+
+// AddExclusion checks and adds a rule.
+func (p *Policy) AddExclusion(rule string) error {
+	kind, name, _ := strings.Cut(rule, ":")
+	kind, name = strings.ToLower(strings.TrimSpace(kind)), strings.TrimSpace(name)
+	switch {
+	case name == "" || !slices.Contains([]string{"service", "stack", "mount", "files", "image", "container"}, kind):
+		return fmt.Errorf("%q is not an exclusion: use service:NAME, stack:NAME, mount:VOLUME, mount:/PATH, files:PATTERN, image:NAME or container:NAME", rule)
+	case kind == "files":
+		if err := checkPattern(name); err != nil {
+			return err
+		}
+	case kind == "mount":
+		name = path.Clean(name)
+	}
+	p.Exclude = withRule(p.Exclude, kind+":"+name)
+	return nil
+}
+
+// AddInclusion checks and adds a volume or a path.
+func (p *Policy) AddInclusion(name string) error {
+	switch name = path.Clean(strings.TrimSpace(name)); {
+	case IsHostPath(name):
+		return fmt.Errorf("%s belongs to the host's system: name a directory with data", name)
+	case strings.Contains(name, "{{") || !path.IsAbs(name) && !regexp.MustCompile(`^\w[\w.-]+$`).MatchString(name):
+		return fmt.Errorf("%q is neither the name of a volume nor an absolute path", name)
+	}
+	p.Include = withRule(p.Include, name)
+	return nil
+}
+
+// AddSetting checks a rule, and adds it in place of an earlier one for the same label. Errors quote no value.
+func (p *Policy) AddSetting(rule string) error {
+	key, value, _ := strings.Cut(rule, "=")
+	service, name, found := strings.Cut(strings.TrimSpace(key), ":")
+	if !found || service == "" {
+		return errors.New("a setting has the form SERVICE:NAME=VALUE, such as db:pause.max=30s")
+	}
+	name = strings.TrimPrefix(name, BackupLabel+".")
+	if service == AnyService && BackupLabel+"."+name != MaxPauseLabel {
+		return fmt.Errorf("only pause.max can be set for %s", AnyService)
+	}
+	if err := new(BackupPolicy).set(BackupLabel+"."+name, strings.TrimSpace(value)); err != nil {
+		return fmt.Errorf("setting %s: %w", key, err)
+	}
+	p.RemoveRule(service + ":" + name)
+	p.Set = withRule(p.Set, service+":"+name+"="+value)
+	return nil
+}
+
+// AnyService stands for all services in Policy.Set.
+const AnyService = "*"
+
+// RemoveRule removes an exclusion, an inclusion or a setting, and reports whether there was one. A setting needs no value.
+func (p *Policy) RemoveRule(rule string) (found bool) {
+	for _, list := range []*[]string{&p.Exclude, &p.Include, &p.Set} {
+		before := len(*list)
+		*list = slices.DeleteFunc(slices.Clone(*list), func(old string) bool {
+			return old == rule || old == path.Clean(rule) || list == &p.Set && strings.HasPrefix(old, rule+"=")
+		})
+		found = found || len(*list) < before
+	}
+	return found
+}
+
+func withRule(rules []string, rule string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(rules), rule))))
+}
+
+func (p Policy) excluded(kind string) (names []string) {
+	for _, rule := range p.Exclude {
+		if name, ok := strings.CutPrefix(rule, kind+":"); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Excludes reports whether the policy has the rule KIND:NAME.
+func (p Policy) Excludes(kind, name string) bool { return slices.Contains(p.excluded(kind), name) }
+
+// ExcludesData reports whether a rule names the data or a directory above it, or whether it is part of the host.
+func (p Policy) ExcludesData(d Data) bool {
+	return d.Kind == Bind && IsHostPath(d.Source) || slices.ContainsFunc(p.excluded("mount"), func(name string) bool {
+		return strings.HasPrefix(path.Clean(d.Source)+"/", name+"/")
+	})
+}
+
+// ExcludesImage takes a reference. The rule may lack its tag and its digest.
+func (p Policy) ExcludesImage(image string) bool {
+	return p.Volumes == ExternalData || slices.ContainsFunc(p.excluded("image"), func(name string) bool {
+		return image == name || strings.HasPrefix(image, name+":") || strings.HasPrefix(image, name+"@")
+	})
+}
+
+// settings returns the labels that the policy sets for a service.
+func (p Policy) settings(service string) map[string]string {
+	labels := map[string]string{}
+	for _, rule := range p.Set {
+		if setting, ok := strings.CutPrefix(rule, service+":"); ok {
+			name, value, _ := strings.Cut(setting, "=")
+			labels[BackupLabel+"."+name] = value
+		}
+	}
+	return labels
+}
+
+// apply gives a service the labels that the policy stands for, and evaluates them.
+func (p Policy) apply(s Service) DataService {
+	own, labels := s.BackupLabels(), p.settings(s.Name)
+	d := DataService{ByPolicy: len(own) == 0}
+	isExcluded := func(m Mount) bool { return p.ExcludesData(Data{m.Type, m.Source}) }
+	switch stack := s.Labels[StackLabel]; {
+	case s.OptsOut():
+		d.Exclusion = "it has the label " + BackupLabel + "=false"
+	case !d.ByPolicy:
+	case p.Excludes("service", s.Name):
+		d.Exclusion = "the policy excludes the service"
+	case p.Excludes("stack", stack):
+		d.Exclusion = "the policy excludes the stack " + stack
+	case len(s.LocalData()) == 0:
+	case !slices.ContainsFunc(s.Mounts, func(m Mount) bool { return m.isLocalData() && !isExcluded(m) }):
+		d.Exclusion = "its mounts are excluded by the policy, or belong to the host"
+	case p.Volumes == AllData && !s.Job:
+		labels[BackupLabel] = "true"
+	}
+	if d.Exclusion != "" {
+		labels[BackupLabel] = "false"
+	} else if len(s.LocalData()) == 0 { // a setting for its drill, or one that was made in advance
+		clear(labels)
+	}
+	maps.Copy(labels, own)
+	d.Service = s.WithBackupLabels(labels)
+	d.Policy, d.Err = d.BackupPolicy()
+	if d.Err = cmp.Or(d.Err, d.ignoredLabels()); d.Policy == nil {
+		if p.Volumes == ExternalData {
+			d.Exclusion = cmp.Or(d.Exclusion, "its data is backed up in another way")
+		}
+		return d
+	}
+	if d.ByPolicy {
+		d.Policy.mounts = slices.DeleteFunc(d.Policy.mounts, isExcluded)
+	}
+	if _, isSet := labels[ExcludeLabel]; !isSet {
+		d.Policy.ExcludeFiles = p.excluded("files")
+	}
+	if _, isSet := labels[MaxPauseLabel]; !isSet {
+		d.Policy.ShortPause = p.ShortPause()
+	}
+	return d
+}
+
+// ShortPause returns the limit of a pause for the services that have none of their own.
+func (p Policy) ShortPause() time.Duration {
+	var all BackupPolicy
+	_ = all.set(MaxPauseLabel, strings.TrimSpace(p.settings(AnyService)[MaxPauseLabel])) // it stays 0 without a setting
+	return cmp.Or(all.ShortPause, DefaultShortPause)
+}
+
+// ReservedPrefix begins the names under which the backups have included data and images. Docker allows no such name
+// for a service.
+const ReservedPrefix = "_"
+
+// IsIncluded reports whether the service stands for data in Policy.Include. It has no tasks, and is not in the swarm.
+func (s Service) IsIncluded() bool { return strings.HasPrefix(s.Name, ReservedPrefix) }
+
+// included returns a service for each entry of Include.
+func (p Policy) included() (all []Service) {
+	for _, source := range p.Include {
+		name := ReservedPrefix + regexp.MustCompile(`[^A-Za-z0-9_-]+`).ReplaceAllString(strings.TrimPrefix(source, "/"), "-")
+		m := Mount{Type: Volume, Source: source, Target: path.Join("/", source)}
+		if path.IsAbs(source) {
+			m.Type = Bind
+		}
+		if i := slices.IndexFunc(all, func(s Service) bool { return s.Name == name }); i >= 0 {
+			all[i].Mounts = append(all[i].Mounts, m)
+			continue
+		}
+		all = append(all, Service{ID: name, Name: name, Global: true, Mounts: []Mount{m}})
+	}
+	return all
+}
+
+func checkPattern(pattern string) error {
+	if _, err := path.Match(pattern, ""); err != nil || strings.Contains(pattern, "**") || strings.Trim(pattern, "/*.") == "" {
+		return fmt.Errorf("%q is not a valid pattern: use a name such as *.log, a path such as cache/thumbnails, or /tmp for the top of a mount", pattern)
+	}
+	return nil
+}
+
+// MatchesFile reports whether a pattern matches a path that is relative to its mount, or a directory above that path. A
+// pattern that begins with a slash matches only at the top of the mount.
+func MatchesFile(patterns []string, name string) bool {
+	for _, pattern := range patterns {
+		parts, length := strings.Split(name, "/"), strings.Count(strings.Trim(pattern, "/"), "/")+1
+		for i := 0; i+length <= len(parts) && (i == 0 || !path.IsAbs(pattern)); i++ {
+			if matches, _ := path.Match(strings.Trim(pattern, "/"), path.Join(parts[i:i+length]...)); matches {
+				return true
+			}
+		}
+	}
+	return false
+}
