@@ -8,8 +8,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // mailbox receives the notifications of one host, on that host's loopback address.
@@ -57,8 +55,7 @@ func (m *mailbox) count(words string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, title := range m.titles {
-		hour := strings.Contains(title, "elections within") || strings.Contains(title, quorum.CodeChurn) // this finding lasts for an hour
-		if strings.Contains(title, words) && !hour && !strings.Contains(title, ": still: ") {
+		if strings.Contains(title, words) && !strings.Contains(title, ": still: ") {
 			n++
 		}
 	}

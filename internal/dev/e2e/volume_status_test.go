@@ -64,10 +64,11 @@ func TestVolumeStatus(t *testing.T) {
 	f.write(deadStore, a.base["m1"]+"stores: [{url: 's3://bucket', endpoint: 'http://127.0.0.1:1', region: test, credentials_file: "+credentials+"}]\n")
 
 	a.startAgent("m1")
-	wantProblems()
-	match(f.on("m1", "services"), `^files .* none$`, "--label-add swarmdr.backup=true files")
+	match(wantProblems("data-unprotected"), "services far and files has no backup", "swarmdr setup --volumes all")
+	match(f.on("m1", "services"), `^files .* none$`, "swarmdr setup --volumes all")
+	f.succeed("m1", "swarmdr volume policy --exclude service:far")
 
-	label("files", "swarmdr.backup=true")
+	label("files", "swarmdr.backup.pause=false")
 	match(wantProblems("data-backup-unscheduled", "no-data-backup files"), "swarmdr setup", "volume files on m1")
 	a.endAgent("m1", syscall.SIGTERM)
 	a.configure(scheduled)
@@ -78,13 +79,13 @@ func TestVolumeStatus(t *testing.T) {
 		}
 	}
 	a.reportOf("m1", "the data backup", func(r health.Report) bool { return len(r.Data.All()) == 2 && !r.Data.Services[0].At.IsZero() })
-	wantProblems()
+	match(wantProblems("live-database files"), "SQLite in volume files")
 	out, _, _ := f.try("m1", "status")
-	match(out, `files: \d+ s ago \(live\), far: none`)
+	match(out, `files: \d+ s ago \(live\), far: excluded`)
 	t.Log(out)
 	for _, source := range [][]string{nil, {"--snapshot", "latest", "-i", f.identity()}} {
 		out = f.on("m1", append([]string{"services"}, source...)...)
-		match(out, `^files .* ago \(live\)$`, `^far .* none$`, "SQLite")
+		match(out, `^files .* ago \(live\)$`, `^far .* excluded$`, "SQLite")
 	}
 	t.Log(out)
 	match(a.get("m1", "/metrics"), `^swarmdr_data_backup_timestamp_seconds.*"files"} 1\.`, `^swarmdr_data_backup_missing_mounts.*"files"} 0`,
@@ -92,13 +93,13 @@ func TestVolumeStatus(t *testing.T) {
 	match(a.get("m1", "/"), `ago \(live\)`, `volume far \(not requested\)`)
 
 	begin := time.Now()
-	match(f.on("m1", "services", "--config", deadStore), `^files .* unknown$`, `^far .* none$`, "127.0.0.1:1|s3://bucket")
+	match(f.on("m1", "services", "--config", deadStore), `^files .* unknown$`, `^far .* excluded$`, "127.0.0.1:1|s3://bucket")
 	if took := time.Since(begin); took > 10*time.Second {
 		t.Errorf("services takes %v with an unreachable store", took)
 	}
 
 	label("far", "swarmdr.backup=maybe")
-	wantProblems("data-backup-labels far")
+	wantProblems("data-backup-labels far", "live-database files")
 	label("far", "swarmdr.backup=true")
 	old := filepath.Join(f.dir, "old-restic")
 	f.check(os.WriteFile(old, []byte("#!/bin/sh\necho restic 0.12.1\n"), 0o700))

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func TestApplication(t *testing.T) {
 	t.Parallel()
 	r := startRack(t, 3)
 	r.addWorker(t)
-	a := startApplication(t, r, 1, 3)
+	a := startApplication(t, r, 1, 3, true)
 
 	flags := a.lose(t, 0, 1, 2, 3)
 	a.wantAllProblemsReported(t, flags)
@@ -43,10 +44,24 @@ func TestApplication(t *testing.T) {
 	a.hosts[3].follow(t, "grep :9000 /etc/swarmdr/config.yaml")
 }
 
+// TestApplicationWithoutLabels protects the application with one command on each host. No new host has any image.
+func TestApplicationWithoutLabels(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	r := startRack(t, 3)
+	r.addWorker(t)
+	a := startApplication(t, r, 1, 3, false)
+	a.hosts[0].follow(t, "! docker service inspect $(docker stack services -q shop) | grep swarmdr", deploy)
+	a.awaitShop(t)
+	a.orderAndBackUp(t)
+	a.recoverWith(t, a.lose(t, 0, 1, 2, 3))
+	a.wantProtected(t)
+}
+
 func TestApplicationOnOneServer(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	a := startApplication(t, startRack(t, 1), 0, 0)
+	a := startApplication(t, startRack(t, 1), 0, 0, true)
 	a.recoverWith(t, a.lose(t, 0))
 	a.wantProtected(t)
 }
@@ -145,19 +160,31 @@ http {
 // application is a swarm that runs applicationStack.
 type application struct {
 	*dataRig
-	orders int
-	page   string // as of the last backup
+	// labelled means that the stack has labels for backups. Otherwise the policy covers it.
+	labelled bool
+	orders   int
+	page     string // as of the last backup
 }
 
-func startApplication(t *testing.T, r *rack, web, db int) *application {
-	a := &application{dataRig: newDataRig(t, r)}
+const deploy = "docker stack deploy --resolve-image never --compose-file shop.yaml shop"
+
+func startApplication(t *testing.T, r *rack, web, db int, labelled bool) *application {
+	a := &application{dataRig: newDataRig(t, r), labelled: labelled}
+	stack := applicationStack
+	if !labelled {
+		stack = regexp.MustCompile(`(?m)^(x-backup:|      labels:).*\n(        .*\n)*`).ReplaceAllString(stack, "")
+		stack = strings.Replace(stack, "image: 127.0.0.1:5000/web", "image: shop-web", 1)
+	}
 	a.db, a.files = db, web
 	first := r.hosts[0]
 	for i := range r.hosts {
 		a.prepare(t, i)
+		if !labelled && (i == 0 || i == db || i == web) {
+			a.importImage(t, r.hosts[i])
+		}
 	}
 	for name, text := range map[string]string{
-		"/root/shop.yaml":                   fmt.Sprintf(applicationStack, r.name(db), r.hosts[web].nodeID(t)),
+		"/root/shop.yaml":                   fmt.Sprintf(stack, r.name(db), r.hosts[web].nodeID(t)),
 		"/root/shop.cgi":                    shopScript,
 		"/root/registry.yaml":               "{version: 0.1, storage: {filesystem: {rootdirectory: /images}}, http: {addr: '127.0.0.1:5000'}}",
 		"/srv/shop/settings":                "settings\n",
@@ -166,17 +193,45 @@ func startApplication(t *testing.T, r *rack, web, db int) *application {
 	} {
 		require.WriteFile(t, first.path(name), text)
 	}
-	first.follow(t, "docker node update --label-add web=true "+r.name(web), "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
+	r.hosts[web].follow(t, "docker create --name build 127.0.0.1/postgres sh && docker cp /etc/hostname build:/built-on && docker commit build shop-web && docker rm build")
+	first.follow(t, "docker node update --label-add web=true "+r.name(web), deploy)
 	r.hosts[web].await(t, "the image is pushed", "docker tag 127.0.0.1/postgres 127.0.0.1:5000/web && docker push -q 127.0.0.1:5000/web")
-	a.setUpFirst(t, " --bind-path /srv/shop")
-	a.setUpOthers(t)
+	if labelled {
+		first.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres --exclude image:127.0.0.1:5000/web")
+		a.setUpFirst(t, " --bind-path /srv/shop")
+		a.setUpOthers(t, "")
+	}
 	r.hosts[db].await(t, "the table exists", inDB+"psql -U postgres -c 'TABLE orders' app")
+	a.awaitShop(t)
+	if !labelled {
+		a.setUpFirst(t, " --volumes all")
+		a.setUpOthers(t, " --volumes all")
+		awaitFirstBackups(t, first, 5)
+	}
+	a.orderAndBackUp(t)
+	return a
+}
+
+func (a *application) awaitShop(t *testing.T) {
 	require.Eventually(t, "the proxy reaches the shop", func() error {
 		_, err := a.get("/shop")
 		return err
 	})
-	a.orderAndBackUp(t)
-	return a
+}
+
+// awaitFirstBackups runs no command that makes one.
+func awaitFirstBackups(t *testing.T, h agentHost, services int) {
+	begin := time.Now()
+	for want := fmt.Sprintf("%d of %[1]d services", services); ; time.Sleep(5 * time.Second) {
+		out, err := h.run("swarmdr", "status")
+		if err == nil && strings.Contains(out, want) {
+			t.Logf("protected %.0f s after the last setup:\n%s", time.Since(begin).Seconds(), out)
+			return
+		}
+		if time.Since(begin) > 6*time.Minute {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
 }
 
 func (h agentHost) nodeID(t *testing.T) string {
@@ -187,7 +242,7 @@ func (h agentHost) nodeID(t *testing.T) string {
 func (a *application) prepare(t *testing.T, i int) {
 	h := a.hosts[i]
 	a.installPrograms(t, h)
-	if i == 0 || i == a.db || i == a.files {
+	if a.labelled && (i == 0 || i == a.db || i == a.files) {
 		a.importImage(t, h)
 	}
 	h.must(t, "sh", "-ec", `useradd --create-home --password '*' admin; mkdir ~admin/.ssh; mv /root/.ssh/authorized_keys ~admin/.ssh; chown -R admin ~admin

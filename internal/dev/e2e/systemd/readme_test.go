@@ -33,6 +33,7 @@ func TestFirstHalfHour(t *testing.T) {
 	said := ""
 	for i, h := range rack.hosts {
 		copyFile(t, filepath.Join(dist, deb), h.path("/root/"+deb))
+		h.installRestic(t)
 		begin, lines := time.Now(), commandLines(codeBlocks(readme, "sh")[min(i, 1)])
 		said += h.follow(t, lines...)
 		t.Logf("m%d: %d commands in %.1f s", i+1, len(lines), time.Since(begin).Seconds())

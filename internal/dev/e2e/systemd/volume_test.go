@@ -141,8 +141,9 @@ func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
 	first := r.hosts[0]
 	require.WriteFile(t, first.path("/root/shop.yaml"), fmt.Sprintf(shopStack, r.name(db), r.name(files)))
 	first.follow(t, "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
+	first.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres")
 	s.setUpFirst(t, "")
-	s.setUpOthers(t)
+	s.setUpOthers(t, "")
 	s.startWrites(t)
 	return s
 }
@@ -157,11 +158,15 @@ func (s *dataRig) install(t *testing.T) {
 	}
 }
 
-func (s *dataRig) installPrograms(t *testing.T, h agentHost) {
+func (h agentHost) installRestic(t *testing.T) {
 	restic, err := exec.LookPath("restic")
 	require.NoError(t, err)
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
 	copyFile(t, restic, h.path("/usr/bin/restic"))
+}
+
+func (s *dataRig) installPrograms(t *testing.T, h agentHost) {
+	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	h.installRestic(t)
 	h.must(t, "systemctl", "start", "ssh")
 }
 
@@ -187,13 +192,13 @@ func (s *dataRig) setUp(t *testing.T, h agentHost, flags string) {
 	h.follow(t, "swarmdr setup --store s3://"+s.bucket+"/prod --endpoint "+s.endpoint+" --credentials-file s3-credentials"+flags)
 }
 
-func (s *dataRig) setUpOthers(t *testing.T) {
+func (s *dataRig) setUpOthers(t *testing.T, workerFlags string) {
 	for _, h := range s.hosts[1:s.managers] {
 		h.follow(t, "swarmdr setup")
 	}
 	for _, h := range s.hosts[s.managers:] {
 		// The server has only one account, so the port shows whose settings a host has.
-		s.setUp(t, h, " --endpoint "+s.forwardAt(t, s.server.Endpoint, "9001"))
+		s.setUp(t, h, " --endpoint "+s.forwardAt(t, s.server.Endpoint, "9001")+workerFlags)
 	}
 }
 

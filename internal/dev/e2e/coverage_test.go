@@ -1,0 +1,147 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// TestImages has a subtest for each of Docker's image stores.
+func TestImages(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
+		v := newVolumeRig(t, c.lab(1, 0))
+		v.configure("")
+		v.importShellImage()
+		const build = `docker rm -f build; docker create --name build swarmdr/shell:1 sh && echo %s >%s/version && docker cp %[2]s/version build:/ && docker commit build app:latest && docker rm build`
+		v.succeed("m1", fmt.Sprintf(build, "running", v.dir))
+		for _, name := range []string{"api", "web"} {
+			v.succeed("m1", "docker service create --no-resolve-image --restart-max-attempts 1 --stop-signal KILL --name "+name+" app:latest sleep infinity")
+		}
+		v.succeed("m1", fmt.Sprintf(build, "not deployed", v.dir))
+		if !strings.Contains(v.setUpAll(), "web: app:latest") {
+			t.Error("setup does not show the image")
+		}
+		for _, want := range []int{1, 0} {
+			if _, progress, code := v.try("m1", "volume", "backup"); code != 0 || strings.Count(progress, "saving the image\n") != want {
+				t.Errorf("exit %d, want %d copies of the image:\n%s", code, want, progress)
+			}
+		}
+		v.must("drill", "--volumes", "--identity", v.identity())
+
+		v.succeed("m1", "docker service scale api=0 web=0")
+		v.waitFor("the images to be removed", func() bool {
+			out, _ := v.shell("m1", "docker container prune -f >/dev/null; docker image prune -af >/dev/null; docker images -aq")
+			return out == ""
+		})
+		v.succeed("m1", "docker service scale --detach web=1")
+		v.must(v.restoreArgs("web")...)
+		if got := v.awaitInTask("web", "cat /version"); got != "running\n" {
+			t.Errorf("the service has the image %q", got)
+		}
+		if _, progress, code := v.try("m1", "volume", "backup"); code != 0 || strings.Contains(progress, "saving") {
+			t.Errorf("exit %d, and the loaded image must count as the same:\n%s", code, progress)
+		}
+	})
+}
+
+// TestOneListOfFindings compares status, the page and the metrics before and after one setting.
+func TestOneListOfFindings(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := newVolumeRig(t, lab.Options{Managers: 1})
+	a := v.agents()
+	a.configure("  - {name: hot, cron: '0 0 1 1 *', run: [backup, --mode, hot]}\n")
+	v.succeed("m1", "docker service create --no-resolve-image --name db --mount src=rows,dst=/data "+lab.TaskImage)
+	v.write(v.volumeDir("m1", "rows")+"/app.sqlite", "rows")
+	v.must("setup", "--no-agent", "--new-kit", v.dir+"/kit.txt")
+	_, _, before := v.try("m1", "quorum")
+	a.startAgent("m1")
+
+	wantFindings := func(name string, answer string, codes ...string) {
+		t.Helper()
+		var s status.Summary
+		isOwn := regexp.MustCompile("data|image|engine|held|outside").MatchString
+		own := func(all []quorum.Finding) (found []string) {
+			for _, f := range all {
+				if isOwn(f.Code) {
+					found = append(found, f.Code)
+				}
+			}
+			return found
+		}
+		a.reportOf("m1", fmt.Sprint("the findings ", codes), func(r health.Report) bool { return r.Data != nil && slices.Equal(own(r.Problems()), codes) })
+		out, _, _ := v.try("m1", "status", "-o", "json")
+		v.decode(out, &s)
+		page, metrics := a.get("m1", "/"), a.get("m1", "/metrics")
+		if !slices.Equal(own(s.Problems), codes) || !strings.Contains(page, answer) {
+			t.Errorf("status has %v, want %v and %q on the page", s.Problems, codes, answer)
+		}
+		for _, f := range s.Problems {
+			series := fmt.Sprintf("swarmdr_finding{code=%q,severity=%q,subject=%q} 1", f.Code, f.Status, f.Subject)
+			if isOwn(f.Code) && (!strings.Contains(page, "<code>"+f.Code+"</code>") || !strings.Contains(metrics, series)) {
+				t.Errorf("the page or the metrics lack %s", series)
+			}
+		}
+		text, _, _ := v.try("m1", "status")
+		t.Log(text)
+		if dir := os.Getenv("SWARMDR_PAGES"); dir != "" { // for a person to look at
+			v.write(dir+"/"+name+".html", page)
+		}
+	}
+	wantFindings("before", "Not protected: db.", quorum.CodeUnprotected, quorum.CodeNoImageBackup)
+	if _, _, code := v.try("m1", "quorum"); code != before {
+		t.Errorf("quorum exits with %d, and with %d without the agent's findings", code, before)
+	}
+
+	v.must("setup", "--no-agent", "--volumes", "all")
+	a.endAll()
+	a.startAgent("m1")
+	begin := time.Now()
+	wantFindings("after", "Protected: 1 of 1 service.")
+	t.Logf("the agent made the first backups within %.0f s", time.Since(begin).Seconds())
+
+	v.check(v.lab.Kill("m1"))
+	a.reportOf("m1", "the cause", func(r health.Report) bool {
+		return slices.ContainsFunc(r.Problems(), func(f quorum.Finding) bool { return f.Code == quorum.CodeCause })
+	})
+	if !strings.Contains(a.get("m1", "/metrics"), `code="engine-fault"`) || !strings.Contains(a.get("m1", "/"), "<code>engine-fault</code>") {
+		t.Error("the page or the metrics lack the cause")
+	}
+}
+
+// TestEachManagerCutOff isolates one manager after the other. Nothing restarts.
+func TestEachManagerCutOff(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3})
+	a := f.agents()
+	a.configure(onDemand)
+	var mailboxes []*mailbox
+	for _, name := range f.managers() {
+		mailboxes = append(mailboxes, f.notified(name, "quorum"))
+	}
+	a.startAgent(f.managers()...)
+	for _, name := range f.managers() {
+		f.check(f.lab.Partition(name))
+		time.Sleep(80 * time.Second)
+		f.check(f.lab.Heal())
+		f.wantAllUp()
+	}
+	for i, name := range f.managers() {
+		f.waitFor("each alarm of "+name+" has its all-clear", func() bool { return mailboxes[i].open() == 0 })
+		r := a.report(name)
+		t.Logf("%s: %+v\n%s", name, r.Quorum.Rates, mailboxes[i])
+		if mailboxes[i].alarms() == 0 || r.Quorum.Status == "critical" || strings.Contains(fmt.Sprint(r.Problems()), "restarted") {
+			t.Errorf("%s is %s: %v", name, r.Quorum.Status, r.Problems())
+		}
+	}
+}
