@@ -1,8 +1,10 @@
 package lab
 
+import "github.com/swarmdr/swarmdr/internal/docker/sandbox"
+
 // For the tests in package lab_test.
 
-func (l *Lab) Cgroups() ([]string, error) { return l.cgroups() }
+func (l *Lab) Cgroups() ([]string, error) { return sandbox.Cgroups(l.cgroupPrefix()) }
 
 func (l *Lab) CgroupPrefix() string { return l.cgroupPrefix() }
 

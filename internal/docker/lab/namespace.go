@@ -4,33 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
-)
 
-// onThread runs f on its own thread. The thread ends afterwards, and with it the
-// namespaces that f entered. It never uses the main thread, which cannot end and
-// which /proc/self describes.
-func onThread(f func() error) error {
-	done := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread()
-		if unix.Gettid() != unix.Getpid() {
-			done <- f() // never unlocked: the thread ends with the goroutine
-			return
-		}
-		done <- onThread(f)
-		runtime.UnlockOSThread()
-	}()
-	return <-done
-}
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+)
 
 // InNetwork runs f in the network namespace at path. Sockets that f opens stay there;
 // goroutines that it starts do not. The error has fs.ErrNotExist if path is gone.
 func InNetwork(path string, f func() error) error {
-	return onThread(func() error {
+	return sandbox.OnThread(func() error {
 		if err := setns(path, unix.CLONE_NEWNET); err != nil {
 			return err
 		}
@@ -41,7 +25,7 @@ func InNetwork(path string, f func() error) error {
 // inNamespaces runs f with the node's network and host name. A process that f
 // starts stays there.
 func (n *Node) inNamespaces(f func() error) error {
-	return onThread(func() error {
+	return sandbox.OnThread(func() error {
 		if err := setns(n.NetNS(), unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("enter %s: %w", n.Name, err)
 		}
@@ -82,7 +66,7 @@ func openNamespace(path string) (*os.File, error) {
 // makeNetNS creates a network namespace that exists as long as it is mounted on
 // path.
 func makeNetNS(path string) error {
-	return onThread(func() error {
+	return sandbox.OnThread(func() error {
 		ns, err := netns.New()
 		if err != nil {
 			return fmt.Errorf("create network namespace: %w", err)
@@ -93,7 +77,7 @@ func makeNetNS(path string) error {
 
 // makeUTS does the same for a UTS namespace with that host name.
 func makeUTS(path, hostname string) error {
-	return onThread(func() error {
+	return sandbox.OnThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWUTS); err != nil {
 			return fmt.Errorf("create UTS namespace: %w", err)
 		}

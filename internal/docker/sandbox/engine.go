@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ type Engine struct {
 	Dir string
 	// Version is the version that dockerd reports, such as "20.10.24+dfsg1".
 	Version string
+	// Driver is a classic storage driver. If it is empty, each container gets a full copy of its image.
+	Driver string
 }
 
 func (e Engine) path(name string) string { return filepath.Join(e.Dir, name) }
@@ -98,10 +101,13 @@ func (e Engine) DockerdArgs() []string {
 		"--iptables=false",
 	}
 	_, err := os.Stat(filepath.Join(e.DataRoot(), "image", "vfs"))
-	if major(e.Version) >= 29 && err != nil { // a new installation uses containerd's image store; native is its vfs
+	switch {
+	case major(e.Version) < 29 || err == nil:
+		args = append(args, "--storage-driver", cmp.Or(e.Driver, "vfs"))
+	case e.Driver != "":
+		args = append(args, "--feature", "containerd-snapshotter=false", "--storage-driver", e.Driver)
+	default: // a new installation uses containerd's image store; native is its vfs
 		args = append(args, "--feature", "containerd-snapshotter=true", "--storage-driver", "native")
-	} else {
-		args = append(args, "--storage-driver", "vfs")
 	}
 	if !e.configuresDataRoot() {
 		args = append(args, "--data-root", e.DataRoot())
