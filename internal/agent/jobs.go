@@ -30,11 +30,14 @@ const (
 // time. Commands of the group "manager" stop dockerd or lock this manager, and the other commands may
 // take hours.
 func concurrencyGroup(run []string) string {
+	startsServices := func(flag string) bool {
+		return strings.HasPrefix(flag, "--service") || strings.HasPrefix(flag, "--stack")
+	}
+	if run[0] == "volume" || slices.ContainsFunc(run, startsServices) {
+		return "volumes"
+	}
 	if slices.Contains([]string{"backup", "drill"}, run[0]) {
 		return "manager"
-	}
-	if run[0] == "volume" {
-		return "volumes"
 	}
 	return "store"
 }

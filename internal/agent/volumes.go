@@ -103,10 +103,13 @@ func (a *Agent) backUpPending(ctx context.Context) error {
 		s, begin := config.Schedule{Name: "first backups", Run: append([]string{"volume", "backup"}, r.Data.Pending...)}, time.Now()
 		result := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
 		last = time.Now()
+		a.recordJob(s, begin, result)
 		if result.exit != 0 { // the error may have left no note in the swarm, and must not repeat at once
 			last = last.Add(time.Minute)
+			return false, nil
 		}
-		a.recordJob(s, begin, result)
+		s, begin = config.Schedule{Name: "first backups", Run: []string{"backup", "--mode", "hot"}}, time.Now()
+		a.recordJob(s, begin, a.program.run(ctx, maxKeptOutput, nil, s.Run...)) // no snapshot may have the new services yet
 		return false, nil
 	})
 }

@@ -24,6 +24,9 @@ type drillOptions struct {
 	wait     time.Duration
 	volumes  bool
 	scratch  string
+	services bool
+	logs     bool
+	start    drill.ServiceOptions
 	inUnit   bool
 	streams  string
 }
@@ -39,8 +42,17 @@ result. The command prints its verdict and a summary. Add --verbose for the dura
 of each phase and the counts for each kind of object. Report files contain everything.
 
 The drill runs its own dockerd in a network namespace with only a loopback, and
-keeps all files in private memory. It has no contact with the swarm and starts no
-task. It leaves nothing behind, even if it is killed.
+keeps all files in private memory. It has no contact with the swarm. It leaves no
+process and no file behind, even if it is killed.
+
+With --services, it restores the data as a recovery does, and starts each service that
+has data, with its secrets and configs. The other services of its stack run too. A service
+passes if its dump loads, its health check passes, it keeps running for 10 s, and the
+command in its label swarmdr.drill.check succeeds. The tasks reach only each other, and
+their mounts lead into scratch space. A service that needs the Docker socket, a system
+path, a remote volume or added privileges is reported as not tested. Images come from the
+backups or from this host's Docker. The tasks get a third of the available memory, and
+their files get another third, or four fifths of the free space in --scratch.
 
 With --volumes, the drill also restores the backups of data and images, and verifies every
 file. It fails if a requested backup is missing, or if the swarm has data and no backup at
@@ -90,7 +102,7 @@ Exit codes:
   2    bad usage or bad configuration
   3    refused: no manager could be recovered from this snapshot, or the sandbox was not isolated
   4    unlock key or identity missing or wrong
-  5    the snapshot is damaged or not trusted, or some objects were not restored
+  5    the snapshot is damaged or not trusted, objects were not restored, or a service failed
   6    the store cannot be read
   130  interrupted
 `
@@ -104,7 +116,13 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `FILE`, which ends in .json, .xml or .txt, and its signature to FILE.sig (repeatable)")
 	durationVar(f, &o.wait, "wait", o.wait, "how long to wait for one manager")
 	f.BoolVar(&o.volumes, "volumes", false, "also restore the newest backup of each service's data, and verify it")
-	f.StringVar(&o.scratch, "scratch", "", "`DIRECTORY` for the files that --volumes restores (default: private memory)")
+	f.StringVar(&o.scratch, "scratch", "", "`DIRECTORY` for the files that --volumes and --services restore (default: private memory)")
+	f.BoolVar(&o.services, "services", false, "also start the services that have data, on their restored data")
+	f.StringArrayVar(&o.start.Names, "service", nil, "like --services, for the service `NAME` (repeatable)")
+	f.StringArrayVar(&o.start.Stacks, "stack", nil, "like --services, for the stack `NAME` (repeatable)")
+	f.BoolVar(&o.start.Pull, "pull", false, "pull missing images into this host's Docker, where they stay")
+	f.BoolVar(&o.logs, "logs", false, "print the last output of each service that fails, which may contain secrets")
+	durationVar(f, &o.start.Timeout, "start-timeout", 3*time.Minute, "how long a service may take to start and to pass its checks")
 	f.BoolVar(&o.inUnit, "in-unit", false, "the drill already runs in its own unit")
 	f.StringVar(&o.streams, "streams-from", "", "with --in-unit: receive the standard streams from this `SOCKET`")
 	must(errors.Join(f.MarkHidden("in-unit"), f.MarkHidden("streams-from")))
@@ -116,8 +134,12 @@ func (o *drillOptions) Validate() error {
 			return usagef("--report %s: the name must end in .json, .xml or .txt", file)
 		}
 	}
-	if o.scratch != "" && !o.volumes {
-		return usagef("--scratch needs --volumes")
+	o.services = o.services || len(o.start.Names)+len(o.start.Stacks) > 0
+	switch {
+	case o.scratch != "" && !o.volumes && !o.services:
+		return usagef("--scratch needs --volumes or --services")
+	case (o.start.Pull || o.logs) && !o.services:
+		return usagef("--pull and --logs need --services")
 	}
 	return o.outputOptions.Validate()
 }
@@ -142,9 +164,16 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	if err != nil {
 		return err
 	}
+	var services *drill.ServiceOptions
+	if o.services {
+		services, o.start.Scratch = &o.start, o.scratch
+	}
+	if o.logs {
+		o.start.Logs = s.Err
+	}
 	r, failed := drill.FromStore(c.Context(), h, drill.Request{
 		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at.PointInTime}, Keys: o.kit(s),
-		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Volumes: o.volumes, Scratch: o.scratch, Progress: s.Progress(),
+		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Volumes: o.volumes, Scratch: o.scratch, Services: services, Progress: s.Progress(),
 	})
 	if r == nil {
 		return failed

@@ -315,6 +315,8 @@ func volumeHints() []hintEntry {
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
 		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups. `swarmdr volume restore --from NODE` uses the backups of another node"},
+		{volume.ErrNoMatch, exitFailed, "`swarmdr volume ls SERVICE` lists the files, and --at chooses an older backup"},
+		{volume.ErrExists, exitRefused, "name another directory with --target"},
 		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
 		{volume.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
@@ -328,6 +330,8 @@ func volumeHints() []hintEntry {
 func drillHints() []hintEntry {
 	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
+		{drill.ErrServices, exitDamaged, "the report has the reason for each service. Add --logs to see what they have printed"},
+		{drill.ErrNotTested, exitFailed, "the report has the reason for each service"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
 		{drill.ErrNotAllowed, exitFailed, "run the drill as root. In a container or sandbox it needs CAP_SYS_ADMIN"},

@@ -89,6 +89,7 @@ func uses(p *canarySwarm) map[string][]use {
 		"recover undelete":   {{args: "--stack shop SOURCE KEY", code: -1}, {args: "--all-missing SOURCE KEY", code: -1}},
 		"volume backup":      {{args: "", code: -1}},
 		"volume list":        {{args: "--kit " + p.kit}},
+		"volume ls":          {{args: "shop_web --kit " + p.kit, code: -1}},
 		"volume remove":      {{args: "", code: -1}},
 		"volume restore":     {{args: "shop_web --kit " + p.kit, code: -1}, {args: "shop_web -i " + p.identity, code: -1}},
 		"runbook":            {{args: ""}, {args: "quorum-lost KEY", code: -1}},
@@ -108,7 +109,7 @@ func stateUses() []use {
 // do not exit: TestAgent and TestShipCommand check their output.
 func readNothing() []string {
 	return []string{
-		"version", "agent", "ship", "agent run", "autopilot", "autopilot pause", "autopilot resume", "drill verify", "services release", "notify test", "config check", "config reference", "config show", "lab up", "lab down", "lab ls", "lab exec", "lab kill", "lab stop", "lab start", "lab partition", "lab heal",
+		"version", "agent", "ship", "agent run", "autopilot", "autopilot pause", "autopilot resume", "drill verify", "services release", "volume policy", "notify test", "config check", "config reference", "config show", "lab up", "lab down", "lab ls", "lab exec", "lab kill", "lab stop", "lab start", "lab partition", "lab heal",
 	}
 }
 

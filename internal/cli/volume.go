@@ -22,7 +22,8 @@ import (
 
 func newVolumeCommand(s *terminal.Streams) *cobra.Command {
 	return group("volume", "Back up and restore the data of services",
-		newVolumePolicyCommand(s), newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
+		newVolumePolicyCommand(s), newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeLsCommand(s),
+		newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
 }
 
 // volumeProgress prints steps on stderr, also in a log, because a transfer may take hours.

@@ -32,6 +32,7 @@ The labels of a service override it. "swarmdr setup --volumes" turns it on or of
 
 --set stands for a label that you cannot keep on the service: db:pause.max=30s is the label
 swarmdr.backup.pause.max=30s on the service db. *:pause.max=10s applies to all services.
+db:check=COMMAND and db:drill=false stand for swarmdr.drill.check and swarmdr.drill.
 ` + exitHelp,
 		Example: `  swarmdr volume policy --exclude stack:monitoring --exclude 'files:*.log'
   swarmdr volume policy`,

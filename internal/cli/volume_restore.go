@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,18 +22,17 @@ const workerUsage = "`NAME=URL` of a new host that replaces the lost worker NAME
 type volumeRestoreOptions struct {
 	hostOptions
 	outputOptions
-	identityOptions
+	backupChoice
 	managerOptions
-	restore volume.RestoreOptions
-	at      timeValue
-	workers []string
+	workers, include []string
+	target           string
 }
 
 func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
 	o := volumeRestoreOptions{}
 	c := &cobra.Command{
 		Use:   "restore SERVICE",
-		Short: "Restore the data of a service, and start the service",
+		Short: "Restore the data of a service, or some of its files",
 		Long: `Restore the newest good backup of a service on each node that lacks its data. If no
 node lacks it, restore it on each node that runs the service. Run it on a manager, with
 the kit or an identity. The service is held during the restore, and then released.
@@ -50,13 +50,24 @@ If a worker is lost, do not join its replacement by hand: a service could start 
 on an empty volume. Name the new host with --worker. swarmdr holds the old node's
 services, joins the host, gives it the old node's labels, and removes the old node.
 
+With --target, it writes the files into a directory on this machine, and needs no swarm.
+They get the paths that "swarmdr volume ls" shows, and --include chooses among them. It
+overwrites nothing, and leaves out devices and links that lead outside the directory.
+
+--into-service and --into-volume restore beside the original. The mounts of the other
+service are matched by their paths in the container. With the kit of another swarm, the
+command restores that swarm's backup into this one.
+
 ` + timeHelp + `
 ` + exitHelp + `  8    the data is restored, but the service does not run or is still held
 `,
 		Example: `  swarmdr volume restore db --kit /root/swarmdr-kit.txt`,
 		Args:    cobra.ExactArgs(1),
 	}
-	c.RunE = o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, args []string) error {
+	c.RunE = o.hostRun(s, func() error { return o.validate(c) }, func(ctx context.Context, h *host.Host, args []string) error {
+		if o.target != "" {
+			return o.extract(ctx, s, h, args[0])
+		}
 		steps, err := o.run(ctx, s, h, args[0])
 		if unconfirmed, ok := errors.AsType[volume.UnconfirmedError](err); ok {
 			flags := repeatFlags(c, c)
@@ -77,22 +88,44 @@ services, joins the host, gives it the old node's labels, and removes the old no
 		return err
 	})
 	o.hostOptions.AddFlags(c, withEngine|withStores|withKit)
-	addFlags(c, &o.outputOptions, &o.identityOptions, &o.managerOptions)
+	addFlags(c, &o.outputOptions, &o.backupChoice, &o.managerOptions)
 	f := c.Flags()
-	f.Var(&o.at, "at", "use the newest backup that had finished by this `TIME`")
-	f.StringVar(&o.restore.From, "from", "", "use the backups of this `NODE`, a host name or ID")
+	f.StringVar(&o.target, "target", "", "write the files into this `DIRECTORY`, and change no service")
+	f.StringArrayVar(&o.include, "include", nil, "with --target: only this file, directory or `PATTERN`, as for \"volume ls\" (repeatable)")
+	f.StringVar(&o.restore.IntoService, "into-service", "", "restore into the service `NAME`, and leave the original alone")
+	f.StringVar(&o.restore.IntoVolume, "into-volume", "", "restore into the volume `NAME`, and leave the original alone")
+	f.StringVar(&o.restore.Mount, "mount", "", "with --into-volume: the `PATH` in the container, if the backup has several mounts")
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
-	f.BoolVar(&o.restore.Suspect, "suspect", false, "use the newest backup even if it is suspect")
-	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 	f.StringVar(&o.restore.Token, "confirm", "", "`TOKEN` that the command has printed")
 	durationVar(f, &o.restore.Wait, "wait", 5*time.Minute, "how long to wait for a task to stop or to start")
 	return c
 }
 
+// validate refuses an empty destination, with which a script would restore over the original.
+func (o *volumeRestoreOptions) validate(c *cobra.Command) error {
+	f := c.Flags()
+	for _, name := range []string{"target", "into-service", "into-volume"} {
+		if f.Changed(name) && f.Lookup(name).Value.String() == "" {
+			return usagef("--%s needs a name", name)
+		}
+	}
+	switch {
+	case len(o.include) > 0 && o.target == "":
+		return usagef("--include needs --target, because a service is restored as a whole")
+	case o.restore.Mount != "" && o.restore.IntoVolume == "":
+		return usagef("--mount needs --into-volume")
+	case o.restore.IntoService != "" && o.restore.IntoVolume != "":
+		return usagef("--into-service and --into-volume exclude each other")
+	case o.target != "" && slices.ContainsFunc([]string{"into-service", "into-volume", "on", "worker", "keep-old"}, f.Changed):
+		return usagef("--target only writes files, so it excludes --into-service, --into-volume, --on, --worker and --keep-old")
+	}
+	return o.outputOptions.Validate()
+}
+
 func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, service string) (_ []*volume.Step, err error) {
-	o.restore.Identities, o.restore.At, o.restore.Progress = o.Identities, o.at.Time, volumeProgress(s)
+	o.restore.Progress = volumeProgress(s)
 	if o.restore.Hosts, err = o.Connect(); err != nil {
 		return nil, err
 	}
@@ -101,7 +134,7 @@ func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *
 		return nil, err
 	}
 	defer host.CloseManagers(o.restore.Workers)
-	return volume.Restore(ctx, h, service, o.restore)
+	return volume.Restore(ctx, h, service, o.options())
 }
 
 func describeReplacement(name, url string) string {

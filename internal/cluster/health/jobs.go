@@ -1,11 +1,13 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Ages returns the newest good backup and drill, with the intervals of their schedules.
@@ -42,18 +44,56 @@ func (r *Report) shortestInterval(command string) (every time.Duration) {
 }
 
 // LastDrill returns the latest drill, or nil. If that drill failed, its LastGood is the latest
-// successful drill in any of the arguments.
+// successful drill in any of the arguments. Its Services come from all of them.
 func LastDrill(drills ...*Drill) *Drill {
 	var last, good *Drill
+	var services []ServiceDrill
 	for _, d := range drills {
 		last, good = later(last, d), later(good, d.Good())
+		services = mergeServices(services, cmp.Or(d, &Drill{}).Services)
 	}
-	if last == nil || last.OK {
-		return last
+	if last == nil {
+		return nil
 	}
-	failed := *last
-	failed.LastGood = good
-	return &failed
+	merged := *last
+	merged.Services = services
+	if !last.OK {
+		merged.LastGood = good
+	}
+	return &merged
+}
+
+func mergeServices(all, more []ServiceDrill) []ServiceDrill {
+	for _, s := range more {
+		i, found := slices.BinarySearchFunc(all, s.Service, func(s ServiceDrill, name string) int { return cmp.Compare(s.Service, name) })
+		if !found {
+			all = slices.Insert(all, i, s)
+		}
+		if s.At.After(all[i].At) {
+			all[i].Result, all[i].At = s.Result, s.At
+		}
+		if s.PassedAt.After(all[i].PassedAt) {
+			all[i].PassedAt = s.PassedAt
+		}
+	}
+	return all
+}
+
+// ServiceDrills returns Drill.Services without the services that are known to be removed.
+func (r *Report) ServiceDrills() []ServiceDrill {
+	return slices.DeleteFunc(slices.Clone(cmp.Or(r.Drill, &Drill{}).Services), func(s ServiceDrill) bool {
+		return r.Data != nil && !slices.ContainsFunc(r.Data.Protection, func(p Protection) bool { return p.Service == s.Service })
+	})
+}
+
+// Describe returns words such as "passed 3 days ago".
+func (s ServiceDrill) Describe(now time.Time) string {
+	ago := func(t time.Time) string { return units.DescribeAge(now.Sub(t)) + " ago" }
+	text := map[string]string{Passed: "passed " + ago(s.At), Failed: "failed " + ago(s.At), NotTested: "left out"}[s.Result]
+	if s.Result != Passed && !s.PassedAt.IsZero() {
+		text += " (last passed " + ago(s.PassedAt) + ")"
+	}
+	return text
 }
 
 // Good returns d if it succeeded, otherwise the last good drill before it, or nil.

@@ -40,7 +40,14 @@ func (r *Report) Problems() []quorum.Finding {
 			add(quorum.StatusWarning, quorum.CodeSnapshotBad, name, "the newest snapshot of %s is bad. %s has failed its verification", name, s.Name)
 		}
 	}
-	if d := r.Drill; d != nil && !d.OK {
+	isExplained := false
+	for _, s := range r.ServiceDrills() {
+		if s.Result == Failed {
+			isExplained = isExplained || s.At.Equal(r.Drill.At)
+			add(quorum.StatusWarning, quorum.CodeDrillFailed, s.Service, "service %s has failed its last drill. Run `swarmdr drill --service %[1]s --logs` for the cause", s.Service)
+		}
+	}
+	if d := r.Drill; d != nil && !d.OK && !isExplained {
 		add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s: %s", d.OnHost(), d.Error)
 	}
 	var first quorum.Findings
@@ -109,12 +116,21 @@ func (r *Report) Protection() []Protection {
 			all[i].State, all[i].Reason = Unprotected, f.Problem()
 		}
 	}
+	backup, _ := r.Ages()
+	shipping := r.WorstShipping()
+	isKnown := !r.SnapshotsAt.IsZero() && r.SnapshotsError == "" && (shipping == nil || shipping.Status() != quorum.StatusOK)
+	for i, p := range all {
+		if isKnown && p.State == Protected && p.Created.After(backup.At) {
+			all[i].State, all[i].Reason = Unprotected, "no snapshot of the swarm has it yet"
+		}
+	}
 	return all
 }
 
 // lossCodes are the findings about a service that would lose more than the time between two backups.
 var lossCodes = []string{
 	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeNoImageBackup, quorum.CodeAnonymous,
+	quorum.CodeDrillFailed,
 }
 
 // ServicesIn returns the names of the services that have a state.

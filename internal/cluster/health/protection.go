@@ -33,6 +33,8 @@ type Protection struct {
 	At time.Time `json:"at,omitzero"`
 	// Reason explains any state but Protected.
 	Reason string `json:"reason,omitempty"`
+	// Created is when the service was created.
+	Created time.Time `json:"created,omitzero"`
 }
 
 // NodeReport is what a node has answered, even if Err is set.
@@ -65,7 +67,7 @@ const (
 
 func (a *assessment) run() {
 	for _, s := range a.inventory.Model.Services() {
-		a.Protection = append(a.Protection, Protection{Service: s.Name, State: Protected})
+		a.Protection = append(a.Protection, Protection{Service: s.Name, State: Protected, Created: s.Created})
 	}
 	if a.policy.Err != nil {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)

@@ -289,8 +289,26 @@ type Drill struct {
 	Phases   []DrillPhase  `json:"phases,omitempty"`
 	// NotCovered names what a successful drill has not tested.
 	NotCovered string `json:"not_covered,omitempty"`
+	// Services has the last result of each service in this or an earlier drill, ordered by name.
+	Services []ServiceDrill `json:"services,omitempty"`
 	// LastGood is set if this drill failed and an earlier one succeeded.
 	LastGood *Drill `json:"last_good,omitempty"`
+}
+
+// The results of a drill for a service.
+const (
+	Passed    = "passed"
+	Failed    = "failed"
+	NotTested = "not-tested"
+)
+
+// ServiceDrill is the last result of starting a service on its restored data.
+type ServiceDrill struct {
+	Service string    `json:"service"`
+	Result  string    `json:"result"`
+	At      time.Time `json:"at"`
+	// PassedAt is zero if it has never passed.
+	PassedAt time.Time `json:"passed_at,omitzero"`
 }
 
 // DrillPhase is a part of a rehearsed recovery.

@@ -116,6 +116,18 @@ func (c *Client) LoadImage(ctx context.Context, from io.Reader) (id string, err 
 	return id, err
 }
 
+// PullImage takes credentials as CheckImage does.
+func (c *Client) PullImage(ctx context.Context, name, credentials string) error {
+	return c.call(ctx, "pull image "+name, transferTimeout, func(ctx context.Context) error {
+		progress, err := c.api.ImagePull(ctx, name, client.ImagePullOptions{RegistryAuth: credentials})
+		if err != nil {
+			return err
+		}
+		defer progress.Close()
+		return progress.Wait(ctx)
+	})
+}
+
 // TagImage gives an image a name, which must have no digest.
 func (c *Client) TagImage(ctx context.Context, id, name string) error {
 	_, err := query(ctx, c, "tag image "+name, c.api.ImageTag, client.ImageTagOptions{Source: id, Target: name})

@@ -97,7 +97,7 @@ func workloadNode(n swarm.Node) workload.Node {
 func workloadService(s swarm.Service) workload.Service {
 	mode, task := s.Spec.Mode, s.Spec.TaskTemplate
 	w := workload.Service{
-		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels,
+		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels, Created: s.CreatedAt,
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
 	}
 	w.Restarts, w.Isolated = task.ForceUpdate, s.Spec.Labels[workload.IsolatedLabel] != ""

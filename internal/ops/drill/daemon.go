@@ -86,7 +86,7 @@ func (h *hostProcess) start() error {
 	if h.dockerd != nil {
 		return nil
 	}
-	e := sandbox.Engine{Dir: memoryDir, Version: h.spec.Engine}
+	e := sandbox.Engine{Dir: memoryDir, Version: h.spec.Engine, Driver: h.driver}
 	if err := e.WriteConfigs(); err != nil {
 		return err
 	}
@@ -98,10 +98,14 @@ func (h *hostProcess) start() error {
 		return fmt.Errorf("remove stale pid file: %w", err)
 	}
 	env := []string{"PATH=" + sandbox.Path(h.spec.Dockerd), "HOME=" + memoryDir, "TMPDIR=" + temporaryDir}
+	args := e.DockerdArgs()
+	if s := h.spec.Space; s != nil { // dockerd unpacks images in its temporary directory
+		args, env = append(args, "--cgroup-parent", s.Cgroup), append(env, "DOCKER_TMPDIR="+scratchDir+"/tmp")
+	}
 	if h.containerd, err = startDaemon(ctrdLog, containerd, env, e.ContainerdArgs()...); err != nil {
 		return err
 	}
-	if h.dockerd, err = startDaemon(dockerLog, h.spec.Dockerd, env, e.DockerdArgs()...); err != nil {
+	if h.dockerd, err = startDaemon(dockerLog, h.spec.Dockerd, env, args...); err != nil {
 		return err
 	}
 	return errors.Join(h.containerd.await(ctrdSocket), h.dockerd.await(dockerSocket))

@@ -9,6 +9,7 @@
 // kills all other processes in the sandbox and frees the memory. So even a kill leaves no secret
 // behind.
 //
-// No task starts: in the recovered copy the node is drained and has no tasks, dockerd has no images,
-// and the programs that start containers are masked by a file that cannot be executed.
+// No task of the snapshot starts, because the node is drained in the recovered copy. Without [ServiceOptions], the
+// programs that start containers are also masked by a file that cannot be executed. With them, the drill then replaces
+// all services by confined copies of those that it tests.
 package drill

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -27,6 +29,8 @@ type Options struct {
 	CheckKit func(ctx context.Context) error
 	// RestoreVolumes, if set, runs last.
 	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error)
+	// Services, if set, makes the drill start services on their restored data.
+	Services *ServiceOptions
 	// Inside is the command line of a process that calls the function Inside.
 	Inside []string
 	// Dockerd is the dockerd executable. If it is empty, PATH is searched.
@@ -40,8 +44,8 @@ type Options struct {
 
 // Run runs one drill. It always returns a report, even with an error. Errors come from Find, Fetch and
 // the recovery (see package recover), or are ErrNoEngine, ErrNotAllowed, ErrHost, ErrEngine, ErrSlow,
-// ErrDiffers and ErrNotIsolated. Nothing of the drill is left when Run returns, even if this process is
-// killed first.
+// ErrDiffers, ErrNotIsolated, ErrServices and ErrNotTested. Nothing of the drill is left when Run returns. If this
+// process is killed first, only empty cgroups are, which the next run removes.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -65,6 +69,8 @@ type driller struct {
 	host     *isolatedHost
 	// services are those in the snapshot. The comparison sets them.
 	services *workload.Model
+	state    *raftlog.State
+	space    *space
 }
 
 func (d *driller) run(ctx context.Context) error {
@@ -86,6 +92,7 @@ func (d *driller) run(ctx context.Context) error {
 	d.setManifest(d.opened.Manifest)
 	d.report.Replayed = d.opened.Replayed
 	err := d.phase("host", "create an isolated sandbox and start dockerd in it", true, func() error { return d.makeHost(ctx) })
+	defer d.space.close()
 	if d.host == nil {
 		return err
 	}
@@ -94,6 +101,9 @@ func (d *driller) run(ctx context.Context) error {
 	}
 	if err == nil && d.opened.Break != nil { // the recovery works, but loses writes
 		err = d.phase("deltas", "check that the shipped log has no gaps", true, func() error { return d.opened.Break })
+	}
+	if err == nil && d.Services != nil {
+		err = d.phase("services", "restore the data of the services in the sandbox, and start them", true, func() error { return d.tryServices(ctx) })
 	}
 	begin := time.Now()
 	d.host.close()
@@ -148,7 +158,13 @@ func (d *driller) makeHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	spec := hostSpec{Name: cmp.Or(d.manifest.Hostname, "drill"), Addresses: addresses, Dockerd: dockerd, Engine: d.report.Engine}
+	sandbox.RemoveStaleLimits()
+	if d.Services != nil {
+		if d.space, err = newSpace(ctx, d.Services.Scratch); err != nil {
+			return fmt.Errorf("%w: %w", ErrHost, err)
+		}
+	}
+	spec := hostSpec{Name: cmp.Or(d.manifest.Hostname, "drill"), Addresses: addresses, Dockerd: dockerd, Engine: d.report.Engine, Space: d.space}
 	if d.host, err = startHost(ctx, d.Inside, spec); err != nil {
 		return err
 	}
@@ -165,6 +181,10 @@ var (
 	// ErrDiffers is returned by Run if objects of the snapshot are missing or
 	// different in the recovered swarm.
 	ErrDiffers = errors.New("the recovered swarm differs from the snapshot")
+	// ErrServices is returned by Run if a service has failed on its restored data.
+	ErrServices = errors.New("not all services work on their restored data")
+	// ErrNotTested is returned by Run if it could start none of the services, or not one that was named.
+	ErrNotTested = errors.New("the drill could not test the services")
 	// ErrHost is wrapped in Run's error if the drill's sandbox cannot be created, or its dockerd does
 	// not run.
 	ErrHost = errors.New("the drill's sandbox")

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
@@ -34,6 +35,8 @@ type Request struct {
 	// Volumes also restores the backups of the services' data, in memory or below Scratch.
 	Volumes bool
 	Scratch string
+	// Services, if set, also starts services on their restored data.
+	Services *ServiceOptions
 	// See Options for the rest.
 	Dockerd  string
 	Wait     time.Duration
@@ -66,15 +69,20 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	} else if err != nil {
 		return nil, err
 	}
+	// As for the snapshot, a host without trusted signers checks no signature.
+	data := volume.Source{Identities: keys.Identities, At: req.Snapshot.At.Time, AnySigner: true}
+	if s := req.Services; s != nil {
+		recovery := restore.Options{Snapshot: req.Snapshot}
+		recovery.Snapshot.Name = cmp.Or(req.Snapshot.Name, snapshot.Latest)
+		o.Services, s.stores, s.local, s.data, s.point = s, h, local, data, recovery.DataPoint
+	}
 	if req.Volumes {
 		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error) {
-			// As for the snapshot, a host without trusted signers checks no signature.
-			source := volume.Source{Identities: keys.Identities, At: req.Snapshot.At.Time, AnySigner: true}
-			return volume.Verify(ctx, h, model, volume.VerifyOptions{Source: source, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
+			return volume.Verify(ctx, h, model, volume.VerifyOptions{Source: data, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
 		}
 	}
 	r, failed := Run(ctx, o)
-	if errors.Is(failed, ErrNotAllowed) {
+	if _, isUsage := errors.AsType[host.UsageError](failed); errors.Is(failed, ErrNotAllowed) || isUsage && req.Services != nil {
 		return nil, failed
 	}
 	if r.Kind = WithIdentity; keys.File != "" {
@@ -83,6 +91,7 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	if r.OK {
 		r.noteInputs(local, h.Kit(), source)
 	}
+	r.carryForward(local, h)
 	if h != nil && h.Kit() != nil && ctx.Err() == nil {
 		publish(ctx, h, *r)
 	}

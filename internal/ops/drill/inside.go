@@ -40,6 +40,8 @@ func Inside(in io.Reader, out io.Writer) error {
 type hostProcess struct {
 	spec                hostSpec
 	dockerd, containerd *daemon
+	// driver is as in sandbox.Engine.
+	driver string
 }
 
 func (h *hostProcess) handle(o order) (answer, error) {

@@ -132,9 +132,9 @@ func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
 }
 
 // publish stores the report for the managers' status, and deletes the earlier reports except the last
-// good one. A record is not encrypted, so it leaves out the services and their paths.
+// good one. A record is not encrypted, so it leaves out the paths of the services, and why they have failed.
 func publish(ctx context.Context, h *host.Host, r Report) {
-	r.Services = nil
+	r.Services, r.Started = nil, nil
 	k, subject := h.Kit(), "failed"
 	if r.Snapshot != "" && r.Snapshot.Cluster() != k.Cluster { // the drill was for another swarm
 		return

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -107,10 +109,33 @@ func forHealth(r *Report) *health.Drill {
 	}
 	d := &health.Drill{
 		At: r.Ended, Snapshot: string(r.Snapshot), Took: r.Took(), OK: r.OK, Error: r.Error, Recovery: r.Recovery(),
-		NotCovered: sanitize.Text(strings.Join(r.NotCovered, "; ")),
+		Services: r.History, NotCovered: sanitize.Text(strings.Join(r.NotCovered, "; ")),
 	}
 	for _, p := range r.Phases {
 		d.Phases = append(d.Phases, health.DrillPhase{Name: p.Name, Took: time.Duration(p.MS) * time.Millisecond})
 	}
 	return d
+}
+
+// carryForward sets History, so that a drill of other services, or of none, does not erase a result. h may be nil.
+func (r *Report) carryForward(local, h *host.Host) {
+	own := &health.Drill{}
+	for _, s := range r.Started {
+		one := health.ServiceDrill{Service: s.Service, Result: s.Result, At: r.Ended}
+		if s.Result == health.Passed {
+			one.PassedAt = r.Ended
+		}
+		if s.Result != health.NotTested || s.Reason == optedOut { // only the operator can withdraw a failure
+			own.Services = append(own.Services, one)
+		}
+	}
+	all := []*health.Drill{own}
+	if last, _ := ReadLast(local.Config.StateDir); last != nil && (last.Snapshot == "" || r.Snapshot == "" || last.Snapshot.Cluster() == r.Snapshot.Cluster()) {
+		all = append(all, forHealth(last))
+	}
+	if h != nil && h.Kit() != nil && (r.Snapshot == "" || r.Snapshot.Cluster() == h.Kit().Cluster) {
+		ledger := h.Kit().Ledger
+		all = append(all, LastStored(slices.DeleteFunc(ledger.Find(kit.Drill), func(r *kit.Record) bool { return r.Signer != ledger.Anchor })))
+	}
+	r.History = health.LastDrill(all...).Services
 }

@@ -23,6 +23,8 @@ type hostSpec struct {
 	Dockerd   string   `json:"dockerd"`
 	// Engine is the Docker Engine version.
 	Engine string `json:"engine"`
+	// Space is nil unless tasks may run.
+	Space *space `json:"space,omitempty"`
 }
 
 type answer struct {
@@ -32,7 +34,7 @@ type answer struct {
 	Ended string `json:"ended,omitempty"`
 }
 
-// Paths in the sandbox. All are in memory.
+// Paths in the sandbox, in memory.
 const (
 	memoryDir    = "/run"
 	dataRoot     = memoryDir + "/data"
@@ -47,4 +49,8 @@ const (
 	ctrdSocket   = memoryDir + "/containerd.sock"
 	ctrdLog      = memoryDir + "/containerd.log"
 	noProgram    = memoryDir + "/no-program"
+	nodeConfig   = memoryDir + "/swarmdr.yaml"
+	// scratchDir may be on a disk.
+	scratchDir = memoryDir + "/scratch"
+	bindsDir   = scratchDir + "/binds"
 )

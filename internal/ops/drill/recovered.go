@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// recovered is the sandbox's dockerd during the recovery. A drill starts no tasks, and compares the
+// recovered is the sandbox's dockerd during the recovery. It starts no tasks, and compares the
 // contents of all objects.
 type recovered struct {
 	engine.Daemon
@@ -111,6 +111,7 @@ func (m *recovered) compare() error {
 		return fmt.Errorf("read the services of the snapshot: %w", err)
 	}
 	model := workload.New(swarm)
+	m.state = want.State
 	m.report.Services, m.services, m.report.BackedUp = new(model.Summary()), model, nil
 	for _, s := range model.DataServices() {
 		if s.Policy != nil {

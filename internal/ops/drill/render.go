@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -172,6 +173,12 @@ func (r *Report) services(b *strings.Builder) {
 		return
 	}
 	fmt.Fprintf(b, "services  in the snapshot: %s\n", sanitize.Text(r.Services.String()))
+	for _, s := range r.Started {
+		fmt.Fprintf(b, "service   %s\n", sanitize.Text(s.String()))
+		for _, caution := range s.Cautions {
+			fmt.Fprintf(b, "          %s\n", sanitize.Text(caution))
+		}
+	}
 	for _, v := range r.Volumes {
 		text := fmt.Sprintf("%s on %s: restored and verified %s from %s (%s)", volumes.DescribeService(v.Service), v.Hostname, units.Size(v.Bytes), units.Time(v.Started), v.Method)
 		if v.Error != "" {
@@ -182,8 +189,8 @@ func (r *Report) services(b *strings.Builder) {
 			fmt.Fprintf(b, "          %s\n", sanitize.Text(caution))
 		}
 	}
-	if len(r.Volumes) == 0 && len(r.BackedUp) > 0 {
-		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(words.List(r.BackedUp)))
+	if len(r.Volumes)+len(r.Started) == 0 && len(r.BackedUp) > 0 {
+		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes or --services to test it.\n", sanitize.Text(words.List(r.BackedUp)))
 	}
 	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool {
 		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
@@ -197,6 +204,21 @@ func (r *Report) services(b *strings.Builder) {
 	if more := len(data) - maxDataLines; more > 0 {
 		fmt.Fprintf(b, "          and %d more, listed in the JSON report\n", more)
 	}
+}
+
+// String returns the result in one line.
+func (s ServiceResult) String() string {
+	text := map[string]string{health.Passed: "passed", health.Failed: "FAILED", health.NotTested: "not tested"}[s.Result]
+	if s.MS > 0 {
+		text += " after " + units.Seconds(time.Duration(s.MS)*time.Millisecond)
+	}
+	if s.Backup != "" {
+		text += fmt.Sprintf(", with its data from %s on %s (%s old)", units.Time(s.DataAt), s.Hostname, units.DescribeAge(time.Duration(s.DataAgeMS)*time.Millisecond))
+	}
+	if s.Result == health.Passed && !s.Checked {
+		text += ", without a check command"
+	}
+	return strings.TrimSuffix(s.Service+": "+text+": "+s.Reason, ": ")
 }
 
 // The JUnit format of CI servers. Times are in seconds.
@@ -222,6 +244,7 @@ type junitCase struct {
 	Name    string        `xml:"name,attr"`
 	Time    string        `xml:"time,attr"`
 	Failure *junitFailure `xml:"failure"`
+	Skipped *junitFailure `xml:"skipped"`
 }
 
 type junitFailure struct {
@@ -230,8 +253,8 @@ type junitFailure struct {
 
 const suiteName = "swarmdr drill"
 
-// JUnit returns the report as XML, with a test case for each phase and for each
-// kind of object.
+// JUnit returns the report as XML, with a test case for each phase, each
+// kind of object and each service.
 func (r *Report) JUnit() ([]byte, error) {
 	s := junitSuite{
 		Name: suiteName, Time: seconds(r.Took()), At: r.Begun.Format("2006-01-02T15:04:05"), Host: sanitize.Text(r.Host),
@@ -252,6 +275,14 @@ func (r *Report) JUnit() ([]byte, error) {
 		if c, ok := r.Compared[string(kind)]; ok {
 			s.add("objects", string(kind), 0, strings.Join(c.Lost, "; "))
 		}
+	}
+	for _, one := range r.Started {
+		if one.Result != health.NotTested {
+			s.add("service", sanitize.Text(one.Service), time.Duration(one.MS)*time.Millisecond, one.Reason)
+			continue
+		}
+		s.add("service", sanitize.Text(one.Service), 0, "")
+		s.Cases[len(s.Cases)-1].Skipped = &junitFailure{Message: sanitize.Text(one.Reason)}
 	}
 	if !r.OK && s.Failures == 0 {
 		s.add("drill", "drill", 0, r.Error)

@@ -3,6 +3,7 @@ package drill
 import (
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -26,7 +27,7 @@ type Report struct {
 	Begun time.Time `json:"begun"`
 	Ended time.Time `json:"ended"`
 
-	// OK means that the snapshot was recovered with all its objects. Otherwise Error explains why not.
+	// OK means that the snapshot was recovered with all its objects, and that no service has failed. Otherwise Error explains why not.
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
 
@@ -67,6 +68,10 @@ type Report struct {
 	Services *workload.Summary `json:"services,omitempty"`
 	// Volumes are the backups of the services' data that the drill has restored, if requested.
 	Volumes []volume.Verified `json:"volumes,omitempty"`
+	// Started has the result for each service that a drill with ServiceOptions has selected. History has the last results
+	// of this and earlier drills.
+	Started []ServiceResult       `json:"started,omitempty"`
+	History []health.ServiceDrill `json:"history,omitempty"`
 	// BackedUp names the services that request a backup of their data.
 	BackedUp []string `json:"backed_up,omitempty"`
 	// NotCovered describes what a successful drill has not tested.

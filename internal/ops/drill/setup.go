@@ -16,12 +16,15 @@ import (
 const expendable = "500"
 
 // setUp sets up the sandbox. Its mounts are not visible outside.
-func (h *hostProcess) setUp() error {
+func (h *hostProcess) setUp() (err error) {
 	if err := unix.Sethostname([]byte(h.spec.Name)); err != nil {
 		return fmt.Errorf("set host name: %w", err)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make mounts private: %w", err)
+	}
+	if h.spec.Space != nil {
+		_ = os.Mkdir(defaultDataRoot, 0o711) // it usually exists, and prepareTasks reports if it does not
 	}
 	if err := makeReadOnly("/"); err != nil {
 		return err
@@ -32,7 +35,8 @@ func (h *hostProcess) setUp() error {
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte(expendable), 0); err != nil {
 		return fmt.Errorf("set the OOM score: %w", err)
 	}
-	if err := mountMemory(memoryDir); err != nil {
+	resolver := readResolver()
+	if err := mountMemory(memoryDir, "mode=0700"); err != nil {
 		return err
 	}
 	for _, dir := range []string{dataRoot, stateDir, temporaryDir} {
@@ -40,7 +44,12 @@ func (h *hostProcess) setUp() error {
 			return fmt.Errorf("create directory: %w", err)
 		}
 	}
-	if err := hidePrograms(programs(h.spec.Dockerd)); err != nil {
+	if h.spec.Space == nil {
+		err = hidePrograms(programs(h.spec.Dockerd))
+	} else {
+		h.driver, err = prepareTasks(h.spec.Space, resolver)
+	}
+	if err != nil {
 		return err
 	}
 	return setAddresses(h.spec.Addresses)
@@ -49,10 +58,10 @@ func (h *hostProcess) setUp() error {
 // mountMemory mounts a file system in memory, without swapping if the kernel
 // supports that (Linux 6.4). It also hides the sockets of the machine's own
 // daemons.
-func mountMemory(dir string) error {
+func mountMemory(dir, options string) error {
 	var err error
-	for _, options := range []string{"mode=0700,noswap", "mode=0700"} {
-		if err = unix.Mount("swarmdr-drill", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, options); err == nil {
+	for _, options := range []string{options + ",noswap", options} {
+		if err = unix.Mount("swarmdr-drill", dir, "tmpfs", unix.MS_NODEV, options); err == nil {
 			return nil
 		}
 	}

@@ -3,6 +3,7 @@ package drill
 import (
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -10,20 +11,33 @@ import (
 
 // findUncovered returns the value of NotCovered.
 func (r *Report) findUncovered(model *workload.Model) (all []string) {
-	isRestored := func(name string) bool {
-		return slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == name })
+	hasPassed := func(name string) bool {
+		return slices.ContainsFunc(r.Started, func(s ServiceResult) bool { return s.Service == name && s.Result == health.Passed })
 	}
-	var data []string
+	var data, unstarted []string
 	for _, s := range model.DataServices() {
-		if !isRestored(s.Name) {
+		switch isVerified := slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == s.Name }); {
+		case isVerified:
+		case !hasPassed(s.Name):
 			data = append(data, s.Name)
+		case len(s.Homes) > 1:
+			data = append(data, s.Name+" on all but one node")
+		}
+	}
+	for _, s := range model.Services() {
+		if !hasPassed(s.Name) {
+			unstarted = append(unstarted, s.Name)
 		}
 	}
 	if len(data) > 0 {
 		all = append(all, "the data of "+words.ListSome(data, 5))
 	}
-	if len(model.Services()) > 0 {
+	switch {
+	case len(unstarted) == 0:
+	case len(r.Started) == 0:
 		all = append(all, "whether the services start")
+	default:
+		all = append(all, "whether "+words.ListSome(unstarted, 5)+words.Plural(len(unstarted), " starts", " start"))
 	}
 	return all
 }

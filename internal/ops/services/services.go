@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moby/swarmkit/v2/api"
-
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
@@ -182,7 +180,7 @@ func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.S
 		if s.Image == "" {
 			continue
 		}
-		credentials, err := registryCredentials(state, s.ID)
+		credentials, err := swarmdir.RegistryCredentials(state, s.ID)
 		if err != nil {
 			return err
 		}
@@ -198,20 +196,4 @@ func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.S
 		s.SetPullResult(result)
 	}
 	return nil
-}
-
-// registryCredentials returns the credentials that `docker service create --with-registry-auth`
-// stored.
-func registryCredentials(state *raftlog.State, serviceID string) (string, error) {
-	object, ok := state.Object(raftlog.KindService, serviceID)
-	if !ok {
-		return "", nil
-	}
-	value, err := object.Value()
-	if service, ok := value.(*api.Service); ok {
-		if c := service.Spec.Task.GetContainer(); c != nil && c.PullOptions != nil {
-			return c.PullOptions.RegistryAuth, nil
-		}
-	}
-	return "", err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -68,6 +69,19 @@ func (s Source) password(ctx context.Context, h *host.Host, index *volumes.Index
 		return "", host.KeyError{Err: ErrNoIdentity}
 	}
 	return index.Password(ctx, b, identities)
+}
+
+// open returns the repository of a backup for this host's restic.
+func (s Source) open(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (r *restic.Repository, err error) {
+	r = &restic.Repository{Path: b.Repository}
+	if r.Program, err = restic.Find(ctx, h.Config.Volumes.Restic); err != nil {
+		return nil, err
+	}
+	if r.Password, err = s.password(ctx, h, index, b); err != nil {
+		return nil, err
+	}
+	r.Backend, err = host.ResticBackend(b.Store)
+	return r, err
 }
 
 // ErrNoIdentity means that neither a kit nor an identity was given.

@@ -40,6 +40,8 @@ type Step struct {
 	Copies bool `json:"copies,omitempty"`
 	// ImageCautions explain that the service may start another image than it should.
 	ImageCautions []string `json:"image_cautions,omitempty"`
+	// Origin describes a backup that another service or another swarm has made.
+	Origin string `json:"origin,omitempty"`
 	// Done means that the data is restored. OldPaths are where the earlier data is kept.
 	Done     bool     `json:"done"`
 	OldPaths []string `json:"old_paths,omitempty"`
@@ -50,8 +52,10 @@ type Step struct {
 	service   *volumes.Service
 	fills     []*fill // the first is from Backup
 	label     string  // of the hold, for nodes
-	report    func(text string)
-	err       error
+	// names is the argument with which Backup was renamed.
+	names  map[workload.Data]workload.Data
+	report func(text string)
+	err    error
 	// untouched means that the step has failed before it changed the data of a running service. canceled means that
 	// the service may run on that data again.
 	untouched, canceled bool
@@ -61,9 +65,16 @@ type Step struct {
 
 // String describes which data the node gets.
 func (s *Step) String() string {
-	text := fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
+	target := "service " + s.Service
+	if s.service != nil {
+		target = describeTarget(s.service)
+	}
+	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.Backup)
 	if s.Done {
-		text = fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)
+		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.Backup)
+	}
+	if s.Origin != "" {
+		text += " " + s.Origin
 	}
 	if s.Copies {
 		text += " The node also gets the data of the other replicas, because Swarm may start any of them there. Unused copies stay."
@@ -97,7 +108,7 @@ func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump }
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
 func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
 	hold, _ := s.Hold()
-	b, found := find(r.newest, func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
+	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
 	if !found || home.Awaited {
 		return nil
 	}
@@ -128,13 +139,17 @@ func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
 	if len(homes) == 0 {
 		homes = homesOf(s)
 	}
-	for _, name := range []string{r.From, r.On} {
+	from, flag := r.From, "--from"
+	if r.isForeign() { // From is no node of this service
+		from, flag = "", "--on"
+	}
+	for _, name := range []string{from, r.On} {
 		if named := slices.DeleteFunc(slices.Clone(homes), func(h workload.Home) bool { return h.Hostname != name && h.NodeID != name }); len(named) > 0 {
 			return named, nil
 		}
 	}
 	if len(homes) > 1 && r.From+r.On != "" {
-		return nil, host.Usagef("service %s has data on %d nodes: name one of them with --from", s.Name, len(homes))
+		return nil, host.Usagef("service %s has data on %d nodes: name one of them with %s", s.Name, len(homes), flag)
 	}
 	return homes, nil
 }
@@ -147,16 +162,24 @@ func (r *restorer) targetOf(s *volumes.Service, home workload.Home) (workload.No
 	if r.On != "" {
 		names = []string{r.On}
 	}
-	for _, name := range names {
-		ready := slices.DeleteFunc(slices.Clone(r.nodes), func(n workload.Node) bool { return !n.Ready || n.ID != name && n.Name() != name })
-		if len(ready) == 1 {
-			return ready[0], nil
-		}
+	if n, found := r.readyNode(names...); found {
+		return n, nil
 	}
 	if r.On != "" {
 		return workload.Node{}, host.Usagef("--on %s: the swarm must have exactly one ready node with that host name or ID", r.On)
 	}
 	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
+}
+
+// readyNode returns the node for the first host name or ID that exactly one ready node has.
+func (s *swarm) readyNode(names ...string) (workload.Node, bool) {
+	for _, name := range names {
+		ready := slices.DeleteFunc(slices.Clone(s.nodes), func(n workload.Node) bool { return !n.Ready || n.ID != name && n.Name() != name })
+		if len(ready) == 1 {
+			return ready[0], true
+		}
+	}
+	return workload.Node{}, false
 }
 
 // defaultBackup returns the last good backup of an item, and the newer one if that is suspect.
@@ -178,9 +201,9 @@ func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skip
 	case skipped != nil && r.Suspect:
 		return skipped, nil, nil
 	case skipped != nil && b == nil:
-		return nil, nil, fmt.Errorf("%w, and the last good one is gone: %s. Add --suspect to restore it anyway", ErrSuspect, strings.Join(skipped.Suspect, "; "))
+		return nil, nil, noGoodBackup(skipped)
 	case b == nil:
-		return nil, nil, r.noBackup(home)
+		return nil, nil, r.noBackup(cmp.Or(r.From, home.Hostname))
 	}
 	return b, skipped, nil
 }
@@ -189,6 +212,9 @@ func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skip
 func (r *restorer) planStep(s *volumes.Service, home workload.Home) (*Step, error) {
 	if step := r.finishedStep(s, home); step != nil {
 		return step, nil
+	}
+	if r.isForeign() {
+		return r.planForeign(s, home)
 	}
 	b, skipped, err := r.chooseBackup(s, home)
 	if err != nil {
@@ -215,17 +241,6 @@ func (r *restorer) newStep(s *volumes.Service, home workload.Home, target worklo
 		step.restoring = old
 	}
 	return step
-}
-
-func (r *restorer) noBackup(home workload.Home) error {
-	from := home.Hostname
-	if r.From != "" {
-		from = r.From
-	}
-	if r.At.IsZero() {
-		return fmt.Errorf("%w from %s", ErrNoBackup, from)
-	}
-	return fmt.Errorf("%w from %s that had finished by %s", ErrNoBackup, from, units.Time(r.At))
 }
 
 // checkService refuses a service that could not use the restored data.

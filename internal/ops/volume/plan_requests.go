@@ -226,7 +226,7 @@ func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, 
 	if err != nil {
 		return nil, fmt.Errorf("backup %s is a dump, but %w", step.Backup.Name(), err)
 	}
-	if s.Remembered { // a new host could not decrypt the commands for its own backups
+	if s.Remembered && step.names == nil { // a new host could not decrypt the commands for its own backups
 		step.labels = maps.Collect(maps.All(step.Backup.Labels))
 		step.labels[workload.DumpLabel], step.labels[workload.RestoreLabel] = commands.Dump, commands.Restore
 	}

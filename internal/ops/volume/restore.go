@@ -21,6 +21,11 @@ type RestoreOptions struct {
 	// From is the node whose backup is restored, and On is the node that gets it. Both are host
 	// names or IDs. The default is each node that has, or lacks, data of the service.
 	From, On string
+	// Cluster is the swarm that has made the backup. The default is the kit's, or this one.
+	Cluster string
+	// IntoService or IntoVolume gets the data in place of the service that had it. Mount chooses the part of the backup
+	// for IntoVolume, by its name or its path in the container.
+	IntoService, IntoVolume, Mount string
 	// KeepOld renames existing data, so that it can be replaced.
 	KeepOld bool
 	// Suspect restores the newest backup even if it is suspect, and not the last good one.
@@ -63,6 +68,10 @@ func (r *restorer) confirm(actions []string) error {
 type restorer struct {
 	RestoreOptions
 	*swarm
+	// origin is the service whose backups are restored, if they are not the swarm's own for the service that gets
+	// them. foreign has these backups, and foreignImages those of its image.
+	origin                 string
+	foreign, foreignImages []*volumes.Backup
 	// newWorkers are the node IDs of Workers.
 	newWorkers []string
 	// restored has the result of findRestored by node ID, and steps are those that carryOut has begun.
@@ -97,10 +106,8 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 
 func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, err error) {
 	defer r.reportWarnings()
-	if r.inventory.Service(service) != nil || r.isService(service) {
-		if err := r.readBackups(ctx, r.At); err != nil {
-			return nil, err
-		}
+	if service, err = r.readSource(ctx, service); err != nil {
+		return nil, err
 	}
 	s, err := r.service(service)
 	if images := r.imageSteps(service); err != nil && len(images) > 0 {
@@ -124,12 +131,15 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
 	}
 	disruptive := slices.ContainsFunc(steps, func(s *Step) bool {
-		return s.Stops || s.Isolates && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
+		return s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID) || s.Stops || s.Isolates && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
 	})
 	if len(r.Workers) == 0 && (disruptive || r.Token != "") {
 		var actions []string
 		for _, step := range steps {
 			actions = append(actions, step.Backup.Name(), step.node.ID)
+			if r.isForeign() {
+				actions = append(actions, s.ID)
+			}
 		}
 		if err := r.confirm(actions); err != nil {
 			return steps, err
@@ -155,7 +165,10 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 	if err := r.releaseUnlessWaiting(ctx, s); err != nil {
 		return steps, err
 	}
-	return steps, r.releaseRestored(ctx, func(other *volumes.Service) bool { return other.ID == s.ID })
+	return steps, r.releaseRestored(ctx, func(other *volumes.Service) bool { // another restore may be running
+		hold, _ := other.Hold()
+		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return hold.Restored[s.node.ID] == s.Backup.Name() })
+	})
 }
 
 func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {

@@ -25,6 +25,9 @@ func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Bac
 func (r *restorer) imageSteps(name string) (steps []*Step) {
 	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
 	b := r.inventory.ImageBackup(s)
+	if r.isForeign() {
+		b, _ = find(volumes.NewestFirst(r.foreignImages), func(b *volumes.Backup) bool { return b.Image != nil && b.Image.Name == s.Image })
+	}
 	for _, n := range r.nodes {
 		if b != nil && n.Ready && r.inventory.Model.MayRun(s, n.ID) {
 			steps = append(steps, r.imageStep(s, n, b))

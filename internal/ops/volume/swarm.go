@@ -46,6 +46,9 @@ type swarm struct {
 	// other nodes are reached through their agents.
 	logins map[string]string
 
+	// included, if set, replaces the included data of the policy.
+	included []string
+
 	nodes []workload.Node
 	// inventory knows no backups until readBackups has set index and newest.
 	inventory *volumes.Inventory
@@ -88,6 +91,9 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 
 func (s *swarm) refresh(ctx context.Context) error {
 	w, err := s.editor.Workloads(ctx)
+	if s.included != nil {
+		w.Policy = workload.Policy{Include: s.included}
+	}
 	s.nodes, s.inventory = w.Nodes, volumes.NewInventory(workload.New(w), s.newest)
 	return err
 }

@@ -5,18 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -117,16 +115,11 @@ func checkCoverage(c volumes.Coverage) error {
 
 func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (err error) {
 	report := stepsOf(o.Progress, b.Service, b.Hostname)
-	r := &restic.Repository{Path: b.Repository, Progress: func(done, _ int64) { report("restored " + units.Size(done)) }}
-	if r.Program, err = restic.Find(ctx, h.Config.Volumes.Restic); err != nil {
+	r, err := o.open(ctx, h, index, b)
+	if err != nil {
 		return err
 	}
-	if r.Password, err = o.password(ctx, h, index, b); err != nil {
-		return err
-	}
-	if r.Backend, err = host.ResticBackend(b.Store); err != nil {
-		return err
-	}
+	r.Progress = func(done, _ int64) { report("restored " + units.Size(done)) }
 	report("restoring " + units.Size(b.Bytes))
 	for _, id := range b.SnapshotIDs() {
 		restore := func(dir string) error {
@@ -173,18 +166,15 @@ var ErrTooLarge = errors.New("it is too large to restore in memory")
 // inMemory runs work in a thread that has a private tmpfs, which its children inherit. The kernel frees
 // the files when the thread and the children have exited, even after a SIGKILL.
 func inMemory(size int64, work func(dir string) error) error {
-	var total, free, available int64
-	text, _ := os.ReadFile("/proc/meminfo")
-	if _, err := fmt.Sscanf(string(text), "MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %d kB", &total, &free, &available); err != nil {
-		return fmt.Errorf("read the available memory: %w", err)
+	available, err := sandbox.AvailableMemory()
+	if err != nil {
+		return err
 	}
-	limit := available * 1024 / 2
+	limit := available / 2
 	if size > limit {
 		return fmt.Errorf("%w: %s", ErrTooLarge, units.Size(size))
 	}
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // without an unlock, the thread exits with the goroutine
+	return sandbox.OnThread(func() error {
 		err := unix.Unshare(unix.CLONE_NEWNS)
 		if err == nil {
 			err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "")
@@ -193,12 +183,10 @@ func inMemory(size int64, work func(dir string) error) error {
 			err = unix.Mount("swarmdr", scratchMount, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, fmt.Sprintf("mode=0700,size=%d", limit))
 		}
 		if err != nil {
-			done <- fmt.Errorf("create private memory: %w", err)
-			return
+			return fmt.Errorf("create private memory: %w", err)
 		}
-		done <- errors.Join(work(scratchMount), unix.Unmount(scratchMount, unix.MNT_DETACH))
-	}()
-	return <-done
+		return errors.Join(work(scratchMount), unix.Unmount(scratchMount, unix.MNT_DETACH))
+	})
 }
 
 // scratchMount is a directory that every host has, and that restic does not need.

@@ -115,7 +115,7 @@ func stateOf(m health.Member) (string, terminal.Style) {
 }
 
 func (s Summary) facts() []row {
-	return slices.Concat(s.services(), s.backup(), s.data(), s.protection(), s.shipping(), s.drill(), s.next(), s.autopilot())
+	return slices.Concat(s.services(), s.backup(), s.data(), s.protection(), s.shipping(), s.drill(), s.serviceDrills(), s.next(), s.autopilot())
 }
 
 func (s Summary) services() []row {
@@ -210,6 +210,26 @@ func (s Summary) drill() []row {
 	default:
 		return []row{{"Drill", "failed " + s.ago(d.At) + d.OnHost(), terminal.Bad}}
 	}
+}
+
+// serviceDrills names the services with the same result together.
+func (s Summary) serviceDrills() []row {
+	var results []string
+	names := map[string][]string{}
+	for _, d := range s.ServiceDrills() {
+		text := d.Describe(s.At)
+		if names[text] == nil {
+			results = append(results, text)
+		}
+		names[text] = append(names[text], d.Service)
+	}
+	for i, text := range results {
+		results[i] = words.List(names[text]) + " " + text
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	return []row{{"Started", "in a drill: " + strings.Join(results, "; "), terminal.Plain}}
 }
 
 func (s Summary) next() (rows []row) {

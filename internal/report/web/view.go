@@ -98,6 +98,9 @@ func (v *view) sections(r *health.Report, c clock) {
 		v.Services = c.protection(r.Protection())
 	}
 	v.Drill = c.drill(r.Drill, r.Quorum)
+	for _, s := range r.ServiceDrills() {
+		v.Drill = append(v.Drill, line{Text: "Service " + text(s.Service) + ": " + s.Describe(r.At) + "."})
+	}
 	v.Changes = c.changes(r.Changes, r.Quorum)
 	if r.ChangesError != "" {
 		v.Old = append(v.Old, line{Grade: warning, Text: "The log cannot be read: " + text(r.ChangesError)})

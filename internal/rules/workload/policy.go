@@ -35,8 +35,8 @@ type Policy struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Include has the volumes and the absolute paths that are backed up although no service mounts them.
 	Include []string `json:"include,omitempty"`
-	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME. They may contain
-	// passwords.
+	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME, or for those of
+	// a drill. They may contain passwords.
 	Set []string `json:"set,omitempty"`
 
 	Runs Runs `json:"-"`
@@ -134,17 +134,23 @@ func (p *Policy) AddSetting(rule string) error {
 	if !found || service == "" {
 		return errors.New("a setting has the form SERVICE:NAME=VALUE, such as db:pause.max=30s")
 	}
-	name = strings.TrimPrefix(name, BackupLabel+".")
-	if service == AnyService && BackupLabel+"."+name != MaxPauseLabel {
+	name = strings.TrimPrefix(strings.TrimPrefix(name, BackupLabel+"."), DrillLabel+".")
+	set := new(BackupPolicy).set
+	if drillLabels[name] != "" {
+		set = new(DrillPolicy).set
+	}
+	if service == AnyService && labelOf(name) != MaxPauseLabel {
 		return fmt.Errorf("only pause.max can be set for %s", AnyService)
 	}
-	if err := new(BackupPolicy).set(BackupLabel+"."+name, strings.TrimSpace(value)); err != nil {
+	if err := set(labelOf(name), strings.TrimSpace(value)); err != nil {
 		return fmt.Errorf("setting %s: %w", key, err)
 	}
 	p.RemoveRule(service + ":" + name)
 	p.Set = withRule(p.Set, service+":"+name+"="+value)
 	return nil
 }
+
+func labelOf(setting string) string { return cmp.Or(drillLabels[setting], BackupLabel+"."+setting) }
 
 // AnyService stands for all services in Policy.Set.
 const AnyService = "*"
@@ -197,7 +203,7 @@ func (p Policy) settings(service string) map[string]string {
 	for _, rule := range p.Set {
 		if setting, ok := strings.CutPrefix(rule, service+":"); ok {
 			name, value, _ := strings.Cut(setting, "=")
-			labels[BackupLabel+"."+name] = value
+			labels[labelOf(name)] = value
 		}
 	}
 	return labels
@@ -224,7 +230,7 @@ func (p Policy) apply(s Service) DataService {
 	}
 	if d.Exclusion != "" {
 		labels[BackupLabel] = "false"
-	} else if len(s.LocalData()) == 0 { // a setting for its drill, or one that was made in advance
+	} else if len(s.LocalData()) == 0 { // a setting that was made in advance
 		clear(labels)
 	}
 	maps.Copy(labels, own)

@@ -84,7 +84,8 @@ type Service struct {
 	// Updating means that the swarm is replacing the tasks, for an update or a rollback.
 	Updating bool
 	// Restarts counts the forced updates. Exposed means that it has a network or a published port, and Isolated that
-	// IsolatedLabel has them. Only the Docker API supplies these three.
+	// IsolatedLabel has them. Only the Docker API supplies these and Created.
+	Created           time.Time
 	Restarts          uint64
 	Exposed, Isolated bool
 }

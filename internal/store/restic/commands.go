@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"regexp"
@@ -162,6 +163,30 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 		args = append(args, "--sparse")
 	}
 	return r.run(ctx, call{args: append(args, "--", id), reportsWritten: true})
+}
+
+// Entry is a file or a directory in a snapshot.
+type Entry struct {
+	Path string `json:"path"`
+	// Type is file, dir, symlink, or the name of a special file.
+	Type string `json:"type"`
+	// Size is in bytes.
+	Size     int64       `json:"size"`
+	Mode     fs.FileMode `json:"mode"`
+	UID      int         `json:"uid"`
+	GID      int         `json:"gid"`
+	Modified time.Time   `json:"mtime"`
+}
+
+// List reports the entries in and below some paths of a snapshot, each directory before its contents. It may also
+// report the directories above them.
+func (r *Repository) List(ctx context.Context, id string, paths []string, each func(Entry)) error {
+	return r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
+		var e Entry
+		if json.Unmarshal(line, &e) == nil && e.Type != "" { // the first line describes the snapshot
+			each(e)
+		}
+	}}})
 }
 
 // Probe checks that restic can read and decrypt the repository.

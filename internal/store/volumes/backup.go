@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -214,6 +215,32 @@ func (b *Backup) Part(d workload.Data) (p Part, found bool) {
 		return Part{Data: d}, false
 	}
 	return b.Parts[slices.IndexFunc(b.Parts, func(p Part) bool { return p.Data == d })], true
+}
+
+// Renamed returns a copy in which the parts have other names. It leaves out those that get none. It returns b itself
+// if names is nil.
+func (b *Backup) Renamed(names map[workload.Data]workload.Data) *Backup {
+	if names == nil {
+		return b
+	}
+	renamed := *b
+	renamed.Parts = nil
+	for _, p := range b.Parts {
+		if name, isKept := names[p.Data]; isKept {
+			p.Data = name
+			renamed.Parts = append(renamed.Parts, p)
+		}
+	}
+	return &renamed
+}
+
+// PathOf returns where a user looks for the files of a part: at its path in the container, or at its own name if
+// that path is not known or is ambiguous.
+func (b *Backup) PathOf(p Part) string {
+	if p.Target == "" || slices.ContainsFunc(b.Parts, func(other Part) bool { return other.Data != p.Data && other.Target == p.Target }) {
+		return path.Join("/", p.Source)
+	}
+	return p.Target
 }
 
 // Covers reports whether the backup can restore this data.

@@ -53,10 +53,7 @@ var ErrLabelsDropped = errors.New("it has backups, but no longer has their label
 // NewInventory takes the result of Index.Newest, or of several indexes.
 func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 	x := &Inventory{Model: model, newest: map[string][]*Backup{}, nodes: model.Nodes()}
-	isDamaged := map[bool]int{true: 1}
-	for _, b := range slices.SortedStableFunc(slices.Values(newest), func(a, b *Backup) int {
-		return cmp.Or(b.Started.Compare(a.Started), isDamaged[a.Damaged]-isDamaged[b.Damaged])
-	}) {
+	for _, b := range NewestFirst(newest) {
 		x.newest[b.Service] = append(x.newest[b.Service], b)
 	}
 	for _, d := range model.DataServices() {
@@ -72,6 +69,14 @@ func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 		x.addRecorded(s)
 	}
 	return x
+}
+
+// NewestFirst returns the backups in that order, and the undamaged copy of each before the others.
+func NewestFirst(all []*Backup) []*Backup {
+	isDamaged := map[bool]int{true: 1}
+	return slices.SortedStableFunc(slices.Values(all), func(a, b *Backup) int {
+		return cmp.Or(b.Started.Compare(a.Started), isDamaged[a.Damaged]-isDamaged[b.Damaged])
+	})
 }
 
 // Requested reports whether the labels or earlier backups ask for backups of the service.

@@ -1,0 +1,35 @@
+package drill
+
+import (
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/host"
+)
+
+func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
+	local, begin := &host.Host{Config: config.Config{StateDir: t.TempDir()}}, time.Now()
+	for i, step := range []struct {
+		started      []ServiceResult
+		want, passed string
+	}{
+		{[]ServiceResult{{Service: "db", Result: health.Passed}}, health.Passed, "0s"},
+		{[]ServiceResult{{Service: "db", Result: health.Failed}}, health.Failed, "0s"},
+		{nil, health.Failed, "0s"},
+		{[]ServiceResult{{Service: "db", Result: health.NotTested, Reason: "no image"}, {Service: "web", Result: health.Passed}}, health.Failed, "0s"},
+		{[]ServiceResult{{Service: "db", Result: health.NotTested, Reason: optedOut}}, health.NotTested, "0s"},
+		{[]ServiceResult{{Service: "db", Result: health.Passed}}, health.Passed, "5s"},
+	} {
+		r := &Report{Format: FormatVersion, Begun: begin, Ended: begin.Add(time.Duration(i) * time.Second), Phases: []Phase{}, OK: true, Started: step.started}
+		r.carryForward(local, nil)
+		require.NoError(t, SaveLast(local.Config.StateDir, r, ""))
+		last, err := Last(local.Config.StateDir)
+		require.NoError(t, err)
+		if got := last.Services[0]; got.Result != step.want || got.PassedAt.Sub(begin).String() != step.passed {
+			t.Errorf("after drill %d: %+v", i, got)
+		}
+	}
+}

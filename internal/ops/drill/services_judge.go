@@ -1,0 +1,135 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+const (
+	// steadyPeriod is how long a task must run, after its health check has passed.
+	steadyPeriod  = 10 * time.Second
+	judgeInterval = 500 * time.Millisecond
+	// fullScratch is the free space in bytes below which a failure may be the drill's own.
+	fullScratch = 4 << 20
+)
+
+var errNotSteady = errors.New("it does not keep running")
+
+// judge gives a service its result, unless it has one.
+func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
+	if s.result.Result != "" || s.supports {
+		return
+	}
+	err := s.Err
+	if err != nil {
+		err = fmt.Errorf("its data was not restored: %w", err)
+	} else {
+		r.progress(s.Name + ": waiting for its task to run steadily")
+		err = r.awaitPass(ctx, s)
+	}
+	s.result.MS = time.Since(begin).Milliseconds()
+	if err == nil {
+		s.result.Result = health.Passed
+		return
+	}
+	reason, result := withoutOutput(err.Error()), health.Failed
+	last, wasRejected := r.lastTaskError(ctx, s)
+	if last != "" && !errors.Is(err, errCheck) {
+		reason += ". Docker reports: " + last
+	}
+	if free, err := durable.Free(r.host.path(scratchDir)); err == nil && free < fullScratch {
+		result, reason = health.NotTested, "the scratch space is full, and "+reason
+	} else if wasRejected {
+		result, reason = health.NotTested, "the sandbox cannot start it: "+last
+	}
+	s.result.Result, s.result.Reason = result, reason
+	r.printLogs(ctx, s, err)
+}
+
+// withoutOutput removes the message of a command from the errors of engine.Client.Exec, because it may quote data.
+func withoutOutput(text string) string {
+	return regexp.MustCompile(`(?s)(exited with code \d+).*`).ReplaceAllString(text, "$1")
+}
+
+var errCheck = errors.New("its check command fails")
+
+// awaitPass returns the last obstacle after the timeout. A task may fail at first, while it waits for another service.
+func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout+steadyPeriod)
+	defer cancel()
+	obstacle, steady, since := errNotSteady, "", time.Now()
+	for await.Sleep(ctx, judgeInterval) == nil {
+		id, err := r.runningTask(ctx, s)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			obstacle, steady = err, ""
+		case id != steady:
+			steady, since = id, time.Now()
+		case time.Since(since) < steadyPeriod:
+		case s.policy.Check == nil:
+			return nil
+		default:
+			if err = r.client().Exec(ctx, id, s.policy.Check, nil, nil); err == nil {
+				return nil
+			}
+			if ctx.Err() == nil || !errors.Is(obstacle, errCheck) {
+				obstacle = fmt.Errorf("%w: %w", errCheck, err)
+			}
+		}
+	}
+	return obstacle
+}
+
+// runningTask returns the ID of the service's container if that is healthy, or has no health check.
+func (r *rehearsal) runningTask(ctx context.Context, s *subject) (string, error) {
+	all, err := r.client().Containers(ctx)
+	i := slices.IndexFunc(all, func(c engine.Container) bool { return c.ServiceID == s.id })
+	if err != nil || i < 0 {
+		return "", cmp.Or(err, errNotSteady)
+	}
+	state, err := r.client().ContainerState(ctx, all[i].ID)
+	if all[i].Starting || state.Unhealthy {
+		err = errors.New("its health check does not pass")
+	}
+	return all[i].ID, err
+}
+
+// lastTaskError returns the newest error of the service's tasks, and whether the node has refused all of them.
+func (r *rehearsal) lastTaskError(ctx context.Context, s *subject) (text string, wasRejected bool) {
+	w, _ := r.client().Workloads(ctx) // the reason is complete without it
+	tasks := slices.DeleteFunc(w.Tasks, func(t workload.Task) bool { return t.ServiceID != s.id || t.NodeID == "" })
+	hasRun := slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.HasContainer })
+	tasks = slices.DeleteFunc(tasks, func(t workload.Task) bool { return strings.Contains(t.Error, "meets constraints") }) // the restore has stopped it
+	slices.SortFunc(tasks, func(a, b workload.Task) int { return a.Created.Compare(b.Created) })
+	for _, t := range tasks {
+		text, wasRejected = cmp.Or(t.Error, text), wasRejected || t.State == "rejected"
+	}
+	return text, wasRejected && !hasRun
+}
+
+func (r *rehearsal) printLogs(ctx context.Context, s *subject, cause error) {
+	if r.Logs == nil {
+		return
+	}
+	var log strings.Builder
+	fmt.Fprintln(&log, errors.Join(cause, r.client().ServiceLog(ctx, s.id, &log)))
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for line := range strings.Lines(log.String()) {
+		fmt.Fprintf(r.Logs, "%s | %s\n", sanitize.Text(s.Name), sanitize.Text(strings.TrimRight(line, "\r\n")))
+	}
+}

@@ -1,0 +1,160 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// Files is the contents of one backup. Reading them needs no swarm.
+type Files struct {
+	Backup *volumes.Backup
+	// Entries are ordered by path. They have the paths that the container sees, and restic.DumpFile for a dump.
+	Entries []File
+
+	repository *restic.Repository
+}
+
+// File is an entry of a backup.
+type File struct {
+	restic.Entry
+	// snapshot and stored are where restic has it.
+	snapshot, stored string
+}
+
+// ReadFiles lists the entries of a service's backup that match a pattern of workload.MatchesFile, or all of them. Of the
+// options, it uses Source, Cluster, From and Suspect. A pattern without a match is an error.
+func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []string, o RestoreOptions) (*Files, error) {
+	index, err := ReadIndex(ctx, h, o.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	newest, err := index.Newest(ctx, cmp.Or(service, "/"), o.At)
+	for _, text := range index.Warnings {
+		h.Noticef("warning: %s", text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, skipped, err := o.pick(newest, o.From)
+	if err != nil {
+		return nil, fmt.Errorf("service %s: %w", service, err)
+	}
+	h.Noticef("%s", strings.Join(slices.Concat([]string{fmt.Sprintf("Reading %s, made on %s.", b, b.Hostname)}, Cautions(b, skipped), otherNodes(newest, b)), " "))
+	f := &Files{Backup: b}
+	if f.repository, err = o.open(ctx, h, index, b); err != nil {
+		return nil, err
+	}
+	if err := f.list(ctx); err != nil {
+		return nil, err
+	}
+	return f, f.keep(patterns)
+}
+
+// pick returns the newest backup of a node, or of any node, and the newer one that it has skipped as suspect.
+func (o RestoreOptions) pick(newest []*volumes.Backup, from string) (b, skipped *volumes.Backup, err error) {
+	for _, one := range volumes.NewestFirst(newest) {
+		switch {
+		case from != "" && one.Hostname != from && one.NodeID != from:
+		case len(one.Suspect) == 0 || o.Suspect:
+			return one, skipped, nil
+		default:
+			skipped = cmp.Or(skipped, one)
+		}
+	}
+	if skipped != nil {
+		return nil, nil, noGoodBackup(skipped)
+	}
+	return nil, nil, o.noBackup(from)
+}
+
+func noGoodBackup(suspect *volumes.Backup) error {
+	return fmt.Errorf("%w, and the last good one is gone: %s. Add --suspect to restore it anyway", ErrSuspect, strings.Join(suspect.Suspect, "; "))
+}
+
+func (o RestoreOptions) noBackup(from string) error {
+	err := ErrNoBackup
+	if from != "" {
+		err = fmt.Errorf("%w from %s", err, from)
+	}
+	if o.At.IsZero() {
+		return err
+	}
+	return fmt.Errorf("%w that had finished by %s", err, units.Time(o.At))
+}
+
+// otherNodes returns a sentence if nodes other than that of b have backups.
+func otherNodes(all []*volumes.Backup, b *volumes.Backup) []string {
+	var names []string
+	for _, other := range all {
+		if other.Hostname != b.Hostname && !slices.Contains(names, other.Hostname) {
+			names = append(names, other.Hostname)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"There are also backups from " + words.ListSome(names, 5) + ", which --from chooses."}
+}
+
+func (f *Files) list(ctx context.Context) error {
+	add := func(id string, stored []string, shown string) error {
+		return f.repository.List(ctx, id, stored, func(e restic.Entry) {
+			if top, found := find(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) }); found && e.Path == path.Clean(e.Path) {
+				file := File{e, id, e.Path}
+				file.Path = path.Join("/", shown, e.Path[len(top):])
+				f.Entries = append(f.Entries, file)
+			}
+		})
+	}
+	var err error
+	if f.Backup.Dump != "" {
+		err = add(f.Backup.Dump, []string{restic.DumpFile}, restic.DumpFile)
+	}
+	// An inner mount comes first, because it hides what the outer one has at the same path.
+	for _, p := range slices.SortedFunc(slices.Values(f.Backup.Parts), func(a, b volumes.Part) int { return len(b.Target) - len(a.Target) }) {
+		if err == nil && p.HasFiles() {
+			err = add(p.Snapshot, p.Paths(), f.Backup.PathOf(p))
+		}
+	}
+	slices.SortStableFunc(f.Entries, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
+	f.Entries = slices.CompactFunc(f.Entries, func(a, b File) bool { return a.Path == b.Path })
+	return err
+}
+
+// keep also takes a pattern literally, because the names of uploads contain brackets.
+func (f *Files) keep(patterns []string) error {
+	matches := func(e File, pattern string) bool {
+		return workload.MatchesFile([]string{path.Clean(pattern), restic.Literal(path.Clean(pattern))}, e.Path[1:]) || pattern == "/"
+	}
+	for _, pattern := range patterns {
+		if slices.ContainsFunc(f.Entries, func(e File) bool { return matches(e, pattern) }) {
+			continue
+		}
+		var tops []string
+		for _, e := range f.Entries {
+			if !slices.ContainsFunc(tops, func(top string) bool { return volumes.IsWithin(e.Path, top) }) {
+				tops = append(tops, e.Path)
+			}
+		}
+		return fmt.Errorf("%w %q. It has %s", ErrNoMatch, pattern, words.List(tops))
+	}
+	f.Entries = slices.DeleteFunc(f.Entries, func(e File) bool {
+		return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(e, pattern) })
+	})
+	return nil
+}
+
+// ErrNoMatch means that a backup lacks a requested file.
+var ErrNoMatch = errors.New("nothing in the backup matches")

@@ -1,0 +1,192 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// Trial restores data into the sandbox of a drill, with the steps of a recovery. It is not safe for concurrent use.
+type Trial struct {
+	*restorer
+	// recorded is the inventory of the swarm in the snapshot.
+	recorded *volumes.Inventory
+}
+
+// Sandbox is the only node of a drill's swarm.
+type Sandbox struct {
+	Client *engine.Client
+	// Send runs `swarmdr volume node` there, as node.Call does.
+	Send func(ctx context.Context, request []byte, onStep func(string)) ([]byte, error)
+}
+
+// NewTrial reads the backups of a swarm. Of the options, it uses Source, Cluster, Wait and Progress.
+func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandbox, o RestoreOptions) (*Trial, error) {
+	s := &swarm{host: h, editor: engine.Daemon{Client: in.Client}, manager: in.Client, logins: map[string]string{}}
+	s.send = func(ctx context.Context, _ workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+		return in.Send(ctx, request, onStep)
+	}
+	t := &Trial{restorer: s.newRestorer(ctx, o)}
+	var err error
+	if s.self, err = in.Client.Status(ctx); err != nil {
+		return nil, err
+	}
+	s.addLogin(s.self.NodeID, in.Client)
+	if t.recorded, s.index, _, err = readInventory(ctx, h, o.Cluster, model, o.At); err != nil {
+		return nil, err
+	}
+	s.reportWarnings()
+	return t, s.refresh(ctx)
+}
+
+// Sample is what a trial has for a service. It covers one node of a service that has data on several.
+type Sample struct {
+	// Backup and Image may be nil.
+	Backup, Image *volumes.Backup
+	// Err means that a recovery would not give the service its data.
+	Err error
+	// Unrequested explains why there is no backup, if that is no error.
+	Unrequested string
+	// Cautions describe what the trial does not cover, and doubts about the backup.
+	Cautions []string
+	// Bytes estimates the space that the restored data takes.
+	Bytes int64
+
+	service *volumes.Service
+	item    *volumes.Item
+}
+
+// SampleOf chooses the backups as a recovery does.
+func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
+	s := t.recorded.Service(service.Name)
+	m = &Sample{Image: t.recorded.ImageBackup(service), service: s, item: &volumes.Item{}}
+	if s == nil || len(s.LocalData()) == 0 {
+		return m
+	}
+	for i, home := range homesOf(s) {
+		it := itemOf(s, home)
+		if i == 0 {
+			m.item = it
+		} else {
+			m.Cautions = append(m.Cautions, fmt.Sprintf("Its data on %s was not tested.", it.Hostname))
+		}
+		if c := t.recorded.CoverageOf(s, it); m.Err == nil && c.Requested && (it.Backup != nil || len(c.SharedWith) == 0 || len(c.Missing) > 0) {
+			m.Err = checkCoverage(c)
+		}
+	}
+	switch b, _ := defaultBackup(m.item); {
+	case !s.Requested():
+		m.Unrequested = cmp.Or(s.Exclusion, "no backup of its data is requested")
+	case b != nil:
+		m.Backup = b
+		m.describeBackup()
+	case m.Err == nil:
+		m.Unrequested = "it has no backup of its own"
+	}
+	return m
+}
+
+func (m *Sample) describeBackup() {
+	b := m.Backup
+	m.Cautions, m.Bytes = append(m.Cautions, b.Cautions()...), b.Bytes
+	for _, p := range b.Parts {
+		if volumes.IsLoadedInto(b.Method, b.Parts, p.Data) { // a database is larger than its dump
+			m.Bytes += cmp.Or(p.Size, 2*b.Bytes)
+		}
+	}
+	for _, d := range m.item.InUse {
+		if !b.Covers(d) {
+			m.Cautions = append(m.Cautions, fmt.Sprintf("It has run without the files of %s, which its backup lacks.", d))
+		}
+	}
+}
+
+// dataOf returns what a mount of the service stands for on the node of the sample.
+func (m *Sample) dataOf(mount workload.Mount) (workload.Data, bool) {
+	return find(slices.Concat(m.item.InUse, m.item.Data), func(d workload.Data) bool {
+		return d.Kind == mount.Type && m.service.MountOf(d).Source == mount.Source
+	})
+}
+
+// Covers reports whether the backup has the data of a mount.
+func (m *Sample) Covers(mount workload.Mount) bool {
+	d, found := m.dataOf(mount)
+	return found && m.Backup != nil && m.Backup.Covers(d)
+}
+
+// ScratchData returns the volume, or the path below dir, that replaces a mount in the sandbox. Services share it only
+// if they have shared the original. No path is inside another one, so no task can replace one with a link.
+func (m *Sample) ScratchData(mount workload.Mount, dir string) workload.Data {
+	d, _ := m.dataOf(mount)
+	name := fmt.Sprintf("drill-%.8x", sha256.Sum256([]byte(m.item.NodeID+" "+cmp.Or(d.Source, mount.Source))))
+	if mount.Type == workload.Bind {
+		name = path.Join(dir, name)
+	}
+	return workload.Data{Kind: mount.Type, Source: name}
+}
+
+// Guard returns the hold under which a service with a backup must be created. dir is as for ScratchData.
+func (t *Trial) Guard(m *Sample, dir string) *workload.Guard {
+	n, _ := t.node(t.self.NodeID)
+	home := workload.Home{NodeID: n.ID, Hostname: n.Name(), Tasks: 1}
+	for _, mount := range m.service.Mounts {
+		if d := m.ScratchData(mount, dir); m.Covers(mount) && !slices.Contains(home.Data, d) {
+			home.Data = append(home.Data, d)
+		}
+	}
+	return &workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + m.service.ID, Missing: []workload.Home{home}}}
+}
+
+// LoadImage loads the backup of the image of a service under another name.
+func (t *Trial) LoadImage(ctx context.Context, service string, m *Sample, name string) error {
+	n, _ := t.node(t.self.NodeID)
+	step := t.imageStep(workload.Service{Name: service, Image: name}, n, m.Image)
+	step.report = t.reportOf(service)
+	t.loadImages(ctx, []*Step{step})
+	return step.err
+}
+
+func (t *Trial) reportOf(service string) func(string) {
+	return func(text string) { t.Progress(service + ": " + text) }
+}
+
+// Restore fills the mounts of the services, loads their dumps, and lets them start. It sets Err in each sample for which
+// that fails.
+func (t *Trial) Restore(ctx context.Context, samples []*Sample, dir string) error {
+	if err := t.refresh(ctx); err != nil {
+		return err
+	}
+	n, _ := t.node(t.self.NodeID)
+	var steps []*Step
+	for _, m := range samples {
+		s, err := t.service(m.service.Name)
+		if err != nil {
+			return err
+		}
+		s.Policy, s.Err, s.Remembered = m.service.Policy, m.service.Err, m.service.Remembered
+		names := map[workload.Data]workload.Data{}
+		for _, mount := range m.service.Mounts {
+			if d, _ := m.dataOf(mount); m.Covers(mount) {
+				names[d] = m.ScratchData(mount, dir)
+			}
+		}
+		home, _ := homeOn(s, n.ID)
+		step := t.newStep(s, home, n, m.Backup.Renamed(names))
+		step.names, step.report = names, t.reportOf(s.Name)
+		steps = append(steps, step)
+	}
+	t.prepare(ctx, steps)
+	t.carryOut(ctx, steps)
+	for i, step := range steps {
+		samples[i].Err = step.err
+	}
+	return context.Cause(ctx)
+}
