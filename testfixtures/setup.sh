@@ -64,6 +64,7 @@ for what in "$@"; do
 	engine)
 		need dockerd docker.io
 		need iptables iptables
+		need restic restic
 		;;
 	test)
 		need mmdebstrap mmdebstrap

@@ -63,7 +63,7 @@ func TestOneListOfFindings(t *testing.T) {
 	a.configure("  - {name: hot, cron: '0 0 1 1 *', run: [backup, --mode, hot]}\n")
 	v.succeed("m1", "docker service create --no-resolve-image --name db --mount src=rows,dst=/data "+lab.TaskImage)
 	v.write(v.volumeDir("m1", "rows")+"/app.sqlite", "rows")
-	v.must("setup", "--no-agent", "--new-kit", v.dir+"/kit.txt")
+	v.must("setup", "--no-agent")
 	_, _, before := v.try("m1", "quorum")
 	a.startAgent("m1")
 
@@ -138,6 +138,8 @@ func TestEachManagerCutOff(t *testing.T) {
 	}
 	for i, name := range f.managers() {
 		f.waitFor("each alarm of "+name+" has its all-clear", func() bool { return mailboxes[i].open() == 0 })
+	}
+	for i, name := range f.managers() { // the last manager's return has caused a real election
 		r := a.report(name)
 		t.Logf("%s: %+v\n%s", name, r.Quorum.Rates, mailboxes[i])
 		if mailboxes[i].alarms() == 0 || r.Quorum.Status == "critical" || strings.Contains(fmt.Sprint(r.Problems()), "restarted") {

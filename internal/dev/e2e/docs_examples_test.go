@@ -88,7 +88,7 @@ func TestVolumeExamples(t *testing.T) {
 	r.words["/root/swarmdr-kit.txt"] = kit
 	r.befores["swarmdr volume restore"] = func() { v.empty(v.volumeDir("m1", "db")) }
 	r.codes["swarmdr volume restore"] = 3 // it asks for a confirmation before it stops the task
-	r.follow(inOrder(t, claimedBy(t, "TestVolumeExamples"), "volume backup", "volume list", "volume restore", "volume remove"))
+	r.follow(inOrder(t, claimedBy(t, "TestVolumeExamples"), "volume policy", "volume backup", "volume list", "volume ls", "volume restore", "volume remove"))
 }
 
 // inOrder sorts examples by the verbs that they begin with.

@@ -68,13 +68,14 @@ var (
 
 const databaseImage = "swarmdr/databases:1"
 
-func (v *volumeRig) importDatabaseImage() {
+// importImage passes the arguments to postgres-image.sh.
+func (v *volumeRig) importImage(name string, args ...string) {
 	tier.NeedCommands(v.T, "mmdebstrap")
-	script := exec.Command("../../../testfixtures/postgres-image.sh", "databases")
+	script := exec.Command("../../../testfixtures/postgres-image.sh", args...)
 	script.Stderr = os.Stderr
 	archive, err := script.Output()
 	v.check(err)
-	v.succeed("m1", "docker import "+strings.TrimSpace(string(archive))+" "+databaseImage+" && printf \"it's secret\" | docker secret create password -")
+	v.succeed("m1", "docker import "+strings.TrimSpace(string(archive))+" "+name)
 }
 
 // inTask runs a script in the container of a service on m1.
@@ -113,7 +114,7 @@ func (v *volumeRig) countRows(name string, d database) (counts []int) {
 
 // setUpAll turns on the policy for all data, without an agent.
 func (v *volumeRig) setUpAll() string {
-	return v.must("setup", "--no-agent", "--volumes", "all", "--new-kit", v.dir+"/kit.txt")
+	return v.must("setup", "--no-agent", "--volumes", "all")
 }
 
 // TestDatabases makes ten backups of each database under writes, with no label, and restores each of them.
@@ -122,7 +123,8 @@ func TestDatabases(t *testing.T) {
 	const rounds = 10
 	v := newVolumeRig(t, lab.Options{Managers: 1})
 	v.configure("retention: {last: 100}")
-	v.importDatabaseImage()
+	v.importImage(databaseImage, "databases")
+	v.succeed("m1", `printf "it's secret" | docker secret create password -`)
 	all := map[string]database{"postgres": postgres, "postgres-online": postgres, "mariadb": mariadb, "mariadb-online": mariadb, "redis": redis, "sqlite": sqlite}
 	for name, d := range all {
 		v.startDatabase(name, d)
@@ -172,6 +174,6 @@ func (v *volumeRig) restoreEach(name string, d database, acknowledged [][]int) {
 		if out, code := v.inTask(name, "", d.check); code != 0 {
 			v.Errorf("backup %d fails the check:\n%s", i, out)
 		}
-		v.succeed("m1", "rm -r "+v.volumeDir("m1", name)+".swarmdr-old-*; docker container prune --force")
+		v.succeed("m1", "docker container prune --force; rm -r "+v.volumeDir("m1", name)+".swarmdr-old-*")
 	}
 }

@@ -307,3 +307,9 @@ func (v *volumeRig) hostDir() string {
 	v.Cleanup(func() { v.check(os.RemoveAll(dir)) })
 	return dir
 }
+
+// createKit sets up m1 without an agent, and writes kit.txt.
+func (v *volumeRig) createKit() {
+	v.must("setup", "--no-agent")
+	v.must("kit", "create", "--identity", v.identity(), "--out", v.dir+"/kit.txt")
+}

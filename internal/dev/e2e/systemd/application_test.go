@@ -45,6 +45,7 @@ func TestApplication(t *testing.T) {
 }
 
 // TestApplicationWithoutLabels protects the application with one command on each host. No new host has any image.
+// Before the recovery, one of them drills the services and gets one file back, with only the kit.
 func TestApplicationWithoutLabels(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -53,9 +54,20 @@ func TestApplicationWithoutLabels(t *testing.T) {
 	a := startApplication(t, r, 1, 3, false)
 	a.hosts[0].follow(t, "! docker service inspect $(docker stack services -q shop) | grep swarmdr", deploy)
 	a.awaitShop(t)
+	a.hosts[0].follow(t, `swarmdr volume policy --set 'shop_proxy:check=busybox wget -qO- http://127.0.0.1/shop | grep -c "row 2\|upload 2" | grep -x 2'`)
 	a.orderAndBackUp(t)
-	a.recoverWith(t, a.lose(t, 0, 1, 2, 3))
+	flags := a.lose(t, 0, 1, 2, 3)
+
+	bare := a.hosts[0]
+	said := bare.follow(t, "swarmdr drill --services --logs --kit "+kitPath)
+	for _, name := range []string{"db", "files", "proxy", "registry", "web"} {
+		wantContains(t, said, "shop_"+name+": passed")
+	}
+	bare.follow(t, "swarmdr volume restore shop_web --target /root/out --include /uploads/2 --kit "+kitPath, "grep -x 'upload 2' /root/out/uploads/2", "test ! -e /srv/shop")
+
+	a.recoverWith(t, flags)
 	a.wantProtected(t)
+	bare.await(t, "status shows the drill", "swarmdr status | tr -s ' \\n' ' ' | grep 'shop_web passed'")
 }
 
 func TestApplicationOnOneServer(t *testing.T) {

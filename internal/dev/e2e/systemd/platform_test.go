@@ -71,6 +71,7 @@ func TestPlatforms(t *testing.T) {
 			h.await(t, "the application runs", "echo photo >/var/lib/docker/volumes/uploads/_data/photo")
 			a.setUpFirst(t, " --volumes all")
 			awaitFirstBackups(t, h, len(p.services))
+			h.await(t, "a snapshot follows the first backups", "test $(swarmdr snapshot list -o json | grep -o '/[0-9]*T[0-9.]*Z' | sort -u | wc -l) -ge 2")
 
 			flags := a.lose(t, 0)
 			h = a.hosts[0]
