@@ -137,4 +137,27 @@ node=$(on "$survivor" docker service ps --filter desired-state=running --format 
 [ "$(cat "$(table "$node")")" = "42 orders" ] || die "db runs on $node without its data"
 ok "db runs on $node, and its volume has the 42 orders"
 
-bold "The swarm is recovered. ($SECONDS s)"
+bold "9. The data of db is backed up, and a drill starts db on that backup"
+kit=$LAB/kit.txt
+on "$node" docker service update -d --no-resolve-image --constraint-add "node.hostname==$node" db >/dev/null
+on "$node" swarmdr setup --no-agent --store "file://$LAB/backups" --volumes all --new-kit "$kit" >/dev/null 2>&1
+show on "$node" swarmdr volume backup db
+on "$node" swarmdr backup --mode hot >/dev/null
+show on "$node" swarmdr drill --kit "$kit" --service db
+ok "db has run on its restored data in a sandbox"
+
+bold "10. The disk with that data is lost, and the data returns"
+on "$node" docker service scale -d db=0 >/dev/null
+for _ in $(seq 100); do
+	! on "$node" docker volume rm dbdata >/dev/null 2>&1 || break
+	sleep 0.3
+done
+on "$node" docker service scale db=1 >/dev/null
+[ ! -e "$(table "$node")" ] || die "the data is still there"
+say "Swarm has started db on an empty volume, and reports no error"
+token=$(on "$node" swarmdr volume restore db --kit "$kit" -o json 2>/dev/null | sed -n 's/.*"token": "\(.*\)".*/\1/p') || true
+show on "$node" swarmdr volume restore db --kit "$kit" --confirm "$token"
+running "$node" && [ "$(cat "$(table "$node")")" = "42 orders" ] || die "db lacks its data"
+ok "db runs again, and its volume has the 42 orders"
+
+bold "The swarm and its data are recovered. ($SECONDS s)"

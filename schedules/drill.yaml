@@ -1,6 +1,7 @@
 # Every Sunday: recover the newest snapshot in a temporary Docker Engine.
 # The manager needs the identity: see drill in the configuration.
-# A drill takes some seconds. For its memory use, see swarmdr drill --help.
+# To start the services on their restored data too, use run: [drill, --services].
+# A drill without that takes some seconds. For its memory use, see swarmdr drill --help.
 schedules:
   - name: drill
     cron: "40 4 * * 0"
