@@ -64,7 +64,6 @@ func TestOneListOfFindings(t *testing.T) {
 	v.succeed("m1", "docker service create --no-resolve-image --name db --mount src=rows,dst=/data "+lab.TaskImage)
 	v.write(v.volumeDir("m1", "rows")+"/app.sqlite", "rows")
 	v.must("setup", "--no-agent")
-	_, _, before := v.try("m1", "quorum")
 	a.startAgent("m1")
 
 	wantFindings := func(name string, answer string, codes ...string) {
@@ -99,8 +98,8 @@ func TestOneListOfFindings(t *testing.T) {
 		}
 	}
 	wantFindings("before", "Not protected: db.", quorum.CodeUnprotected, quorum.CodeNoImageBackup)
-	if _, _, code := v.try("m1", "quorum"); code != before {
-		t.Errorf("quorum exits with %d, and with %d without the agent's findings", code, before)
+	if out, _, _ := v.try("m1", "quorum", "-o", "json"); strings.Contains(out, quorum.CodeUnprotected) || strings.Contains(out, quorum.CodeNoImageBackup) {
+		t.Errorf("the warnings about data count for the exit code of quorum:\n%s", out)
 	}
 
 	v.must("setup", "--no-agent", "--volumes", "all")

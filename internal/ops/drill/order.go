@@ -50,7 +50,11 @@ const (
 	ctrdLog      = memoryDir + "/containerd.log"
 	noProgram    = memoryDir + "/no-program"
 	nodeConfig   = memoryDir + "/swarmdr.yaml"
-	// scratchDir may be on a disk.
-	scratchDir = memoryDir + "/scratch"
+)
+
+// scratchDir may be on a disk. It hides the host's own data root, to which dockerd writes files for each overlay network,
+// whatever its own data root is.
+const (
+	scratchDir = "/var/lib/docker"
 	bindsDir   = scratchDir + "/binds"
 )

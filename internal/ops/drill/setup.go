@@ -24,7 +24,7 @@ func (h *hostProcess) setUp() (err error) {
 		return fmt.Errorf("make mounts private: %w", err)
 	}
 	if h.spec.Space != nil {
-		_ = os.Mkdir(defaultDataRoot, 0o711) // it usually exists, and prepareTasks reports if it does not
+		_ = os.Mkdir(scratchDir, 0o711) // it usually exists, and prepareTasks reports if it does not
 	}
 	if err := makeReadOnly("/"); err != nil {
 		return err

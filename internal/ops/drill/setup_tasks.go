@@ -16,9 +16,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 )
 
-// defaultDataRoot gets files of each overlay network, whatever dockerd's data root is.
-const defaultDataRoot = "/var/lib/docker"
-
 // prepareTasks sets up the sandbox for containers, and returns the storage driver. resolver is the result of
 // readResolver.
 func prepareTasks(s *space, resolver map[string][]byte) (driver string, err error) {
@@ -29,9 +26,6 @@ func prepareTasks(s *space, resolver map[string][]byte) (driver string, err erro
 	}
 	for _, dir := range []string{"/sys/fs/cgroup", "/sys/kernel/security"} { // the second has AppArmor
 		_ = unix.MountSetattr(unix.AT_FDCWD, dir, unix.AT_RECURSIVE, &unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_RDONLY}) // runc reports what it lacks
-	}
-	if err := cmp.Or(mountMemory(defaultDataRoot, "mode=0700"), os.Mkdir(scratchDir, 0o755)); err != nil {
-		return "", err
 	}
 	if s.Device == "" {
 		err = mountMemory(scratchDir, fmt.Sprintf("mode=0700,size=%d", s.Files))
