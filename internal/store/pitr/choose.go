@@ -254,8 +254,12 @@ func (o *Opened) stateAtPoint() (*raftlog.State, error) {
 // were its removals.
 func (o *Opened) PositionAt(log *raftlog.Log, t time.Time) (raftlog.Position, error) {
 	p, err := log.PositionAt(t)
-	if endsBefore(o.Manifest, delta.PointInTime{Time: t}) {
-		p.Index = p.Last
+	if !endsBefore(o.Manifest, delta.PointInTime{Time: t}) {
+		return p, err
 	}
+	if errors.Is(err, raftlog.ErrNotInLog) { // the log was just compacted, and the leader's clock was ahead
+		p.Last, err = o.Manifest.Contents.Index, nil
+	}
+	p.Index = p.Last
 	return p, err
 }
