@@ -287,6 +287,8 @@ func (w *world) reinstall(h *fakeHost) {
 	old := *h
 	old.down, w.hosts = true, append(w.hosts, &old)
 	h.id, h.spec.Labels = h.id+"+", nil
+	delete(w.taken, hostStep{membership.Confirm, h}) // the autopilot has taken no label off this new node
+	delete(w.reversed, hostStep{membership.Confirm, h})
 	w.stopAgent(h)
 }
 

@@ -50,7 +50,14 @@ func TestSimulation(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	dir := t.TempDir()
-	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+	var all []uint64
+	for i := range count {
+		all = append(all, *firstSeed+i)
+	}
+	if *seedCount == 0 {
+		all = append(all, 700524, 700646) // each has found a bug
+	}
+	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newWorld(t, seed, filepath.Join(dir, fmt.Sprint(seed))).run() })
 		})

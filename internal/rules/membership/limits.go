@@ -144,6 +144,8 @@ func (d *decider) unlessAdded(next Decision) Decision {
 		added = added || before > 0 && e.Voters >= before
 		switch {
 		case e.Acknowledged:
+		case e.Kind == Demote && retired[e.NodeID]: // it had become a manager again, and was then lost
+			added = true
 		case e.Kind == Promote:
 			before, retired[e.NodeID] = 0, false
 		case e.Kind == Retire && d.tookEffect(e):
