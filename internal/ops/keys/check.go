@@ -21,11 +21,13 @@ type Report struct {
 	ClusterID   string         `json:"cluster_id,omitempty"`
 	// NodeKey is nil if only the manifest of a snapshot was read.
 	NodeKey *NodeKey `json:"node_key,omitempty"`
-	// Log, Swarm and History are the swarm's key according to each of them.
-	Log        *Known `json:"log,omitempty"`
+	// Log is the key that the raft log of the source names.
+	Log *Known `json:"log,omitempty"`
+	// Swarm is the key of the running swarm. SwarmError explains why it is not known.
 	Swarm      *Known `json:"swarm,omitempty"`
 	SwarmError string `json:"swarm_error,omitempty"`
-	History    *Known `json:"history,omitempty"`
+	// History is the newest key in this host's history of keys.
+	History *Known `json:"history,omitempty"`
 	// Known is the given key's entry in the history. Needs is the key that decrypts the source.
 	Known *keyring.Entry `json:"known,omitempty"`
 	Needs *Needs         `json:"needs,omitempty"`
