@@ -113,7 +113,7 @@ func (a *assessment) findNode(n NodeReport) {
 	switch {
 	case n.Err == nil || len(services) == 0:
 	case !n.Ready && !n.Manager:
-		add(quorum.CodeDataNode, "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan --kit FILE --worker %s=ssh://root@ADDRESS` with the address of a new host or of another node",
+		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan --kit FILE --worker %s=ssh://root@ADDRESS` with the address of a new host or of another node",
 			n.Name(), words.List(services), sanitize.ShellWord(n.Name()))
 	case n.NoRestic:
 		add(quorum.CodeRestic, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.remedy())

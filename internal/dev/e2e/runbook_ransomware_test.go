@@ -28,10 +28,17 @@ func runbookRansomware(t *testing.T) {
 	r.populate("m1")
 	r.on("m1", "backup", "--mode", "hot")
 	r.secrets("m1", "acked", 3)
+	v := volumeRigOf(r.fixture)
+	v.createService("files", lab.TaskImage)
+	files := v.fill(v.volumeDir("m1", "files"))
+	v.must("volume", "backup")
 	r.on("m1", "backup", "--mode", "hot")
 	r.configure("w1", yaml+"trusted_signers: ["+r.verifier("m1")+"]\n")
 	good := r.newestSnapshot()
 	r.words["SNAPSHOT"], r.words["TIMESTAMP"] = good, aSecondPasses()
+	r.words["SERVICE"] = "files"
+	v.write(v.volumeDir("m1", "files")+"/program", "encrypted by the attackers")
+	v.must("volume", "backup")
 	r.attack(s, good)
 
 	r.kill("m1")
@@ -48,6 +55,7 @@ func runbookRansomware(t *testing.T) {
 	r.at("What to do", "rclone lsf").said = []string{good + ".json"}
 	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"Checked 2 snapshots and skipped 0; found 0 gaps or forks"}
 	r.at("What to do", "swarmdr log state secret").said = []string{"acked-2"}
+	r.at("What to do", "swarmdr volume ls").said = []string{"/data/program"}
 	withKit := fmt.Sprintf("swarmdr snapshot verify %s --store %s --kit %s", good, r.words["STORE"], r.words["KITFILE"])
 	wantKitAccepts := func(want bool) {
 		if _, code := r.shell("w1", withKit); (code == 0) != want {
@@ -66,6 +74,7 @@ func runbookRansomware(t *testing.T) {
 	r.at("Verify the result", "swarmdr snapshot show").said = []string{"locked"}
 	r.follow()
 	wantKitAccepts(false)
+	v.wantFiles(v.volumeDir("w1", "files"), files)
 }
 
 // aSecondPasses returns a time, in whole seconds, that separates all earlier events from all later
@@ -82,15 +91,15 @@ func (r *runbook) attack(s s3Stores, overwritten string) {
 	c := s.server.Client(r.T)
 	for o := range c.ListObjectsIter(r.Context(), s.bucket, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
 		r.check(o.Err)
-		err := c.RemoveObject(r.Context(), s.bucket, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID})
-		if err == nil {
+		isLocked := !strings.Contains(o.Key, "/volume-data/") // restic's objects have only their versions
+		if isLocked && c.RemoveObject(r.Context(), s.bucket, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}) == nil {
 			r.Errorf("a locked version of %s could be removed", o.Key)
 		}
 		if !strings.Contains(o.Key, overwritten) {
 			r.check(c.RemoveObject(r.Context(), s.bucket, o.Key, minio.RemoveObjectOptions{}))
 		} else if strings.HasSuffix(o.Key, ".age") {
 			note := strings.NewReader("pay")
-			_, err = c.Client.PutObject(r.Context(), s.bucket, o.Key, note, note.Size(), minio.PutObjectOptions{})
+			_, err := c.Client.PutObject(r.Context(), s.bucket, o.Key, note, note.Size(), minio.PutObjectOptions{})
 			r.check(err)
 		}
 	}

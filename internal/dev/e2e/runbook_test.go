@@ -24,6 +24,7 @@ func runbookTests() map[string]func(*testing.T) {
 		"backup-failing":       runbookBackupFailing,
 		"ca-certificate":       runbookCACertificate,
 		"certificates-expired": runbookCertificatesExpired,
+		"data-lost":            runbookDataLost,
 		"disk-full":            runbookDiskFull,
 		"engine-down":          runbookEngineDown,
 		"engine-upgrade":       runbookEngineUpgrade,
@@ -37,12 +38,14 @@ func runbookTests() map[string]func(*testing.T) {
 		"ransomware":           runbookRansomware,
 		"rehearsal":            runbookRehearsal,
 		"replace-host":         runbookReplaceHost,
+		"service-held":         runbookServiceHeld,
 		"snapshot-bad":         runbookSnapshotBad,
 		"split-brain":          runbookSplitBrain,
 		"too-few-managers":     runbookTooFewManagers,
 		"torn-wal":             runbookTornWAL,
 		"unlock-key-lost":      runbookUnlockKeyLost,
 		"unlock-key-rotated":   runbookUnlockKeyRotated,
+		"worker-lost":          runbookWorkerLost,
 	}
 }
 

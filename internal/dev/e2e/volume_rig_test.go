@@ -34,8 +34,12 @@ type volumeRig struct {
 
 func newVolumeRig(t *testing.T, o lab.Options) *volumeRig {
 	t.Helper()
-	tier.NeedCommands(t, "restic")
-	v := &volumeRig{newFixture(t, o), map[string]string{}}
+	return volumeRigOf(newFixture(t, o))
+}
+
+func volumeRigOf(f *fixture) *volumeRig {
+	tier.NeedCommands(f.T, "restic")
+	v := &volumeRig{f, map[string]string{}}
 	for _, n := range v.lab.Nodes() {
 		v.configs[n.Name] = v.read(n.ConfigFile())
 	}

@@ -189,12 +189,16 @@ func runbook(code string) string {
 		return "engine-upgrade"
 	case CodeDynamic:
 		return "new-addresses"
+	case CodeDataSuspect:
+		return "data-lost"
+	case CodeServiceHeld:
+		return "service-held"
 	case CodeSnapshotBad:
 		return "snapshot-bad"
 	case CodeAgent, CodeAgentDown, CodeNotSetUp, CodeDisabled, CodeNotify:
 		return "agent-down"
 	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
-		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataSuspect, CodeDataDamaged,
+		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataDamaged,
 		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete, CodeKitRecipients, CodeSigner, CodeStore, CodeSpooled,
 		CodeDataNode, CodeRestic, CodeDataFailed, CodeUnprotected, CodeLiveDatabase, CodeAnonymous, CodeNoImageBackup, CodeOutside:
 		return "backup-failing"
