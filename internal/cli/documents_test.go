@@ -4,11 +4,14 @@ import (
 	_ "embed"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -61,18 +64,82 @@ func cliDocument(root *cobra.Command) string {
 	}
 	b.WriteString(cliCodes)
 	writeBlock(&b, "text", codesOf(exitHelp))
+	page := cliPage{Builder: &b, shared: sharedFlags(all), paragraphs: map[string]string{}}
+	b.WriteString("\n## Shared flags\n\nThe section of a command names those that it takes.\n")
+	writeBlock(&b, "text", page.shared.FlagUsages())
 	for _, c := range all {
-		writeCommand(&b, c)
+		page.writeCommand(c)
 	}
 	return b.String()
 }
 
-func writeCommand(b *strings.Builder, c *cobra.Command) {
+// cliPage prints once what several commands share.
+type cliPage struct {
+	*strings.Builder
+	shared *pflag.FlagSet
+	// paragraphs has the link to the first command with each paragraph.
+	paragraphs map[string]string
+}
+
+func describeFlag(f *pflag.Flag) string { return fmt.Sprint(f.Name, f.Shorthand, f.Usage, f.DefValue) }
+
+// sharedFlags returns the most common meaning of each flag, if several commands have it.
+func sharedFlags(all []*cobra.Command) *pflag.FlagSet {
+	counts, best := map[string]int{}, map[string]*pflag.Flag{}
+	for _, c := range all {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			counts[describeFlag(f)]++
+			if n := counts[describeFlag(f)]; n > 1 && !f.Hidden && f.Name != "help" && (best[f.Name] == nil || n > counts[describeFlag(best[f.Name])]) {
+				best[f.Name] = f
+			}
+		})
+	}
+	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, name := range slices.Sorted(maps.Keys(best)) {
+		if short := best[name].Shorthand; short == "" || shared.ShorthandLookup(short) == nil {
+			shared.AddFlag(best[name])
+		}
+	}
+	return shared
+}
+
+func (p cliPage) writeText(c *cobra.Command, text string) {
+	var links []string
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		if link := p.paragraphs[paragraph]; link != "" {
+			links = append(links, link)
+			continue
+		}
+		p.paragraphs[paragraph] = fmt.Sprintf("[%s](#%s)", c.CommandPath(), strings.ReplaceAll(c.CommandPath(), " ", "-"))
+		fmt.Fprintf(p, "\n%s\n", paragraph)
+	}
+	if len(links) > 0 {
+		fmt.Fprintf(p, "\nSee also %s.\n", strings.Join(slices.Compact(links), " and "))
+	}
+}
+
+func (p cliPage) writeFlags(c *cobra.Command) {
+	own, named := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if shared := p.shared.Lookup(f.Name); shared != nil && describeFlag(shared) == describeFlag(f) {
+			named = append(named, "`--"+f.Name+"`")
+		} else if f.Name != "help" {
+			own.AddFlag(f)
+		}
+	})
+	writeBlock(p.Builder, "text", c.UseLine()+"\n"+own.FlagUsages())
+	if len(named) > 0 {
+		fmt.Fprintf(p, "\n[Shared flags](#shared-flags): %s\n", strings.Join(named, ", "))
+	}
+}
+
+func (p cliPage) writeCommand(c *cobra.Command) {
+	b := p.Builder
 	what, codes := splitHelp(c)
-	fmt.Fprintf(b, "\n## %s\n\n%s\n", c.CommandPath(), what)
-	writeBlock(b, "text", c.UseLine())
+	fmt.Fprintf(b, "\n## %s\n", c.CommandPath())
+	p.writeText(c, what)
 	c.InitDefaultHelpFlag()
-	writeBlock(b, "text", c.LocalFlags().FlagUsages())
+	p.writeFlags(c)
 	if own := codesOf(codes); own != "" && own != codesOf(exitHelp) {
 		title, _, _ := strings.Cut(codes, "\n")
 		fmt.Fprintf(b, "\n%s\n", title)

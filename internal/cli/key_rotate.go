@@ -101,7 +101,7 @@ func describeTaken(state string) string {
 	case keyring.TakenVerified:
 		return "yes: the new key decrypts its node key"
 	case keyring.TakenAssumed:
-		return "assumed: it stayed reachable; its node key is not available"
+		return "not verified: the manager is reachable, but its node key cannot be read"
 	case keyring.TakenMissed:
 		return "no: it is unreachable and needs the old key"
 	}

@@ -123,7 +123,7 @@ func summarizeAction(p *recovery.Plan) string {
 	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
 		return fmt.Sprintf("Replace %s. The swarm keeps running.", words.List(lostWorkers(p)))
 	case p.Situation == recovery.StaleNodes:
-		return "Repair the list of nodes with the steps below. The swarm keeps running."
+		return "The steps below repair the node list. The swarm keeps running."
 	case e.Rewind != nil:
 		text = fmt.Sprintf("Rewind the log of %s to index %d", e.Hostname, e.Rewind.Index)
 	case e.Snapshot != nil:

@@ -72,3 +72,18 @@ func TestEverydayDocument(t *testing.T) {
 	r.populate("m1")
 	r.follow(claimedBy(t, "TestEverydayDocument"))
 }
+
+// TestGuideIsShort counts the words of the README, and of the pages that it lists as the guide.
+func TestGuideIsShort(t *testing.T) {
+	readme := document(t, "README.md")
+	_, guide, _ := strings.Cut(readme, "\n## The guide\n")
+	guide, _, _ = strings.Cut(guide, "\n## ")
+	pages, count := regexp.MustCompile(`\]\((\S+\.md)\)`).FindAllStringSubmatch(guide, -1), len(strings.Fields(readme))
+	for _, page := range pages {
+		count += len(strings.Fields(document(t, page[1])))
+	}
+	t.Logf("%d words", count)
+	if count > 14000 || len(pages) < 10 {
+		t.Errorf("the guide has %d pages and %d words", len(pages), count)
+	}
+}
