@@ -15,7 +15,8 @@ func TestKitObserver(t *testing.T) {
 	kit := &quorum.Kit{Anchor: "anchor", Read: 1, HasSettings: true}
 	r.setAnswer(topicKit, Observed{Kit: kit, Drill: &health.Drill{At: time.Now(), OK: true, Host: "laptop"}})
 	a.kit.refresh(t.Context())
-	if a.afterJob(); r.calls("kit --dir "+a.dir) != 0 || len(a.kit.woken) != 0 {
+	a.afterJob()
+	if r.calls("kit --dir "+a.dir) != 0 || len(a.kit.woken) != 0 {
 		t.Fatal("it runs without a kit")
 	}
 
@@ -24,7 +25,8 @@ func TestKitObserver(t *testing.T) {
 	if d := a.watcher.report().Drill; d == nil || d.Host != "laptop" {
 		t.Errorf("the last drill is %+v", d)
 	}
-	if a.afterJob(); len(a.kit.woken) != 1 || a.kit.interval(time.Minute) != recheckInterval {
+	a.afterJob()
+	if len(a.kit.woken) != 1 || a.kit.interval(time.Minute) != recheckInterval {
 		t.Fatal("an untrusted signer is not checked again soon")
 	}
 	<-a.kit.woken
@@ -32,7 +34,8 @@ func TestKitObserver(t *testing.T) {
 	kit.Trusted = true
 	r.setAnswer(topicKit, Observed{Kit: kit})
 	a.kit.refresh(t.Context())
-	if a.afterJob(); len(a.kit.woken) != 0 || a.kit.interval(time.Minute) != maxKitInterval {
+	a.afterJob()
+	if len(a.kit.woken) != 0 || a.kit.interval(time.Minute) != maxKitInterval {
 		t.Error("a complete kit is checked too soon or too late")
 	}
 }

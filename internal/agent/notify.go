@@ -88,7 +88,8 @@ func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	targets, pings, err := notify.ReadTargets(ctx, c.Notify)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.unread = err; err != nil {
+	t.unread = err
+	if err != nil {
 		return nil, err
 	}
 	return notify.New(notify.Options{

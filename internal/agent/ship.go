@@ -188,7 +188,8 @@ func (p program) hotSnapshot(ctx context.Context, barrier bool, flags ...string)
 		Timeline struct{ ID string }
 		Stores   []struct{ URL, Error string }
 	}
-	if err = json.Unmarshal(child.stdout, &result); child.exit != 0 {
+	err = json.Unmarshal(child.stdout, &result)
+	if child.exit != 0 {
 		err = errors.New(child.err)
 	}
 	for _, s := range result.Stores {

@@ -173,7 +173,8 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 		return err
 	}
 	err = autopilot.UpdateJournal(ctx, client, func(j *membership.Journal) error {
-		if j.Pause = pause; pause == nil {
+		j.Pause = pause
+		if pause == nil {
 			j.Resume()
 		}
 		return nil

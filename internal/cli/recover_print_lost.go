@@ -35,7 +35,8 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	last := fmt.Sprintf("%d, at %s", e.Contents.Index, units.Timestamp(f.Created))
 	if r := f.Replayed; r != nil {
 		fmt.Fprintf(b, "  replayed  %s\n", r)
-		if last = fmt.Sprint(r.Index); !r.Time.IsZero() {
+		last = fmt.Sprint(r.Index)
+		if !r.Time.IsZero() {
 			last += fmt.Sprintf(", at %s (%s ago)", units.Timestamp(r.Time), age(r.Time))
 		}
 	}

@@ -49,7 +49,8 @@ SERVICES
 		},
 	} {
 		var b strings.Builder
-		if printServicePlan(&b, &c.plan, dataPlan{}); b.String() != c.want {
+		printServicePlan(&b, &c.plan, dataPlan{})
+		if b.String() != c.want {
 			t.Errorf("%s: printed\n%s\nwant\n%s", name, &b, c.want)
 		}
 	}

@@ -75,7 +75,8 @@ func (p *pointValue) Type() string   { return "string" }
 func (p *pointValue) String() string { return p.text }
 
 func (p *pointValue) Set(text string) (err error) {
-	if *p = (pointValue{text: text}); text != "" {
+	*p = (pointValue{text: text})
+	if text != "" {
 		p.PointInTime, err = parsePointInTime(text, time.Now())
 	}
 	return err
@@ -85,7 +86,8 @@ func (p *pointValue) Set(text string) (err error) {
 type timeValue struct{ pointValue }
 
 func (p *timeValue) Set(text string) (err error) {
-	if p.pointValue = (pointValue{text: text}); text != "" {
+	p.pointValue = (pointValue{text: text})
+	if text != "" {
 		p.Time, err = parseTime(text, time.Now())
 	}
 	return err

@@ -160,7 +160,8 @@ func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error 
 			list = append(list, &listed{Backup: b})
 		}
 		last := list[len(list)-1]
-		if last.Stores = append(last.Stores, b.Store.URL()); b.Damaged {
+		last.Stores = append(last.Stores, b.Store.URL())
+		if b.Damaged {
 			last.DamagedIn = append(last.DamagedIn, b.Store.URL())
 		}
 	}

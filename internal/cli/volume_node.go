@@ -80,7 +80,8 @@ func (o *volumeNodeOptions) run(ctx context.Context, s *terminal.Streams) error 
 	if err != nil {
 		return err
 	}
-	if n.Restricted = o.restricted; o.guard {
+	n.Restricted = o.restricted
+	if o.guard {
 		return n.Guard(ctx, s.Out)
 	}
 	err = n.Serve(ctx, in, s.Out)

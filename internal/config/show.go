@@ -97,7 +97,8 @@ func (l *lister) list(path, name string, v reflect.Value) {
 		if l.written[path+".url"].node == nil {
 			l.written[path+".url"] = l.written[path]
 		}
-		if l.ownServer = strings.HasPrefix(store.URL, "http"); !store.IsBucket() {
+		l.ownServer = strings.HasPrefix(store.URL, "http")
+		if !store.IsBucket() {
 			url := withoutSecret("stores.url", store.URL)
 			l.add(path+".url", name+".url", url[:strings.IndexAny(url+"#", "#?")])
 			return

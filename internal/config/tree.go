@@ -59,7 +59,8 @@ func parseTree(data []byte) (Tree, []Problem) {
 		return t, []Problem{{Text: "more than one document"}}
 	}
 	var e expander
-	if t.Plain = e.expand(t.Written, "", 0); e.limit != nil {
+	t.Plain = e.expand(t.Written, "", 0)
+	if e.limit != nil {
 		return t, []Problem{*e.limit}
 	}
 	walk(t.Plain, respell)
@@ -117,7 +118,8 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 		if parent == "notify" && (key.Value == "true" || key.Value == "True") {
 			key.Value, key.Tag, key.Style = "on", "!!str", 0
 		}
-		switch count[key.Value]++; count[key.Value] {
+		count[key.Value]++
+		switch count[key.Value] {
 		case 1:
 			firstLine[key.Value] = key.Line
 			content = append(content, key, e.expand(pair[1], key.Value, depth+1))
@@ -133,7 +135,8 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 func (e *expander) merge(content []*yaml.Node) []*yaml.Node {
 	at, has := -1, map[string]bool{}
 	for i := 0; i < len(content); i += 2 {
-		if has[content[i].Value] = true; content[i].ShortTag() == "!!merge" {
+		has[content[i].Value] = true
+		if content[i].ShortTag() == "!!merge" {
 			at = i
 		}
 	}

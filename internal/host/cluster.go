@@ -80,7 +80,8 @@ func (h *Host) AcceptCluster(old ClusterRecord, current string) error {
 		return nil
 	}
 	next := old
-	if next.ID = current; old.KitAnchor != h.Config.Kit.Anchor {
+	next.ID = current
+	if old.KitAnchor != h.Config.Kit.Anchor {
 		next.KitAnchor, next.KitCluster = h.Config.Kit.Anchor, old.ID
 	}
 	return h.writeClusterRecord(next)

@@ -65,7 +65,8 @@ func (h *Host) firstStore(of Latest) ([]Candidate, error) {
 // snapshot. It returns none if o is ambiguous there.
 func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past bool) []Candidate {
 	options := delta.HistoryOptions{Trusted: o.Trusted, Now: o.Now, Period: delta.RivalPeriod}
-	if o.Timeline = ""; past {
+	o.Timeline = ""
+	if past {
 		options.Period = delta.AllTime
 	}
 	read := func(ctx context.Context, c *Candidate, o snapshot.FindOptions) (err error) {

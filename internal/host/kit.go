@@ -169,7 +169,8 @@ var ErrNotRecipient = errors.New("the identity does not match any configured rec
 // ForKit returns the identity for a new kit: the content of the first file, or else old. It refuses an
 // identity that cannot decrypt data encrypted to recipients. Its errors are KeyErrors.
 func (i *Identities) ForKit(old []byte, recipients *snapshot.Recipients) (identity []byte, err error) {
-	if identity = old; len(i.Files) > 0 {
+	identity = old
+	if len(i.Files) > 0 {
 		if identity, err = i.content(i.Files[0]); err != nil {
 			return nil, KeyError{fmt.Errorf("%s: %w", i.Files[0], err)}
 		}

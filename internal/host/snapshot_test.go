@@ -39,7 +39,8 @@ func TestUnlockKeyAuthenticatesTheLog(t *testing.T) {
 		"an unlocked pending DEK": {other.Dir, ownDEK, otherDEK},
 	} {
 		for header, value := range map[string]string{"raft-dek": c.dek, "raft-dek-pending": c.pending} {
-			if locked.Headers[header] = value; value == "" {
+			locked.Headers[header] = value
+			if value == "" {
 				delete(locked.Headers, header)
 			}
 		}

@@ -166,7 +166,8 @@ func (x *expiry) readMerge(ctx context.Context, d *removal) error {
 		return nil
 	}
 	merged, err := Load(ctx, x.store, d.into.name, x.trusted)
-	switch d.into.read = true; {
+	d.into.read = true
+	switch {
 	case err == nil:
 		d.into.signer = merged.Signer
 	case errors.Is(err, snapshot.ErrStore):

@@ -21,7 +21,8 @@ type lockedStore struct {
 }
 
 func (s *lockedStore) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	if s.requests.Add(1); strings.Contains(name, "/merged/") {
+	s.requests.Add(1)
+	if strings.Contains(name, "/merged/") {
 		s.mergedReads.Add(1)
 	}
 	return s.Mem.Get(ctx, name)
@@ -58,7 +59,8 @@ func (r *lockRig) upload(after, n int, lockFor time.Duration) {
 	for i := 1; i <= n; i++ {
 		name := r.Put(r.sealer, delta.Batch{Prev: delta.PointOf(log[i-1]), Entries: log[i : i+1], Leadership: 1})
 		require.NoError(r.t, r.store.Lock(r.t.Context(), name.String(), time.Now().Add(lockFor)))
-		if time.Sleep(time.Second); i%10 == 0 {
+		time.Sleep(time.Second)
+		if i%10 == 0 {
 			r.Put(r.merger, delta.Batch{Prev: delta.PointOf(log[i-10]), Entries: log[i-9 : i+1], Leadership: 1, Merged: true})
 		}
 	}
@@ -129,7 +131,8 @@ func TestExpireFindsDeltasBehindLongerLocks(t *testing.T) {
 		r.upload(401, 10, 0)
 		r.upload(411, 300, year)
 		for runs := 1; r.expire().Removed != 10; runs++ {
-			if time.Sleep(time.Hour); runs == 100 {
+			time.Sleep(time.Hour)
+			if runs == 100 {
 				t.Fatal("no sample has found a short series")
 			}
 		}

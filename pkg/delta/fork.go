@@ -108,7 +108,8 @@ func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Ti
 		if f := s.forkFrom(ctx, parent); f.foreign != 0 && f.foreign <= t.ForkIndex {
 			// The survivor shares the entries that it had committed. Within one history, an election
 			// is an entry like any other.
-			if t.ForkIndex = f.matching; s.log.RaftSnapshot().Index < f.foreign {
+			t.ForkIndex = f.matching
+			if s.log.RaftSnapshot().Index < f.foreign {
 				t.ForkIndex = max(f.matching, s.log.RaftSnapshot().Index)
 			}
 		}
@@ -134,7 +135,8 @@ func (s *search) foreignFork(f fork, now time.Time) snapshot.Timeline {
 		t.Started = s.times[first]
 	}
 	_, whole := s.entries[1]
-	switch t.Follows = f.parent.Follows.Add(time.Millisecond); {
+	t.Follows = f.parent.Follows.Add(time.Millisecond)
+	switch {
 	case whole && f.Index == 0 && len(s.times) > 0 && (s.times[0].After(f.parent.Until) || s.times[0].After(f.parent.Snapshots[0].Created)):
 		t.Cause, t.Started = CauseEmptyLog, s.times[0] // ending its parent would make it the latest timeline
 	case s.own.forced > f.Index && f.parent.compareEnds(s.own) != Diverges && s.own.forced > f.parent.Last:
@@ -206,7 +208,8 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 		if !d.EndsAt(e.Point) || f.foreign != 0 && e.Index >= f.foreign {
 			continue
 		}
-		if f.matching = max(f.matching, e.Index); e.unique && e.Index > f.Index {
+		f.matching = max(f.matching, e.Index)
+		if e.unique && e.Index > f.Index {
 			f.Point, f.written = e.Point, d.Until
 		}
 	}

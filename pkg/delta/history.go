@@ -131,11 +131,13 @@ func (o *HistoryOptions) updateCache(entries []snapshot.Entry) {
 	for _, e := range entries {
 		stored[e.Name] = true
 	}
-	if maps.DeleteFunc(o.Cache, func(name snapshot.Name, _ *snapshot.Manifest) bool { return !stored[name] }); o.Cache == nil {
+	maps.DeleteFunc(o.Cache, func(name snapshot.Name, _ *snapshot.Manifest) bool { return !stored[name] })
+	if o.Cache == nil {
 		o.Cache = map[snapshot.Name]*snapshot.Manifest{}
 	}
 	for _, l := range o.Loaded {
-		if o.Cache[l.Name] = nil; l.Err == nil {
+		o.Cache[l.Name] = nil
+		if l.Err == nil {
 			o.Cache[l.Name] = l.Manifest
 		}
 	}

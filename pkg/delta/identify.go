@@ -182,7 +182,8 @@ func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *sn
 	if t.ID != "" {
 		m.Committed.Includes = h.includes(t, own)
 	}
-	if m.Timeline = nil; t.ID != "" && t.ID != snapshot.InitialTimeline {
+	m.Timeline = nil
+	if t.ID != "" && t.ID != snapshot.InitialTimeline {
 		m.Timeline = &t
 	}
 	return nil
@@ -202,7 +203,8 @@ func ownLogOf(dir *snapshot.VerifiedDir) (OwnLog, error) {
 		if err != nil {
 			return own, err
 		}
-		if points[e.Index] = PointOf(e); e.Index <= commit && e.Index >= compacted.Index {
+		points[e.Index] = PointOf(e)
+		if e.Index <= commit && e.Index >= compacted.Index {
 			own.Committed = points[e.Index]
 		}
 		if e.Index <= commit || dir.Contents.Voters == 1 { // the commit index on disk lags

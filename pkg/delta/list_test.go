@@ -24,7 +24,8 @@ func (s *countingStore) List(ctx context.Context, prefix string) iter.Seq2[snaps
 func (s *countingStore) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
 		for o, err := range snapshot.ListAfter(ctx, s.Store, prefix, after) {
-			if s.listed++; !yield(o, err) {
+			s.listed++
+			if !yield(o, err) {
 				return
 			}
 		}

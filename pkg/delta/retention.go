@@ -54,7 +54,8 @@ func PlanRetention(ctx context.Context, s snapshot.Store, snapshots *snapshot.Pl
 		if err != nil {
 			return nil, err
 		}
-		if bases = append(bases, p.Bases...); p.Stay+len(p.Old) > 0 && strings.HasPrefix(cluster+"/", snapshots.Prefix) {
+		bases = append(bases, p.Bases...)
+		if p.Stay+len(p.Old) > 0 && strings.HasPrefix(cluster+"/", snapshots.Prefix) {
 			plans = append(plans, p)
 		}
 	}

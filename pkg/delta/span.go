@@ -88,7 +88,8 @@ func joinSpans(all []Stored) []Span {
 			spans = append(spans, Span{d.First, d.Last, d.From, d.Until, d.Size})
 			continue
 		}
-		if spans[i].Size += d.Size; d.Last > spans[i].Last {
+		spans[i].Size += d.Size
+		if d.Last > spans[i].Last {
 			spans[i].Last, spans[i].Until = d.Last, d.Until
 		}
 	}

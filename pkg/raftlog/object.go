@@ -220,7 +220,8 @@ func (o Object) Edit(index uint64, change func(api.StoreObject)) (Object, error)
 		return o, err
 	}
 	original, _ := o.Value()
-	if change(v); reflect.DeepEqual(original, v) {
+	change(v)
+	if reflect.DeepEqual(original, v) {
 		return o, nil
 	}
 	meta := v.GetMeta()

@@ -55,7 +55,8 @@ func (f *fakeScheduler) call(do func()) error {
 func (f *fakeScheduler) write(do func()) error {
 	failed := false
 	err := f.call(func() {
-		if f.steps++; f.steps != f.failAt {
+		f.steps++
+		if f.steps != f.failAt {
 			do()
 			f.steps++
 		}
@@ -91,7 +92,8 @@ func (f *fakeScheduler) place(s workload.Service) workload.Task {
 		if !n.Ready || !allows(s, n) {
 			continue
 		}
-		if t.NodeID, t.State, t.Error = n.ID, "running", ""; f.broken[s.Name] {
+		t.NodeID, t.State, t.Error = n.ID, "running", ""
+		if f.broken[s.Name] {
 			t.State, t.Error = "rejected", "No such image"
 		} else if len(s.LocalData()) > 0 && !f.volumes[n.Hostname+"/"+s.Mounts[0].Source] {
 			f.violations = append(f.violations, s.Name+" started empty on "+n.Hostname)

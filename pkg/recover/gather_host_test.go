@@ -92,7 +92,8 @@ func TestCheckOwnDir(t *testing.T) {
 	} {
 		e := &Evidence{Dir: dir}
 		e.Engine.DataRoot = link
-		if e.checkOwnDir(t.Context(), GatherOptions{}); (e.OwnDir != "") != other {
+		e.checkOwnDir(t.Context(), GatherOptions{})
+		if (e.OwnDir != "") != other {
 			t.Errorf("%s: %q", dir, e.OwnDir)
 		}
 	}

@@ -40,7 +40,8 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	if err != nil && e.Serving != nil {
 		return fmt.Errorf("read the services: %w", err)
 	}
-	if e.servicesErr = err; err != nil || len(swarm.Services) == 0 {
+	e.servicesErr = err
+	if err != nil || len(swarm.Services) == 0 {
 		return nil //nolint:nilerr // an object that this version cannot decode must not prevent the recovery
 	}
 	e.services = workload.New(swarm)

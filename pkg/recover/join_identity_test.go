@@ -175,7 +175,8 @@ func TestKeptIDFallsBack(t *testing.T) {
 			s, o := newCertSwarm(t, PlanOptions{})
 			progress := ""
 			o.Progress = func(text string) {
-				if progress += text + "\n"; strings.Contains(text, "] join m1") {
+				progress += text + "\n"
+				if strings.Contains(text, "] join m1") {
 					fault(s)
 				}
 			}

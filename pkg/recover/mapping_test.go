@@ -25,7 +25,8 @@ func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]
 }
 
 func (d *fakeData) Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error) {
-	if d.restores++; d.failure != "" {
+	d.restores++
+	if d.failure != "" {
 		return []Problem{{Service: "db", Reason: d.failure}}, nil
 	}
 	d.s.f.volumes["m1/pg"] = true
@@ -62,7 +63,8 @@ func TestDataIsAStepOfThePlan(t *testing.T) {
 			j, err = Run(t.Context(), j.Plan.Token, o)
 			require.NoError(t, err)
 		}
-		if d.s.f.want(t, "db", "on m1"); d.restores != 2 || len(j.Problems) > 0 {
+		d.s.f.want(t, "db", "on m1")
+		if d.restores != 2 || len(j.Problems) > 0 {
 			t.Errorf("%d restores, and the problems %+v", d.restores, j.Problems)
 		}
 	})

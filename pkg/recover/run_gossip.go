@@ -88,7 +88,8 @@ func introduceAll(ctx context.Context, merger GossipMerger, nodes []Node, keys f
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		known, err := keys()
-		if failures[i] = err; err == nil {
+		failures[i] = err
+		if err == nil {
 			wg.Go(func() { failures[i] = merger.Introduce(ctx, n, known) })
 		}
 	}

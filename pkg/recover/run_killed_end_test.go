@@ -15,7 +15,8 @@ func TestEndKilledAnywhere(t *testing.T) {
 	bubble(t, "not killed", func(t *testing.T) {
 		s, run := endCase(t)
 		s.hook = func(call string, _ bool) error {
-			if point++; strings.Contains(call, "stop the leader") {
+			point++
+			if strings.Contains(call, "stop the leader") {
 				first = point
 			}
 			return nil

@@ -22,7 +22,8 @@ type killed struct{}
 func runKilled(s *fakeSwarm, n int, run func() error) (wasKilled bool, err error) {
 	point := 0
 	s.hook = func(string, bool) error {
-		if point++; point == n {
+		point++
+		if point == n {
 			panic(killed{})
 		}
 		return nil
@@ -113,7 +114,8 @@ func TestRunFailsAnywhere(t *testing.T) {
 				token := planned(t, o).Token
 				point := 0
 				s.hook = func(string, bool) error {
-					if point++; point == n {
+					point++
+					if point == n {
 						reached = true
 						return errFault
 					}

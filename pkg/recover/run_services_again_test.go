@@ -61,7 +61,8 @@ func TestServicesAreNotJudgedByAnOldList(t *testing.T) {
 	bubble(t, "the leader is lost", func(t *testing.T) {
 		f, reads := schedulerWith("m1", "m1"), 0
 		_, _, err := awaitServices(t.Context(), nil, time.Minute, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
-			if reads++; reads > 1 {
+			reads++
+			if reads > 1 {
 				return workload.Swarm{}, errDown
 			}
 			return f.Swarm, nil

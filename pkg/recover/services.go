@@ -233,7 +233,8 @@ func removeUnusedLabels(ctx context.Context, d ServiceEditor) error {
 	unused := func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) && !used[key] }
 	for _, n := range swarm.Nodes {
 		before := len(n.Labels)
-		if maps.DeleteFunc(n.Labels, unused); len(n.Labels) < before {
+		maps.DeleteFunc(n.Labels, unused)
+		if len(n.Labels) < before {
 			err = errors.Join(err, d.EditNodeLabels(ctx, n.ID, func(labels map[string]string) { maps.DeleteFunc(labels, unused) }))
 		}
 	}

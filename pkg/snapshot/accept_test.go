@@ -50,7 +50,8 @@ func TestAcceptBreaks(t *testing.T) {
 		t.Fatalf("%+v, %v", kept, err)
 	}
 	breaks := []snapshot.Break{{Kind: snapshot.Fork, Names: []snapshot.Name{c[1], snapshot.NewName("c", "n", time.Now().Add(-time.Second))}}}
-	if snapshot.Accept(breaks, kept); breaks[0].Grave() {
+	snapshot.Accept(breaks, kept)
+	if breaks[0].Grave() {
 		t.Errorf("%+v", breaks[0])
 	}
 	s.expire(t, s.plan(t, snapshot.Policy{Last: 1}))

@@ -83,7 +83,8 @@ func TestBackupWaitsForTheNewKey(t *testing.T) {
 			r := newRig(t, fixture.Autolock, mode)
 			first, second, reads := r.Key, newUnlockKey(t), 0
 			r.Key, r.ReadKey = second, func(context.Context) (unlock.Key, error) {
-				if reads++; reads == 3 {
+				reads++
+				if reads == 3 {
 					r.rotate(t, first, second)
 				}
 				return second, nil
@@ -110,7 +111,8 @@ func TestBackupHotRetriesAfterKeyRotation(t *testing.T) {
 	r.Progress = func(step string) {
 		switch {
 		case strings.HasPrefix(step, "copy "):
-			if copies++; copies <= spoiled {
+			copies++
+			if copies <= spoiled {
 				lockWith(newUnlockKey(t))
 				published = newUnlockKey(t)
 			}

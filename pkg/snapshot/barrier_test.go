@@ -94,12 +94,14 @@ func TestBackupFailsWithTheMark(t *testing.T) {
 // The manifest of a hot copy records that there was no write barrier.
 func TestBackupWithoutABarrier(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
-	if useBarrier(r, snapshot.WriteBarrier{}); !r.backUp(t).Unmarked {
+	useBarrier(r, snapshot.WriteBarrier{})
+	if !r.backUp(t).Unmarked {
 		t.Error("the manifest does not record the missing write barrier")
 	}
 	index := s.Index()
 	write(s, "mark")
-	if useBarrier(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t).Unmarked {
+	useBarrier(r, snapshot.WriteBarrier{ID: "mark", Index: index})
+	if r.backUp(t).Unmarked {
 		t.Error("the manifest records a missing write barrier")
 	}
 }

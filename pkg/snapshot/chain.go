@@ -84,7 +84,8 @@ func forkWithoutRecovery(parent []*Manifest, m *Manifest) *Break {
 		if other.Name.Time().After(m.Name.Time()) {
 			break
 		}
-		if before = other; other.Name.Node() == m.Name.Node() {
+		before = other
+		if other.Name.Node() == m.Name.Node() {
 			sameNode = other
 		}
 	}

@@ -105,7 +105,8 @@ func TestBackupHotOutlastsChanges(t *testing.T) {
 		if !strings.HasPrefix(step, "copy ") {
 			return
 		}
-		if copies++; copies <= spoiled {
+		copies++
+		if copies <= spoiled {
 			left = 1
 		} else { // damaged, then intact again
 			flip(t, segment(t, r.Dir), 4000)

@@ -293,7 +293,8 @@ func TestExpireBesideACopy(t *testing.T) {
 		plan := s.plan(t, snapshot.Policy{Last: 9})
 		wantNames(t, "planned", plan.Orphans, first, second)
 		s.onDelete = func(name string) {
-			if s.onDelete = nil; name != first.Archive() {
+			s.onDelete = nil
+			if name != first.Archive() {
 				t.Errorf("%s goes", name)
 			}
 			if err := snapshot.Copy(t.Context(), from, s, second, nil); err != nil {

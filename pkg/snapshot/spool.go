@@ -65,7 +65,8 @@ func deliver(ctx context.Context, spool, to Store, names []Name, trusted []strin
 			d.Copied = append(d.Copied, name)
 			continue
 		}
-		if failed = append(failed, err); !isSnapshotError(err) {
+		failed = append(failed, err)
+		if !isSnapshotError(err) {
 			break
 		}
 	}

@@ -254,7 +254,8 @@ func TestStageSeesChanges(t *testing.T) {
 			root := managerTree(t)
 			asked := 0
 			ctx := onErr{t.Context(), func() {
-				if asked++; asked != 1 {
+				asked++
+				if asked != 1 {
 					return
 				}
 				require.NoError(t, change(root))

@@ -183,7 +183,8 @@ func TestTrap04LogCollectedBehindTheCopiedRaftSnapshot(t *testing.T) {
 	}
 	before := directories(t, r.Dir) + 2 // the node key and the raft snapshot are copied
 	collect := onErr{t.Context(), func() {
-		if asked++; asked == before+1 {
+		asked++
+		if asked == before+1 {
 			s.Snapshot(0)
 			s.Secrets("two", 3)
 		}

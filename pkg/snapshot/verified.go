@@ -63,7 +63,8 @@ func readCandidates(ctx context.Context, s Store, entries []Entry, trusted []str
 		if err != nil {
 			return nil, nil, err
 		}
-		if present = append(present, candidates[i]); candidates[i].Verified {
+		present = append(present, candidates[i])
+		if candidates[i].Verified {
 			good = append(good, manifests[i])
 		}
 	}
@@ -96,7 +97,8 @@ func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candi
 	case e.Bad:
 		c.Problem, c.Bad = "a verification failed", true
 	}
-	if c.Verified = c.Problem == ""; err == nil && m.Timeline != nil {
+	c.Verified = c.Problem == ""
+	if err == nil && m.Timeline != nil {
 		c.Timeline = m.Timeline.ID
 	}
 	return c, m, unnamed, nil

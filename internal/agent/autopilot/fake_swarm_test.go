@@ -268,7 +268,8 @@ func (s *fakeSwarm) record(by *fakeHost, verb string, target *fakeHost) {
 	if by != s.leader {
 		s.t.Errorf("%s by %s, which is not the leader", change, by.name)
 	}
-	if s.elect(); s.leader == nil {
+	s.elect()
+	if s.leader == nil {
 		s.t.Errorf("%s by %s cost the quorum", change, by.name)
 	}
 }

@@ -166,7 +166,8 @@ func (v fakeView) UpdateNode(ctx context.Context, id string, change func(*swarm.
 	return v.callNode(ctx, "update", id, func(h *fakeHost) error {
 		before, verb := h.spec.Role, "label"
 		h.spec.Labels = maps.Clone(h.spec.Labels) // earlier responses share the old map
-		switch change(&h.spec); h.spec.Role {
+		change(&h.spec)
+		switch h.spec.Role {
 		case before:
 		case swarm.NodeRoleManager:
 			verb = "promote"

@@ -84,7 +84,8 @@ func (a *absence) probe(ctx context.Context, network Network) (unreachable []str
 		if r.Reach(ids[i]) == quorum.Reachable {
 			continue
 		}
-		if unreachable = append(unreachable, ids[i]); r.Err == nil && r.Answer.Role == nodecert.ManagerRole {
+		unreachable = append(unreachable, ids[i])
+		if r.Err == nil && r.Answer.Role == nodecert.ManagerRole {
 			taken = append(taken, ids[i])
 		}
 	}

@@ -48,7 +48,8 @@ func TestOneFailedProbeIsNoAbsence(t *testing.T) {
 	for _, id := range []string{"m2", "m3", "m3"} {
 		a.record(time.Now(), []string{id})
 	}
-	if a.assess(&v); v.Nodes[0].LastAbsent != 0 || v.Nodes[1].LastAbsent == 0 {
+	a.assess(&v)
+	if v.Nodes[0].LastAbsent != 0 || v.Nodes[1].LastAbsent == 0 {
 		t.Errorf("want only m3 to count as absent: %+v", v.Nodes)
 	}
 }

@@ -120,7 +120,8 @@ func copyPause(ctx context.Context, s JournalStore) error {
 			return err
 		}
 		labels := maps.Collect(maps.All(cluster.Labels))
-		if labels[pauseLabel] = pause; pause == "" {
+		labels[pauseLabel] = pause
+		if pause == "" {
 			delete(labels, pauseLabel)
 		}
 		return s.SetClusterLabels(ctx, cluster.Version, labels)

@@ -42,7 +42,8 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 			wg.Go(func() { p.queryAgent(ctx, n, n.ID == v.Self, key) })
 		case policy.HasSpareLabel(*n) && !n.Down:
 			wg.Go(func() {
-				if p.queryAgent(ctx, n, false, key); leads && needsPortCheck(n, v.Self, portAge) {
+				p.queryAgent(ctx, n, false, key)
+				if leads && needsPortCheck(n, v.Self, portAge) {
 					p.checkPort(ctx, n, key)
 				}
 			})

@@ -208,7 +208,8 @@ func TestNextLeaderResumesAnInterruptedReplacement(t *testing.T) {
 				}
 				writes := 0
 				s.on("write "+JournalName, func() error {
-					if writes++; writes == write+1 {
+					writes++
+					if writes == write+1 {
 						s.kill("m1")
 					}
 					return nil

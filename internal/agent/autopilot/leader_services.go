@@ -28,7 +28,8 @@ func (p *Pilot) lazyWorkloads(ctx context.Context) func() (*workload.Model, erro
 	last := p.services
 	p.services = nil
 	return func() (*workload.Model, error) {
-		if p.services = last; last == nil || time.Now().After(last.expires) {
+		p.services = last
+		if last == nil || time.Now().After(last.expires) {
 			p.services = p.readServices(ctx)
 		}
 		return p.services.model, p.services.err

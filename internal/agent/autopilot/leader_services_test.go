@@ -121,7 +121,8 @@ func TestNoLabelIsCopiedWithoutTheLease(t *testing.T) {
 		reinstalled := s.addReinstalled("m3")
 		writes := 0
 		s.on("write "+JournalName, func() (err error) {
-			if writes++; writes == 7 { // the fourth step begins
+			writes++
+			if writes == 7 { // the fourth step begins
 				_, err = lease.Acquire(context.Background(), s.store("m2"), lease.Options{
 					Owner: "id-m2", Purpose: "a recovery", TTL: time.Hour, Gone: func(lease.Holder) bool { return true },
 				})

@@ -219,7 +219,8 @@ func (w *world) label(h *fakeHost, key, value string) {
 		return
 	}
 	w.tracef("an operator gives %s the label %s=%s", h.name, key, value)
-	if setLabel(h, key, value); key == "role" {
+	setLabel(h, key, value)
+	if key == "role" {
 		w.noteWish(membership.Confirm, h, value == "spare" && h.voter)
 	}
 }
@@ -252,7 +253,8 @@ func (w *world) ansible(h *fakeHost) {
 // editJournal acts like a `swarmdr autopilot` command on the leader.
 func (w *world) editJournal(change func(*membership.Journal)) (ok bool) {
 	view := fakeView{w.fakeSwarm, w.leader}
-	if w.operating = true; w.leader != nil {
+	w.operating = true
+	if w.leader != nil {
 		w.unlocked(func() {
 			ok = UpdateJournal(context.Background(), view, func(j *membership.Journal) error { change(j); return nil }) == nil
 		})
@@ -333,7 +335,8 @@ func (w *world) repair() {
 		if !h.listed && !h.down {
 			h.id, h.listed, h.spec = h.id+"+", true, swarm.NodeSpec{Role: swarm.NodeRoleWorker, Availability: swarm.NodeAvailabilityActive}
 		}
-		if setLabel(h, ineligibleLabel, ""); !h.voter {
+		setLabel(h, ineligibleLabel, "")
+		if !h.voter {
 			setLabel(h, "role", "spare")
 		}
 	}

@@ -223,7 +223,8 @@ func (w *world) checkMargin(before, after hostSet, wanted int, unreachable hostS
 	if !slices.ContainsFunc(w.recent(noticeSeconds), func(m sample) bool {
 		without := slices.Clone(m.links)
 		for i := range without {
-			if without[i] &^= unreachable; unreachable>>i&1 == 1 {
+			without[i] &^= unreachable
+			if unreachable>>i&1 == 1 {
 				without[i] = 0
 			}
 		}

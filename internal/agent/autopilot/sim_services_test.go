@@ -96,7 +96,8 @@ func (w *world) place(t *task, h *fakeHost) {
 		t.history = t.history[:n]
 	}
 	next := workload.Task{ID: fmt.Sprint(t.ID, ".", len(t.history)), ServiceID: t.ID, Slot: 1, State: "pending", Desired: "running", Created: time.Now()}
-	if t.host = h; h != nil {
+	t.host = h
+	if h != nil {
 		t.home, t.nodeID = h, h.id
 		next.NodeID, next.State, next.HasContainer = h.id, "running", true
 	}

@@ -43,7 +43,8 @@ const (
 func TestSimulation(t *testing.T) {
 	count := *seedCount
 	if count == 0 {
-		if count = quickSeeds; tier.Now() == tier.Soak {
+		count = quickSeeds
+		if tier.Now() == tier.Soak {
 			count = soakSeeds
 		}
 	}
@@ -133,7 +134,8 @@ func (w *world) run() {
 		w.running.Wait()
 	}()
 	w.tracef("%d managers are wanted", w.wanted)
-	if w.stormy = true; len(w.voters()) > w.wanted && w.oneIn(2) { // before the first retirement
+	w.stormy = true
+	if len(w.voters()) > w.wanted && w.oneIn(2) { // before the first retirement
 		w.pass(5 + w.IntN(20))
 		w.flap(pick(w, w.machines...))
 	}
@@ -143,7 +145,8 @@ func (w *world) run() {
 	}
 	w.pass(w.IntN(120))
 	w.calm()
-	if w.settle(w.explained, "a manager does not report what is wrong"); w.hasShape() {
+	w.settle(w.explained, "a manager does not report what is wrong")
+	if w.hasShape() {
 		return
 	}
 	w.repair()
@@ -157,7 +160,8 @@ func (w *world) settle(condition func() bool, failure string) {
 		if condition() {
 			continue
 		}
-		if failed = time.Now(); min(time.Since(began), time.Since(w.lastStep)) > stallTimeout {
+		failed = time.Now()
+		if min(time.Since(began), time.Since(w.lastStep)) > stallTimeout {
 			w.t.Fatalf("%s:\n%s", failure, w.describe())
 		}
 	}
@@ -191,7 +195,8 @@ func (w *world) after(seconds int, do func()) {
 func (w *world) tick() {
 	before := w.leader
 	w.term = w.IntN(100)
-	if w.elect(); w.leader != before && w.leader != nil {
+	w.elect()
+	if w.leader != before && w.leader != nil {
 		w.tracef("%s leads", w.leader.name)
 	}
 	for _, h := range w.machines {

@@ -104,7 +104,8 @@ func TestTrusts(t *testing.T) {
 	} {
 		d := newWorker(t)
 		d.writeCertificate("id-w1", c.role)
-		if d.serving = c.serving; c.off {
+		d.serving = c.serving
+		if c.off {
 			d.config.Autopilot.Managers = 0
 		}
 		if got := d.spare.Trusts(c.caller); got != c.want {

@@ -33,7 +33,8 @@ func TestDataSchedules(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	if d.Error = "timeout"; d.requested(nil, false)[0].Age != 0 {
+	d.Error = "timeout"
+	if d.requested(nil, false)[0].Age != 0 {
 		t.Error("a backup can be too old although a store is unreachable")
 	}
 	r := Report{Schedules: []Schedule{{Command: "volume backup", Every: time.Hour}}, SnapshotsAt: read}

@@ -51,7 +51,8 @@ func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, 
 // withCauses raises a status of ok to a warning, and replaces the runbook quorum-lost with the first
 // cause's runbook.
 func (r Result) withCauses(causes []cause.Cause) Result {
-	if r.Quorum.Causes = causes; len(causes) == 0 {
+	r.Quorum.Causes = causes
+	if len(causes) == 0 {
 		return r
 	}
 	r.Verdict.Status = max(r.Verdict.Status, quorum.StatusWarning)
@@ -85,7 +86,8 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 	e.LostAddr, e.Addrs = lostAddr(r), hostAddrs()
 	if e.State == cause.Down || e.State == cause.Hung {
 		lines, show, err := dockerd.ReadLog(ctx, c.host.DockerHost(), settings)
-		if e.Log, e.LogCommand = lines, shellLine(show); err != nil {
+		e.Log, e.LogCommand = lines, shellLine(show)
+		if err != nil {
 			e.LogError = err.Error()
 		}
 	}
@@ -133,7 +135,8 @@ func (c *Collector) findManager(state cause.State, root string, s dockerd.Settin
 	lost := root != "" && !hasRaftDir(own) && (state == cause.Inactive || state == cause.Down)
 	if lost && configured == "" {
 		remapped, _ := filepath.Glob(filepath.Join(root, "[0-9]*.[0-9]*", "swarm"))
-		if dirs = append([]string{c.host.LastSwarmDir()}, remapped...); s.UsernsRemap != "" {
+		dirs = append([]string{c.host.LastSwarmDir()}, remapped...)
+		if s.UsernsRemap != "" {
 			dirs = append(dirs, filepath.Join(s.BaseRoot, "swarm"))
 		}
 		if dockerd.IsDefaultHost(c.host.DockerHost()) {

@@ -37,7 +37,8 @@ func (l *Inspector) checkKey(ctx context.Context, local *Local) {
 		local.Key, local.KeyError = quorum.KeyUnknown, fmt.Sprintf("read node key: %v", err)
 		return
 	}
-	if local.Autolock = info.Locked; !info.Locked {
+	local.Autolock = info.Locked
+	if !info.Locked {
 		return
 	}
 	local.Key, err = l.keyState(ctx, file)

@@ -53,7 +53,8 @@ func TestInspect(t *testing.T) {
 	if life := local.CertificateNotAfter.Sub(local.CertificateNotBefore); life < 89*24*time.Hour || local.RootNotAfter.Before(local.CertificateNotAfter) {
 		t.Errorf("certificates %+v", local)
 	}
-	if inspect(t, l); asked != 1 {
+	inspect(t, l)
+	if asked != 1 {
 		t.Errorf("the key was asked for %d times", asked)
 	}
 	if after := tree(t, filepath.Dir(dir)); after != before {

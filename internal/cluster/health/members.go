@@ -23,7 +23,8 @@ type MemberReader struct {
 func (r *MemberReader) Read(ctx context.Context, dir string) (Members, error) {
 	end, err := raftlog.ReadEnd(os.DirFS(dir), r.end)
 	same := err == nil && end.Term == r.end.Term && end.Index == r.end.Index && end.Self == r.end.Self
-	if r.end = end; !same || len(r.members.Voters) == 0 {
+	r.end = end
+	if !same || len(r.members.Voters) == 0 {
 		r.members, err = r.replay(ctx, dir)
 	}
 	return r.members, err

@@ -49,7 +49,8 @@ func newStoreRig(t *testing.T) *storeRig {
 func (r *storeRig) put(age time.Duration, change func(*snapshot.Manifest)) string {
 	m := r.own
 	m.Name, m.Committed = snapshot.NewName(m.Contents.ClusterID, m.Contents.NodeID, time.Now().Add(-age)), new(*m.Committed)
-	if m.Created = m.Name.Time(); change != nil {
+	m.Created = m.Name.Time()
+	if change != nil {
 		change(&m)
 	}
 	signer, err := r.host.Signer()

@@ -127,7 +127,8 @@ func (t *tlsListener) handshakeDone(host netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.total--
-	if t.handshakes[host]--; t.handshakes[host] == 0 {
+	t.handshakes[host]--
+	if t.handshakes[host] == 0 {
 		delete(t.handshakes, host)
 	}
 }

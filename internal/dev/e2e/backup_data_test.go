@@ -42,7 +42,8 @@ func TestBackupAllowsDataMove(t *testing.T) {
 		t.Fatalf("exit %d\n%s", code, warnings)
 	}
 	var result backup.Result
-	if f.decode(out, &result); result.Mode != snapshot.Cold || affected(result.Impact.Separated) != "db" || f.node(home).PID() == pid {
+	f.decode(out, &result)
+	if result.Mode != snapshot.Cold || affected(result.Impact.Separated) != "db" || f.node(home).PID() == pid {
 		t.Errorf("mode %s, %+v; dockerd was process %d and is %d", result.Mode, result.Decision, pid, f.node(home).PID())
 	}
 }

@@ -208,7 +208,8 @@ func TestShippingCost(t *testing.T) {
 		const perAudit = 5 // the first audit also reads the manifest
 		rest := slices.DeleteFunc(slices.Clone(all), func(r gateRequest) bool { return r.host == leader && r.method == http.MethodGet })
 		reads := len(all) - len(rest)
-		if t.Logf("%d reads in %v", reads, took); reads > perAudit*(int(took/time.Minute)+1) {
+		t.Logf("%d reads in %v", reads, took)
+		if reads > perAudit*(int(took/time.Minute)+1) {
 			t.Errorf("%s reads more than its audits need: %v", leader, all)
 		}
 		return rest

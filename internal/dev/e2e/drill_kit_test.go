@@ -63,7 +63,8 @@ func (f *fixture) wantDrillRecords(k *kit.Kit, want string) {
 	for _, record := range ledger.Find(kit.Drill) {
 		r, err := drill.Parse(record.Data)
 		f.check(err)
-		if got = append(got, record.Subject); r.OK != (record.Subject == "ok") || record.Signer != k.Verifier() {
+		got = append(got, record.Subject)
+		if r.OK != (record.Subject == "ok") || record.Signer != k.Verifier() {
 			f.Errorf("the record %q of %s has %+v", record.Subject, record.Signer, r)
 		}
 	}

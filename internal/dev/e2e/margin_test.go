@@ -98,7 +98,8 @@ func (a *agents) wantNoMargin(reason string, names ...string) {
 		}
 		var q health.Quorum
 		out, _, _ := a.try(name, "quorum", "-o", "json")
-		if a.decode(out, &q); q.MayFail != 0 || q.SafeToStop {
+		a.decode(out, &q)
+		if q.MayFail != 0 || q.SafeToStop {
 			a.Errorf("on %s:\n%s", name, out)
 		}
 		for _, c := range [][2]string{

@@ -62,7 +62,8 @@ func TestKitRecoveryKilled(t *testing.T) {
 		t.Errorf("the last line does not name the next step:\n%s", out)
 	}
 	var journal struct{ Plan planJSON }
-	if f.decode(f.on("m2", append(run, "-o", "json")...), &journal); journal.Plan.Token != p.Token {
+	f.decode(f.on("m2", append(run, "-o", "json")...), &journal)
+	if journal.Plan.Token != p.Token {
 		t.Errorf("the second run has the token %q", journal.Plan.Token)
 	}
 	f.wantSecrets("m2", secrets)

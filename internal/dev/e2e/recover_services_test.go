@@ -152,7 +152,8 @@ func (f *fixture) recoverStarting(node string, run []string, heard func(line str
 			}
 		}
 	})
-	if f.Log(said); err != nil {
+	f.Log(said)
+	if err != nil {
 		f.Fatalf("%v\n%s", err, f.on(node, "recover", "status"))
 	}
 }

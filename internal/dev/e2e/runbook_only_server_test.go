@@ -62,7 +62,8 @@ func runbookOnlyServer(t *testing.T) {
 // part follows one part of What to do, with the notes that annotate adds.
 func (r *runbook) part(title string, annotate func(section string)) {
 	r.Helper()
-	if r.notes = nil; annotate != nil {
+	r.notes = nil
+	if annotate != nil {
 		annotate("What to do/" + title)
 	}
 	r.follow("What to do/" + title)

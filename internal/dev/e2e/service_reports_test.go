@@ -47,7 +47,8 @@ func TestServiceReports(t *testing.T) {
 	var status struct {
 		Services workload.Summary `json:"services"`
 	}
-	if f.decode(wantSays("status -o json", `"local_data"`), &status); status.Services.String() != summary {
+	f.decode(wantSays("status -o json", `"local_data"`), &status)
+	if status.Services.String() != summary {
 		t.Errorf("the JSON of status has %+v", status.Services)
 	}
 

@@ -223,7 +223,8 @@ func watchCommandLines(t *testing.T) func() string {
 		for {
 			names, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 			for _, name := range names {
-				if looks[name]++; looks[name] > 50 {
+				looks[name]++
+				if looks[name] > 50 {
 					continue
 				}
 				if line, err := os.ReadFile(name); err == nil {

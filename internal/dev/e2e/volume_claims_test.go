@@ -119,7 +119,8 @@ func testDroppedLabels(v *volumeRig) {
 	v.empty(tables)
 	v.empty(uploads)
 	v.must(v.confirmed("shop_db")...)
-	if v.wantFiles(uploads, want); v.read(tables+"/rows") != "second" {
+	v.wantFiles(uploads, want)
+	if v.read(tables+"/rows") != "second" {
 		v.Error("the rows differ")
 	}
 }

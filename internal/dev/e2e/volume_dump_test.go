@@ -125,7 +125,8 @@ func TestRequestsOfManyServices(t *testing.T) {
 	}
 	mutex.Lock()
 	defer mutex.Unlock()
-	if t.Logf("%d requests: %v", total, counts); total > maxRequests {
+	t.Logf("%d requests: %v", total, counts)
+	if total > maxRequests {
 		t.Errorf("want at most %d", maxRequests)
 	}
 }

@@ -232,7 +232,8 @@ func testLoadKilled(v *volumeRig) {
 	v.waitFor("the half-loaded task to stop", func() bool { return len(v.runningOn("db")) == 0 })
 	v.empty(flags)
 	v.must(restore...)
-	if v.wantReleased("db", "m1"); v.read(filepath.Join(dir, "rows")) != rows {
+	v.wantReleased("db", "m1")
+	if v.read(filepath.Join(dir, "rows")) != rows {
 		v.Error("the rows differ")
 	}
 }

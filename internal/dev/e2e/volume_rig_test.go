@@ -194,7 +194,8 @@ func (v *volumeRig) wantNoResticPassword(text string) {
 func (v *volumeRig) must(args ...string) string {
 	v.Helper()
 	out, stderr, code := v.try("m1", args...)
-	if v.wantNoPassword(out + stderr); code != 0 {
+	v.wantNoPassword(out + stderr)
+	if code != 0 {
 		v.Fatalf("swarmdr %s: exit %d\n%s%s", strings.Join(args, " "), code, out, stderr)
 	}
 	v.Logf("swarmdr %s\n%s%.600s", strings.Join(args, " "), stderr, out)
@@ -205,7 +206,8 @@ func (v *volumeRig) must(args ...string) string {
 func (v *volumeRig) fails(words string, args ...string) string {
 	v.Helper()
 	out, stderr, code := v.try("m1", args...)
-	if v.wantNoPassword(out + stderr); code == 0 || !strings.Contains(out+stderr, words) {
+	v.wantNoPassword(out + stderr)
+	if code == 0 || !strings.Contains(out+stderr, words) {
 		v.Errorf("swarmdr %s: exit %d, want a failure with %q", strings.Join(args, " "), code, words)
 	}
 	v.Logf("swarmdr %s: exit %d\n%s%s", strings.Join(args, " "), code, stderr, out)
@@ -279,7 +281,8 @@ func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ..
 		if killed || !strings.Contains(line, step) {
 			return
 		}
-		if killed = true; restorer != nil {
+		killed = true
+		if restorer != nil {
 			v.check(restorer.Signal(syscall.SIGSTOP))
 		}
 		if who == theCommand {
@@ -297,7 +300,8 @@ func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ..
 			}
 		}
 	})
-	if v.wantNoPassword(said); !killed || err == nil {
+	v.wantNoPassword(said)
+	if !killed || err == nil {
 		v.Fatalf("%s was not killed at %q: %v\n%s", who, step, err, said)
 	}
 	v.Logf("killed %s at %q:\n%s", who, step, said)

@@ -116,7 +116,8 @@ func TestVolumeStatus(t *testing.T) {
 	for config, want := range map[string]int{"": 3, stores + "schedules:\n" + hot: 3, stores: 0, stores + "volumes: {restic: " + old + "}\n": 1} {
 		f.write(f.node("w1").ConfigFile(), string(worker)+config)
 		out, stderr, code := f.try("w1", "status")
-		if match(out, "This node is a worker", `^restic .*version \d`); code != want {
+		match(out, "This node is a worker", `^restic .*version \d`)
+		if code != want {
 			t.Errorf("status on a worker with %q: exit %d, want %d\n%s", config, code, want, stderr)
 		}
 	}

@@ -108,7 +108,8 @@ func testDamagedDump(v *volumeRig) {
 	if _, stderr, code := v.try("m1", v.confirmed("db")...); code != 0 || !strings.Contains(stderr, "trying the copy in") {
 		v.Fatalf("exit %d, want a restore from the second store:\n%s", code, stderr)
 	}
-	if v.wantReleased("db", "m1"); v.read(file) != rows {
+	v.wantReleased("db", "m1")
+	if v.read(file) != rows {
 		v.Error("the rows differ")
 	}
 }

@@ -56,7 +56,8 @@ func TestWorkerWithLimitedCredentials(t *testing.T) {
 		t.Error("a dry run or a failed setup has changed the configuration")
 	}
 	t.Log(v.on("w1", setup("--credentials-file", limited, "--bind-path", bind)...))
-	if v.decode(v.on("w1", setup("--credentials-file", limited, "--bind-path", bind, "-o", "json")...), &r); r.Changed {
+	v.decode(v.on("w1", setup("--credentials-file", limited, "--bind-path", bind, "-o", "json")...), &r)
+	if r.Changed {
 		t.Error("the second setup has changed something")
 	}
 	if cfg := v.loadConfig(configFile); cfg.UnlockKeyFile != "" || len(cfg.Recipients)+len(cfg.Schedules) > 0 {

@@ -19,7 +19,8 @@ func TestPackagedLinks(t *testing.T) {
 			if filepath.Ext(name) != ".md" || target == "" || strings.Contains(target, "://") {
 				continue
 			}
-			if links++; files[filepath.Join(filepath.Dir(name), target)] == nil {
+			links++
+			if files[filepath.Join(filepath.Dir(name), target)] == nil {
 				t.Errorf("%s links to %s, which is not in the package", name, target)
 			}
 		}

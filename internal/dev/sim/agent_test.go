@@ -150,7 +150,8 @@ type link struct {
 var errUnreachable = errors.New("the store is unreachable")
 
 func (l link) connect() error {
-	if l.host.delay(); l.host.offline || l.agent.Err() != nil {
+	l.host.delay()
+	if l.host.offline || l.agent.Err() != nil {
 		return errUnreachable
 	}
 	return nil

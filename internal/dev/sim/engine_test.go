@@ -49,7 +49,8 @@ func (h *host) boot(force bool) {
 		entries, hard.Commit = append(entries, changes...), h.tip.index
 		h.must(h.log.SaveEntries(data.HardState, changes)) // it encrypts a copy
 	}
-	if h.memory = raft.NewMemoryStorage(); base.Metadata.Index > 0 {
+	h.memory = raft.NewMemoryStorage()
+	if base.Metadata.Index > 0 {
 		h.must(h.memory.ApplySnapshot(base))
 	}
 	h.must(h.memory.SetHardState(hard), h.memory.Append(entries))
@@ -112,7 +113,8 @@ func (h *host) advance() []raftpb.Message {
 	if applied := h.tip.ancestor(h.applied); applied.index > h.swarm.head.index {
 		h.swarm.head = applied
 	}
-	if h.updateKeys(); h.applied >= h.compacted+h.compactAfter || joined && h.applied > h.compacted {
+	h.updateKeys()
+	if h.applied >= h.compacted+h.compactAfter || joined && h.applied > h.compacted {
 		h.compact()
 	}
 	return ready.Messages

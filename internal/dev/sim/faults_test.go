@@ -50,7 +50,8 @@ func (s *swarm) fault(h *host) {
 
 func (s *swarm) heal() {
 	for _, h := range s.hosts {
-		if h.isolated, h.offline, h.losesAnswer = false, false, false; h.raft == nil {
+		h.isolated, h.offline, h.losesAnswer = false, false, false
+		if h.raft == nil {
 			h.boot(false)
 		}
 		if h.agent == nil {
@@ -133,7 +134,8 @@ func (w *world) deleteObjects() {
 	w.say("INCIDENT one in %d objects is deleted", share)
 	for o, err := range w.store.List(w.Context(), "") {
 		// Names have random parts that do not follow from the seed.
-		if w.must(err); crc32.ChecksumIEEE(fmt.Append(nil, salt, o.Modified.UnixMilli(), path.Ext(o.Name)))%share == 0 {
+		w.must(err)
+		if crc32.ChecksumIEEE(fmt.Append(nil, salt, o.Modified.UnixMilli(), path.Ext(o.Name)))%share == 0 {
 			w.say("deleted %s", o.Name)
 			w.must(w.store.Delete(w.Context(), o.Name))
 		}

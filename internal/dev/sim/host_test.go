@@ -156,7 +156,8 @@ func (h *host) crash(torn bool) {
 	if h.raft == nil {
 		return
 	}
-	if h.raft, h.leader = nil, 0; torn && h.tip.index > 0 {
+	h.raft, h.leader = nil, 0
+	if torn && h.tip.index > 0 {
 		h.tear()
 	} else {
 		h.log.Close(h.Context())

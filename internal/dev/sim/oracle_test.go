@@ -35,7 +35,8 @@ func (w *world) observe() {
 	for _, s := range w.swarms {
 		for _, h := range s.where(func(h *host) bool { return h.agent != nil }) {
 			store, seen := h.agent.Status().Stores[0], h.agent.seen
-			if h.agent.seen = nil; store.Position == nil || !store.Active || w.damaged {
+			h.agent.seen = nil
+			if store.Position == nil || !store.Active || w.damaged {
 				continue
 			}
 			s.noteTimeline(store.Timeline)
@@ -137,7 +138,8 @@ func (w *world) restore(at delta.PointInTime, timeline string) (r restored, err 
 	}
 	dir, err := snapshot.VerifyDir(r.Opened, r.Key)
 	w.must(err)
-	if r.index = dir.State.Index; r.Replayed != nil {
+	r.index = dir.State.Index
+	if r.Replayed != nil {
 		r.index = r.Replayed.Index // one more entry may set the unlock key
 	}
 	r.content = contentOf(dir.State)

@@ -45,7 +45,8 @@ const (
 func TestSimulation(t *testing.T) {
 	count := *seeds
 	if count == 0 {
-		if count = quickSeeds; tier.Now() == tier.Soak {
+		count = quickSeeds
+		if tier.Now() == tier.Soak {
 			count = soakSeeds
 		}
 	}

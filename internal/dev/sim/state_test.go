@@ -33,7 +33,8 @@ func (s *state) next(of *swarm, e raftpb.Entry) *state {
 		member := &api.RaftMember{}
 		of.must(change.Unmarshal(e.Data), member.Unmarshal(change.Context))
 		n.members = maps.Collect(maps.All(s.members))
-		if n.members[change.NodeID] = member; change.Type == raftpb.ConfChangeRemoveNode {
+		n.members[change.NodeID] = member
+		if change.Type == raftpb.ConfChangeRemoveNode {
 			delete(n.members, change.NodeID)
 		}
 		return n
@@ -43,7 +44,8 @@ func (s *state) next(of *swarm, e raftpb.Entry) *state {
 	n.objects = maps.Collect(maps.All(s.objects))
 	for _, a := range request.Action {
 		o := objectOf(a)
-		if n.objects[o.GetID()] = o; a.Action == api.StoreActionKindRemove {
+		n.objects[o.GetID()] = o
+		if a.Action == api.StoreActionKindRemove {
 			delete(n.objects, o.GetID())
 		} else if !n.timed {
 			old := s.objects[o.GetID()]

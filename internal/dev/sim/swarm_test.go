@@ -122,7 +122,8 @@ func (h *host) hasQuorum() bool {
 // settle delivers messages until all raft nodes are idle.
 func (s *swarm) settle() {
 	for again, rounds := true, 0; again; rounds++ {
-		if again = false; rounds > 1000 {
+		again = false
+		if rounds > 1000 {
 			s.Fatalf("the engines of %s do not settle", s.title)
 		}
 		for _, h := range s.hosts {
@@ -160,7 +161,8 @@ func (s *swarm) elect(candidate *host) {
 		s.must(h.raft.ForgetLeader())
 	}
 	s.must(candidate.raft.Campaign())
-	if s.settle(); candidate.leads() {
+	s.settle()
+	if candidate.leads() {
 		s.say("%s leads %s in term %d from index %d", candidate.id, s.title, candidate.tip.term, candidate.tip.index)
 	}
 }

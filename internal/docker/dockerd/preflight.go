@@ -142,7 +142,8 @@ func (s Settings) Validate(ctx context.Context) error {
 	}
 	defer program.Close()
 	magic := make([]byte, 4)
-	if _, _ = program.Read(magic); string(magic) != "\x7fELF" { // a script might ignore the flag and start a dockerd
+	_, _ = program.Read(magic)
+	if string(magic) != "\x7fELF" { // a script might ignore the flag and start a dockerd
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)

@@ -137,7 +137,8 @@ func unitEnvironment(properties map[string]any) (env map[string]string, complete
 		for _, line := range textfile.Lines([]byte(strings.ReplaceAll(string(data), "\\\n", ""))) {
 			name, value, _ := strings.Cut(line, "=")
 			value = strings.TrimSpace(value)
-			if env[strings.TrimSpace(name)] = unquote(value); strings.Count(value, `"`)%2+strings.Count(value, "'")%2 > 0 {
+			env[strings.TrimSpace(name)] = unquote(value)
+			if strings.Count(value, `"`)%2+strings.Count(value, "'")%2 > 0 {
 				complete = false // the value continues on the next line
 			}
 		}

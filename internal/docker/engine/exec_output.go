@@ -93,7 +93,8 @@ func (o *execOutput) Write(p []byte) (n int, err error) {
 		for o.isFull() && !o.closed {
 			o.changed.Wait()
 		}
-		if err = io.ErrClosedPipe; !o.closed {
+		err = io.ErrClosedPipe
+		if !o.closed {
 			n, err = o.backlog.Write(p)
 		}
 	})

@@ -105,7 +105,8 @@ func gossipNode(n swarm.Node, isMember map[string]bool) quorum.GossipNode {
 		ID: n.ID, Hostname: sanitize.Text(cmp.Or(n.Description.Hostname, n.ID)), Addr: n.Status.Addr, Manager: n.ManagerStatus != nil, Changed: n.UpdatedAt,
 		Down: n.Status.State == swarm.NodeStateDown || isMember != nil && !isMember[n.ID],
 	}
-	if g.Expected = !g.Down && n.Status.State == swarm.NodeStateReady; g.Manager { // it may connect to itself through loopback
+	g.Expected = !g.Down && n.Status.State == swarm.NodeStateReady
+	if g.Manager { // it may connect to itself through loopback
 		g.Addr, _, _ = net.SplitHostPort(n.ManagerStatus.Addr)
 	}
 	return g

@@ -28,7 +28,8 @@ func hostKeyError(host, output string) error {
 	name, login := find(`[Hh]ost key for ([\w.:\[\]-]+) has changed`), host
 	if u, err := url.Parse(host); err == nil {
 		u.Path = ""
-		if login = u.Redacted(); name == "" {
+		login = u.Redacted()
+		if name == "" {
 			name = u.Hostname()
 		}
 	}

@@ -40,7 +40,8 @@ func TestWitness(t *testing.T) {
 			defer cancel(nil)
 			written := 0
 			err := d.Witness(ctx, func(context.Context) (string, error) {
-				if written++; written > 1 {
+				written++
+				if written > 1 {
 					cancel(recovery.ErrTimeout)
 				}
 				return "ours", nil

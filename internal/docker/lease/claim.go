@@ -25,7 +25,8 @@ func Claim(ctx context.Context, s Store, schedule string, slot time.Time, owner 
 		if err == nil {
 			return has[labelNonce] == labels[labelNonce], has[labelOwner], nil
 		}
-		if last = err; ctx.Err() != nil {
+		last = err
+		if ctx.Err() != nil {
 			break
 		}
 	}

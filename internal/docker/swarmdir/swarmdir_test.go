@@ -88,7 +88,8 @@ type tornKeyFS struct {
 
 func (f *tornKeyFS) Open(name string) (fs.File, error) {
 	if name == nodecert.KeyFile {
-		if f.reads++; f.reads <= f.failures {
+		f.reads++
+		if f.reads <= f.failures {
 			name = "docker-state.json"
 		}
 	}

@@ -53,7 +53,8 @@ func AskAgents(ctx context.Context, h *host.Host) map[string]health.Local {
 func checkLinks(ctx context.Context, swarm Swarm, ask func(context.Context) map[string]health.Local, nodeID string) error {
 	for deadline := time.Now().Add(linkTimeout); ; {
 		replies := ask(ctx)
-		if delete(replies, nodeID); len(replies) == 0 {
+		delete(replies, nodeID)
+		if len(replies) == 0 {
 			return nil
 		}
 		view, err := swarm.Quorum(ctx)

@@ -11,7 +11,8 @@ func TestPollKeepsTheReasonAfterATimeout(t *testing.T) {
 	reason := errors.New("the node is down")
 	attempts := 0
 	err := poll(ctx, func() error {
-		if attempts++; attempts == 1 {
+		attempts++
+		if attempts == 1 {
 			return reason
 		}
 		cancel()

@@ -52,7 +52,8 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 			func(ctx context.Context, p part) (int, error) {
 				return delta.Copy(ctx, delta.CopyOptions{From: c.store, To: to, Base: p.base(), Trusted: c.trusted})
 			})
-		if failed.Add(err); copied == nil {
+		failed.Add(err)
+		if copied == nil {
 			return nil, failed.Err()
 		}
 		for _, cluster := range clustersOf(copied) {
@@ -124,7 +125,8 @@ func transfer(ctx context.Context, parts []part, to snapshot.Store, one func(con
 			}
 			r.Error = errlist.Text(err)
 			results = append(results, r)
-			if failed.Add(err); ctx.Err() != nil {
+			failed.Add(err)
+			if ctx.Err() != nil {
 				return nil, cmp.Or(failed.Err(), ctx.Err())
 			}
 		}

@@ -61,7 +61,8 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 	var failed errlist.List
 	loaded := c.loadManifests(ctx, names, all)
 	for _, one := range loaded {
-		if failed.Add(one.Err); one.Err == nil {
+		failed.Add(one.Err)
+		if one.Err == nil {
 			l.Manifests[one.Name], l.Hostnames[one.Name.Node()] = one.Manifest, one.Manifest.Hostname
 		}
 	}

@@ -85,7 +85,8 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	if _, isUsage := errors.AsType[host.UsageError](failed); errors.Is(failed, ErrNotAllowed) || isUsage && req.Services != nil {
 		return nil, failed
 	}
-	if r.Kind = WithIdentity; keys.File != "" {
+	r.Kind = WithIdentity
+	if keys.File != "" {
 		r.Kind = WithKit
 	}
 	if r.OK {

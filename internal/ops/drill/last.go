@@ -96,7 +96,8 @@ func LastStored(records []*kit.Record) (last *health.Drill) {
 		}
 		d := forHealth(r)
 		d.Host, d.Error = sanitize.Text(r.Host), sanitize.Text(r.Error)
-		if last = health.LastDrill(last, d); d.OK {
+		last = health.LastDrill(last, d)
+		if d.OK {
 			break
 		}
 	}

@@ -85,7 +85,8 @@ func Stored(ctx context.Context, h *host.Host, fingerprint string) (unlock.Key, 
 		if err != nil {
 			return unlock.Key{}, err
 		}
-		if fingerprint = m.Contents.KeyFingerprint; !m.Contents.Autolock {
+		fingerprint = m.Contents.KeyFingerprint
+		if !m.Contents.Autolock {
 			return unlock.Key{}, fmt.Errorf("the latest snapshot, %s, has no unlock key: autolock was off", m.Name)
 		}
 	}
@@ -204,9 +205,11 @@ func loadSnapshots(ctx context.Context, h *host.Host, signers []string) (all map
 		}
 		inKit := host.IndexInKit(k.Stores, c) >= 0
 		count := len(names)
-		if names = slices.DeleteFunc(names, func(n snapshot.Name) bool { return all[n].Manifest != nil }); err == nil {
+		names = slices.DeleteFunc(names, func(n snapshot.Name) bool { return all[n].Manifest != nil })
+		if err == nil {
 			for _, one := range snapshot.LoadAll(ctx, store, names, signers) {
-				if all[one.Name] = one; errors.Is(one.Err, snapshot.ErrStore) && !errors.Is(one.Err, snapshot.ErrNotExist) {
+				all[one.Name] = one
+				if errors.Is(one.Err, snapshot.ErrStore) && !errors.Is(one.Err, snapshot.ErrNotExist) {
 					err = one.Err
 				}
 			}

@@ -77,7 +77,8 @@ func Open(ctx context.Context, h *host.Host, dir string) (*Target, error) {
 	if g.Key, err = h.UnlockKey(ctx); err != nil {
 		return nil, err
 	}
-	if outage.ReplacesDir = true; !g.DirUnverified { // package recover checks any other directory
+	outage.ReplacesDir = true
+	if !g.DirUnverified { // package recover checks any other directory
 		outage.Dir = g.Dir
 	}
 	return &Target{host: h, outage: outage, gather: g}, nil

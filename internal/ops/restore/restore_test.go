@@ -49,7 +49,8 @@ func TestSnapshotOfAnUnknownSigner(t *testing.T) {
 		source := target.snapshotSource(host.SnapshotRef{
 			Name: string(m.Name), Identities: host.Identities{Files: []string{w.IdentityFile}}, AnySigner: anySigner,
 		})
-		if target.gather.Snapshot = source; target.snapshotFiles() != nil {
+		target.gather.Snapshot = source
+		if target.snapshotFiles() != nil {
 			t.Error("the snapshot was fetched before it was needed")
 		}
 		_, _, err := source.Open(t.Context())

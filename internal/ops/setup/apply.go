@@ -36,7 +36,8 @@ func (r *run) claimFirst(ctx context.Context) error {
 		return err
 	}
 	hadIdentity := r.kit.hasIdentity
-	if r.kit, r.Answers.Kit = nil, (config.Kit{}); !hadIdentity {
+	r.kit, r.Answers.Kit = nil, (config.Kit{})
+	if !hadIdentity {
 		return nil
 	}
 	r.Answers.Recipients = nil
@@ -198,8 +199,10 @@ func (r *run) finish(context.Context) error {
 	}
 	r.result.Recipients, r.result.ConfigPath, r.result.NoAgent = cfg.Recipients, r.manager.ConfigPath, r.NoAgent
 	r.result.Notifies = cfg.Notify.IsSet()
-	if r.result.HasKit = cfg.Kit.Anchor != ""; r.kit != nil {
-		if r.result.Kit = r.kit.path; r.kit.hasIdentity {
+	r.result.HasKit = cfg.Kit.Anchor != ""
+	if r.kit != nil {
+		r.result.Kit = r.kit.path
+		if r.kit.hasIdentity {
 			r.result.Identity = r.kit.path
 		}
 	}

@@ -34,7 +34,8 @@ func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.NeedsKit = old.HasOtherKit(a.Cluster, h.Config.Kit.Anchor); old.IsReplacedBy(a.Cluster) {
+	a.NeedsKit = old.HasOtherKit(a.Cluster, h.Config.Kit.Anchor)
+	if old.IsReplacedBy(a.Cluster) {
 		a.Replaced = old.ID
 	}
 	return a, h.AcceptCluster(old, a.Cluster)
@@ -47,7 +48,8 @@ func (r *run) checkCluster(ctx context.Context) error {
 	if err != nil { // this run may be about to repair the store
 		slog.Info("cannot determine whether the swarm was replaced", "err", err)
 	}
-	if r.expected = old; old.IsReplacedBy(r.node.ClusterID) && r.Kit == nil {
+	r.expected = old
+	if old.IsReplacedBy(r.node.ClusterID) && r.Kit == nil {
 		return fmt.Errorf("%w: %s was in cluster %s and is now in cluster %s", host.ErrSwarmReplaced, r.node.Hostname, old.ID, r.node.ClusterID)
 	}
 	return nil

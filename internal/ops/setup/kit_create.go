@@ -149,7 +149,8 @@ func (r *kitRun) checkAnchor(ctx context.Context) error {
 			return fmt.Errorf("%w: %s has the anchor %s", ErrHasKit, p.Hostname, kit.Label(theirs.Anchor))
 		}
 		// A manager takes the kit from a peer only if both share their settings through an agent.
-		if r.created.Others = append(r.created.Others, p.Hostname); other || !r.host.Config.Agent.ShareSettings {
+		r.created.Others = append(r.created.Others, p.Hostname)
+		if other || !r.host.Config.Agent.ShareSettings {
 			r.needsKit(p.Hostname)
 		}
 	}

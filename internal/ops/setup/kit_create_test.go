@@ -74,7 +74,8 @@ func TestCreateKit(t *testing.T) {
 	m, before := all[0], all[0].read(configFile)
 	all[2].agentRuns = false
 	result := m.mustCreateKit(o)
-	if m.wantCalls(); !slices.Contains(m.calls, "reload") || !slices.Equal(result.NeedKit, []string{"m3"}) || result.NeedsUnlockKey {
+	m.wantCalls()
+	if !slices.Contains(m.calls, "reload") || !slices.Equal(result.NeedKit, []string{"m3"}) || result.NeedsUnlockKey {
 		t.Errorf("result %+v after %q", result, m.calls)
 	}
 	if added, ok := strings.CutPrefix(m.read(configFile), before); !ok || !strings.HasPrefix(added, "kit:\n") || strings.Count(added, "\n") != 5 {
@@ -89,7 +90,8 @@ func TestCreateKit(t *testing.T) {
 	require.NoError(t, err)
 
 	text := m.read("kit")
-	if m.mustCreateKit(o); m.read("kit") != text {
+	m.mustCreateKit(o)
+	if m.read("kit") != text {
 		t.Error("a second run has changed the kit")
 	}
 	o.Path = m.path("second")
@@ -122,7 +124,8 @@ func TestCreateKitRefuses(t *testing.T) {
 	require.NoError(t, err)
 	require.WriteFile(t, m.path(identityFile), other)
 	_, err = m.createKit(o)
-	if wantError(t, err, host.ErrNotRecipient); m.read("kit") != "" || m.read(configFile) != before {
+	wantError(t, err, host.ErrNotRecipient)
+	if m.read("kit") != "" || m.read(configFile) != before {
 		t.Error("files were written")
 	}
 	_, err = newFakeSwarm(t, 1)[0].createKit(o)
@@ -135,7 +138,8 @@ func TestReissuedKitEndsTheWarning(t *testing.T) {
 	all[1].mustSetUp(Options{})
 	all[0].store += "-moved"
 	for _, m := range all {
-		if m.mustSetUp(m.withStore()); !m.kitState().Outdated {
+		m.mustSetUp(m.withStore())
+		if !m.kitState().Outdated {
 			t.Errorf("%s does not warn", m.name)
 		}
 	}
@@ -149,7 +153,8 @@ func TestReissuedKitEndsTheWarning(t *testing.T) {
 		t.Errorf("result %+v, settings: %v", second, k.SettingsErr)
 	}
 	for _, m := range all {
-		if m.mustSetUp(Options{}); m.kitState().Outdated {
+		m.mustSetUp(Options{})
+		if m.kitState().Outdated {
 			t.Errorf("%s still warns", m.name)
 		}
 	}

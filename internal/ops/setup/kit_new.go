@@ -107,7 +107,8 @@ func (k *newKit) open(o NewKit, cluster string) (identity []byte, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if data = old.Identity; old.Cluster == cluster {
+			data = old.Identity
+			if old.Cluster == cluster {
 				k.Kit, k.path, k.exists = old, path, true
 				return data, nil
 			}

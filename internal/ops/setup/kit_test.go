@@ -81,7 +81,8 @@ func TestIdentityIsNeverReplaced(t *testing.T) {
 		return nil
 	}
 	_, err = m.setUp(m.withStore())
-	if wantError(t, err, os.ErrExist); m.read(identityFile) != identity {
+	wantError(t, err, os.ErrExist)
+	if m.read(identityFile) != identity {
 		t.Error("the identity was replaced")
 	}
 }

@@ -73,7 +73,8 @@ func (r *run) findSettings(ctx context.Context) error {
 	if r.manager.Shared != nil {
 		return nil
 	}
-	if r.findKit(ctx); r.Kit != nil {
+	r.findKit(ctx)
+	if r.Kit != nil {
 		return r.useKit()
 	}
 	first, err := readClaim(ctx, r.engine)

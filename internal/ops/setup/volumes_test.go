@@ -78,7 +78,8 @@ func (m *fakeManager) volumeSchedules() []config.Schedule {
 func TestVolumeScheduleFollowsLabels(t *testing.T) {
 	t.Setenv("PATH", "") // no restic
 	m := newFakeSwarm(t, 1)[0]
-	if m.mustSetUp(m.withStore()); len(m.volumeSchedules()) > 0 {
+	m.mustSetUp(m.withStore())
+	if len(m.volumeSchedules()) > 0 {
 		t.Error("the schedule was added without a label")
 	}
 	m.services = dataOn("w1", workload.BackupLabel)

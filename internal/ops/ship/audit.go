@@ -100,7 +100,8 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 	}
 	// A log that is behind its own timeline either lags, or is idle while a copy of the swarm
 	// continues that timeline.
-	if a.conflict = conflict; overtaken || t.Compare(own) == delta.Behind {
+	a.conflict = conflict
+	if overtaken || t.Compare(own) == delta.Behind {
 		s.touch()
 	}
 }

@@ -59,7 +59,8 @@ func TestNewRecipientGetsSnapshot(t *testing.T) {
 		r.options.Recipients, err = snapshot.ParseRecipients([]string{recipient})
 		require.NoError(t, err)
 		r.start(unwatched)
-		if time.Sleep(afterAudit); r.snapshots.Load() != 2 {
+		time.Sleep(afterAudit)
+		if r.snapshots.Load() != 2 {
 			t.Errorf("%d snapshots, want 2", r.snapshots.Load())
 		}
 	})
@@ -70,7 +71,8 @@ func TestAuditReportsUntrustedSigner(t *testing.T) {
 		_, other, err := snapshot.GenerateSigner("other")
 		require.NoError(t, err)
 		s := r.start(unwatched, func(o *ship.Options) { o.Trusted = func() ([]string, error) { return []string{other}, nil } })
-		if time.Sleep(afterAudit); !s.first().Unverified {
+		time.Sleep(afterAudit)
+		if !s.first().Unverified {
 			t.Errorf("the status is %+v", s.first())
 		}
 	})

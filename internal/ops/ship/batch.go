@@ -79,7 +79,8 @@ func (s *session) encrypt(u *uploader, from position, merged bool, limit int) (p
 		return p, err
 	}
 	p.end = s.log.positionAt(max(p.name.Last, from.Last.Index))
-	if p.end.Merged = p.name.Last; !merged {
+	p.end.Merged = p.name.Last
+	if !merged {
 		p.end.Merged, p.end.Unmerged = from.Merged, from.Unmerged+size
 	}
 	s.log.findRemoval(from.Last.Index+1, min(p.name.Last, s.log.initial))

@@ -103,14 +103,16 @@ type flakyStore struct {
 }
 
 func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) error) error {
-	if s.requests.Add(1); s.down.Load() {
+	s.requests.Add(1)
+	if s.down.Load() {
 		return errors.New("injected outage")
 	}
 	return s.Store.Put(ctx, name, fill)
 }
 
 func (s *flakyStore) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
-	if s.requests.Add(1); s.down.Load() {
+	s.requests.Add(1)
+	if s.down.Load() {
 		time.Sleep(10 * time.Millisecond) // Otherwise a retry without a delay would stop the fake clock.
 		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("injected outage")) }
 	}

@@ -145,7 +145,8 @@ func (s *session) adoptPosition(u *uploader, theirs rpc.ShippingStore) {
 		u.at, u.timeline, s.timeline = nil, timeline, timeline
 	}
 	// The peer's position affects this uploader's gap only if it is adopted.
-	if u.moveTo(at); u.at == at {
+	u.moveTo(at)
+	if u.at == at {
 		u.gap = time.Time{}
 	}
 }

@@ -148,7 +148,8 @@ func (s *session) recordSnapshot(made snapshots, stored []string) error {
 
 func (s *session) endSnapshot(err error, maxDelay time.Duration) {
 	n := &s.snapshots
-	if n.running = false; err == nil {
+	n.running = false
+	if err == nil {
 		n.err, n.retry = nil, backoff{}
 		return
 	}

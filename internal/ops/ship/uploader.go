@@ -73,7 +73,8 @@ func (s *session) request(u *uploader, timeout time.Duration, work func(context.
 		err := work(ctx)
 		return func() {
 			u.started = time.Time{}
-			if s.setError(u, err); err == nil {
+			s.setError(u, err)
+			if err == nil {
 				done()
 			}
 		}
@@ -134,7 +135,8 @@ func (s *session) findHead(u *uploader) {
 		return err
 	}, func() {
 		found := head.Found && s.log.continues(head.After)
-		if u.at, u.timeline = begin, own.Timeline; found {
+		u.at, u.timeline = begin, own.Timeline
+		if found {
 			u.at = s.log.positionAt(head.After.Index)
 		}
 		if found && !head.NeedSnapshot {
@@ -154,7 +156,8 @@ func (s *session) upload(u *uploader) {
 		s.findHead(u)
 		return
 	}
-	if u.at = from; !s.lacks(u) {
+	u.at = from
+	if !s.lacks(u) {
 		return
 	}
 	begin := time.Now()

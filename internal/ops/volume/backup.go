@@ -114,7 +114,8 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
 	for _, j := range jobs {
 		err := j.failure()
-		if j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome); err != nil {
+		j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome)
+		if err != nil {
 			failed = append(failed, fmt.Errorf("back up %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}

@@ -125,7 +125,8 @@ func (r *backupRun) transfer(ctx context.Context, n workload.Node, t *transfer) 
 	if t.err = context.Cause(ctx); t.err == nil {
 		t.result, t.err = r.call(ctx, n, t.request, stepsOf(r.Progress, t.service, n.Name()))
 	}
-	if t.finished = time.Now().UTC(); t.err == nil {
+	t.finished = time.Now().UTC()
+	if t.err == nil {
 		t.err = checkResult(t.request, t.result)
 	}
 }

@@ -38,7 +38,8 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	for _, j := range jobs {
 		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !r.continues(j, b) })
 		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep))
-		if expired = append(expired, found...); err != nil {
+		expired = append(expired, found...)
+		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}

@@ -41,7 +41,8 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		return l, err
 	}
 	l.Backups, err = backupsOf(ctx, index, services)
-	if l.Warnings = index.Warnings; err != nil || len(l.Backups) == 0 {
+	l.Warnings = index.Warnings
+	if err != nil || len(l.Backups) == 0 {
 		return l, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)

@@ -225,13 +225,15 @@ func testImages(w *world) {
 
 	w.setPolicy(workload.AllData, PolicyChange{})
 	for _, want := range []int{1, 0} {
-		if w.backUp(""); w.countSteps("saving the image") != want {
+		w.backUp("")
+		if w.countSteps("saving the image") != want {
 			w.Errorf("want %d copies of the image: %q", want, w.steps)
 		}
 	}
 	w.deploy("later", nil)
 	use("later", "app:latest")
-	if w.backUp(""); w.countSteps("saving the image") > 0 {
+	w.backUp("")
+	if w.countSteps("saving the image") > 0 {
 		w.Errorf("the image was saved again: %q", w.steps)
 	}
 	w.wantStatus("api=protected later=protected proxy=protected web=protected")

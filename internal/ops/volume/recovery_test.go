@@ -205,7 +205,8 @@ func testFreshDisk(w *world) {
 	restore := w.loseAll(renamed)
 	require.NoError(w, os.MkdirAll(dir+"/lost+found", 0o700))
 	w.mustRecover(restore)
-	if w.want(dir, photos); strings.Contains(strings.Join(w.steps, "\n"), "existing data") {
+	w.want(dir, photos)
+	if strings.Contains(strings.Join(w.steps, "\n"), "existing data") {
 		w.Errorf("lost+found counts as data: %q", w.steps)
 	}
 }

@@ -354,7 +354,8 @@ func testSecondStore(w *world) {
 	r.Token = unconfirmed.Token
 	_, err = r.restore(w.Context(), "app")
 	require.NoError(w, err)
-	if w.want(dir, photos); w.countSteps("trying the copy in") != 1 {
+	w.want(dir, photos)
+	if w.countSteps("trying the copy in") != 1 {
 		w.Errorf("got the steps %q", w.steps)
 	}
 }

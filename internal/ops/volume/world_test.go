@@ -131,7 +131,8 @@ func (w *world) change(edit func()) {
 	for _, t := range w.state.Tasks {
 		s, _ := find(w.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
 		if t.State != "running" || t.Slot > s.Replicas || !fits(s, t.NodeID) || t.Restarts != s.Restarts {
-			if t.State, t.Desired = "shutdown", "shutdown"; t.NodeID != "" {
+			t.State, t.Desired = "shutdown", "shutdown"
+			if t.NodeID != "" {
 				w.nodes[t.NodeID].Stop(t.ID)
 			}
 		}

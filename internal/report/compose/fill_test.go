@@ -157,7 +157,8 @@ func clearLeaf(v reflect.Value, n *int, path string) string {
 	if v.IsZero() {
 		return ""
 	}
-	if *n--; *n >= 0 {
+	*n--
+	if *n >= 0 {
 		return ""
 	}
 	v.SetZero()

@@ -85,7 +85,8 @@ func (f *follower) run(ctx context.Context) error {
 			begin := time.Now()
 			err := errors.Join(f.read(ctx), f.out.Flush())
 			f.writeNotes(f.s.Err)
-			if failures++; err == nil {
+			failures++
+			if err == nil {
 				failures = 0
 			} else if ctx.Err() != nil {
 				return ctx.Err()

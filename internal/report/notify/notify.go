@@ -80,7 +80,8 @@ func New(o Options) *Notifier {
 	names := map[string]int{}
 	for _, t := range o.Targets {
 		q := &queue{target: t, name: t.String(), wake: make(chan struct{}, 1)}
-		if names[t.String()]++; names[t.String()] > 1 {
+		names[t.String()]++
+		if names[t.String()] > 1 {
 			q.name = fmt.Sprintf("%s (%d)", t, names[t.String()])
 		}
 		q.waiting = o.State.resume(q.name)

@@ -68,7 +68,8 @@ func (p *postOffice) want(t *testing.T, parts ...string) {
 	for _, part := range parts {
 		ok = ok && strings.Contains(all, part)
 	}
-	if p.got = nil; !ok {
+	p.got = nil
+	if !ok {
 		t.Errorf("got\n%s\nwant %q", all, parts)
 	}
 }

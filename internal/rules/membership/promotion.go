@@ -61,7 +61,8 @@ func (d *decider) awaitPromoted(n Node) Decision {
 func (d *decider) confirm(n Node) Decision {
 	next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
 	s := next.Step
-	if s.DropLabels = d.spareLabels(n); !d.impact(n, s.labelChange(n)).IsZero() {
+	s.DropLabels = d.spareLabels(n)
+	if !d.impact(n, s.labelChange(n)).IsZero() {
 		clear(s.DropLabels) // a chore reports the reason
 	}
 	s.Unlabel = len(s.DropLabels) > 0

@@ -102,7 +102,8 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	if back.Manager {
 		s.Text, impact = "restore the labels of "+r.Name()+", which is a manager again", impactOf(s.labelChange(back))
 	} else {
-		if impact = d.markSpare(s, back, impactOf); r.Ineligible {
+		impact = d.markSpare(s, back, impactOf)
+		if r.Ineligible {
 			s.AddLabels[ineligibleLabel] = labelSet
 		}
 	}

@@ -119,7 +119,8 @@ func (d *decider) adviseSecond() Decision {
 	name, warning := "NAME", ""
 	if spares := d.eligibleSpares(); len(spares) > 0 {
 		spare := d.bestSpare(spares)
-		if name = spare.Name(); !spare.promotion.IsZero() {
+		name = spare.Name()
+		if !spare.promotion.IsZero() {
 			warning = ". Remove the node.role constraint first, or " + d.explain(spare.promotion)
 		}
 	}

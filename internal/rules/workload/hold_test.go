@@ -168,7 +168,8 @@ func TestUnpinKeepsTheChangesOfTheOperator(t *testing.T) {
 		var s workload.Service
 		guardWithLimit(limit).Apply(&s)
 		s.Constraints, s.MaxPerNode = append(s.Constraints, "node.hostname==m4"), 5
-		if s.Unpin(); !slices.Equal(s.Constraints, []string{"node.hostname==m4"}) || s.MaxPerNode != 5 {
+		s.Unpin()
+		if !slices.Equal(s.Constraints, []string{"node.hostname==m4"}) || s.MaxPerNode != 5 {
 			t.Errorf("held with limit %d: %+v", limit, s)
 		}
 	}
@@ -182,7 +183,8 @@ func TestStoredHoldStaysReadable(t *testing.T) {
 		Labels: map[string]string{"swarmdr.held": stored}, Constraints: []string{"node.labels.swarmdr.data.k3jx7wq2ma==present"}, MaxPerNode: 1,
 	}
 	written := workload.Service{MaxPerNode: 3}
-	if guardWithLimit(1).Apply(&written); !reflect.DeepEqual(written, s) {
+	guardWithLimit(1).Apply(&written)
+	if !reflect.DeepEqual(written, s) {
 		t.Errorf("written as %+v", written)
 	}
 	want := guardWithLimit(1).Hold
@@ -190,7 +192,8 @@ func TestStoredHoldStaysReadable(t *testing.T) {
 	if got, held := s.Hold(); !held || !reflect.DeepEqual(got, want) {
 		t.Errorf("read as %+v, held %v", got, held)
 	}
-	if s.Unpin(); len(s.Constraints) != 0 || s.MaxPerNode != 3 {
+	s.Unpin()
+	if len(s.Constraints) != 0 || s.MaxPerNode != 3 {
 		t.Errorf("released as %+v", s)
 	}
 }
@@ -264,7 +267,8 @@ func TestRescheduleChangesThePlacementAndNotTheNodes(t *testing.T) {
 			t.Fatalf("%v became %v, which %d nodes match", before, s.Constraints, matching)
 		}
 	}
-	if s.Unpin(); !slices.Equal(s.Constraints, []string{"node.role==worker"}) {
+	s.Unpin()
+	if !slices.Equal(s.Constraints, []string{"node.role==worker"}) {
 		t.Errorf("after Unpin: %v", s.Constraints)
 	}
 }

@@ -26,7 +26,8 @@ func (m *Model) homes(s *service) []Home {
 		h.NodeID, h.Hostname, h.Awaited = id, m.nodeName(id), !exists
 		h.Tasks++
 		for _, d := range s.data {
-			if d.Source = expand(d.Source, slot, id); !seen[place{id, d}] {
+			d.Source = expand(d.Source, slot, id)
+			if !seen[place{id, d}] {
 				h.Data, seen[place{id, d}] = append(h.Data, d), true
 			}
 		}

@@ -236,7 +236,8 @@ func (p Policy) apply(s Service) DataService {
 	maps.Copy(labels, own)
 	d.Service = s.WithBackupLabels(labels)
 	d.Policy, d.Err = d.BackupPolicy()
-	if d.Err = cmp.Or(d.Err, d.ignoredLabels()); d.Policy == nil {
+	d.Err = cmp.Or(d.Err, d.ignoredLabels())
+	if d.Policy == nil {
 		if p.Volumes == ExternalData {
 			d.Exclusion = cmp.Or(d.Exclusion, "its data is backed up in another way")
 		}

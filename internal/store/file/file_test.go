@@ -85,7 +85,8 @@ func TestListNeedsADirectory(t *testing.T) {
 	}
 	n := 0
 	for _, err := range file.New(path).List(t.Context(), "") {
-		if n++; err == nil {
+		n++
+		if err == nil {
 			t.Error("a file is listed as a store")
 		}
 	}

@@ -223,7 +223,8 @@ func (r *Reader) newestThat(ctx context.Context, like *snapshot.Manifest, fits f
 	})
 	var bases []*snapshot.Manifest
 	for _, n := range newest {
-		if err = cmp.Or(err, n.Err); n.Manifest != nil {
+		err = cmp.Or(err, n.Err)
+		if n.Manifest != nil {
 			bases = append(bases, n.Manifest)
 		}
 	}

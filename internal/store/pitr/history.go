@@ -40,7 +40,8 @@ func (r *Reader) Walk(ctx context.Context, h History) error {
 		return err
 	}
 	for i, w := range parts {
-		if w.Reader = r; len(all.Timelines) > 1 {
+		w.Reader = r
+		if len(all.Timelines) > 1 {
 			w.label = w.timeline.ID
 			h.Warn("timeline " + w.timeline.String())
 		}

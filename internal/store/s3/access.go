@@ -10,7 +10,8 @@ import (
 func (s *Store) Access() (Options, credentials.Value, error) {
 	o := s.o
 	host, secure, _ := endpoint(o.Endpoint) // New has checked it
-	if o.Endpoint = "http://" + host; secure {
+	o.Endpoint = "http://" + host
+	if secure {
 		o.Endpoint = "https://" + host
 	}
 	keys, err := s.core.GetCreds()

@@ -45,7 +45,8 @@ func (b *body) reopen(broken error) error {
 	if b.offset >= b.size {
 		return io.EOF
 	}
-	if b.failures++; b.failures > readTries {
+	b.failures++
+	if b.failures > readTries {
 		return plain(broken)
 	}
 	b.r.Close()

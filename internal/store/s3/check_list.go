@@ -43,7 +43,8 @@ func (c *check) compareListing(dir string, l listing) error {
 	want := slices.DeleteFunc(slices.Sorted(slices.Values(listed)), func(name string) bool {
 		return !strings.HasPrefix(name, l.prefix) || name <= l.after
 	})
-	if l.prefix = dir + l.prefix; l.after != "" {
+	l.prefix = dir + l.prefix
+	if l.after != "" {
 		l.after = dir + l.after
 	}
 	var got []string

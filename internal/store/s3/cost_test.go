@@ -33,7 +33,8 @@ func TestSmallObjectsAvoidClassesWithMinimums(t *testing.T) {
 	o := through.Options(server.Bucket(t))
 	o.StorageClass = "STANDARD_IA"
 	s := s3test.Open(t, o)
-	if require.NoError(t, s.Ready(t.Context())); class.Load() != o.StorageClass {
+	require.NoError(t, s.Ready(t.Context()))
+	if class.Load() != o.StorageClass {
 		t.Errorf("Ready has tried the class %v", class.Load())
 	}
 	deltaName := func(index uint64, merged bool) string {
@@ -53,7 +54,8 @@ func TestSmallObjectsAvoidClassesWithMinimums(t *testing.T) {
 		{"c/n/archive", len(parts), "STANDARD_IA"},
 	} {
 		class.Store("")
-		if require.NoError(t, s.Put(t.Context(), c.name, fill(parts[:c.size]))); class.Load() != c.want {
+		require.NoError(t, s.Put(t.Context(), c.name, fill(parts[:c.size])))
+		if class.Load() != c.want {
 			t.Errorf("%s of %d bytes has the class %q, want %s", c.name, c.size, class.Load(), c.want)
 		}
 	}
@@ -108,7 +110,8 @@ func TestDocumentedLifecycleRule(t *testing.T) {
 	longAgo := time.Now().AddDate(-1, 0, 0)
 	for key, deleted := range map[string]time.Time{"prod/current": {}, "prod/expired": longAgo.Add(time.Hour), "prod/recent": time.Now(), "other": longAgo.Add(time.Hour)} {
 		_, err := client.PutObject(t.Context(), bucket, key, strings.NewReader("x"), 1, minio.PutObjectOptions{Internal: minio.AdvancedPutOptions{SourceMTime: longAgo}})
-		if require.NoError(t, err); !deleted.IsZero() {
+		require.NoError(t, err)
+		if !deleted.IsZero() {
 			require.NoError(t, client.RemoveObject(t.Context(), bucket, key, minio.RemoveObjectOptions{Internal: minio.AdvancedRemoveOptions{ReplicationMTime: deleted}}))
 		}
 	}

@@ -68,7 +68,8 @@ func (l listing) run(ctx context.Context, yield func(snapshot.Object) bool) erro
 			}
 		}
 		last, held = o.Name, append(held, o)
-		if count++; count == l.page {
+		count++
+		if count == l.page {
 			streaming = l.s.sorts(ctx, l.prefix)
 		}
 		if streaming {

@@ -62,7 +62,8 @@ func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	}
 	for _, repository := range slices.Sorted(maps.Keys(byRepository)) {
 		n, err := o.copyBackups(ctx, source, byRepository[repository])
-		if copied += n; err != nil {
+		copied += n
+		if err != nil {
 			failed.Add(fmt.Errorf("copy the backups in %s: %w", repository, err))
 		}
 	}

@@ -56,11 +56,13 @@ func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
 	case string:
 		node.Tag = "!!str"
 	case json.Number:
-		if node.Tag = "!!int"; strings.ContainsAny(node.Value, ".eE") {
+		node.Tag = "!!int"
+		if strings.ContainsAny(node.Value, ".eE") {
 			node.Tag = "!!float"
 		}
 	case json.Delim:
-		if node.Kind = yaml.MappingNode; token == '[' {
+		node.Kind = yaml.MappingNode
+		if token == '[' {
 			node.Kind = yaml.SequenceNode
 		}
 		for dec.More() {

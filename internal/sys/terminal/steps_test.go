@@ -28,7 +28,8 @@ func TestSteps(t *testing.T) {
 	steps.pipe.Close()
 	var got []string
 	ReadSteps(r, func(step string) { got = append(got, step) })
-	if r.Close(); !slices.Equal(got, want) {
+	r.Close()
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	for _, bad := range []int{-1, 1, 1 << 20} {

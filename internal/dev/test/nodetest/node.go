@@ -66,7 +66,8 @@ func (n *Node) Send(ctx context.Context, request []byte, onStep func(string)) (r
 			Step   string
 			Result json.RawMessage
 		}
-		if err = decoder.Decode(&line); line.Step != "" {
+		err = decoder.Decode(&line)
+		if line.Step != "" {
 			onStep(line.Step)
 		}
 		result = line.Result

@@ -190,7 +190,8 @@ func (m *imitation) commit(w *httptest.ResponseRecorder, r *http.Request, how re
 		refuse(w, http.StatusPreconditionFailed)
 		return
 	}
-	if m.backend.ServeHTTP(w, r); w.Code == http.StatusOK {
+	m.backend.ServeHTTP(w, r)
+	if w.Code == http.StatusOK {
 		m.objects[r.URL.Path] = o
 	}
 }

@@ -42,7 +42,8 @@ func TestMarkers(t *testing.T) {
 			if marker.Index == 0 {
 				return // the marker of an empty log never has a conf_state
 			}
-			if count++; (marker.ConfState != nil) != want {
+			count++
+			if (marker.ConfState != nil) != want {
 				t.Errorf("%s: marker %d has conf_state %v", dir, marker.Index, marker.ConfState)
 			}
 		})

@@ -41,7 +41,8 @@ func tally(path string, since time.Time, exclude ...string) (t totals, err error
 			return err
 		}
 		st := info.Sys().(*syscall.Stat_t)
-		if t.allocated += st.Blocks * 512; !info.IsDir() {
+		t.allocated += st.Blocks * 512
+		if !info.IsDir() {
 			t.files, t.size = t.files+1, t.size+info.Size()
 		}
 		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {

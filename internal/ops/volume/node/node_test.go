@@ -332,7 +332,8 @@ type uncertain struct {
 }
 
 func (u *uncertain) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
-	if u.times--; u.times < 0 {
+	u.times--
+	if u.times < 0 {
 		return u.Engine.Exec(ctx, id, argv, in, out)
 	}
 	_, _ = io.WriteString(out, "a r")

@@ -261,7 +261,8 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		if lines.Decode(&l) != nil {
 			break
 		}
-		if result = l.Result; l.Step != "" {
+		result = l.Result
+		if l.Step != "" {
 			onStep(l.Step)
 		}
 	}

@@ -60,7 +60,8 @@ func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err 
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Data, err)
 		}
-		if all = append(all, t); t.present {
+		all = append(all, t)
+		if t.present {
 			w.result.Present = append(w.result.Present, m.Data)
 		}
 	}

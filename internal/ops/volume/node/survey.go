@@ -137,7 +137,8 @@ var IsAnonymous = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
 func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, error) {
 	task, hasBind := Task{ServiceID: c.ServiceID}, false
 	for _, m := range c.Mounts {
-		if hasBind = hasBind || m.Volume == ""; !IsAnonymous(m.Volume) {
+		hasBind = hasBind || m.Volume == ""
+		if !IsAnonymous(m.Volume) {
 			continue
 		}
 		v, err := w.Engine.Volume(ctx, m.Volume)

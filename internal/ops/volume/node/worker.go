@@ -222,7 +222,8 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 	l, options := location{path: m.Source, onHost: true}, m.Options
 	if m.Kind == workload.Volume {
 		v, err := w.Engine.Volume(ctx, m.Source)
-		if l = (location{}); err != nil {
+		l = (location{})
+		if err != nil {
 			return l, err
 		}
 		if v != nil && v.Driver != "local" {

@@ -85,7 +85,8 @@ func (w *walk) message(m *Message, raw []byte, at int) int {
 
 // field checks any field and returns its end, which may be beyond raw.
 func (w *walk) field(m *Message, o op, raw []byte, at int) int {
-	if at++; o.step == stepRare {
+	at++
+	if o.step == stepRare {
 		if o, at = w.rare(m, raw, at-1); at < 0 {
 			return at
 		}

@@ -44,7 +44,8 @@ func rareHead(raw []byte, at int) (tag, begin, end int) {
 		return 0, 0, n
 	}
 	end = at + n
-	switch begin = end - len(f.Data); f.Wire {
+	begin = end - len(f.Data)
+	switch f.Wire {
 	case wireVarint:
 		_, begin = uvarint(raw, at)
 	case wire32:

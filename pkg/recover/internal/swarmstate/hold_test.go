@@ -116,7 +116,8 @@ func (m manager) want(when string, want ...string) {
 			return err
 		}))
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		m.t.Errorf("%s: the tasks are %q, want %q", when, got, want)
 	}
 }
@@ -198,7 +199,8 @@ func TestSwarmkitKeepsAHold(t *testing.T) {
 				m.edit((*workload.Service).Unpin)
 				m.label("m1", nil)
 				m.label("m2", nil)
-				if m.want("released", c.found...); !slices.Equal(m.runningIDs(), ids) {
+				m.want("released", c.found...)
+				if !slices.Equal(m.runningIDs(), ids) {
 					t.Error("the release replaced a task")
 				}
 			})

@@ -347,7 +347,8 @@ undelete service=web`
 		ctx, cut := context.WithCancel(t.Context())
 		n := 0
 		_, err := Run(ctx, u.Token, o, func(string) {
-			if n++; n > after {
+			n++
+			if n > after {
 				cut()
 			}
 		})

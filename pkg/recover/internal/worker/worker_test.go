@@ -77,7 +77,8 @@ func TestRedirect(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o, _, _ := workerCase(t)
 			var daemon calls
-			if o.Control = &daemon; !relay {
+			o.Control = &daemon
+			if !relay {
 				o.Relay = nil
 			}
 			for _, changed := range []bool{true, false} {
