@@ -50,7 +50,7 @@ var allCommands = []string{
 	"recover retire", "recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
-	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume remove", "volume restore",
+	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume ls", "volume policy", "volume remove", "volume restore",
 }
 
 // TestHelpIsComplete checks that every command's help has exit codes and an example, and that every
@@ -136,23 +136,28 @@ func splitShellLine(line string) []string {
 var flagVariants = map[string][][]string{
 	"all":                 {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
 	"allow-shrink":        {{"volume backup"}},
-	"any-signer":          {{"volume restore"}},
-	"at":                  {{"log export"}, {"volume restore"}},
-	"cluster":             {{"volume list"}},
+	"any-signer":          {{"volume ls", "volume restore"}},
+	"at":                  {{"log export"}, {"volume ls", "volume restore"}},
+	"cluster":             {{"volume"}},
 	"confirm":             {{"volume remove", "volume restore"}},
 	"credentials-file":    {{"setup"}},
 	"dir":                 {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
 	"dockerd":             {{"lab up"}},
 	"every":               {{"quorum"}},
-	"from":                {{"volume restore"}},
+	"from":                {{"volume ls", "volume restore"}},
+	"include":             {{"volume policy"}},
 	"kit":                 {{"setup"}},
 	"kit-passphrase-file": {{"setup"}},
 	"managers":            {{"lab up"}},
 	"on":                  {{"volume restore"}},
 	"out":                 {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
+	"remove":              {{"volume policy"}},
+	"service":             {{"drill"}},
+	"stack":               {{"drill"}},
 	"timeout":             {{"lab stop"}},
 	"to":                  {{"log rewind"}, {"log show"}, {"snapshot copy"}},
 	"unlock-key-file":     {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
+	"volumes":             {{"drill"}},
 	"wait":                {{"services release"}, {"volume restore"}},
 }
 

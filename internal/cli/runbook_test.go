@@ -24,7 +24,7 @@ func TestRunbookCommands(t *testing.T) {
 		require.NoError(t, err)
 		text, _ := r.Fill(map[string]string{
 			"MANAGERS": "--manager m1=x", "SERVING": "--manager m2=x", "OTHERS": "--manager m3=x", "NEWADDRESSES": "--manager-addr m1=10.0.0.1",
-			"INDEX": "17",
+			"INDEX": "17", "TIMESTAMP": "2026-11-20T03:00:00Z",
 		})
 		var lines []string
 		for _, m := range block.FindAllStringSubmatch(text, -1) {

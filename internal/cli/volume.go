@@ -144,7 +144,7 @@ removes them.
 	}
 	o.AddFlags(c, withStores|withKit)
 	out.AddFlags(c)
-	c.Flags().StringVar(&cluster, "cluster", "", "`ID` of the cluster (default: the kit's, or this host's)")
+	c.Flags().StringVar(&cluster, "cluster", "", clusterUsage)
 	return c
 }
 

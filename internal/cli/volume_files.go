@@ -15,6 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
+const clusterUsage = "`ID` of the cluster that has made the backups (default: the kit's, or this host's)"
+
 // backupChoice has the flags that choose a backup of a service.
 type backupChoice struct {
 	identityOptions
@@ -27,7 +29,7 @@ func (o *backupChoice) AddFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.Var(&o.at, "at", "use the newest backup that had finished by this `TIME`")
 	f.StringVar(&o.restore.From, "from", "", "use the backups of this `NODE`, a host name or ID")
-	f.StringVar(&o.restore.Cluster, "cluster", "", "`ID` of the cluster that has made the backup (default: the kit's, or this host's)")
+	f.StringVar(&o.restore.Cluster, "cluster", "", clusterUsage)
 	f.BoolVar(&o.restore.Suspect, "suspect", false, "use the newest backup even if it is suspect")
 	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 }

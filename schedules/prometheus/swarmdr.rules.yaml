@@ -498,7 +498,7 @@ groups:
 
       # A rolling backup causes one election.
       - alert: SwarmdrLeaderChanges # The leader has changed more than 3 times within an hour.
-        expr: max by (cluster, job) (swarmdr_quorum_leader_changes) > 3
+        expr: max by (cluster, job) (swarmdr_quorum_leader_changes unless on (cluster, job, instance) swarmdr:outdated) > 3
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -30,8 +30,7 @@ func BenchmarkVerifyMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkShowJSON compares `log show -o json` with decryption alone, as BenchmarkVerify does. If two
-// processors decrypt 0.8 GB/s each, the target of 250 MB/s is a ratio of 0.156.
+// BenchmarkShowJSON compares `log show -o json` with decryption alone, as BenchmarkVerify does.
 func BenchmarkShowJSON(b *testing.B) {
 	dir := updates(b, 100_000)
 	records, key := readBoxes(b, dir)

@@ -221,3 +221,29 @@ func (v *volumeRig) killDrill(command, scratch string) (cgroup string) {
 	v.waitFor("the task to end", func() bool { return find() == "" })
 	return cgroup
 }
+
+// TestDrillPullsOnlyOnRequest has an image that only a registry has, and then too little space for it.
+func TestDrillPullsOnlyOnRequest(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := newVolumeRig(t, lab.Options{Managers: 1})
+	v.configure("")
+	v.importShellImage()
+	v.importImage("swarmdr/postgres:1")
+	const image = "127.0.0.1:5000/app:1"
+	v.write(v.dir+"/registry.yaml", "{version: 0.1, storage: {inmemory: {}}, http: {addr: '127.0.0.1:5000'}}")
+	v.succeed("m1", "docker run -d --network host --stop-signal KILL -v $PWD/registry.yaml:/r.yaml swarmdr/postgres:1 docker-registry serve /r.yaml && docker tag swarmdr/shell:1 "+image)
+	v.waitFor("the push", func() bool { _, code := v.shell("m1", "docker push -q "+image); return code == 0 })
+	v.createService("app", "--stop-signal KILL "+image+" sleep infinity")
+	v.createKit()
+	v.must("volume", "backup")
+	v.must("backup", "--mode", "hot")
+	v.succeed("m1", "docker service rm app")
+	v.waitFor("the removal of the image", func() bool { _, code := v.shell("m1", "docker rmi "+image); return code == 0 })
+
+	v.wantResult(v.drillServices(1, "--services"), "app", health.NotTested, "Add --pull")
+	v.wantResult(v.drillServices(0, "--services", "--pull"), "app", health.Passed, "")
+	small := v.hostDir()
+	v.check(syscall.Mount("small", small, "tmpfs", 0, "size=8m"))
+	defer func() { v.check(syscall.Unmount(small, syscall.MNT_DETACH)) }()
+	v.wantResult(v.drillServices(1, "--services", "--scratch", small), "app", health.NotTested, "scratch space")
+}

@@ -197,11 +197,11 @@ func (k keyRig) testRotate(first unlock.Key) {
 	out := filepath.Join(k.dir, "second.key")
 	k.awaitReachable(3)
 	said := k.key(0, "rotate", "-r", k.recipient, "--out", out)
-	k.wantPrinted(said, "m1 yes", "m2 assumed", "m3 assumed", "still contains the old key")
+	k.wantPrinted(said, "m1 yes", "m2 not verified", "m3 not verified", "still contains the old key")
 	second := k.readKey(out)
 	k.wantOpens("m1", second, first)
 	for _, name := range []string{"m2", "m3"} {
-		k.waitFor("what was assumed is so on "+name, func() bool { return k.opens(name, second) && !k.opens(name, first) })
+		k.waitFor("what was not verified is so on "+name, func() bool { return k.opens(name, second) && !k.opens(name, first) })
 	}
 	k.wantEscrows(first, second)
 	k.wantPrinted(k.key(4, "check"), "m1/data/swarm: wrong", "rotated", "needs "+second.Fingerprint())

@@ -29,7 +29,7 @@ func secret(index uint64, data string) *api.Secret {
 	}}
 }
 
-func node(index uint64, state api.NodeStatus_State, availability api.NodeSpec_Availability) *api.Node {
+func nodeOf(index uint64, state api.NodeStatus_State, availability api.NodeSpec_Availability) *api.Node {
 	return &api.Node{
 		ID: "n1", Meta: api.Meta{Version: api.Version{Index: index}}, Status: api.NodeStatus{State: state},
 		Spec: api.NodeSpec{Availability: availability},
@@ -57,9 +57,9 @@ func TestCompared(t *testing.T) {
 		{"older", secret(5, "a"), []api.StoreObject{secret(4, "a")}, "", "has version 4 instead of 5"},
 		{"other bytes of the same version", secret(5, "a"), []api.StoreObject{secret(5, "b")}, "", "differs in spec.data"},
 		{"another secret since", secret(5, "a"), []api.StoreObject{secret(6, "b")}, "", "differs in spec.data"},
-		{"a node that went down", node(5, ready, active), []api.StoreObject{node(9, down, active)}, "", ""},
-		{"a node that was drained", node(5, ready, active), []api.StoreObject{node(9, ready, drained)}, "", "differs in spec.availability"},
-		{"the node of the drill", node(5, ready, active), []api.StoreObject{node(9, ready, drained)}, "n1", ""},
+		{"a node that went down", nodeOf(5, ready, active), []api.StoreObject{nodeOf(9, down, active)}, "", ""},
+		{"a node that was drained", nodeOf(5, ready, active), []api.StoreObject{nodeOf(9, ready, drained)}, "", "differs in spec.availability"},
+		{"the node of the drill", nodeOf(5, ready, active), []api.StoreObject{nodeOf(9, ready, drained)}, "n1", ""},
 		{"a new timeline", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel(snapshot.TimelineLabel)}, "", ""},
 		{"another label", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel("a")}, "", "differs in spec.annotations.labels.a"},
 		{"a task that is gone", &api.Task{ID: "t1"}, nil, "", ""},
@@ -106,7 +106,7 @@ func TestComparedWithLabelsInAnotherOrder(t *testing.T) {
 // The node is drained at the next entry. It loses its tasks, and other nodes keep theirs.
 func TestDraining(t *testing.T) {
 	st := raftlog.NewState()
-	put(t, st, node(5, api.NodeStatus_READY, api.NodeAvailabilityActive),
+	put(t, st, nodeOf(5, api.NodeStatus_READY, api.NodeAvailabilityActive),
 		&api.Task{ID: "t1", NodeID: "n1"}, &api.Task{ID: "t2", NodeID: "n2"}, &api.Task{ID: "t3", NodeID: "n1"})
 	actions, err := drainActions(st, "n1", 8)
 	if err != nil || len(actions) != 3 {

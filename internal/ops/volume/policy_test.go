@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -151,6 +152,11 @@ func testTooLarge(w *world) {
 	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"*:pause.max=1ms"}})
 	w.deploy("mongo", nil, volumeAt("mongo", "/data"))
 	w.write(w.nodes["n1"].VolumeDir("mongo"), files{"WiredTiger": "1"})
+	w.nodes["n1"].OnEvent = func(event string) {
+		if strings.HasPrefix(event, "pause") {
+			time.Sleep(100 * time.Millisecond) // a slow dockerd
+		}
+	}
 	w.backUp("--set mongo:pause.max=1m")
 	if w.countSteps("the pause has reached its limit") != 1 || len(w.backups("mongo")) > 0 {
 		w.Errorf("want a pause that ends, and no live copy: %q", w.steps)

@@ -107,10 +107,12 @@ func wantOurs(t *testing.T, where, expr string) {
 }
 
 func TestRulesNameOurMetrics(t *testing.T) {
+	findings, err := os.ReadFile("../../../docs/findings.md") // a test of package quorum keeps it complete
+	require.NoError(t, err)
 	for _, r := range rules(t) {
 		wantOurs(t, r.Alert, r.Expr)
 		for _, code := range codes(r) {
-			if !slices.Contains(quorum.Codes(), code) {
+			if !strings.Contains(string(findings), "| `"+code+"` |") {
 				t.Errorf("%s: there is no finding %s", r.Alert, code)
 			}
 		}

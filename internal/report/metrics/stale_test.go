@@ -38,6 +38,7 @@ func staleCases() []staleCase {
 		{"QuorumUnknown", `quorum_status{status="unknown"} 1`, `quorum_status{status="unknown"} 0`, false},
 		{"QuorumMarginZero", "quorum_margin{} 0;quorum_majority{} 2", "quorum_margin{} 1;quorum_majority{} 2", false},
 		{"ManagerUnreachable", "manager_reachable{} 0", "manager_reachable{} 1", false},
+		{"LeaderChanges", "quorum_leader_changes{} 9", "quorum_leader_changes{} 0", false},
 		{"EvenVoters", "quorum_voters{} 4", "quorum_voters{} 5", false},
 		{"BackupStale", backup, sameBackup, true},
 		{"BackupVeryStale", backup, sameBackup, true},
@@ -139,12 +140,9 @@ func TestRulesWithStaleSeries(t *testing.T) {
 	}
 	s.want("stale good QuorumLost", "ManagerCutOff", false)
 	s.want("stale good QuorumLost", "ReportStale", true)
-	s.manager("elections", "m1", "raft_term{} 1+9", true)
-	s.manager("elections", "m2", "raft_term{} 1", false)
-	s.want("elections", "LeaderChanges", true)
 	s.run(t)
 
-	others := []string{"ManagerCutOff", "ReportStale", "LeaderChanges", "AgentDown"} // the last reads no report
+	others := []string{"ManagerCutOff", "ReportStale", "AgentDown"} // the last reads no report
 	for _, r := range rules(t) {
 		name := strings.TrimPrefix(r.Alert, "Swarmdr")
 		if !slices.Contains(others, name) && !slices.ContainsFunc(staleCases(), func(c staleCase) bool { return c.alert == name }) {

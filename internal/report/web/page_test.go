@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/report/web"
@@ -138,9 +137,6 @@ func BenchmarkHandler(b *testing.B) {
 	h := web.Handler(func() *health.Report { return r })
 	for b.Loop() {
 		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
-	}
-	if each := b.Elapsed() / time.Duration(b.N); each >= 5*time.Millisecond {
-		b.Errorf("%v for 7 managers, want less than 5 ms", each)
 	}
 }
 

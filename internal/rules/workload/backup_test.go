@@ -54,7 +54,7 @@ func TestBackupLabels(t *testing.T) {
 		".compare=never":                      "must be true or false",
 		".dump.mounts=pg":                     "need the label",
 		".dump=a;.restore=b;.dump.mounts=nfs": `no local volume or bind mount "nfs"`,
-		".dump=a;.restore=b;.dump.timeout=5":  "such as 30m",
+		".dump=a;.restore=b;.dump.timeout=5":  "such as 30s",
 		".pause=30":                           "such as 30s",
 		".pause=0s":                           "such as 30s",
 		".pause=-1m":                          "such as 30s",

@@ -18,6 +18,7 @@ schedules:
   - {name: hot, cron: "@yearly", run: [backup, --mode, hot]}
   - {name: drill, cron: "@yearly", run: [drill, --report, /var/lib/swarmdr/drill.txt]}
   - {name: wrong, cron: "@yearly", run: [drill, --dockerd, /nowhere]}
+  - {name: services, cron: "@yearly", run: [drill, --services]}
 drill: {identity_file: credential:drill-identity}
 `
 
@@ -41,6 +42,7 @@ func TestDrillUnderSystemd(t *testing.T) {
 	t.Run("drill", func(t *testing.T) { h.testDrill(t) })
 	t.Run("its exit code comes back", func(t *testing.T) { h.testDrillFails(t) })
 	t.Run("the bus passes no files", func(t *testing.T) { h.testDrillWithoutFiles(t) })
+	t.Run("services", func(t *testing.T) { h.testDrillOfServices(t) })
 	t.Run("stopped with the agent", func(t *testing.T) { h.testDrillStopped(t) })
 }
 
@@ -65,6 +67,19 @@ func (h agentHost) testDrill(t *testing.T) {
 		t.Errorf("report\n%s", text)
 	}
 	t.Log(text)
+}
+
+func (h agentHost) testDrillOfServices(t *testing.T) {
+	h.installRestic(t)
+	h.follow(t, `p="/bin/sh /bin/cat /bin/sleep"; tar -ch $p $(ldd $p | grep -o '/[^ ]*\.so[^ ]*' | sort -u) | docker import - shell`,
+		"docker service create --quiet --no-resolve-image --name db --label swarmdr.backup=true --label 'swarmdr.drill.check=cat /data/rows' --mount src=db,dst=/data shell sleep infinity",
+		"echo 42 >/var/lib/docker/volumes/db/_data/rows", "swarmdr volume backup", "swarmdr agent run hot")
+	before := h.ofTheMachine(t)
+	h.follow(t, "swarmdr agent run services")
+	if after := h.ofTheMachine(t); after != before {
+		t.Errorf("the machine had\n%s\nand has\n%s", before, after)
+	}
+	h.await(t, "status shows the result", "swarmdr status | grep 'db passed'")
 }
 
 // noFiles makes the bus refuse file descriptors, as an SELinux policy can.
