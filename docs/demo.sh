@@ -149,6 +149,7 @@ ok "db has run on its restored data in a sandbox"
 bold "10. The disk with that data is lost, and the data returns"
 on "$node" docker service scale -d db=0 >/dev/null
 for _ in $(seq 100); do
+	on "$node" docker container prune --force >/dev/null
 	! on "$node" docker volume rm dbdata >/dev/null 2>&1 || break
 	sleep 0.3
 done

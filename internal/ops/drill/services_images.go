@@ -73,7 +73,7 @@ func (r *rehearsal) imageFromHost(ctx context.Context, s *subject) (id string, e
 	}
 	r.progress(s.Name + ": copying the image from this host's Docker")
 	in, out := io.Pipe()
-	defer in.Close()
+	defer in.Close() //nolint:errcheck // closing a pipe cannot fail
 	go func() { out.CloseWithError(docker.SaveImage(ctx, image.ID, out)) }()
 	return r.client().LoadImage(ctx, in)
 }

@@ -105,6 +105,12 @@ func replaced(old, p Part) string {
 	return ""
 }
 
+// Redis is a value of Part.Database. emptyRedis is more than the bytes that its files have without any key.
+const (
+	Redis      = "Redis"
+	emptyRedis = 200
+)
+
 // shrunk compares dumps with dumps, because the files of a database vary more than its contents.
 func shrunk(base, b *Backup, p Part) string {
 	old, found := base.Part(p.Data)
@@ -116,6 +122,8 @@ func shrunk(base, b *Backup, p Part) string {
 		what, before, now = "the dump", cmp.Or(base.DumpBytes, base.Bytes), b.DumpBytes
 	case old.FileSystem == "" && base.Dump == "" && b.Dump == "": // an earlier version has recorded only the total
 		what, before, now = "the data", base.Bytes, b.Bytes
+	case p.Database == Redis && now > emptyRedis: // it rewrites its log, which then shrinks to the size of the data
+		return ""
 	case isLessThanHalf(old.Files, p.Files, minComparedFiles):
 		return fmt.Sprintf("%s has shrunk from %s to %d", what, words.Count(old.Files, "file", "files"), p.Files)
 	}

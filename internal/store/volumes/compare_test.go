@@ -41,3 +41,17 @@ func TestCompare(t *testing.T) {
 		}
 	}
 }
+
+func TestRedisShrinksItsLog(t *testing.T) {
+	backup := func(size int64) *Backup {
+		part := Part{Data: pg, Snapshot: "id", Database: Redis, Measurement: Measurement{Files: 3, Size: size, FileSystem: "disk"}}
+		return &Backup{NodeID: "n1", Method: workload.Pause, Contents: Contents{Bytes: size, Parts: []Part{part}}}
+	}
+	for size, isSuspect := range map[int64]bool{1500: false, 177: true} {
+		good, b := backup(64e6), backup(size)
+		(&Item{Backup: good, Good: good}).Compare(b, nil)
+		if len(b.Suspect) > 0 != isSuspect {
+			t.Errorf("%d bytes: %v", size, b.Suspect)
+		}
+	}
+}

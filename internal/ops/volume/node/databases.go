@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
@@ -45,8 +46,8 @@ var markers = []struct {
 	{"ib_logfile0", Database{Name: MySQL, Server: true, Auxiliary: true}},
 	{"#innodb_redo", Database{Name: MySQL, Server: true, Auxiliary: true}},
 	{"WiredTiger", Database{Name: "MongoDB", Server: true}},
-	{"appendonlydir", Database{Name: "Redis"}},
-	{"appendonly.aof", Database{Name: "Redis"}},
+	{"appendonlydir", Database{Name: volumes.Redis}},
+	{"appendonly.aof", Database{Name: volumes.Redis}},
 	{"MANIFEST-[0-9][0-9][0-9][0-9][0-9][0-9]*", Database{Name: "LevelDB or RocksDB"}},
 	{"write.lock", Database{Name: "Lucene or Elasticsearch"}},
 }
