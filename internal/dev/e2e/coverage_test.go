@@ -136,11 +136,14 @@ func TestEachManagerCutOff(t *testing.T) {
 		f.wantAllUp()
 	}
 	for i, name := range f.managers() {
-		f.waitFor("each alarm of "+name+" has its all-clear", func() bool { return mailboxes[i].open() == 0 })
+		m := mailboxes[i]
+		defer func() { t.Logf("%s has sent:\n%s", name, m) }()
+		// The cause of a fault is a warning, but is sent at once.
+		f.waitFor("each alarm of "+name+" has its all-clear", func() bool { return m.open()+m.count(": warning: ") == 0 })
 	}
 	for i, name := range f.managers() { // the last manager's return has caused a real election
 		r := a.report(name)
-		t.Logf("%s: %+v\n%s", name, r.Quorum.Rates, mailboxes[i])
+		t.Logf("%s: %+v", name, r.Quorum.Rates)
 		if mailboxes[i].alarms() == 0 || r.Quorum.Status == "critical" || strings.Contains(fmt.Sprint(r.Problems()), "restarted") {
 			t.Errorf("%s is %s: %v", name, r.Quorum.Status, r.Problems())
 		}

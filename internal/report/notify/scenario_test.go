@@ -120,6 +120,8 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Last: &health.Run{Skipped: "m2 has this slot"}})
 	case "disk":
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeDisk, Status: quorum.StatusCritical, Subject: name, Text: name + " has no room"})
+	case "lowdisk":
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeDisk, Status: quorum.StatusWarning, Subject: name, Text: name + " has little room"})
 	case "replaced":
 		r.Local.ReplacedCluster = value
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeSwarmReplaced, Status: quorum.StatusCritical, Subject: "m1", Text: "the swarm was replaced"})

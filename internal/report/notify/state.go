@@ -107,7 +107,10 @@ func (f finding) reminder() time.Duration {
 // change updates s and returns the messages to send.
 func (s *State) change(r *health.Report) []event {
 	notified := s.newSteps(r)
-	now := findings(r)
+	now := slices.DeleteFunc(findings(r), func(f finding) bool { // an alarm gets its all-clear before it goes on as a warning
+		c := s.Conditions[f.key]
+		return f.kind == Warning && !c.Warning && !c.Notified.IsZero()
+	})
 	for _, f := range now {
 		if e := s.begin(r, f); e != nil {
 			notified = append(notified, *e)
