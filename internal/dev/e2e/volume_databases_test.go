@@ -130,6 +130,7 @@ func TestDatabases(t *testing.T) {
 		v.startDatabase(name, d)
 	}
 	v.must("volume", "policy", "--exclude", "image:swarmdr/databases", "--set", "postgres-online:pause.max=1ms", "--set", "mariadb-online:pause.max=1ms")
+	v.must("volume", "policy", "--set", "*:pause.max=30s") // an overloaded machine would rightly switch to a dump
 	v.setUpAll()
 
 	acknowledged, pauses := map[string][][]int{}, map[string]float64{}
