@@ -62,7 +62,7 @@ func TestUpgrade(t *testing.T) {
 			v.on(manager, "backup", "--all", "--mode", "hot")
 			_, stderr, code := v.try(manager, "volume", "backup")
 			mustFail := v.programs[manager] == "" && v.programs["w1"] == old
-			if (code != 0) != mustFail || mustFail && !strings.Contains(stderr, "far on w1: unknown operation \"survey\": install the same version") {
+			if (code != 0) != mustFail || mustFail && !strings.Contains(stderr, "far on w1: the request is not understood: install the same version") {
 				t.Errorf("after the upgrade of %s, the volume backup on %s exits with %d:\n%s", name, manager, code, stderr)
 			}
 		}
