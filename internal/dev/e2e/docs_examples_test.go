@@ -22,6 +22,7 @@ func TestExamples(t *testing.T) {
 	r.befores["swarmdr quorum"] = r.awaitHealthy
 	r.befores["swarmdr status"] = func() {
 		r.on(r.here, "key", "escrow", "--confirm-copy")
+		r.on(r.here, "volume", "policy", "--exclude", "image:"+lab.TaskImage)
 		r.awaitHealthy()
 	}
 	r.befores["swarmdr snapshot protect"] = func() { r.on(r.here, "snapshot", "unprotect", "latest", "--store", r.store()) }
