@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"fmt"
+	"os"
 	"syscall"
 	"testing"
 
@@ -40,6 +42,20 @@ func runbookDataLost(t *testing.T) {
 	}
 	v.wantFiles(v.volumeDir("m1", "copy"), files)
 	v.wantFiles(dir, files)
+	if v.read(v.restoreWithoutRoot("/data/sub/random")) != random {
+		t.Error("the file that was restored without root differs")
+	}
+}
+
+// restoreWithoutRoot restores one file of the service files as the user nobody, who has only the kit and a copy of the store.
+func (v *volumeRig) restoreWithoutRoot(path string) (restored string) {
+	home, err := os.MkdirTemp("", "nobody")
+	v.check(err)
+	v.Cleanup(func() { _ = os.RemoveAll(home) })
+	v.succeed("m1", fmt.Sprintf(`cd %s && cp -r %s store && cp %s/kit.txt "$(command -v swarmdr)" "$(command -v restic)" . && chown -R nobody . &&
+		setpriv --reuid nobody --regid nogroup --clear-groups env -i HOME="$PWD" PATH="$PWD" \
+		./swarmdr volume restore files --store "file://$PWD/store" --kit kit.txt --target out --include %s`, home, v.storeDir(), v.dir, path))
+	return home + "/out" + path
 }
 
 func runbookWorkerLost(t *testing.T) {

@@ -43,7 +43,7 @@ func TestServiceReports(t *testing.T) {
 	wantSays("quorum --safe-to-stop -o json", `"stop_impact": {`, `"separated": [`)
 
 	const summary = "4 services; 1 can move without its data: db; 1 is pinned to a node ID: byid"
-	wantSays("status", "Services  "+summary+"; see `swarmdr services`\n")
+	wantSays("status", "Services   "+summary+"; see `swarmdr services`\n")
 	var status struct {
 		Services workload.Summary `json:"services"`
 	}

@@ -146,6 +146,7 @@ func (f *fixture) testSetupQuestions() {
 	for _, turn := range [][2]string{
 		{"Store [", f.storeDir()}, {"Public key [", ""}, {"yes or no [", "yes"},
 		{"Notification URL [", "ops@example.net"}, {"is not valid", "generic+http://127.0.0.1:9/hook"},
+		{"yes, no or external [", "external"},
 	} {
 		f.waitFor("it asks "+turn[0], func() bool { return strings.Contains(term.written(), turn[0]) })
 		_, err := term.master.WriteString(turn[1] + "\n")
@@ -157,6 +158,7 @@ func (f *fixture) testSetupQuestions() {
 	if cfg := f.loadConfig(f.node("m1").ConfigFile()); !cfg.UnlockAtStart || cfg.Stores[0].URL != f.store() || f.read(cfg.Notify.URLsFile) != "generic+http://127.0.0.1:9/hook\n" {
 		f.Errorf("the answers are not in %+v", cfg)
 	}
+	f.wantPrinted("m1", []string{"volume", "policy"}, "external")
 	f.on("m1", "snapshot", "verify", "latest", "-i", filepath.Join(f.dir, "swarmdr-identity.txt"))
 }
 
