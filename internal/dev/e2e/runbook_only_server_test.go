@@ -56,6 +56,8 @@ func runbookOnlyServer(t *testing.T) {
 	})
 	r.on("m1", "kit", "check", "--kit", filepath.Join(r.dir, "new-kit.txt"))
 	r.on("m1", "kit", "check", "--kit", r.words["KITFILE"])
+	r.wantStatus(1, "the image of service fresh has no backup")
+	r.on("m1", "volume", "policy", "--exclude", "image:"+lab.TaskImage)
 	r.wantGreen("Verify the result")
 }
 
