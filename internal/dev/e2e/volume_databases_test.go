@@ -175,6 +175,9 @@ func (v *volumeRig) restoreEach(name string, d database, acknowledged [][]int) {
 		if out, code := v.inTask(name, "", d.check); code != 0 {
 			v.Errorf("backup %d fails the check:\n%s", i, out)
 		}
-		v.succeed("m1", "docker container prune --force; rm -r "+v.volumeDir("m1", name)+".swarmdr-old-*")
+		// Without the filter, this could remove the container that another service has created and not yet started.
+		// It only saves space, and dockerd refuses it while another subtest prunes.
+		v.shell("m1", "docker container prune --force --filter label=com.docker.swarm.service.name="+name)
+		v.succeed("m1", "rm -r "+v.volumeDir("m1", name)+".swarmdr-old-*")
 	}
 }
