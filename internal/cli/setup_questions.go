@@ -49,7 +49,7 @@ func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, 
 
 // offerVolumes is a setup.Options.Offer.
 func (p *prompter) offerVolumes(ctx context.Context) (string, error) {
-	question := "Should swarmdr back up all local data and images, including those of later services? It needs restic on each node. Answer external if you back them up in another way."
+	question := "Should swarmdr back up all local data and images, also for services that you deploy later? It needs restic on each node. Answer external if you back them up in another way."
 	for {
 		switch strings.ToLower(p.prompt(ctx, question, "yes, no or external [yes]")) {
 		case "", "y", "yes", workload.AllData:

@@ -146,7 +146,7 @@ func (d *driller) tryServices(ctx context.Context) (err error) {
 	return r.conclude(subjects)
 }
 
-// selected puts the services that are tested before those of their stacks that have no data.
+// selected puts the tested services first, and then the services without data in the same stacks.
 func (r *rehearsal) selected() (tested []*subject, err error) {
 	all, stackOf := r.services.Services(), func(s workload.Service) string { return s.Labels[workload.StackLabel] }
 	for _, name := range r.Names {

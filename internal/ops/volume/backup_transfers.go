@@ -15,7 +15,7 @@ import (
 // transfer is one request for a backup. It may serve several jobs.
 type transfer struct {
 	request node.Request
-	// service names the transfer in the progress. paths are those of the request's mounts.
+	// service names the transfer in the progress. paths are the request's mount paths.
 	service string
 	paths   []string
 

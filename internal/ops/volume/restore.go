@@ -69,7 +69,7 @@ type restorer struct {
 	RestoreOptions
 	*swarm
 	// origin is the service whose backups are restored, if they are not the swarm's own for the service that gets
-	// them. foreign has these backups, and foreignImages those of its image.
+	// them. foreign has these backups, and foreignImages the backups of its image.
 	origin                 string
 	foreign, foreignImages []*volumes.Backup
 	// newWorkers are the node IDs of Workers.

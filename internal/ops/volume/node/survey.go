@@ -63,7 +63,7 @@ func (n Node) Propose(ctx context.Context, data []workload.Data, images map[stri
 	return w.result, err
 }
 
-// DataOf returns the volumes and the paths that a container has mounted, apart from those of the host's system.
+// DataOf returns the volumes and the paths that a container has mounted, apart from the host's system paths.
 func DataOf(c engine.Container) (all []workload.Data) {
 	for _, m := range c.Mounts {
 		if m.Volume != "" {
