@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	_ "embed"
 	"flag"
 	"fmt"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/schedules"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/cli.md and docs/config.md from the code")
@@ -40,45 +40,104 @@ const cliPreface = `# The command line
 
 <!-- This file is written by: go test ./internal/cli -run TestDocuments -rewrite -->
 
-This page has the ` + "`--help`" + ` text of every command. Results go to stdout, and everything else
-to stderr. The output of ` + "`-o json`" + ` only gains fields. Every command takes ` + "`--verbose`" + `, which logs
-each step to stderr. ` + "`swarmdr completion`" + ` prints completions for bash, zsh, fish and PowerShell.
+This reference has the flags, exit codes and examples of every command. **For the full description of a
+command, run ´swarmdr COMMAND --help´**, or read its man page, such as ´man swarmdr-recover-plan´.
 
-| Command | Description |
-|---|---|
+Results go to stdout, and everything else to stderr. The output of ´-o json´ only gains fields. Every
+command takes ´--verbose´, which logs each step to stderr. ´swarmdr completion´ prints completions for
+bash, zsh, fish and PowerShell.
+
+| Command | Subcommands | Explained in |
+|---|---|---|
 `
 
 const cliCodes = `
 ## Exit codes
 
-A command exits with one of these codes, unless its section lists others:
+The section of a command lists the codes that it adds, or that have another meaning there.
 `
 
+const cliShared = `
+## Shared flags
+
+The section of a command names the shared flags that it takes. A word such as *store* stands for all
+flags of that group.
+`
+
+// cliTopics has the pages that explain each top-level command.
+var cliTopics = map[string]string{
+	"agent":     "[Schedules](../schedules/README.md)",
+	"autopilot": "[Autopilot](autopilot.md)",
+	"backup":    "[Backups](backups.md)",
+	"config":    "[Configuration](config.md)",
+	"drill":     "[Drills](drills.md)",
+	"key":       "[Everyday tasks](everyday.md#keep-the-unlock-key)",
+	"kit":       "[Recovery kit](kit.md)",
+	"lab":       "[Lab](lab.md)",
+	"log":       "[Everyday tasks](everyday.md#read-the-log), [times](times.md)",
+	"metrics":   "[Metrics](metrics.md)",
+	"notify":    "[Notifications](notifications.md)",
+	"quorum":    "[Findings](findings.md)",
+	"recover":   "[Runbooks](runbooks/README.md)",
+	"runbook":   "[Runbooks](runbooks/README.md)",
+	"services":  "[Services](services.md)",
+	"setup":     "[Install](install.md)",
+	"ship":      "[Shipping](shipping.md)",
+	"snapshot":  "[Backups](backups.md#stores)",
+	"status":    "[Findings](findings.md)",
+	"store":     "[Buckets](buckets.md)",
+	"volume":    "[Volumes](volumes.md)",
+}
+
+// flagGroups are the shared flags that commands take together.
+var flagGroups = []struct{ name, flags string }{
+	{"store", "store endpoint region credentials-file profile"},
+	{"kit", "kit kit-passphrase-file"},
+	{"identity", "identity identity-passphrase-file"},
+	{"unlock", "unlock-key-file unlock-key-command"},
+	{"recipients", "recipient recipients-file"},
+	{"history", "cluster timeline"},
+	{"managers", "manager tlscacert tlscert tlskey"},
+	{"recovery", "accept-loss advertise-addr as behind discard-tail fenced manager-addr method new-id no-setup promote " +
+		"prove-failover rebalance remove replace rewind-to share-credentials skip-checks survivor verify-failover"},
+}
+
 func cliDocument(root *cobra.Command) string {
-	var b strings.Builder
-	b.WriteString(cliPreface)
 	all := commands(root)
-	for _, c := range all {
-		anchor := strings.ReplaceAll(c.CommandPath(), " ", "-")
-		fmt.Fprintf(&b, "| [%s](#%s) | %s |\n", c.CommandPath(), anchor, c.Short)
-	}
-	b.WriteString(cliCodes)
-	writeBlock(&b, "text", codesOf(exitHelp))
-	page := cliPage{Builder: &b, shared: sharedFlags(all), paragraphs: map[string]string{}}
-	b.WriteString("\n## Shared flags\n\nThe section of a command names those that it takes.\n")
-	writeBlock(&b, "text", page.shared.FlagUsages())
+	page := cliPage{Builder: new(strings.Builder), shared: sharedFlags(all)}
+	page.WriteString(strings.ReplaceAll(cliPreface, "´", "`"))
+	page.writeIndex(all)
+	page.WriteString(cliCodes)
+	writeBlock(page.Builder, "text", codesOf(exitHelp))
+	page.writeShared()
 	for _, c := range all {
 		page.writeCommand(c)
 	}
-	return b.String()
+	return page.String()
 }
 
 // cliPage prints once what several commands share.
 type cliPage struct {
 	*strings.Builder
 	shared *pflag.FlagSet
-	// paragraphs has the link to the first command with each paragraph.
-	paragraphs map[string]string
+}
+
+// writeIndex writes a row for each top-level command.
+func (p cliPage) writeIndex(all []*cobra.Command) {
+	tops, subcommands := map[string]string{}, map[string][]string{}
+	for _, c := range all {
+		path := strings.Fields(c.CommandPath())
+		top, anchor := path[1], strings.Join(path, "-")
+		if len(path) == 2 {
+			tops[top] = fmt.Sprintf("[%s](#%s)", top, anchor)
+			continue
+		}
+		tops[top] = cmp.Or(tops[top], top)
+		subcommands[top] = append(subcommands[top], fmt.Sprintf("[%s](#%s)", strings.Join(path[2:], " "), anchor))
+	}
+	for _, top := range slices.Sorted(maps.Keys(tops)) {
+		fmt.Fprintf(p, "| %s | %s | %s |\n", tops[top], strings.Join(subcommands[top], ", "), cliTopics[top])
+	}
 }
 
 func describeFlag(f *pflag.Flag) string { return fmt.Sprint(f.Name, f.Shorthand, f.Usage, f.DefValue) }
@@ -103,54 +162,89 @@ func sharedFlags(all []*cobra.Command) *pflag.FlagSet {
 	return shared
 }
 
-func (p cliPage) writeText(c *cobra.Command, text string) {
-	var links []string
-	for paragraph := range strings.SplitSeq(text, "\n\n") {
-		if link := p.paragraphs[paragraph]; link != "" {
-			links = append(links, link)
-			continue
+func (p cliPage) writeShared() {
+	p.WriteString(cliShared)
+	var text strings.Builder
+	grouped := map[string]bool{}
+	for _, group := range flagGroups {
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		for name := range strings.FieldsSeq(group.flags) {
+			flags.AddFlag(p.shared.Lookup(name))
+			grouped[name] = true
 		}
-		p.paragraphs[paragraph] = fmt.Sprintf("[%s](#%s)", c.CommandPath(), strings.ReplaceAll(c.CommandPath(), " ", "-"))
-		fmt.Fprintf(p, "\n%s\n", paragraph)
+		fmt.Fprintf(&text, "\n%s:\n%s", group.name, flags.FlagUsages())
 	}
-	if len(links) > 0 {
-		fmt.Fprintf(p, "\nSee also %s.\n", strings.Join(slices.Compact(links), " and "))
-	}
+	single := pflag.NewFlagSet("", pflag.ContinueOnError)
+	p.shared.VisitAll(func(f *pflag.Flag) {
+		if !grouped[f.Name] {
+			single.AddFlag(f)
+		}
+	})
+	writeBlock(p.Builder, "text", single.FlagUsages()+text.String())
 }
 
 func (p cliPage) writeFlags(c *cobra.Command) {
-	own, named := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}
+	own, shared := pflag.NewFlagSet("", pflag.ContinueOnError), map[string]bool{}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if shared := p.shared.Lookup(f.Name); shared != nil && describeFlag(shared) == describeFlag(f) {
-			named = append(named, "`--"+f.Name+"`")
+		if same := p.shared.Lookup(f.Name); same != nil && describeFlag(same) == describeFlag(f) {
+			shared[f.Name] = true
 		} else if f.Name != "help" {
 			own.AddFlag(f)
 		}
 	})
-	writeBlock(p.Builder, "text", c.UseLine()+"\n"+own.FlagUsages())
-	if len(named) > 0 {
-		fmt.Fprintf(p, "\n[Shared flags](#shared-flags): %s\n", strings.Join(named, ", "))
+	// A usage line without arguments would only repeat the heading.
+	usage := own.FlagUsages()
+	if c.Use != c.Name() {
+		usage = c.UseLine() + "\n" + usage
+	}
+	if usage != "" {
+		writeBlock(p.Builder, "text", usage)
+	}
+	if len(shared) > 0 {
+		fmt.Fprintf(p, "\n[Shared flags](#shared-flags): %s\n", strings.Join(groupFlags(shared), ", "))
+	}
+}
+
+// groupFlags names the groups that are complete in flags, and then the remaining flags.
+func groupFlags(flags map[string]bool) []string {
+	var names []string
+	rest := maps.Clone(flags)
+	for _, group := range flagGroups {
+		members := strings.Fields(group.flags)
+		if slices.ContainsFunc(members, func(name string) bool { return !flags[name] }) {
+			continue
+		}
+		names = append(names, "*"+group.name+"*")
+		maps.DeleteFunc(rest, func(name string, _ bool) bool { return slices.Contains(members, name) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(rest)) {
+		names = append(names, "`--"+name+"`")
+	}
+	return names
+}
+
+// writeCodes writes the exit codes of a help text that differ from the common ones.
+func (p cliPage) writeCodes(help string) {
+	common := strings.Split(codesOf(exitHelp), "\n")
+	own := slices.DeleteFunc(strings.Split(codesOf(help), "\n"), func(line string) bool { return slices.Contains(common, line) })
+	if text := strings.Join(own, "\n"); text != "" {
+		title, _, _ := strings.Cut(help, "\n")
+		fmt.Fprintf(p, "\n%s\n", title)
+		writeBlock(p.Builder, "text", text)
 	}
 }
 
 func (p cliPage) writeCommand(c *cobra.Command) {
-	b := p.Builder
-	what, codes := splitHelp(c)
-	fmt.Fprintf(b, "\n## %s\n", c.CommandPath())
-	p.writeText(c, what)
+	fmt.Fprintf(p, "\n## %s\n\n%s.\n", c.CommandPath(), c.Short)
 	c.InitDefaultHelpFlag()
 	p.writeFlags(c)
-	if own := codesOf(codes); own != "" && own != codesOf(exitHelp) {
-		title, _, _ := strings.Cut(codes, "\n")
-		fmt.Fprintf(b, "\n%s\n", title)
-		writeBlock(b, "text", own)
-	}
-	b.WriteString("\nExamples:\n")
+	_, codes := splitHelp(c)
+	p.writeCodes(codes)
 	var examples strings.Builder
 	for line := range strings.Lines(c.Example) {
 		examples.WriteString(strings.TrimPrefix(line, "  "))
 	}
-	writeBlock(b, "sh", examples.String())
+	writeBlock(p.Builder, "sh", examples.String())
 }
 
 // codesOf returns the exit codes in a help text, without their heading.
@@ -180,18 +274,16 @@ as 90s, 5m, 1d12h, 2w or 1y, and sizes as 512KiB, 10MB or 1.5GiB. See
 ## Every field
 `
 
-const readyPreface = `
+const configSchedules = `
 ## Schedules that are ready to use
 
-` + "`swarmdr config reference --schedules`" + ` prints these schedules. schedules/README.md explains when
-each one runs.
+` + "`swarmdr config reference --schedules`" + ` prints them. [Schedules](../schedules/README.md) explains when each one runs.
 `
 
 func configDocument() string {
 	var b strings.Builder
 	b.WriteString(configPreface)
 	writeBlock(&b, "yaml", config.Reference())
-	b.WriteString(readyPreface)
-	writeBlock(&b, "yaml", schedules.Ready())
+	b.WriteString(configSchedules)
 	return b.String()
 }
