@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -37,7 +38,7 @@ func (d *destination) chooseFirst(ctx context.Context, need snapshot.DiskSpace) 
 			return d.spool, nil
 		}
 		slog.Warn("skipping the spool", "spool", d.spool.URL(), "error", err)
-		errs = placeError(d.spool, err)
+		errs = storeio.Error(d.spool, err)
 	}
 	d.direct = true
 	for i, s := range d.stores {
@@ -47,13 +48,9 @@ func (d *destination) chooseFirst(ctx context.Context, need snapshot.DiskSpace) 
 			return s, nil
 		}
 		slog.Warn("cannot write to the store", "store", s.URL(), "error", err)
-		errs = errors.Join(errs, placeError(s, err))
+		errs = errors.Join(errs, storeio.Error(s, err))
 	}
 	return nil, errs
-}
-
-func placeError(s snapshot.Store, err error) error {
-	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
 }
 
 // checkSpool checks the space in the spool. It does not count older snapshots: Trim drops them once

@@ -5,11 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -39,7 +39,7 @@ func Read(ctx context.Context, s snapshot.Store, cluster, anchor string) (*Ledge
 	var names []string
 	for o, err := range s.List(ctx, Prefix+cluster+"/") {
 		if err != nil {
-			return nil, storeError(s, err)
+			return nil, storeio.Error(s, err)
 		}
 		if o.Size <= maxRecord {
 			names = append(names, o.Name)
@@ -50,7 +50,7 @@ func Read(ctx context.Context, s snapshot.Store, cluster, anchor string) (*Ledge
 	g.SetLimit(maxRequests)
 	for i, name := range names {
 		g.Go(func() error {
-			data, err := get(ctx, s, name)
+			data, err := storeio.Get(ctx, s, name, maxRecord)
 			if errors.Is(err, snapshot.ErrNotExist) {
 				return nil
 			}
@@ -59,7 +59,7 @@ func Read(ctx context.Context, s snapshot.Store, cluster, anchor string) (*Ledge
 		})
 	}
 	if err := g.Wait(); err != nil {
-		return nil, storeError(s, err)
+		return nil, storeio.Error(s, err)
 	}
 	l := &Ledger{Cluster: cluster, Anchor: anchor, objects: map[string][]string{}}
 	for i, r := range records {
@@ -69,19 +69,6 @@ func Read(ctx context.Context, s snapshot.Store, cluster, anchor string) (*Ledge
 	}
 	l.Add(slices.DeleteFunc(records, func(r *Record) bool { return r == nil })...)
 	return l, nil
-}
-
-func get(ctx context.Context, s snapshot.Store, name string) ([]byte, error) {
-	body, err := s.Get(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return io.ReadAll(io.LimitReader(body, maxRecord))
-}
-
-func storeError(s snapshot.Store, err error) error {
-	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
 }
 
 // Add adds records in memory. It ignores duplicates, and the records of other clusters.
@@ -95,8 +82,8 @@ func (l *Ledger) Add(records ...*Record) {
 	slices.SortStableFunc(l.Records, func(a, b *Record) int { return b.Time.Compare(a.Time) })
 }
 
-// Put stores the records that s lacks, and adds them. l must have been read from s. Errors wrap
-// snapshot.ErrStore.
+// Put stores the records that s lacks, reads them back, and adds them. l must have been read from s.
+// Errors wrap snapshot.ErrStore.
 func (l *Ledger) Put(ctx context.Context, s snapshot.Store, records ...*Record) error {
 	for _, r := range records {
 		if len(l.objects[r.id]) > 0 {
@@ -104,8 +91,8 @@ func (l *Ledger) Put(ctx context.Context, s snapshot.Store, records ...*Record) 
 		}
 		// The name is random, so that nobody can occupy it with another object.
 		name := fmt.Sprintf("%s%s/%s.%s", Prefix, l.Cluster, r.Kind, rand.Text())
-		if err := s.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(r.signed); return err }); err != nil {
-			return storeError(s, err)
+		if err := storeio.PutVerified(ctx, s, name, r.signed, maxRecord); err != nil {
+			return err
 		}
 		l.objects[r.id] = []string{name}
 		l.Add(r)

@@ -2,6 +2,8 @@ package kit
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -152,5 +154,28 @@ func TestVector(t *testing.T) {
 	}
 	if s, err := l.Find(SettingsOf)[0].OpenSettings(ids); err != nil || s.Hostname != "m1" || s.Managers[0].Addr != "192.0.2.1:2377" {
 		t.Errorf("settings %+v, error %v", s, err)
+	}
+}
+
+// lossyStore acknowledges each write, but stores nothing of its contents. No real store does that on request.
+type lossyStore struct{ snapshot.Store }
+
+func (s lossyStore) Put(ctx context.Context, name string, _ func(io.Writer) error) error {
+	return s.Store.Put(ctx, name, func(io.Writer) error { return nil })
+}
+
+func TestPutReadsBack(t *testing.T) {
+	s, store := signers{}, file.New(t.TempDir())
+	l, err := Read(t.Context(), store, "c1", s.verifier(t, "K"))
+	require.NoError(t, err)
+	r := s.record(t, "K>a")
+	if err := l.Put(t.Context(), lossyStore{store}, r); !errors.Is(err, snapshot.ErrStore) || len(l.Records) > 0 {
+		t.Fatalf("a lost write: %v, and the ledger has %d records", err, len(l.Records))
+	}
+	require.NoError(t, l.Put(t.Context(), store, r))
+	l, err = Read(t.Context(), store, "c1", l.Anchor)
+	require.NoError(t, err)
+	if got := names(l.Trusted()); got != "K a" {
+		t.Errorf("after the second attempt, trusted are %q", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -120,12 +121,12 @@ func (o CopyOptions) copyRecord(ctx context.Context, b *Backup, changed bool) er
 			return err
 		}
 	}
-	err := putRecord(ctx, o.To, b)
+	err := storeio.PutVerified(ctx, o.To, b.object(), b.signed, maxObject)
 	if !errors.Is(err, snapshot.ErrExist) {
 		return err
 	}
 	// An interrupted run has re-encrypted it, unless it is the record of a plain copy.
-	data, getErr := get(ctx, o.To, b.object())
+	data, getErr := storeio.Get(ctx, o.To, b.object(), maxObject)
 	if there, parseErr := parse(data); getErr == nil && parseErr == nil && (o.Recipients == nil || !o.isOriginal(ctx, there)) {
 		return nil
 	}
@@ -133,29 +134,29 @@ func (o CopyOptions) copyRecord(ctx context.Context, b *Backup, changed bool) er
 }
 
 func (o CopyOptions) isOriginal(ctx context.Context, b *Backup) bool {
-	original, err := get(ctx, o.From, b.object())
+	original, err := storeio.Get(ctx, o.From, b.object(), maxObject)
 	return err != nil || bytes.Equal(original, b.signed)
 }
 
 // copyRepository returns the path of the copy. If the node has created a repository of its own at the same
 // path of the destination, that one has another master key, so the copy gets another path.
 func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string, err error) {
-	config, err := get(ctx, o.From, from+configObject)
+	config, err := storeio.Get(ctx, o.From, from+configObject, maxObject)
 	if err != nil {
-		return "", storeError(o.From, err)
+		return "", storeio.Error(o.From, err)
 	}
 	to = from
-	if there, err := get(ctx, o.To, from+configObject); err == nil && !bytes.Equal(there, config) {
+	if there, err := storeio.Get(ctx, o.To, from+configObject, maxObject); err == nil && !bytes.Equal(there, config) {
 		to = fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
 	} else if err != nil && !errors.Is(err, snapshot.ErrNotExist) {
-		return "", storeError(o.To, err)
+		return "", storeio.Error(o.To, err)
 	}
 	present, err := list(ctx, o.To, to+"/")
 	if err != nil {
 		return "", err
 	}
 	if present[to+damagedMarker] > 0 {
-		return "", storeError(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
+		return "", storeio.Error(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
 	}
 	// A backup writes packs, then their index, and then its snapshot. Listing in the reverse order and
 	// copying in that order gives a consistent repository even while backups run.
@@ -174,7 +175,7 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 		err := forEachObject(ctx, names, func(ctx context.Context, name string) error {
 			target := to + name[len(from):]
 			if err := o.To.Put(ctx, target, func(w io.Writer) error { return CopyObject(ctx, w, o.From, name) }); err != nil {
-				return storeError(o.To, err)
+				return storeio.Error(o.To, err)
 			}
 			return CopyObject(ctx, io.Discard, o.To, target)
 		})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -52,8 +52,8 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 	for _, store := range stores {
 		for o, err := range store.List(ctx, prefix) {
 			if err != nil {
-				failed = append(failed, storeError(store, err))
-				x.Warnings = append(x.Warnings, storeError(store, err).Error())
+				failed = append(failed, storeio.Error(store, err))
+				x.Warnings = append(x.Warnings, storeio.Error(store, err).Error())
 				break
 			}
 			if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
@@ -73,10 +73,6 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 
 // IsEmpty reports whether the stores have no record.
 func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
-
-func storeError(s snapshot.Store, err error) error {
-	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
-}
 
 // Newest returns the newest backup of each service on each node that had finished by a time. An empty
 // service means all, and the zero time means now. Of two copies it returns the one in the earlier store.
@@ -152,11 +148,11 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 	if e.backup != nil {
 		return "", nil
 	}
-	data, err := get(ctx, e.store, e.object)
+	data, err := storeio.Get(ctx, e.store, e.object, maxObject)
 	if errors.Is(err, snapshot.ErrNotExist) {
 		return "", nil
 	} else if err != nil {
-		return "", storeError(e.store, err)
+		return "", storeio.Error(e.store, err)
 	}
 	b, err := x.open(e, data)
 	if err != nil {
@@ -185,15 +181,6 @@ func (x *Index) open(e *entry, data []byte) (*Backup, error) {
 	}
 	b.Store = e.store
 	return b, nil
-}
-
-func get(ctx context.Context, s snapshot.Store, name string) ([]byte, error) {
-	body, err := s.Get(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return io.ReadAll(io.LimitReader(body, maxObject))
 }
 
 // Password decrypts the password of a backup's repository. After the recipients change, the new
@@ -232,21 +219,7 @@ func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (e
 	if b.signed, err = b.sign(signingKey); err != nil {
 		return err
 	}
-	return putRecord(ctx, s, b)
-}
-
-func putRecord(ctx context.Context, s snapshot.Store, b *Backup) error {
-	if err := s.Put(ctx, b.object(), func(w io.Writer) error { _, err := w.Write(b.signed); return err }); err != nil {
-		return storeError(s, err)
-	}
-	stored, err := get(ctx, s, b.object())
-	if err == nil && !slices.Equal(stored, b.signed) {
-		err = fmt.Errorf("%s differs from what was written", b.object())
-	}
-	if err != nil {
-		return storeError(s, err)
-	}
-	return nil
+	return storeio.PutVerified(ctx, s, b.object(), b.signed, maxObject)
 }
 
 // IsLocked reports whether the store would refuse to remove the record of a backup.
@@ -257,7 +230,7 @@ func IsLocked(ctx context.Context, b *Backup) (bool, error) {
 	}
 	until, err := locker.LockedUntil(ctx, b.object())
 	if err != nil {
-		return false, storeError(b.Store, err)
+		return false, storeio.Error(b.Store, err)
 	}
 	return until.After(time.Now()), nil
 }
@@ -265,7 +238,7 @@ func IsLocked(ctx context.Context, b *Backup) (bool, error) {
 // Delete removes the record of a backup. It returns snapshot.ErrLocked if the record is locked.
 func Delete(ctx context.Context, b *Backup) error {
 	if err := b.Store.Delete(ctx, b.object()); err != nil {
-		return storeError(b.Store, err)
+		return storeio.Error(b.Store, err)
 	}
 	return nil
 }

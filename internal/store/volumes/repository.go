@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -59,7 +60,7 @@ func CurrentRepository(ctx context.Context, s snapshot.Store, first string) (cur
 func MarkDamaged(ctx context.Context, s snapshot.Store, repository string, cause error) error {
 	err := s.Put(ctx, repository+damagedMarker, func(w io.Writer) error { _, err := fmt.Fprintln(w, cause); return err })
 	if err != nil && !errors.Is(err, snapshot.ErrExist) {
-		return storeError(s, err)
+		return storeio.Error(s, err)
 	}
 	return nil
 }
@@ -69,7 +70,7 @@ func list(ctx context.Context, s snapshot.Store, prefix string) (map[string]int6
 	sizes := map[string]int64{}
 	for o, err := range s.List(ctx, prefix) {
 		if err != nil {
-			return nil, storeError(s, err)
+			return nil, storeio.Error(s, err)
 		}
 		sizes[o.Name] = o.Size
 	}
@@ -101,12 +102,12 @@ var IsNamedByHash = regexp.MustCompile(`/(keys|index|snapshots|data/[0-9a-f]{2})
 func CopyObject(ctx context.Context, w io.Writer, s snapshot.Store, name string) error {
 	body, err := s.Get(ctx, name)
 	if err != nil {
-		return storeError(s, err)
+		return storeio.Error(s, err)
 	}
 	defer body.Close()
 	digest := sha256.New()
 	if _, err := io.Copy(io.MultiWriter(digest, w), body); err != nil {
-		return storeError(s, err)
+		return storeio.Error(s, err)
 	}
 	if IsNamedByHash(name) && fmt.Sprintf("%x", digest.Sum(nil)) != path.Base(name) {
 		return fmt.Errorf("%w: the contents of %s do not match its hash", restic.ErrDamaged, name)
@@ -137,7 +138,7 @@ func FindSnapshot(ctx context.Context, s snapshot.Store, repository, prefix stri
 		}
 	}
 	if len(ids) != 1 || prefix == "" {
-		return "", storeError(s, fmt.Errorf("%s%s: %w", dir, prefix, ErrNotStored))
+		return "", storeio.Error(s, fmt.Errorf("%s%s: %w", dir, prefix, ErrNotStored))
 	}
 	return ids[0], nil
 }
@@ -155,7 +156,7 @@ func DeleteRepository(ctx context.Context, b *Backup) error {
 	delete(names, b.Repository+damagedMarker)
 	return forEachObject(ctx, names, func(ctx context.Context, name string) error {
 		if err := b.Store.Delete(ctx, name); err != nil {
-			return storeError(b.Store, err)
+			return storeio.Error(b.Store, err)
 		}
 		return nil
 	})
