@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,6 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -70,6 +74,31 @@ type credentials struct {
 // NewIdentity does not read the files yet, because a node may get its
 // certificate later.
 func NewIdentity(o IdentityOptions) *Identity { return &Identity{o: o} }
+
+// SwarmIdentity is NewIdentity for a command on a manager of a swarm that has a leader. It sets o.Roots
+// to the swarm's CA certificates. During a rotation of the CA, it needs o.Key to read them from the log.
+func SwarmIdentity(ctx context.Context, client *engine.Client, o IdentityOptions) (*Identity, error) {
+	cluster, err := client.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pem := cluster.Root
+	if cluster.Rotating {
+		key, err := o.Key()
+		if err != nil {
+			return nil, err
+		}
+		if pem, err = health.LoggedRoots(o.Dir, key); err != nil {
+			return nil, err
+		}
+	}
+	roots, err := nodecert.Parse([]byte(pem))
+	if err != nil {
+		return nil, fmt.Errorf("read the CA of the swarm: %v", err)
+	}
+	o.Roots = func() []*x509.Certificate { return roots }
+	return NewIdentity(o), nil
+}
 
 // NodeID returns the node ID in the certificate. Its error is ErrNoIdentity.
 func (i *Identity) NodeID() (string, error) {

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
 	"net"
 
@@ -41,17 +40,13 @@ func FindAgents(ctx context.Context, h *host.Host, key func() (unlock.Key, error
 	if err != nil {
 		return nil, err
 	}
-	roots, err := health.SwarmRoots(ctx, client, dir, key)
+	a := &Agents{Peers: rpc.PeersOf(rpc.MembersOf(managers), port)}
+	isManager := func(id string) bool { _, err := a.peer(id); return err == nil }
+	identity, err := rpc.SwarmIdentity(ctx, client, rpc.IdentityOptions{Dir: dir, Key: key, Manager: isManager})
 	if err != nil {
 		return nil, err
 	}
-	a := &Agents{Peers: rpc.PeersOf(rpc.MembersOf(managers), port)}
-	a.Client = rpc.NewClient(rpc.NewIdentity(rpc.IdentityOptions{
-		Dir:     dir,
-		Key:     key,
-		Roots:   func() []*x509.Certificate { return roots },
-		Manager: func(id string) bool { _, err := a.peer(id); return err == nil },
-	}))
+	a.Client = rpc.NewClient(identity)
 	return a, nil
 }
 

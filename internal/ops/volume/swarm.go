@@ -5,7 +5,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -131,10 +129,7 @@ func (s *swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.I
 		}
 		return unlock.ParseKey(text)
 	})
-	roots, err := health.SwarmRoots(ctx, client, dir, key)
-	return rpc.NewIdentity(rpc.IdentityOptions{
-		Dir: dir, Key: key, Roots: func() []*x509.Certificate { return roots }, Manager: func(string) bool { return false },
-	}), err
+	return rpc.SwarmIdentity(ctx, client, rpc.IdentityOptions{Dir: dir, Key: key})
 }
 
 func (s *swarm) node(id string) (workload.Node, bool) {
