@@ -310,6 +310,7 @@ func volumeHints() []hintEntry {
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
 		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
+		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
 		{node.ErrHasData, exitRefused, "`swarmdr volume restore SERVICE --keep-old` renames the existing data first"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},

@@ -67,7 +67,7 @@ func (r *restorer) load(ctx context.Context, step *Step) error {
 	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
-	if err := r.editor.EditService(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
+	if err := r.editHeld(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
 		return err
 	}
 	_, err := r.ask(ctx, step, step.fills[0], node.Load)

@@ -25,7 +25,8 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 			fail(own, fmt.Errorf("hold the service: %w", err))
 		}
 	}
-	eachGroup(pending(r.steps), nodeOf, func(onNode []*Step) {
+	begun := pending(r.steps)
+	eachGroup(begun, nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
 			step.err = r.fillMounts(ctx, step)
 		}
@@ -33,6 +34,7 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	})
 	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
 	r.finishFiles(ctx, r.steps, true)
+	eachGroup(begun, serviceOf, func(own []*Step) { r.holdAgain(ctx, own) })
 	for _, step := range r.steps {
 		if step.Done {
 			step.err = r.allowSharers(ctx, step)
@@ -40,6 +42,42 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 			step.err = errors.Join(step.err, r.cancel(ctx, step))
 		}
 	}
+}
+
+// ErrHoldEnded means that the tasks of a service could start before its data was complete.
+var ErrHoldEnded = errors.New("an update of the service, such as `docker stack deploy`, ended its hold during the restore")
+
+// holdAgain stops a service that has lost its hold before all its steps were done. The steps get new IDs, so that
+// the next restore does not take what a task has written for its own files.
+func (r *restorer) holdAgain(ctx context.Context, steps []*Step) {
+	s := steps[0].service
+	if s.IsIncluded() || !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done }) {
+		return
+	}
+	if _, held, err := r.manager.Hold(ctx, s.ID); held || err != nil {
+		return
+	}
+	for _, step := range steps {
+		step.Done, step.untouched, step.restoring.ID = false, false, volumes.NewRestoreID(step.Backup)
+		if !errors.Is(step.err, ErrHoldEnded) {
+			step.err = errors.Join(ErrHoldEnded, step.err)
+		}
+	}
+	fail(steps, r.begin(ctx, steps))
+}
+
+// editHeld returns ErrHoldEnded for a service that is not held.
+func (r *restorer) editHeld(ctx context.Context, id string, edit func(*workload.Service)) error {
+	held := false
+	err := r.editor.EditService(ctx, id, func(s *workload.Service) {
+		if _, held = s.Hold(); held {
+			edit(s)
+		}
+	})
+	if err == nil && !held {
+		return ErrHoldEnded
+	}
+	return err
 }
 
 func serviceOf(s *Step) string { return s.Service }
@@ -82,6 +120,9 @@ func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.H
 		return "", err
 	}
 	guard := s.NewGuard()
+	if old, wasHeld := s.Hold(); wasHeld { // if that hold has ended since, its other homes still lack their data
+		guard.Hold, guard.Present = old, slices.DeleteFunc(guard.Present, func(h workload.Home) bool { return h.Awaited })
+	}
 	labels := guard
 	labels.Missing = []workload.Home{home}
 	if held {
@@ -240,7 +281,7 @@ func (r *restorer) finish(ctx context.Context, step *Step) error {
 			}
 		}
 	}
-	err := r.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
+	err := r.editHeld(ctx, step.service.ID, func(s *workload.Service) {
 		if step.labels != nil {
 			*s = s.WithBackupLabels(step.labels)
 		}

@@ -266,7 +266,13 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		return err
 	}
 	if t.HasFiles() {
-		if err := w.stage(ctx, t); err != nil {
+		err := w.stage(ctx, t)
+		if err == nil { // a container may have started during the download
+			var containers []engine.Container
+			containers, err = w.Engine.Containers(ctx)
+			err = cmp.Or(err, checkUnused(containers, []target{t}))
+		}
+		if err != nil {
 			return errors.Join(err, durable.Remove(t.stagingDir()))
 		}
 	}

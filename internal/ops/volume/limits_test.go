@@ -1,0 +1,79 @@
+package volume
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+func TestLimits(t *testing.T) {
+	tests := map[string]func(*testing.T){}
+	for name, test := range map[string]func(*world){
+		"deployment during a download": testDeploymentDuringDownload, "deployment during a load": testDeploymentDuringLoad,
+		"deployment on another node": testDeploymentOnOtherNode,
+	} {
+		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
+	}
+	concurrently(t, tests)
+}
+
+// redeploy replaces the spec of a held service, as `docker stack deploy` does.
+func (w *world) redeploy(name string) {
+	w.edit(name, func(s *workload.Service) {
+		s.Unpin()
+		delete(s.Labels, workload.HeldLabel)
+	})
+}
+
+// restoreAndRedeploy deploys a service at the first step of its restore that has these words.
+func (w *world) restoreAndRedeploy(name, words string) {
+	w.Helper()
+	o := w.restoreOptions(RestoreOptions{})
+	var once sync.Once
+	o.Progress = func(text string) {
+		if strings.Contains(text, words) {
+			once.Do(func() { w.redeploy(name) })
+		}
+	}
+	if _, err := w.open().newRestorer(w.Context(), o).restore(w.Context(), name); !errors.Is(err, ErrHoldEnded) {
+		w.Errorf("got the error %v, want %v", err, ErrHoldEnded)
+	}
+	if hold, _, _ := w.Hold(w.Context(), name); !hold.IsRestoring("a") || len(w.inventory().Model.Running()) > 0 {
+		w.Errorf("the service is not stopped, and has the hold %+v", hold)
+	}
+}
+
+func testDeploymentDuringDownload(w *world) {
+	w.deployApp()
+	w.loseAll(renamed)
+	w.restoreAndRedeploy("app", "restoring volume uploads")
+	dir := w.nodes["a"].VolumeDir("uploads")
+	w.want(dir, files{}) // no file was moved under the task
+	w.mustRestore("app", RestoreOptions{KeepOld: true})
+	w.want(dir, photos)
+}
+
+func testDeploymentOnOtherNode(w *world) {
+	w.deployApp()
+	w.loseAll(renamed)
+	w.preferred = "b"
+	w.restoreAndRedeploy("app", "restoring volume uploads")
+	w.mustRestore("app", RestoreOptions{KeepOld: true})
+	w.want(w.nodes["a"].VolumeDir("uploads"), photos)
+	if nodes := w.inventory().Model.NodesOf("app"); len(nodes) != 1 || nodes[0] != "a" {
+		w.Errorf("the service runs on %v", nodes)
+	}
+}
+
+func testDeploymentDuringLoad(w *world) {
+	w.deploy("db", dumpLabels(".dump.mounts=/db"), volumeAt("tables", "/db"))
+	w.write(w.nodes["n1"].VolumeDir("tables"), files{"rows": "a row"})
+	w.backUp("")
+	w.loseAll(renamed)
+	w.restoreAndRedeploy("db", "loading the dump")
+	w.mustRestore("db", RestoreOptions{KeepOld: true})
+	w.want(w.nodes["a"].VolumeDir("tables"), files{"rows": "a row"})
+}
