@@ -175,6 +175,7 @@ func (e fakeEditor) EditService(_ context.Context, id string, edit func(*workloa
 			if s.ID == id {
 				s.Labels = maps.Clone(s.Labels)
 				edit(&s)
+				s.NoteEndedHold(e.f.Services[i])
 				e.f.Services[i] = s
 			}
 		}

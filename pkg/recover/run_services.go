@@ -202,6 +202,11 @@ func (r *run) checkServices(ctx context.Context) error {
 			}
 		}
 	}
+	for _, ended := range model.EndedHolds() {
+		if slices.ContainsFunc(r.plan().guards(), func(g workload.Guard) bool { return g.ServiceID == ended.ID }) {
+			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Remedy})
+		}
+	}
 	if len(r.plan().guards()) > 0 {
 		if err := removeUnusedLabels(ctx, d); err != nil {
 			return err

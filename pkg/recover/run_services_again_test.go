@@ -8,6 +8,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -45,6 +46,34 @@ func TestSecondRecoveryOfAHeldService(t *testing.T) {
 		s.f.want(t, "db", "down, label on w1, held")
 		wantProblem(t, j, err, "db")
 	})
+}
+
+func TestDeploymentEndsAHold(t *testing.T) {
+	bubble(t, "before the run is repeated", func(t *testing.T) {
+		s := newScheduledSwarm(t, "m1", nil)
+		clear(s.f.volumes)
+		o := s.options(t, PlanOptions{})
+		j, err := runScheduled(t, o)
+		wantProblem(t, j, err, "db", "volume pg on m1")
+		token := j.Plan.Token
+		require.NoError(t, s.EditService(t.Context(), "id-db", func(db *workload.Service) { db.Labels, db.Constraints = nil, nil }))
+		j, err = Run(t.Context(), token, o)
+		wantProblem(t, j, err, "db", "ended its hold while it waited for volume pg on m1")
+		require.NoError(t, Release(t.Context(), s.fakeEditor, "db", ReleaseOptions{Force: true}))
+		_, err = Run(t.Context(), token, o)
+		require.NoError(t, err)
+	})
+	for want, node := range []string{"id-m2", "id-m1"} {
+		f := heldForM2("m2")
+		held := *f.service("db")
+		f.Nodes[1].Labels = map[string]string{workload.DataLabelPrefix + "id-db": workload.DataLabelValue}
+		f.Tasks[0].NodeID, f.Tasks[0].State, f.service("db").Labels, f.service("db").Constraints = node, "running", nil, nil
+		f.service("db").NoteEndedHold(held)
+		require.NoError(t, removeUnusedLabels(t.Context(), fakeEditor{f, "m1"}))
+		if got := workload.New(f.Swarm).EndedHolds(); len(got) != want {
+			t.Errorf("the data is on m2 and the task on %s: got %+v", node, got)
+		}
+	}
 }
 
 func TestServiceThatWasStartingStaysHeld(t *testing.T) {

@@ -56,7 +56,8 @@ type ReleaseOptions struct {
 
 // Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes that
 // have the data, because afterwards the scheduler could choose any node. Then it restores the
-// service's spec. After an error the service stays held, and Release can be repeated.
+// service's spec. After an error the service stays held, and Release can be repeated. With Force, it also
+// accepts the data of a service whose hold another update has ended.
 //
 // It returns ErrServiceNotHeld, ErrDataMissing, ErrRestoreUnfinished, ErrServicesDown, and errors from
 // dockerd.
@@ -65,7 +66,11 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	if err != nil {
 		return err
 	}
-	held, ok := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.Name == service || h.ID == service })
+	isNamed := func(h workload.Held) bool { return h.Name == service || h.ID == service }
+	if ended, ok := find(workload.New(swarm).EndedHolds(), isNamed); ok && o.Force { // the update replaces the previous spec
+		return errors.Join(d.EditService(ctx, ended.ID, func(*workload.Service) {}), removeUnusedLabels(ctx, d))
+	}
+	held, ok := find(workload.New(swarm).Held(), isNamed)
 	if !ok {
 		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d))
 	}
@@ -217,7 +222,7 @@ func unhold(ctx context.Context, d ServiceEditor, id string) error {
 	return d.EditService(ctx, id, func(*workload.Service) {})
 }
 
-// removeUnusedLabels removes the data labels that no constraint names.
+// removeUnusedLabels removes the data labels that no constraint names, and that no ended hold needs.
 func removeUnusedLabels(ctx context.Context, d ServiceEditor) error {
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
@@ -225,6 +230,9 @@ func removeUnusedLabels(ctx context.Context, d ServiceEditor) error {
 	}
 	used := map[string]bool{}
 	for _, s := range swarm.Services {
+		if s.EndedHold != nil {
+			used[s.EndedHold.NodeLabel] = true
+		}
 		for _, c := range s.Constraints {
 			label, _, _ := strings.Cut(strings.TrimPrefix(c, "node.labels."), "==")
 			used[label] = true

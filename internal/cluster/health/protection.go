@@ -75,6 +75,9 @@ func (a *assessment) run() {
 	for _, h := range a.inventory.Model.Held() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held. %s %s", h.Name, h.Text, h.Remedy)
 	}
+	for _, h := range a.inventory.Model.EndedHolds() {
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data. %s %s", h.Name, h.Text, h.Remedy)
+	}
 	for _, n := range a.nodes {
 		a.findNode(n)
 	}

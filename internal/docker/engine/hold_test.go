@@ -124,3 +124,15 @@ func TestRestoredLabelsIncludeNoDataLabel(t *testing.T) {
 		t.Errorf("sent %s", got)
 	}
 }
+
+func TestPreviousSpecShowsAnEndedHold(t *testing.T) {
+	const specs = `{"TaskTemplate":{}},"PreviousSpec":{"Labels":{"swarmdr.held":"{\"node_label\":\"swarmdr.data.s1\"}"},"TaskTemplate":{"Placement":{"Constraints":[%s]}}}`
+	for constraint, want := range map[string]bool{`"node.labels.swarmdr.data.s1==present"`: true, "": false} { // a release removes it first
+		d, _ := serveService(t, fmt.Sprintf(specs, constraint))
+		require.NoError(t, d.EditService(t.Context(), "db", func(s *workload.Service) {
+			if (s.EndedHold != nil) != want {
+				t.Errorf("after the constraints [%s], the ended hold is %+v", constraint, s.EndedHold)
+			}
+		}))
+	}
+}

@@ -102,6 +102,9 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	w.Restarts, w.Isolated = task.ForceUpdate, s.Spec.Labels[workload.IsolatedLabel] != ""
 	w.Exposed = len(task.Networks)+len(s.Endpoint.VirtualIPs)+len(cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports) > 0
+	if old := s.PreviousSpec; old != nil && old.TaskTemplate.Placement != nil {
+		w.NoteEndedHold(workload.Service{Labels: old.Labels, Constraints: old.TaskTemplate.Placement.Constraints})
+	}
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 	}

@@ -39,6 +39,9 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 	if len(copies) == 0 {
 		return errors.Join(failed, errors.New("no store has a complete and checked copy"))
 	}
+	if r.Accept && r.startedEarly(j) { // the update replaces the previous spec, so later backups are good too
+		failed = errors.Join(failed, r.editor.EditService(ctx, j.service.ID, func(*workload.Service) {}))
+	}
 	return errors.Join(failed, r.put(ctx, j, copies))
 }
 
@@ -113,6 +116,17 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	r.indexMutex.Lock()
 	defer r.indexMutex.Unlock()
 	j.item.Compare(b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
+	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
+		b.Suspect, b.ComparedWith = []string{"an update of the service ended its hold before its data was restored"}, good.NodeID
+	}
+}
+
+// startedEarly reports whether the hold of a service has ended while it waited for the data of a job.
+func (r *backupRun) startedEarly(j *job) bool {
+	return slices.ContainsFunc(r.inventory.Model.EndedHolds(), func(h workload.Held) bool {
+		isOwn := func(home workload.Home) bool { return home.NodeID == j.item.NodeID || home.Hostname == j.item.Hostname }
+		return h.ID == j.service.ID && (h.IsRestoring(j.item.NodeID) || slices.ContainsFunc(h.Awaited, isOwn))
+	})
 }
 
 // findOldestDamaged reads all records of the service only if some are known to be damaged.

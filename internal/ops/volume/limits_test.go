@@ -13,7 +13,7 @@ func TestLimits(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"deployment during a download": testDeploymentDuringDownload, "deployment during a load": testDeploymentDuringLoad,
-		"deployment on another node": testDeploymentOnOtherNode,
+		"deployment on another node": testDeploymentOnOtherNode, "ended hold": testEndedHold,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -76,4 +76,29 @@ func testDeploymentDuringLoad(w *world) {
 	w.restoreAndRedeploy("db", "loading the dump")
 	w.mustRestore("db", RestoreOptions{KeepOld: true})
 	w.want(w.nodes["a"].VolumeDir("tables"), files{"rows": "a row"})
+}
+
+// The data has not shrunk, so only the hold shows that it may be wrong.
+func testEndedHold(w *world) {
+	dir := w.deployApp()
+	endHold := func() {
+		for _, g := range w.inventory().Model.Guards(func(workload.Home) bool { return false }, false) {
+			w.edit(g.Service, g.Apply)
+			w.editNode("n1", func(n *workload.Node) { clear(n.Labels) })
+		}
+		w.redeploy("app")
+		w.wantStatus("app=protected service-held")
+		w.backUp("ended its hold before its data was restored")
+	}
+	endHold()
+	w.mustRestore("app", RestoreOptions{KeepOld: true})
+	w.want(dir, photos)
+	w.backUp("")
+	w.wantStatus("app=protected")
+
+	endHold()
+	_, err := w.tryBackUp(BackupOptions{Services: []string{"app"}, Accept: true})
+	w.wantError(err, "")
+	w.backUp("")
+	w.wantStatus("app=protected")
 }

@@ -94,6 +94,7 @@ func (w *world) EditService(_ context.Context, id string, edit func(*workload.Se
 			if s.ID == id {
 				s.Labels, s.Mounts = maps.Collect(maps.All(s.Labels)), slices.Clone(s.Mounts)
 				edit(&s)
+				s.NoteEndedHold(w.state.Services[i])
 				w.state.Services[i] = s
 			}
 		}

@@ -314,3 +314,41 @@ func (m *Model) Held() []Held {
 	}
 	return all
 }
+
+// NoteEndedHold sets EndedHold. It needs the labels and the constraints of the previous spec. A release removes
+// the constraint first, so it leaves none in that spec.
+func (s *Service) NoteEndedHold(previous Service) {
+	s.EndedHold = nil
+	_, held := s.Hold()
+	if old, wasHeld := previous.Hold(); wasHeld && !held && slices.Contains(previous.Constraints, old.constraint()) {
+		s.EndedHold = &old
+	}
+}
+
+// EndedHolds returns the services with an EndedHold that still waited for data, or that have since started
+// on a node which the hold did not allow.
+func (m *Model) EndedHolds() (all []Held) {
+	for _, s := range m.services {
+		if s.EndedHold == nil {
+			continue
+		}
+		before := *s
+		before.setHold(*s.EndedHold)
+		h, allowed := Held{ID: s.ID, Name: s.Name, Hold: *s.EndedHold, Awaited: m.awaited(&before)}, m.labeled(*s.EndedHold)
+		stray := slices.IndexFunc(s.slots, func(t slot) bool {
+			return !s.Global && t.NodeID != "" && !slices.ContainsFunc(allowed, func(n *node) bool { return n.ID == t.NodeID })
+		})
+		h.Text = "An update, such as `docker stack deploy`, ended its hold"
+		switch {
+		case len(h.Awaited) > 0:
+			h.Text += fmt.Sprintf(" while it waited for %s.", h.Awaited[0])
+		case stray >= 0:
+			h.Text += fmt.Sprintf(", and a task is now on %s, which is not known to have its data.", m.nodeName(s.slots[stray].NodeID))
+		default:
+			continue
+		}
+		h.Remedy = fmt.Sprintf("To restore the data from a backup, run `swarmdr volume restore %s --keep-old --kit FILE`. Only if the data is right, run `swarmdr services release %[1]s --force`.", s.Name)
+		all = append(all, h)
+	}
+	return all
+}

@@ -88,6 +88,9 @@ type Service struct {
 	Created           time.Time
 	Restarts          uint64
 	Exposed, Isolated bool
+	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
+	// Docker API supplies it.
+	EndedHold *Hold
 }
 
 // Task is one attempt to run a slot of a service.
