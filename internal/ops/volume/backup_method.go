@@ -15,6 +15,22 @@ import (
 // ErrTooLargeToPause means that a database has no safe method that needs no decision of the operator.
 var ErrTooLargeToPause = errors.New("its database cannot be copied within the limit of the pause")
 
+// checkSearch refuses a backup that could copy a database live, because the node could not recognize it.
+func (j *job) checkSearch() error {
+	if !j.service.Policy.Automatic && j.service.Policy.Method == workload.Pause {
+		return nil
+	}
+	for _, f := range j.found {
+		if u, found := find(f.Unread, func(u node.Unread) bool { return !workload.MatchesFile(j.template.ExcludedFiles, u.Path) }); found {
+			return fmt.Errorf("search %s for databases: %s", f.Data, u.Error)
+		}
+		if f.Larger && j.service.Policy.Automatic {
+			j.warnf("Only a part of %s was searched for databases, because it has too many files. If the rest has one, set the label %s=true.", f.Data, workload.PauseLabel)
+		}
+	}
+	return nil
+}
+
 // findDatabases notes the databases that the job itself must keep consistent.
 func (r *backupRun) findDatabases(j *job) {
 	j.databases = map[workload.Data][]node.Database{}

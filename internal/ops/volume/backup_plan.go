@@ -126,6 +126,9 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	} else if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)
 	}
+	if err := j.checkSearch(); err != nil {
+		return err
+	}
 	r.findDatabases(j)
 	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
 	switch {

@@ -2,10 +2,12 @@ package volume
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -14,6 +16,7 @@ func TestLimits(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"deployment during a download": testDeploymentDuringDownload, "deployment during a load": testDeploymentDuringLoad,
 		"deployment on another node": testDeploymentOnOtherNode, "ended hold": testEndedHold,
+		"unread file": testUnreadFile,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -101,4 +104,21 @@ func testEndedHold(w *world) {
 	w.wantError(err, "")
 	w.backUp("")
 	w.wantStatus("app=protected")
+}
+
+// The database is unreadable only during the survey, because its path is too long.
+func testUnreadFile(w *world) {
+	root, err := os.OpenRoot(w.deployApp())
+	require.NoError(w, err)
+	defer root.Close() //nolint:errcheck // it is a directory
+	deep := strings.Repeat(strings.Repeat("d", 200)+"/", 21)
+	require.NoError(w, errors.Join(root.MkdirAll(deep, 0o755), root.WriteFile(deep+"db", []byte(sqlite), 0o600)))
+	o := BackupOptions{AllowShrink: true, Progress: func(text string) {
+		if strings.Contains(text, "copying") {
+			_ = root.Rename(deep+"db", "db") // only the first call succeeds
+			_ = root.RemoveAll(deep[:200])
+		}
+	}}
+	_, err = w.open().backUp(w.Context(), o)
+	w.wantError(err, "search volume uploads for databases")
 }

@@ -2,6 +2,8 @@ package node
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,31 +64,52 @@ func recognizeDir(entries []os.DirEntry) (Database, bool) {
 }
 
 // recognizeFile reads the header of a file that consists of whole pages. It returns "" for any other file.
-func recognizeFile(path string, info os.FileInfo) string {
+func recognizeFile(path string, info os.FileInfo) (string, error) {
 	const minPage = 512
 	if !info.Mode().IsRegular() {
-		return ""
+		return "", nil
 	}
 	if slices.Contains([]string{".sqlite", ".sqlite3"}, filepath.Ext(path)) { // it may be encrypted, or still empty
-		return "SQLite"
+		return "SQLite", nil
 	}
 	if info.Size() == 0 || info.Size()%minPage != 0 {
-		return ""
+		return "", nil
 	}
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK|syscall.O_NOATIME, 0)
+	const flags = os.O_RDONLY | syscall.O_NOFOLLOW | syscall.O_NONBLOCK
+	f, err := os.OpenFile(path, flags|syscall.O_NOATIME, 0)
+	if errors.Is(err, syscall.EPERM) { // O_NOATIME is only for the owner
+		f, err = os.OpenFile(path, flags, 0)
+	}
 	if err != nil {
-		return "" // the copy reports it
+		return "", err
 	}
 	defer f.Close()
 	header := make([]byte, 20)
-	_, _ = f.Read(header) // zeros match nothing
+	_, err = f.Read(header) // zeros match nothing
 	switch {
 	case bytes.HasPrefix(header, []byte("SQLite format 3\x00")):
-		return "SQLite"
+		return "SQLite", nil
 	case bytes.Equal(header[16:], []byte{0xed, 0xda, 0x0c, 0xed}):
-		return "BoltDB"
+		return "BoltDB", nil
 	}
-	return ""
+	return "", err
+}
+
+// maxUnread limits the size of a result.
+const maxUnread = 100
+
+// noteUnread ignores an entry that was removed, replaced or truncated during the search.
+func (f *Found) noteUnread(name string, err error) {
+	isChange := slices.ContainsFunc([]error{io.EOF, os.ErrNotExist, syscall.ENOTDIR, syscall.ELOOP}, func(e error) bool { return errors.Is(err, e) })
+	if err != nil && !isChange && len(f.Unread) < maxUnread {
+		f.Unread = append(f.Unread, Unread{name, err.Error()})
+	}
+}
+
+// Unread is a file or a directory that may be a database. Path is relative to the mount.
+type Unread struct {
+	Path  string `json:"path"`
+	Error string `json:"error"`
 }
 
 // maxSearched limits the search, because a volume may have millions of entries. It takes the top levels first.
@@ -108,7 +131,10 @@ func (f *Found) search() {
 	}
 	for queue, left := []searchedDir{{".", true, -1}}, maxSearched; len(queue) > 0 && !f.Larger; queue = queue[1:] {
 		dir := queue[0]
-		entries := readDir(filepath.Join(f.Path, dir.path), left)
+		entries, err := readDir(filepath.Join(f.Path, dir.path), left)
+		if dir.database < 0 {
+			f.noteUnread(dir.path, err)
+		}
 		left -= len(entries)
 		f.Larger = left == 0
 		if d, ok := recognizeDir(entries); ok && dir.database < 0 {
@@ -121,6 +147,8 @@ func (f *Found) search() {
 				queue = append(queue, searchedDir{name, dir.alone && len(entries) == 1, dir.database})
 			} else if info, err := e.Info(); err == nil {
 				f.addFile(name, info, dir.database, reflinks)
+			} else if dir.database < 0 {
+				f.noteUnread(name, err)
 			}
 		}
 	}
@@ -134,20 +162,21 @@ func (f *Found) addFile(name string, info os.FileInfo, database int, reflinks bo
 		return
 	}
 	f.SavedRedis = f.SavedRedis || name == "dump.rdb"
-	if kind := recognizeFile(filepath.Join(f.Path, name), info); kind != "" {
+	kind, err := recognizeFile(filepath.Join(f.Path, name), info)
+	f.noteUnread(name, err)
+	if kind != "" {
 		f.Databases = append(f.Databases, Database{Name: kind, Path: name, Size: info.Size(), Files: 1, Reflinks: reflinks})
 	}
 }
 
-// readDir leaves it to the copy to report an error.
-func readDir(path string, limit int) []os.DirEntry {
+func readDir(path string, limit int) ([]os.DirEntry, error) {
 	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_DIRECTORY, 0)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer dir.Close()
-	entries, _ := dir.ReadDir(limit)
-	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !data.IsData(e.Name()) })
+	entries, err := dir.ReadDir(limit)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !data.IsData(e.Name()) }), err
 }
 
 // The speeds of a local copy on a fast disk. A slower one exceeds the limit of the pause, which then ends.

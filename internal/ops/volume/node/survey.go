@@ -30,6 +30,8 @@ type Found struct {
 	Size      int64      `json:"size,omitempty"`
 	Larger    bool       `json:"larger,omitempty"`
 	Databases []Database `json:"databases,omitempty"`
+	// Unread are the entries that the search could not read.
+	Unread []Unread `json:"unread,omitempty"`
 	// SavedRedis means that it has the periodic save of Redis, and no append-only file.
 	SavedRedis bool `json:"saved_redis,omitempty"`
 }
