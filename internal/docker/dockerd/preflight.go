@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -142,7 +143,9 @@ func (s Settings) Validate(ctx context.Context) error {
 	}
 	defer program.Close()
 	magic := make([]byte, 4)
-	_, _ = program.Read(magic)
+	if _, readErr := program.Read(magic); err == nil && readErr != nil && !errors.Is(readErr, io.EOF) { // a unit's sandbox may forbid the open
+		return fmt.Errorf("%w. Check that disk, or install Docker Engine again", readErr)
+	}
 	if string(magic) != "\x7fELF" { // a script might ignore the flag and start a dockerd
 		return nil
 	}
