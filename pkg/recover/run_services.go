@@ -78,6 +78,13 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 			renamed := h.now.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
 				return strings.Contains(d.Source, home.NodeID) // a template now leads to another volume
 			})
+			if h.now.Hostname != home.Hostname {
+				waits, err := awaitRenamedData(ctx, d, g, home, h.now)
+				if err != nil {
+					return err
+				}
+				renamed = renamed || waits
+			}
 			var needs []workload.Requirement
 			for _, one := range home.Data {
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: one})
@@ -99,6 +106,23 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 		}
 	}
 	return nil
+}
+
+// awaitRenamedData keeps a service off a host with a new name, if the name of a mount contains the host name. Its
+// task would get an empty volume there, even if the host has the old one.
+func awaitRenamedData(ctx context.Context, d ServiceEditor, g workload.Guard, home workload.Home, now Status) (waits bool, err error) {
+	swarm, err := d.Workloads(ctx)
+	s, _ := find(swarm.Services, func(s workload.Service) bool { return s.ID == g.ServiceID })
+	if err != nil || !slices.ContainsFunc(s.LocalData(), func(one workload.Data) bool { return strings.Contains(one.Source, ".Node.Hostname") }) {
+		return false, err
+	}
+	swarm.Nodes = []workload.Node{{ID: now.NodeID, Hostname: now.Hostname}} // the swarm may still list the old name
+	renamed := workload.Home{NodeID: now.NodeID, Hostname: now.Hostname, Tasks: home.Tasks}
+	renamed.Data, _ = workload.New(swarm).DataOn(s.Name, now.NodeID)
+	if err := d.EditService(ctx, s.ID, func(s *workload.Service) { s.AwaitInPlaceOf(home.NodeID, renamed) }); err != nil {
+		return true, err
+	}
+	return true, data.Forbid(ctx, d, now.NodeID, g.NodeLabel)
 }
 
 // oldAddresses is the Problem.Reason of a worker that has not found the moved managers.

@@ -76,6 +76,17 @@ func TestDeploymentEndsAHold(t *testing.T) {
 	}
 }
 
+func TestMountNamedAfterARenamedHost(t *testing.T) {
+	bubble(t, "the old volume is there", func(t *testing.T) {
+		s := newScheduledSwarm(t, "m3", func(db *api.Service, _ *api.Task, home *api.Node) {
+			db.Spec.Task.GetContainer().Mounts[0].Source, home.Description.Hostname = "pg-{{.Node.Hostname}}", "old"
+		})
+		s.f.volumes["m3/pg-old"] = true
+		j, err := runScheduled(t, s.options(t, PlanOptions{}))
+		wantProblem(t, j, err, "db", "waits for its data: volume pg-m3 on m3")
+	})
+}
+
 func TestServiceThatWasStartingStaysHeld(t *testing.T) {
 	bubble(t, "while its worker is down", func(t *testing.T) {
 		s := newScheduledSwarm(t, "w1", func(_ *api.Service, task *api.Task, _ *api.Node) { task.Status.State = api.TaskStateStarting })

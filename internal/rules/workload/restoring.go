@@ -37,6 +37,14 @@ func (s *Service) AwaitData(home Home) {
 	}
 }
 
+// AwaitInPlaceOf records that a held service waits for a home, and no longer for the data that a node had.
+func (s *Service) AwaitInPlaceOf(nodeID string, home Home) {
+	if h, held := s.Hold(); held {
+		h.Missing = append(slices.DeleteFunc(h.Missing, func(old Home) bool { return old.NodeID == nodeID || old.NodeID == home.NodeID }), home)
+		s.setHold(h)
+	}
+}
+
 // BeginRestore records a restore in a held service. It replaces an earlier one for the same home.
 func (s *Service) BeginRestore(r Restoring) {
 	if h, held := s.Hold(); held {
