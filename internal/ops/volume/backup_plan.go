@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -147,7 +148,20 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
 	}
 	j.noteUnseen(v)
+	j.noteManual()
 	return nil
+}
+
+// noteManual warns of the data that a restore would refuse.
+func (j *job) noteManual() {
+	for _, f := range j.found {
+		switch m := j.service.MountOf(f.Data); {
+		case m.Options["device"] != "" && !strings.Contains(m.Options["o"], "bind"):
+			j.warnf("The files of %s must be restored by hand, because it is on a block device.", f.Data)
+		case strings.Contains(m.Source, ".Node.ID"), strings.Contains(m.Source, ".Node.Hostname"), j.service.Global && strings.Contains(m.Source, ".Task.Slot"):
+			j.warnf("The name of %s depends on its node. If that name changes, the files must be restored by hand.", f.Data)
+		}
+	}
 }
 
 // ErrNothingLeft means that a node has none of the data that a service requests a backup of.

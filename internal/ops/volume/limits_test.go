@@ -16,7 +16,7 @@ func TestLimits(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"deployment during a download": testDeploymentDuringDownload, "deployment during a load": testDeploymentDuringLoad,
 		"deployment on another node": testDeploymentOnOtherNode, "ended hold": testEndedHold,
-		"unread file": testUnreadFile,
+		"unread file": testUnreadFile, "restored by hand": testWarnsOfManualRestore,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -121,4 +121,15 @@ func testUnreadFile(w *world) {
 	}}
 	_, err = w.open().backUp(w.Context(), o)
 	w.wantError(err, "search volume uploads for databases")
+}
+
+func testWarnsOfManualRestore(w *world) {
+	disk := volumeAt("disk", "/disk")
+	disk.Options = map[string]string{"type": "ext4", "device": "/dev/vdb"}
+	w.deploy("app", labels("=true"), disk, volumeAt("own-{{.Node.Hostname}}", "/own"))
+	w.write(w.nodes["n1"].VolumeDir("own-n1"), photos)
+	got := strings.Join(w.backUp("")[0].Backup.Cautions(), " ")
+	if !strings.Contains(got, "volume disk must be restored by hand") || !strings.Contains(got, "volume own-n1 depends on its node") {
+		w.Errorf("got the cautions %q", got)
+	}
 }
