@@ -104,7 +104,7 @@ var flagGroups = []struct{ name, flags string }{
 
 func cliDocument(root *cobra.Command) string {
 	all := commands(root)
-	page := cliPage{Builder: new(strings.Builder), shared: sharedFlags(all)}
+	page := cliPage{Builder: new(strings.Builder), shared: sharedFlags(all), described: map[string]string{}}
 	page.WriteString(strings.ReplaceAll(cliPreface, "´", "`"))
 	page.writeIndex(all)
 	page.WriteString(cliCodes)
@@ -120,6 +120,8 @@ func cliDocument(root *cobra.Command) string {
 type cliPage struct {
 	*strings.Builder
 	shared *pflag.FlagSet
+	// described has the link to the first command with each flag that is not shared.
+	described map[string]string
 }
 
 // writeIndex writes a row for each top-level command.
@@ -185,11 +187,19 @@ func (p cliPage) writeShared() {
 
 func (p cliPage) writeFlags(c *cobra.Command) {
 	own, shared := pflag.NewFlagSet("", pflag.ContinueOnError), map[string]bool{}
+	var repeated []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if same := p.shared.Lookup(f.Name); same != nil && describeFlag(same) == describeFlag(f) {
+		same, meaning := p.shared.Lookup(f.Name), describeFlag(f)
+		switch {
+		case f.Name == "help" || f.Hidden:
+		case same != nil && describeFlag(same) == meaning:
 			shared[f.Name] = true
-		} else if f.Name != "help" {
+		case p.described[meaning] != "":
+			repeated = append(repeated, fmt.Sprintf("`--%s` as for %s", f.Name, p.described[meaning]))
+		default:
 			own.AddFlag(f)
+			path := strings.Fields(c.CommandPath())
+			p.described[meaning] = fmt.Sprintf("[%s](#%s)", strings.Join(path[1:], " "), strings.Join(path, "-"))
 		}
 	})
 	// A usage line without arguments would only repeat the heading.
@@ -200,8 +210,8 @@ func (p cliPage) writeFlags(c *cobra.Command) {
 	if usage != "" {
 		writeBlock(p.Builder, "text", usage)
 	}
-	if len(shared) > 0 {
-		fmt.Fprintf(p, "\n[Shared flags](#shared-flags): %s\n", strings.Join(groupFlags(shared), ", "))
+	if names := append(groupFlags(shared), repeated...); len(names) > 0 {
+		fmt.Fprintf(p, "\n[Shared flags](#shared-flags): %s\n", strings.Join(names, ", "))
 	}
 }
 

@@ -10,9 +10,9 @@ func Document() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(preface, "´", "`"))
 	for _, g := range groups() {
-		fmt.Fprintf(&b, "\n## %s\n\n| Metric | Kind | Labels | Meaning |\n|---|---|---|---|\n", g.title)
+		fmt.Fprintf(&b, "\n## %s\n\n| Metric | Labels | Meaning |\n|---|---|---|\n", g.title)
 		for _, m := range g.metrics {
-			fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", m.name, mark(m), m.formatKind(), formatLabels(m), m.help)
+			fmt.Fprintf(&b, "| `%s`%s | %s | %s |\n", m.name, mark(m), formatLabels(m), m.help)
 		}
 	}
 	return b.String()
@@ -27,6 +27,7 @@ The agent serves Prometheus metrics at ´/metrics´, and can also write them to 
 ´swarmdr metrics --textfile FILE´ writes them for the textfile collector of node_exporter. Metrics marked
 with \* need an agent. [Findings and alerts](findings.md) lists the alerting rules and the codes of ´swarmdr_finding´.
 
+- A metric whose name ends in ´_total´ is a counter. All others are gauges.
 - An unknown value is absent, never exported as 0.
 - Times are Unix times in seconds. 0 means never where the description says so. Sizes are in bytes.
 - The metrics work without a quorum. ´swarmdr_quorum_source{source="log"}´ is then 1: the list of voters
@@ -66,15 +67,8 @@ A collector that runs on the manager itself can scrape the agent directly. Set �
 
 node_exporter serves a textfile regardless of its age. An agent that shuts down leaves only its version,
 the time of its last report and the times of its schedules in the file. An agent that is killed
-leaves all series. The shipped rules handle both cases:
-
-| Case | Effect |
-|---|---|
-| A report is two minutes older than the newest report of its swarm. | Alerts about the swarm ignore it. The recording rule ´swarmdr:outdated´ lists such instances, so load the whole rules file. |
-| A report is five minutes old. | ´SwarmdrReportStale´ fires five minutes later. Alerts about that manager, and about the age of backups and drills, use its last values. |
-| An agent cannot determine whether there is a quorum. | ´SwarmdrQuorumLost´ uses the other agents. |
-| The series of one manager are missing. | ´SwarmdrAgentAbsent´ fires if another agent cannot reach that manager's agent. ´SwarmdrAgentDown´ fires if the scrape fails and the job's name begins with swarmdr. |
-| The series of a whole swarm are missing. | ´SwarmdrAgentAbsent´ fires. If another swarm is still scraped, it resolves after a day. |
+leaves all series. The shipped rules handle both cases, as their comments explain: alerts about the swarm ignore
+outdated reports, and other alerts report stale or missing agents. They need a recording rule, so load the whole file.
 
 If all agents have stopped, a lost quorum goes undetected, and only the alerts about the agents and
 the age of backups fire. Each manager needs its own ´instance´ label and a correct clock.
@@ -85,13 +79,6 @@ func mark(m metric) string {
 		return " \\*"
 	}
 	return ""
-}
-
-func (m metric) formatKind() string {
-	if m.counter {
-		return "counter"
-	}
-	return "gauge"
 }
 
 func formatLabels(m metric) string {

@@ -44,11 +44,11 @@ const alertsPreface = `
 ## Alerts
 
 The rules are in [swarmdr.rules.yaml](../schedules/prometheus/swarmdr.rules.yaml).
-[Metrics](metrics.md#scrape-the-metrics) shows how to load them. An alert fires when its condition has held for the time
-in the column "For".
+[Metrics](metrics.md#scrape-the-metrics) shows how to load them. The rules file also has the severity of each alert, and how long its
+condition must hold.
 
-| Alert | Condition | For | Severity | Runbook |
-|---|---|---|---|---|
+| Alert | Condition | Runbook |
+|---|---|---|
 `
 
 type codeRow struct{ code, severity, meaning string }
@@ -241,9 +241,8 @@ func writeAlerts(t *testing.T, b *strings.Builder) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {
-				Alert               yaml.Node
-				For                 string
-				Labels, Annotations map[string]string
+				Alert       yaml.Node
+				Annotations map[string]string
 			}
 		}
 	}
@@ -258,8 +257,7 @@ func writeAlerts(t *testing.T, b *strings.Builder) {
 			if !found {
 				t.Errorf("%s: describe the condition in a comment after the name", r.Alert.Value)
 			}
-			severity := strings.Replace(r.Labels["severity"], "{{ $labels.severity }}", "same as the finding", 1)
-			fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", r.Alert.Value, condition, cmp.Or(r.For, "0m"), severity, runbookLink(t, r.Annotations["runbook"]))
+			fmt.Fprintf(b, "| `%s` | %s | %s |\n", r.Alert.Value, condition, runbookLink(t, r.Annotations["runbook"]))
 		}
 	}
 }
