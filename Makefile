@@ -63,33 +63,33 @@ race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
-# Every end-to-end test, or those that ONLY and IN select.
+# Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with three swarms each.
 ONLY ?= .
 IN   ?= ./...
 e2e: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -parallel 6 -timeout 120m -run '$(ONLY)' $(IN)
+	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -p 2 -parallel 3 -timeout 120m -run '$(ONLY)' $(IN)
 
 # Requests through the routing mesh after two recoveries, on Debian's own kernel in QEMU.
 guest: build
 	@testfixtures/setup.sh guest
-	$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e
+	$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e/recovery
 	testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.
 matrix: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/dev/e2e ./internal/dev/packaging
+	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -p 1 -parallel 1 -timeout 600m -v ./internal/dev/e2e/... ./internal/dev/packaging
 
 soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
-	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestDataLoss|TestRecordedPointsInTime|TestSoakAgents|TestVerdictUnderFaults|TestAutopilotUnderFaults|TestDayOfSchedules' ./internal/dev/e2e
+	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestDataLoss|TestRecordedPointsInTime|TestSoakAgents|TestVerdictUnderFaults|TestAutopilotUnderFaults|TestDayOfSchedules' ./internal/dev/e2e/...
 
 # The benchmarks of docs/performance.md, for benchstat. They need 5 GB in /var/tmp: in memory, a sync
 # would cost nothing.
 PAIRS ?= 5
 bench: TMPDIR = /var/tmp
 bench: build setup
-	$(GO) test -run '^$$' -bench . -benchtime $(PAIRS)x -timeout 60m ./internal/dev/bench
+	$(GO) test -run '^$$' -bench . -benchtime $(PAIRS)x -timeout 0 ./internal/dev/bench
 	$(GO) test -run '^$$' -bench . ./internal/report/web
 
 # The profile for profile-guided optimization: cmd/swarmdr/default.pgo.

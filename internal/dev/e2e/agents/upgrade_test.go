@@ -1,0 +1,115 @@
+package agents_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// lastRelease is the commit from which TestUpgrade upgrades.
+const lastRelease = "d41151aa"
+
+func buildLastRelease(t *testing.T) string {
+	if exec.Command("git", "cat-file", "-e", lastRelease).Run() != nil {
+		tier.Missing(t, "the history of the repository, up to commit "+lastRelease)
+	}
+	dir := t.TempDir()
+	build := exec.Command("bash", "-ec", `git -C ../../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, lastRelease, dir)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", lastRelease, err, out)
+	}
+	return filepath.Join(dir, "swarmdr")
+}
+
+// TestUpgrade upgrades a running swarm one host at a time, in the order of docs/upgrade.md. After each
+// host, an old and a new manager make backups of the whole swarm.
+func TestUpgrade(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
+	old, hosts := buildLastRelease(t), []string{"m1", "m2", "m3", "w1"}
+	v.Programs = map[string]string{"m1": old, "m2": old, "m3": old, "w1": old}
+	v.Configure("")
+	a := v.Agents()
+	for _, name := range v.Managers() {
+		a.Base[name] = v.Configs[name]
+	}
+	a.Configure("  []\n")
+	a.StartAgent(hosts...)
+	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
+	v.CreateService("far", "--constraint node.hostname==w1 --label swarmdr.backup.pause=true "+lab.TaskImage)
+	dir := v.VolumeDir("w1", "far")
+	v.Fill(v.VolumeDir("m1", "near"))
+	want := v.Fill(dir)
+	v.Must("volume", "backup")
+	before, containers := time.Now().UTC().Format(time.RFC3339Nano), v.Succeed("w1", "docker ps --quiet")
+	v.Fill(dir)
+
+	for _, name := range hosts {
+		a.EndAgent(name, syscall.SIGTERM)
+		delete(v.Programs, name)
+		a.StartAgent(name)
+		for _, manager := range []string{"m1", "m3"} {
+			v.WantManagers(manager, quorum.CodeDataUnscheduled, quorum.CodeNoDataBackup)
+			v.On(manager, "backup", "--all", "--mode", "hot")
+			_, stderr, code := v.Try(manager, "volume", "backup")
+			mustFail := v.Programs[manager] == "" && v.Programs["w1"] == old
+			if (code != 0) != mustFail || mustFail && !strings.Contains(stderr, "far on w1: the request is not understood: install the same version") {
+				t.Errorf("after the upgrade of %s, the volume backup on %s exits with %d:\n%s", name, manager, code, stderr)
+			}
+		}
+	}
+	if now := v.Succeed("w1", "docker ps --quiet"); now != containers {
+		t.Error("the upgrade has replaced a container")
+	}
+	v.Must("snapshot", "verify", "--all", "--identity", v.Identity())
+	v.Must("drill", "--volumes", "--identity", v.Identity())
+	v.Must(v.Confirmed("far", "--keep-old", "--at", before)...)
+	v.WantFiles(dir, want)
+}
+
+// TestUpgradeDuringRecovery kills a recovery of the last release, which restored data and replaced workers after
+// its last step. This version must finish it with the same command.
+func TestUpgradeDuringRecovery(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	old := buildLastRelease(t)
+	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
+		t.Run(step, func(t *testing.T) {
+			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+			v.Programs = map[string]string{"m1": old, "w1": old}
+			v.Configure("")
+			a := v.Agents()
+			a.StartAgent("w1")
+			v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
+			v.CreateService("far", "--constraint node.hostname==w1 "+lab.TaskImage)
+			near, far := v.VolumeDir("m1", "near"), v.VolumeDir("w1", "far")
+			wantNear, wantFar := v.Fill(near), v.Fill(far)
+			v.Must("volume", "backup")
+			v.Must("backup", "--mode", "hot")
+			a.EndAgent("w1", syscall.SIGTERM)
+			for _, node := range []string{"w1", "m1"} {
+				v.Succeed(node, "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force near far")
+			}
+			flags := append(v.SnapshotFlags(), "--worker", "w1="+v.Node("w1").DockerHost())
+			run := e2e.RecoverRun(v.Plan("m1", flags).Token, flags)
+			v.KillAt(step, e2e.TheCommand, run...)
+
+			v.Programs = nil
+			v.Must(run...)
+			v.WantFiles(near, wantNear)
+			v.WantFiles(far, wantFar)
+			v.WantReleased("near", "m1")
+			v.WantReleased("far", "w1")
+		})
+	}
+}

@@ -1,0 +1,10 @@
+// These tests cover the services and their data: volumes, databases and images.
+package data_test
+
+import (
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+)
+
+func TestMain(m *testing.M) { e2e.Main(m) }

@@ -1,0 +1,72 @@
+package recovery_test
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestDemotedJustBefore loses the quorum before a demoted manager has learned that it is a worker.
+// That manager would join the recovered swarm by itself and then stop, which would lose the quorum
+// again.
+func TestDemotedJustBefore(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+		f := e2e.NewFixture(t, lab.Options{Managers: 3, Autolock: c.Autolock, Dockerd: c.Engine})
+		s := demoting(f)
+		run := append([]string{"recover", "run", "--confirm", f.Plan(s.host, s.flags).Token}, s.flags...)
+		said, err := f.RunWatching(s.host, run, func(line string, _ *os.Process) {
+			if name, _, locked := strings.Cut(line, " is down. Start dockerd on that host"); locked { // Docker 26.1.5
+				f.WaitFor(name+" is unlocked", func() bool { return unlocks(f, name) })
+			}
+		})
+		if err != nil || !strings.Contains(said, "it was just demoted") {
+			t.Errorf("%v\n%s", err, said)
+		}
+		s.end()
+	})
+}
+
+// unlocks follows the run's instructions. A dockerd that tried to join through a dead manager must be
+// restarted before it accepts the key again.
+func unlocks(f *e2e.Fixture, name string) bool {
+	err := f.SendKey(f.Context(), name, f.UnlockKey())
+	if err != nil {
+		f.Stop(name)
+		f.Start(name)
+	}
+	return err == nil
+}
+
+// demoting demotes a manager that is stopped meanwhile, and kills another.
+func demoting(f *e2e.Fixture) situation {
+	survivor, others, acked := f.Establish()
+	demoted, gone := others[0], others[1]
+	id := f.NodeID(demoted)
+	f.Check(syscall.Kill(f.Node(demoted).PID(), syscall.SIGSTOP))
+	f.UpdateNode(survivor, id, func(s *swarm.NodeSpec) { s.Role = swarm.NodeRoleWorker })
+	f.WaitFor(demoted+" has no vote", func() bool {
+		return slices.ContainsFunc(f.Nodes(survivor), func(n swarm.Node) bool { return n.ID == id && n.ManagerStatus == nil })
+	})
+	f.Kill(gone)
+	f.Check(syscall.Kill(f.Node(demoted).PID(), syscall.SIGCONT))
+	return situation{host: survivor, flags: []string{"--fenced", gone}, end: func() {
+		f.WantReady(survivor, demoted)
+		for range 30 { // seconds
+			time.Sleep(time.Second)
+			if got := f.ManagersOf(survivor); !slices.Equal(got, []string{survivor}) {
+				f.Fatalf("managers %v", got)
+			}
+		}
+		f.WantSecrets(survivor, acked)
+	}}
+}

@@ -1,0 +1,47 @@
+package e2e
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+)
+
+// The hosts of a lab have no systemd, so these tests start the agents themselves.
+// TestFirstHalfHour has setup do it.
+
+type SetupJSON struct {
+	Changed            bool
+	Identity, Snapshot string
+	Recipients         []string
+}
+
+// BeforeSetup takes the unlock key out of the configurations.
+func (f *Fixture) BeforeSetup() {
+	f.Helper()
+	for _, name := range f.Managers() {
+		path := f.Node(name).ConfigFile()
+		f.Write(path, regexp.MustCompile(`(?m)^unlock_key_file: .*\n`).ReplaceAllString(f.Read(path), ""))
+	}
+}
+
+func (f *Fixture) SetUp(node string, flags ...string) (r SetupJSON) {
+	f.Helper()
+	f.Decode(f.On(node, append([]string{"setup", "--no-agent", "-o", "json"}, flags...)...), &r)
+	return r
+}
+
+func (f *Fixture) LoadConfig(path string) config.Config {
+	f.Helper()
+	cfg, err := config.Load(path)
+	f.Check(err)
+	return cfg
+}
+
+func (f *Fixture) AwaitBackupsInStatus(name string) {
+	f.Helper()
+	f.WaitFor(name+" trusts all signers, and shows all backups", func() bool {
+		out, _, _ := f.Try(name, "status")
+		return len(regexp.MustCompile(`(?m)^m\d .*, backup \d+ \w+ ago`).FindAllString(out, -1)) == 3 && strings.Contains(out, "\nNext ")
+	})
+}
