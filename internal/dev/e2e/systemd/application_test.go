@@ -337,6 +337,18 @@ func (a *application) recoverWith(t *testing.T, flags string) {
 	a.hosts[0].follow(t, a.plan(t, flags))
 	t.Logf("plan and run took %.1f s", time.Since(begin).Seconds())
 	a.wantAnswers(t)
+	a.logSteps(t)
+}
+
+// logSteps logs the duration of each step of the last recovery.
+func (a *application) logSteps(t *testing.T) {
+	j, err := recovery.OpenJournal(a.hosts[0].path("/var/lib/swarmdr/state"))
+	require.NoError(t, err)
+	last := j.Started
+	for _, done := range j.Done {
+		t.Logf("%5.1f s  %s", done.At.Sub(last).Seconds(), j.Plan.Steps[done.Step].Kind)
+		last = done.At
+	}
 }
 
 // recoverWithKills kills the run shortly after each of these lines, and repeats it.
