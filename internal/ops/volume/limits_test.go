@@ -110,7 +110,7 @@ func testEndedHold(w *world) {
 func testUnreadFile(w *world) {
 	root, err := os.OpenRoot(w.deployApp())
 	require.NoError(w, err)
-	defer root.Close() //nolint:errcheck // it is a directory
+	defer root.Close()
 	deep := strings.Repeat(strings.Repeat("d", 200)+"/", 21)
 	require.NoError(w, errors.Join(root.MkdirAll(deep, 0o755), root.WriteFile(deep+"db", []byte(sqlite), 0o600)))
 	o := BackupOptions{AllowShrink: true, Progress: func(text string) {
