@@ -164,7 +164,7 @@ func codeSections() []codeSection {
 			{CodeDrillFailed, warning, "The last drill failed."},
 			{CodeKitRecipients, warning, "The kit decrypts for none of a manager's recipients."},
 			{CodeSigner, warning, "A manager's own signer is not in its `trusted_signers`, and no kit trusts it."},
-			{CodeServiceHeld, warning, "A service is held."},
+			{CodeServiceHeld, warning, "A service is held, or an update has ended its hold too early."},
 			{CodeUnprotected, warning, "A service has local data that is neither backed up nor excluded."},
 			{CodeNoImageBackup, warning, "An image has no backup, and no outside registry is known to have it."},
 			{CodeDataFailed, warning, "The last backup of a service's data or image has failed."},

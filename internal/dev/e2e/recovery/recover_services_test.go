@@ -141,6 +141,42 @@ func testHeldService(t *testing.T, c e2e.SwarmCase) {
 	}
 }
 
+// TestDeploymentEndsHold deploys a stack while one of its services waits for its data.
+func TestDeploymentEndsHold(t *testing.T) {
+	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+		f := e2e.NewFixture(t, c.Lab(1, 0))
+		f.Write(filepath.Join(f.Dir, "shop.yaml"), `version: "3.8"
+services: {db: {image: "`+lab.TaskImage+`", networks: [host], volumes: ["data:/data"]}}
+networks: {host: {external: true}}
+volumes: {data: {}}`)
+		deploy := func() {
+			f.Succeed("m1", "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
+			f.WaitFor("the task runs", func() bool { return f.Succeed("m1", "docker ps --quiet --filter volume=shop_data") != "" })
+		}
+		deploy()
+		f.Backup("m1", "--mode", "hot")
+		f.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm shop_data")
+		flags := f.SnapshotFlags()
+		run := e2e.RecoverRun(f.Plan("m1", flags).Token, flags)
+		f.WantProblems("m1", run, "It waits for its data: volume shop_data on m1.")
+
+		isReported := func() bool {
+			out, _, _ := f.Try("m1", "status", "-o", "json")
+			return strings.Contains(out, "service shop_db may run without its data")
+		}
+		deploy()
+		f.WantProblems("m1", run, "ended its hold while it waited for volume shop_data on m1")
+		if !isReported() {
+			t.Error("status does not report the ended hold")
+		}
+		f.On("m1", "services", "release", "shop_db", "--force")
+		f.On("m1", run...)
+		if isReported() {
+			t.Error("status reports the ended hold after the release")
+		}
+	})
+}
+
 // recoverStarting runs a recovery, and starts each host when the run asks for it. If they were
 // started earlier with their disks, the quorum would come back by itself.
 func recoverStarting(f *e2e.Fixture, node string, run []string, heard func(line string)) {

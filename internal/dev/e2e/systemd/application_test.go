@@ -344,7 +344,7 @@ func (a *application) recoverWith(t *testing.T, flags string) {
 func (a *application) logSteps(t *testing.T) {
 	j, err := recovery.OpenJournal(a.hosts[0].path("/var/lib/swarmdr/state"))
 	require.NoError(t, err)
-	last := j.Started
+	last := j.Begun
 	for _, done := range j.Done {
 		t.Logf("%5.1f s  %s", done.At.Sub(last).Seconds(), j.Plan.Steps[done.Step].Kind)
 		last = done.At
