@@ -204,7 +204,9 @@ func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 	return ignoreTimeout(err)
 }
 
-func (e *Evidence) probe(ctx context.Context, p Prober) {
+// probe asks the other voters, and returns the answers of further addresses. It probes them all in one call,
+// because each call waits for the timeout of a lost host.
+func (e *Evidence) probe(ctx context.Context, p Prober, further ...string) []Answer {
 	var addrs []string
 	e.Removed, e.Zone = true, e.zone(e.Contents.NodeID)
 	for _, m := range e.state.Members {
@@ -219,10 +221,12 @@ func (e *Evidence) probe(ctx context.Context, p Prober) {
 		}
 		e.Peers = append(e.Peers, peer)
 	}
-	for i, a := range p.Probe(ctx, addrs) {
-		e.Peers[i].setAnswer(a, e.Contents.ClusterID)
+	answers := p.Probe(ctx, append(addrs, further...))
+	for i := range addrs {
+		e.Peers[i].setAnswer(answers[i], e.Contents.ClusterID)
 	}
 	e.resolveReplaced()
+	return answers[len(addrs):]
 }
 
 func tailEntries(p *snapshot.VerifiedDir) ([]TailEntry, error) {

@@ -104,8 +104,8 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 	if err := e.identifyHost(o, opened); err != nil {
 		return nil, err
 	}
-	e.probe(ctx, o.Prober)
-	e.Snapshot.Manager.setAnswer(o.Prober.Probe(ctx, []string{e.Contents.Address})[0], e.Contents.ClusterID)
+	own := e.probe(ctx, o.Prober, e.Contents.Address)[0]
+	e.Snapshot.Manager.setAnswer(own, e.Contents.ClusterID)
 	if err := e.querySurvivor(ctx, o.Survivor); err != nil {
 		return nil, err
 	}

@@ -113,6 +113,27 @@ func TestServicesAreNotJudgedByAnOldList(t *testing.T) {
 	})
 }
 
+// The update never ends here, as with a long monitor period.
+func TestMonitorPeriodOfAnUpdateIsNotAwaited(t *testing.T) {
+	for name, isReplaced := range map[string]bool{"the task is new": true, "the task is older than the update": false} {
+		bubble(t, name, func(t *testing.T) {
+			f, begin := heldForM2("m2"), time.Now()
+			f.service("db").Updating, f.service("db").UpdateStarted = true, begin
+			f.Tasks = []workload.Task{{ID: "t", ServiceID: "id-db", Slot: 1, NodeID: f.Nodes[1].ID, State: "running", Desired: "running"}}
+			if isReplaced {
+				f.Tasks[0].Created = begin
+			}
+			_, short, err := awaitServices(t.Context(), nil, time.Minute, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
+				return f.Swarm, nil
+			})
+			took := time.Since(begin)
+			if err != nil || (len(short) == 0) != isReplaced || took < monitoredPeriod || isReplaced && took > monitoredPeriod+time.Second {
+				t.Errorf("after %v: %+v, %v", took, short, err)
+			}
+		})
+	}
+}
+
 func TestLabelStaysWhileAConstraintNeedsIt(t *testing.T) {
 	f := heldForM2("m2")
 	f.Nodes[1].Labels = map[string]string{workload.DataLabelPrefix + "id-db": workload.DataLabelValue}

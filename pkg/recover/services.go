@@ -253,6 +253,9 @@ const (
 	// steadyPeriod is how long a result must last. A node that has just become ready needs a
 	// moment to report that its old containers have exited.
 	steadyPeriod = 2 * time.Second
+	// monitoredPeriod replaces steadyPeriod and the update's own monitor period, which may be minutes. It is
+	// Swarm's default for the latter.
+	monitoredPeriod = 5 * time.Second
 	// stalledTimeout is the wait while no task is starting. Swarm restarts a task after 5 s.
 	stalledTimeout = 15 * time.Second
 	// startingTimeout is the wait while a task is starting, for example pulling its image.
@@ -268,7 +271,7 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 ) (model *workload.Model, short []workload.Shortfall, err error) {
 	var steady stopwatch
 	var readErr error
-	fewest, progress, restarts := 0, time.Now(), restarter{}
+	period, fewest, progress, restarts := steadyPeriod, 0, time.Now(), restarter{}
 	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
 			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx is done
@@ -279,6 +282,11 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		}
 		model = workload.New(swarm)
 		short = model.Shortfalls(expected)
+		all := len(short)
+		short = slices.DeleteFunc(short, func(f workload.Shortfall) bool { return f.Monitored })
+		if len(short) < all {
+			period = monitoredPeriod
+		}
 		missing, idleTimeout, settled := 0, stalledTimeout, true
 		for _, f := range short {
 			missing, settled = missing+f.Expected-f.Running, settled && giveUp && f.Waits
@@ -289,7 +297,7 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		if restarts.restart(ctx, d, short) || fewest == 0 || missing < fewest {
 			fewest, progress = missing, time.Now()
 		}
-		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > idleTimeout, nil
+		return steady.exceeds(settled, period) || time.Since(progress) > idleTimeout, nil
 	})
 	if model == nil || readErr != nil && len(short) == 0 {
 		return nil, nil, cmp.Or(readErr, err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/mount"
@@ -107,6 +108,7 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
+		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})
 	}
 	if r := mode.Replicated; r != nil && r.Replicas != nil {
 		w.Replicas = int(*r.Replicas)

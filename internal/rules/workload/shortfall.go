@@ -76,6 +76,8 @@ type Shortfall struct {
 	// Abandoned means that Swarm creates no further task, usually because of the restart policy. It is set only
 	// if an update would disturb no task that keeps running through a recovery.
 	Abandoned bool `json:"-"`
+	// Monitored means that an update has replaced all tasks, and Swarm only watches whether they keep running.
+	Monitored bool `json:"-"`
 }
 
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running]. A
@@ -105,6 +107,9 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		case held && s.Updating:
 			f.Starting, f.Reason = true, "An update is replacing its tasks."
 			f.Remedy = "Wait until the update has finished. `docker service ps " + s.Name + "` shows its progress."
+			f.Monitored = !s.UpdateStarted.IsZero() && !slices.ContainsFunc(s.slots, func(t slot) bool {
+				return t.State != "running" || t.Created.Before(s.UpdateStarted)
+			})
 		default:
 			continue
 		}

@@ -83,6 +83,8 @@ type Service struct {
 	HostPorts []string
 	// Updating means that the swarm is replacing the tasks, for an update or a rollback.
 	Updating bool
+	// UpdateStarted is the zero time if it is not known.
+	UpdateStarted time.Time
 	// Restarts counts the forced updates. Exposed means that it has a network or a published port, and Isolated that
 	// IsolatedLabel has them. Only the Docker API supplies these and Created.
 	Created           time.Time
