@@ -22,6 +22,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
+// Schedules for Configure. EveryFive runs a hot backup and a store check every five seconds. OnDemand
+// has a cold and a hot backup that are due only yearly, for use with RunSchedule.
 const (
 	EveryFive = "  - {name: hot, cron: '@every 5s', run: [backup, --mode, hot, --lock-wait, 30s]}\n" +
 		"  - {name: check, cron: '@every 5s', once: true, run: [store, check]}\n"
@@ -29,6 +31,7 @@ const (
 		"  - {name: hot, cron: '@yearly', run: [backup, --mode, hot]}\n"
 )
 
+// With returns a copy of the agents for a subtest. The copy shares the running processes.
 func (a *Agents) With(t *testing.T) Agents {
 	b := *a
 	b.Fixture = a.Fixture.With(t)
@@ -42,12 +45,14 @@ type Agents struct {
 	Base    map[string]string // configurations as the lab wrote them
 }
 
+// RunningAgent is an agent's process, with its combined output and the result of waiting for it.
 type RunningAgent struct {
 	Cmd   *lab.Cmd
 	Log   *LockedText
 	Ended chan error
 }
 
+// Agents saves the managers' configurations and starts no agent. Running agents stop when the test ends.
 func (f *Fixture) Agents() *Agents {
 	a := &Agents{Fixture: f, Running: map[string]*RunningAgent{}, Base: map[string]string{}}
 	for _, name := range f.Managers() {
@@ -67,12 +72,14 @@ func (a *Agents) Configure(schedules string) {
 	}
 }
 
+// ConfigureOne is like Configure, but for one host.
 func (a *Agents) ConfigureOne(name, schedules string) {
 	a.Helper()
 	text := fmt.Sprintf("%sstores: [%q]\nrecipients: [%q]\nschedules:\n%s", a.Base[name], a.Store(), a.Recipient, schedules)
 	a.Write(a.Node(name).ConfigFile(), text)
 }
 
+// StartAgent starts the agents of these hosts and waits until each answers on its socket.
 func (a *Agents) StartAgent(names ...string) {
 	a.Helper()
 	for _, name := range names {
@@ -93,6 +100,7 @@ func (a *Agents) StartAgent(names ...string) {
 	}
 }
 
+// EndAll stops all running agents with SIGTERM and checks their logs for secrets.
 func (a *Agents) EndAll() {
 	for name, r := range a.Running {
 		_ = r.Cmd.Process.Signal(syscall.SIGTERM)
@@ -124,8 +132,10 @@ func (a *Agents) EndAgent(name string, by syscall.Signal) int {
 	return r.Cmd.ProcessState.ExitCode()
 }
 
+// LogOf returns the output so far of a running agent.
 func (a *Agents) LogOf(name string) string { return a.Running[name].Log.String() }
 
+// WantLog waits until a running agent's log contains the text.
 func (a *Agents) WantLog(name, words string) {
 	a.Helper()
 	a.WaitFor("the agent of "+name+" logs "+words, func() bool { return strings.Contains(a.LogOf(name), words) })
@@ -135,12 +145,14 @@ func (a *Agents) socketPath(name string) string {
 	return filepath.Join(a.Node(name).Dir(), "agent.sock")
 }
 
+// TryReport requests a health report on the agent's socket, once.
 func (a *Agents) TryReport(name string) (health.Report, error) {
 	s := rpc.OpenSocket(a.socketPath(name))
 	defer s.Close()
 	return s.Report(a.Context())
 }
 
+// Report is like TryReport, but fails the test on an error.
 func (a *Agents) Report(name string) health.Report {
 	a.Helper()
 	r, err := a.TryReport(name)
@@ -160,6 +172,8 @@ func (a *Agents) ReportOf(name, what string, ok func(health.Report) bool) health
 	return r
 }
 
+// RunSchedule runs a schedule now with `agent run`. A failed run is not an error, unless the output is
+// invalid or the command's exit code differs from the run's.
 func (a *Agents) RunSchedule(name, schedule string) (health.Run, error) {
 	out, stderr, code := a.Try(name, "agent", "run", schedule, "-o", "json")
 	var run health.Run
@@ -213,6 +227,7 @@ func (a *Agents) Children(name string) []int {
 	return pids
 }
 
+// ManagerFlags returns a --manager flag with the dockerd socket of each host.
 func (f *Fixture) ManagerFlags(names []string) []string {
 	var flags []string
 	for _, name := range names {

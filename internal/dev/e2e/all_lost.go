@@ -24,6 +24,7 @@ func (f *Fixture) LoseManagers() {
 	f.Lose(all)
 }
 
+// Save populates the swarm, takes a hot backup on that manager, and then creates one more secret.
 func (f *Fixture) Save(saved string) Lost {
 	f.Helper()
 	others := f.Others(saved)
@@ -50,6 +51,7 @@ func (f *Fixture) W1(node string) string {
 	return ""
 }
 
+// SnapshotFlags returns the flags that select and decrypt the latest snapshot in the fixture's store.
 func (f *Fixture) SnapshotFlags() []string {
 	return []string{"--snapshot", "latest", "--store", f.Store(), "--identity", f.Identity()}
 }
@@ -81,6 +83,8 @@ func (f *Fixture) WantRestored(node string, l Lost, autolock bool) {
 	}
 }
 
+// Establish populates the swarm. It returns the leader, the other managers and the IDs of three more
+// secrets.
 func (f *Fixture) Establish() (leader string, others, acked []string) {
 	f.Helper()
 	leader = f.Leader()
@@ -133,6 +137,7 @@ func (f *Fixture) LoseWithSettings(configs map[string]string) {
 	}
 }
 
+// BareConfigs calls BeforeSetup and returns the text of each manager's configuration.
 func (f *Fixture) BareConfigs() map[string]string {
 	f.BeforeSetup()
 	configs := map[string]string{}

@@ -86,6 +86,7 @@ func (a *Application) hasVolume(service string) bool {
 	return strings.Contains(applicationServices[service], "type=volume")
 }
 
+// DataFile returns the path of the test file in the service's volume on that node.
 func (a *Application) DataFile(node, service string) string {
 	a.Helper()
 	return filepath.Join(strings.TrimSpace(a.Succeed(node, "docker volume inspect --format '{{.Mountpoint}}' "+service)), "rows")

@@ -76,11 +76,13 @@ func (p *Piloted) SetAutopilot(settings string) {
 	}
 }
 
+// AwaitStatus waits until the host's agent reports an autopilot status that satisfies ok.
 func (p *Piloted) AwaitStatus(host, what string, ok func(*membership.Status) bool) *membership.Status {
 	p.Helper()
 	return p.ReportOf(host, what, func(r health.Report) bool { return r.Autopilot != nil && ok(r.Autopilot) }).Autopilot
 }
 
+// AwaitFinding waits until the JSON output of `quorum` on the host contains the text.
 func (p *Piloted) AwaitFinding(host, words string) {
 	p.Helper()
 	p.WaitFor("quorum on "+host+" says "+words, func() bool {
@@ -117,6 +119,7 @@ func (p *Piloted) AwaitSpare(name string) {
 	})
 }
 
+// AwaitDone waits until the host's autopilot journal counts a completed step of that kind.
 func (p *Piloted) AwaitDone(host string, kind membership.Kind) {
 	p.Helper()
 	p.AwaitStatus(host, "the step "+string(kind), func(s *membership.Status) bool { return s.Journal.Done[kind] > 0 })

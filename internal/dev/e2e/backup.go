@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
+// Manifest has the fields that tests read from the JSON output of `backup`.
 type Manifest struct {
 	Name     string `json:"name"`
 	Mode     string `json:"mode"`
@@ -28,10 +29,12 @@ type Manifest struct {
 	SealedSize int64 `json:"sealed_size"`
 }
 
+// BackupArgs returns the arguments of a backup to the fixture's store, with JSON output.
 func (f *Fixture) BackupArgs(more ...string) []string {
 	return append([]string{"backup", "-o", "json", "--store", f.Store(), "--recipient", f.Recipient}, more...)
 }
 
+// Backup takes a backup on a manager, with additional flags, and returns its manifest.
 func (f *Fixture) Backup(node string, more ...string) Manifest {
 	f.Helper()
 	var m Manifest
@@ -74,6 +77,7 @@ func (f *Fixture) WantNothingLeft(node string) {
 	}
 }
 
+// TakeLease acquires the swarm's lease in the name of that manager.
 func (f *Fixture) TakeLease(node, purpose string) *lease.Lease {
 	f.Helper()
 	c, err := engine.Connect(f.Node(node).DockerHost(), engine.Options{})
@@ -96,6 +100,8 @@ func (b *Bucket) Configured(field string) string {
 	return found[1]
 }
 
+// DrillArgs returns the arguments of a drill with that dockerd binary, and with the lab's unlock key if
+// it has one.
 func (f *Fixture) DrillArgs(engine string, more ...string) []string {
 	args := []string{"drill", "--store", f.Store(), "--identity", f.Identity(), "--dockerd", engine}
 	if key := f.Lab.UnlockKeyFile(); Exists(key) {
@@ -112,6 +118,8 @@ func (f *Fixture) Verifier(node string) string {
 	return strings.TrimSpace(string(public))
 }
 
+// WantRecalled waits until the node's Record file is removed, then calls WantManagers and
+// WantNothingLeft.
 func (f *Fixture) WantRecalled(node string, expected ...string) {
 	f.Helper()
 	f.WaitFor("the record is gone", func() bool {
@@ -122,6 +130,7 @@ func (f *Fixture) WantRecalled(node string, expected ...string) {
 	f.WantNothingLeft(node)
 }
 
+// Record returns the path of the file in which swarmdr records that it stopped the node's dockerd.
 func (f *Fixture) Record(node string) string {
 	return filepath.Join(f.Node(node).Dir(), "swarmdr", "engine-down.json")
 }

@@ -47,6 +47,7 @@ func (f *Fixture) proof(name string) *snapshot.VerifiedDir {
 	return p
 }
 
+// ClusterOf reads the cluster object, which includes the CA key, from a manager's swarm directory.
 func (f *Fixture) ClusterOf(name string) *api.Cluster {
 	f.Helper()
 	cluster, err := f.proof(name).State.Cluster()
@@ -60,7 +61,7 @@ func (f *Fixture) Date(name string, cluster *api.Cluster, until time.Time) {
 	f.DateBy(name, cluster.RootCA.CACert, cluster.RootCA.CAKey, until)
 }
 
-// DateBy is like date, but takes the CA's certificate and key.
+// DateBy is like Date, but takes the CA's certificate and key.
 func (f *Fixture) DateBy(name string, cert, key []byte, until time.Time) {
 	f.Helper()
 	path := filepath.Join(f.Node(name).SwarmDir(), "certificates/swarm-node.crt")
@@ -78,6 +79,7 @@ func (f *Fixture) DateBy(name string, cert, key []byte, until time.Time) {
 	f.Check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
 }
 
+// Parse returns the first certificate in PEM data.
 func (f *Fixture) Parse(file []byte) *x509.Certificate {
 	f.Helper()
 	block, _ := pem.Decode(file)
@@ -226,6 +228,7 @@ func (f *Fixture) HangRotation(manager string) {
 	}
 }
 
+// CertFile returns the contents of a node's swarm-node.crt.
 func (f *Fixture) CertFile(name string) []byte {
 	f.Helper()
 	file, err := os.ReadFile(filepath.Join(f.Node(name).SwarmDir(), "certificates/swarm-node.crt"))
@@ -233,6 +236,7 @@ func (f *Fixture) CertFile(name string) []byte {
 	return file
 }
 
+// Rotating reports whether a rotation of the root CA is in progress.
 func (f *Fixture) Rotating(manager string) bool {
 	f.Helper()
 	c := f.Client(manager)

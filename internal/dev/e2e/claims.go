@@ -10,6 +10,7 @@ import (
 // sections. The last matching claim wins.
 type Claim struct{ Document, section, begins, Test string }
 
+// Claims returns all claims, with the general ones before those that override them.
 func Claims() []Claim {
 	all := []Claim{
 		{"README.md", "", "make ", "TestMakeTargets"},
@@ -77,6 +78,7 @@ func exampleClaims() [][2]string {
 	}
 }
 
+// Test returns the name of the test that claims the line, or "" if none does.
 func (l DocLine) Test() string {
 	test := ""
 	for _, c := range Claims() {

@@ -95,6 +95,7 @@ func (f *Fixture) Starts(unlockKey string) bool {
 	return f.StartsWithin(FailedStartTimeout, unlockKey)
 }
 
+// StartsWithin is like Starts, but with the given timeout. An empty key skips the unlock.
 func (f *Fixture) StartsWithin(limit time.Duration, unlockKey string) bool {
 	f.Helper()
 	if err := f.Lab.Start(f.Context(), "m1"); err != nil {
@@ -186,6 +187,7 @@ func (f *Fixture) CorruptWAL(broken, _ string) {
 	f.Start(broken)
 }
 
+// WalFile returns the path of the node's oldest WAL segment.
 func (f *Fixture) WalFile(node string) string {
 	f.Helper()
 	files, err := filepath.Glob(filepath.Join(f.Node(node).SwarmDir(), "raft/wal-v3-encrypted/*.wal"))
@@ -195,6 +197,7 @@ func (f *Fixture) WalFile(node string) string {
 	return files[0]
 }
 
+// Flip inverts n bytes of a file, starting at offset.
 func (f *Fixture) Flip(path string, offset int64, n int) {
 	f.Helper()
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -233,6 +236,7 @@ func (o onlySwarm) ReadDir(name string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
+// Fill writes zeros to a new file until a write fails, normally because the file system is full.
 func (f *Fixture) Fill(path string) {
 	f.Helper()
 	file, err := os.Create(path)

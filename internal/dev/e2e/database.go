@@ -11,8 +11,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
+// PostgresTask has the flags, image and command of a PostgreSQL service. Its %s is the volume's name.
 const PostgresTask = "--mount src=%s,dst=/var/lib/postgresql/data --network back --endpoint-mode dnsrr --env POSTGRES_DB=app --env LISTEN=0.0.0.0 swarmdr/postgres:1 /entrypoint"
 
+// CreateWith is like CreateBare, but adds the labels and sets the stop signal to SIGKILL.
 func (v *VolumeRig) CreateWith(name string, labels map[string]string, flags string) {
 	v.Helper()
 	for key, value := range labels {

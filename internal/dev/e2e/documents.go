@@ -14,6 +14,7 @@ import (
 // "the manager".
 type DocLine struct{ Document, Section, host, Line string }
 
+// DocLines returns the commands in the sh blocks of a document's text. The path only labels them.
 func DocLines(text, path string) []DocLine {
 	var all []DocLine
 	for i, section := range strings.Split("\n"+text, "\n## ") {
@@ -76,6 +77,7 @@ func InOrder(t *testing.T, lines []DocLine, verbs ...string) []DocLine {
 	return lines
 }
 
+// Document returns the text of a file whose path is relative to Root.
 func Document(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(Root, path))

@@ -60,12 +60,16 @@ func (f *Fixture) With(t *testing.T) *Fixture {
 	return &g
 }
 
+// Identity returns the path of the identity file that decrypts the fixture's backups.
 func (f *Fixture) Identity() string { return filepath.Join(f.Dir, "identity.txt") }
 
+// StoreDir returns the directory of the fixture's store.
 func (f *Fixture) StoreDir() string { return filepath.Join(f.Dir, "store") }
 
+// Store returns the file:// URL of StoreDir.
 func (f *Fixture) Store() string { return "file://" + f.StoreDir() }
 
+// Node returns the lab's host with that name, such as m1 or w1.
 func (f *Fixture) Node(name string) *lab.Node {
 	f.Helper()
 	n, err := f.Lab.Node(name)
@@ -73,6 +77,7 @@ func (f *Fixture) Node(name string) *lab.Node {
 	return n
 }
 
+// Client returns a new API client for the host's dockerd.
 func (f *Fixture) Client(node string) *client.Client {
 	f.Helper()
 	c, err := f.Node(node).Client()
@@ -98,7 +103,7 @@ func (f *Fixture) On(node string, args ...string) string {
 	return out
 }
 
-// Try is like on, but accepts any exit code.
+// Try is like On, but accepts any exit code.
 func (f *Fixture) Try(node string, args ...string) (stdout, stderr string, code int) {
 	f.Helper()
 	cmd := f.Command(node, args...)
@@ -123,6 +128,7 @@ func (f *Fixture) Try(node string, args ...string) (stdout, stderr string, code 
 	return out.String(), errs.String(), code
 }
 
+// MustRun runs a command and returns stdout. It fails the test unless the exit code is 0.
 func (f *Fixture) MustRun(cmd *exec.Cmd) string {
 	f.Helper()
 	out, err := cmd.Output()
@@ -155,11 +161,13 @@ func (f *Fixture) WantPrinted(node string, args []string, words ...string) {
 	}
 }
 
+// Check stops the test if err is not nil.
 func (f *Fixture) Check(err error) {
 	f.Helper()
 	require.NoError(f, err)
 }
 
+// Decode unmarshals JSON, and stops the test if that fails.
 func (f *Fixture) Decode(text string, into any) {
 	f.Helper()
 	if err := json.Unmarshal([]byte(text), into); err != nil {
@@ -172,6 +180,7 @@ func (f *Fixture) Write(path, text string) {
 	f.Check(os.WriteFile(path, []byte(text), 0o600))
 }
 
+// Read returns the contents of a file.
 func (f *Fixture) Read(path string) string {
 	f.Helper()
 	data, err := os.ReadFile(path)
@@ -206,6 +215,7 @@ func (f *Fixture) Shell(node, line string) (string, int) {
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
+// Exists reports whether os.Stat succeeds for the path.
 func Exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil

@@ -30,6 +30,7 @@ func (f *Fixture) Leave(names ...string) {
 	}
 }
 
+// EngineSettings returns the path and the decoded contents of the node's docker-state.json.
 func (f *Fixture) EngineSettings(node string) (path string, fields map[string]any) {
 	f.Helper()
 	path = filepath.Join(f.Node(node).SwarmDir(), "docker-state.json")
@@ -94,6 +95,7 @@ func (f *Fixture) CutPort(names ...string) {
 	}
 }
 
+// Filter runs iptables with these arguments on a host.
 func (f *Fixture) Filter(node string, args ...string) {
 	f.Helper()
 	out, err := f.Node(node).Command(f.Context(), "iptables", append([]string{"-w"}, args...)...).CombinedOutput()
@@ -102,6 +104,7 @@ func (f *Fixture) Filter(node string, args ...string) {
 	}
 }
 
+// HasLeader reports whether the manager can list secrets within three seconds, which needs a leader.
 func (f *Fixture) HasLeader(name string) bool {
 	ctx, cancel := context.WithTimeout(f.Context(), 3*time.Second)
 	defer cancel()
@@ -141,7 +144,7 @@ func (f *Fixture) Reinstall(node, leader string) {
 	f.Check(err)
 }
 
-// SSHKeys makes keys, and an ssh that uses them: the one on PATH for f.shell.
+// SSHKeys makes keys, and an ssh that uses them: the one on PATH for Shell.
 func (f *Fixture) SSHKeys() {
 	f.Helper()
 	for _, key := range []string{"host_key", "user_key"} {

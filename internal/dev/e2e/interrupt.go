@@ -10,10 +10,12 @@ import (
 	"time"
 )
 
+// HeldPath returns the path of the file that keeps the host's dockerd stopped during a recovery.
 func (f *Fixture) HeldPath(name string) string {
 	return filepath.Join(f.Node(name).Dir(), "swarmdr", "held.json")
 }
 
+// IsHeld reports whether the file at HeldPath exists.
 func (f *Fixture) IsHeld(name string) bool {
 	_, err := os.Stat(f.HeldPath(name))
 	return err == nil
@@ -35,7 +37,7 @@ func (f *Fixture) killFrom(node string, from int, args []string) int {
 		}
 	})
 	if strings.Contains(said, "services need attention") && killed == 0 { // it has finished
-		f.On(node, args...) // fails unless isEngineFault
+		f.On(node, args...) // fails the test unless the repeated run exits with code 0
 	} else if killed == 0 && err != nil {
 		f.Fatalf("before step %d: %v\n%s", from, err, said)
 	}

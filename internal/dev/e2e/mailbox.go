@@ -51,6 +51,7 @@ func (m *Mailbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	m.titles = append(m.titles, time.Now().Format("15:04:05")+"  "+message.Title)
 }
 
+// Count returns the number of messages whose title contains the text, excluding reminders.
 func (m *Mailbox) Count(words string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -62,8 +63,10 @@ func (m *Mailbox) Count(words string) (n int) {
 	return n
 }
 
+// Alarms returns the number of critical messages, excluding reminders.
 func (m *Mailbox) Alarms() int { return m.Count(": critical: ") }
 
+// Open returns Alarms minus the number of resolved messages.
 func (m *Mailbox) Open() int { return m.Alarms() - m.Count(": resolved: ") }
 
 func (m *Mailbox) String() string {

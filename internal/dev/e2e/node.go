@@ -14,6 +14,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
+// Nodes returns the swarm's nodes as that manager lists them.
 func (f *Fixture) Nodes(node string) []swarm.Node {
 	f.Helper()
 	r, err := f.Client(node).NodeList(f.Context(), client.NodeListOptions{})
@@ -86,11 +87,13 @@ func (f *Fixture) BlockStart(node string) (release func()) {
 	return release
 }
 
+// AwaitStopped waits until the host has no dockerd process.
 func (f *Fixture) AwaitStopped(node string) {
 	f.Helper()
 	f.WaitFor("the engine of "+node+" is down", func() bool { return f.Node(node).PID() == 0 })
 }
 
+// NodeID asks the host's own dockerd for its swarm node ID.
 func (f *Fixture) NodeID(node string) string {
 	f.Helper()
 	c, err := engine.Connect(f.Node(node).DockerHost(), engine.Options{})

@@ -23,6 +23,7 @@ type Told struct {
 // Objects is keyed by "kind id".
 type Objects map[string]Told
 
+// Add stores an object in comparable form, with times in UTC and nil for empty labels.
 func (all Objects) Add(kind, id string, t Told) {
 	t.Created, t.Updated = t.Created.UTC(), t.Updated.UTC()
 	if len(t.Labels) == 0 {

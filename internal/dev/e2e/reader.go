@@ -28,6 +28,7 @@ type Reader struct {
 	Codes     map[string]int    // nonzero exit codes, by prefix of the line
 }
 
+// NewReader starts a lab and returns a reader on the named host. It makes the test parallel.
 func NewReader(t *testing.T, o lab.Options, here string) *Reader {
 	t.Helper()
 	f := NewFixture(t, o)

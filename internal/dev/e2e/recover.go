@@ -29,6 +29,7 @@ func (f *Fixture) WantGoesOnWithout(name, other string) {
 	})
 }
 
+// PlanJSON has the fields that tests read from the JSON output of `recover plan`.
 type PlanJSON struct {
 	Token  string `json:"token"`
 	Method string `json:"method"`
@@ -38,6 +39,8 @@ type PlanJSON struct {
 	}
 }
 
+// RecoverFlags returns the flags for the case's method. They name the other managers and confirm that
+// those are fenced.
 func (f *Fixture) RecoverFlags(c SwarmCase, others []string) []string {
 	var flags []string
 	if c.Method == "readdress" {
@@ -48,6 +51,8 @@ func (f *Fixture) RecoverFlags(c SwarmCase, others []string) []string {
 	return append(append(flags, f.ManagerFlags(others)...), "--fenced", strings.Join(others, ","))
 }
 
+// Plan runs `recover plan` and checks that the text and JSON output have the same token. If the flags
+// contain the new address from RecoverFlags, it first adds that address to the host.
 func (f *Fixture) Plan(node string, flags []string) PlanJSON {
 	f.Helper()
 	if slices.Contains(flags, "10.99.0.200") {
@@ -109,6 +114,7 @@ func (f *Fixture) WantVoters(node string, n int, expected ...string) {
 	last = ""
 }
 
+// WantSecrets checks that the manager lists a secret for each ID.
 func (f *Fixture) WantSecrets(node string, ids []string) {
 	f.Helper()
 	r, err := f.Client(node).SecretList(f.Context(), client.SecretListOptions{})
@@ -124,6 +130,8 @@ func (f *Fixture) WantSecrets(node string, ids []string) {
 	}
 }
 
+// WantKey calls WantUnlockKey, then waits until each manager's node key is encrypted with autolock, or
+// unencrypted without it.
 func (f *Fixture) WantKey(node string, autolock bool) {
 	f.Helper()
 	f.WantUnlockKey(node, autolock)
@@ -153,6 +161,7 @@ func (f *Fixture) WantUnlockKey(node string, autolock bool) {
 	}
 }
 
+// Tasks returns the number of running containers on a host, or -1 if dockerd cannot list them.
 func (f *Fixture) Tasks(node string) int {
 	r, err := f.Client(node).ContainerList(f.Context(), client.ContainerListOptions{})
 	if err != nil {
@@ -161,6 +170,7 @@ func (f *Fixture) Tasks(node string) int {
 	return len(r.Items)
 }
 
+// Container returns the ID of the host's running container. There must be exactly one.
 func (f *Fixture) Container(node string) string {
 	f.Helper()
 	r, err := f.Client(node).ContainerList(f.Context(), client.ContainerListOptions{})
@@ -170,6 +180,7 @@ func (f *Fixture) Container(node string) string {
 	return r.Items[0].ID
 }
 
+// WantReady waits until the manager lists the worker as ready.
 func (f *Fixture) WantReady(node, worker string) {
 	f.Helper()
 	f.WaitFor(worker+" is ready", func() bool {
@@ -215,11 +226,13 @@ func (f *Fixture) Ahead(names ...string) string {
 	return slices.MaxFunc(names, func(a, b string) int { return ends[a].compare(ends[b]) })
 }
 
+// FencesJSON has the token and the fences from the JSON output of `recover plan`.
 type FencesJSON struct {
 	Token  string
 	Fences []struct{ Name, By, Return string }
 }
 
+// RecoverMinority recovers the swarm on m1 with m2 and m3 declared fenced, and returns the plan.
 func (f *Fixture) RecoverMinority() FencesJSON {
 	f.Helper()
 	var p FencesJSON
@@ -229,6 +242,7 @@ func (f *Fixture) RecoverMinority() FencesJSON {
 	return p
 }
 
+// SecretIDs returns the IDs of all secrets that the manager lists.
 func (f *Fixture) SecretIDs(node string) []string {
 	f.Helper()
 	r, err := f.Client(node).SecretList(f.Context(), client.SecretListOptions{})
@@ -259,8 +273,10 @@ func (f *Fixture) ManagersOf(node string) []string {
 	return names
 }
 
+// RecoverPlan returns the arguments of `recover plan` with these flags.
 func RecoverPlan(flags []string) []string { return append([]string{"recover", "plan"}, flags...) }
 
+// RecoverRun returns the arguments of `recover run` with this token and these flags.
 func RecoverRun(token string, flags []string) []string {
 	return append([]string{"recover", "run", "--confirm", token}, flags...)
 }

@@ -178,6 +178,7 @@ func (r *Runbook) noteOf(section, line string) *Note {
 	return &Note{}
 }
 
+// Section is SectionOf for this runbook's page.
 func (r *Runbook) Section(title string) string {
 	r.Helper()
 	return SectionOf(r.T, r.Page, title)

@@ -20,6 +20,7 @@ type Running struct {
 	Ended     chan error
 }
 
+// Begin starts swarmdr on a host and does not wait for it.
 func (f *Fixture) Begin(node string, args ...string) *Running {
 	f.Helper()
 	r := &Running{Fixture: f, Cmd: f.Command(node, args...), Ended: make(chan error, 1)}
@@ -58,6 +59,7 @@ func (r *Running) End() (stdout, stderr string, code int) {
 	return r.Out.String(), r.errs.String(), r.Cmd.ProcessState.ExitCode()
 }
 
+// WantDone waits for the command and expects exit code 0.
 func (r *Running) WantDone() {
 	r.Helper()
 	if _, _, code := r.End(); code != 0 {

@@ -7,9 +7,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 )
 
-// The hosts of a lab have no systemd, so these tests start the agents themselves.
+// The hosts of a lab have no systemd, so the tests that call SetUp start the agents themselves.
 // TestFirstHalfHour has setup do it.
 
+// SetupJSON has the fields that tests read from the JSON output of `setup`.
 type SetupJSON struct {
 	Changed            bool
 	Identity, Snapshot string
@@ -25,12 +26,14 @@ func (f *Fixture) BeforeSetup() {
 	}
 }
 
+// SetUp runs `setup --no-agent` on a host and returns the result.
 func (f *Fixture) SetUp(node string, flags ...string) (r SetupJSON) {
 	f.Helper()
 	f.Decode(f.On(node, append([]string{"setup", "--no-agent", "-o", "json"}, flags...)...), &r)
 	return r
 }
 
+// LoadConfig parses a swarmdr configuration file.
 func (f *Fixture) LoadConfig(path string) config.Config {
 	f.Helper()
 	cfg, err := config.Load(path)
@@ -38,6 +41,8 @@ func (f *Fixture) LoadConfig(path string) config.Config {
 	return cfg
 }
 
+// AwaitBackupsInStatus waits until `status` on the host shows a backup for each of three managers, and
+// the next scheduled run.
 func (f *Fixture) AwaitBackupsInStatus(name string) {
 	f.Helper()
 	f.WaitFor(name+" trusts all signers, and shows all backups", func() bool {

@@ -109,6 +109,7 @@ func (f *Fixture) Moment(flags ...string) Moment {
 	return m
 }
 
+// Index returns the log index that `log state` reports on m1 with these flags.
 func (f *Fixture) Index(flags []string) uint64 {
 	f.Helper()
 	var st struct {

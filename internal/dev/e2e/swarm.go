@@ -57,6 +57,7 @@ func (f *Fixture) Secrets(node, prefix string, n int) []string {
 	return ids
 }
 
+// Secret creates a secret that contains Canary, and returns its ID.
 func (f *Fixture) Secret(node, name string) (string, error) {
 	c := f.Client(node)
 	defer c.Close()
@@ -95,6 +96,7 @@ func (f *Fixture) ReportedLeader() string {
 	return ""
 }
 
+// Managers returns the names of the hosts that the lab created as managers, whatever their current role.
 func (f *Fixture) Managers() []string { return f.Others("") }
 
 // Others returns all managers except the named one.
@@ -108,22 +110,26 @@ func (f *Fixture) Others(name string) []string {
 	return names
 }
 
+// Without returns a copy of names with that name removed.
 func Without(names []string, name string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
 }
 
+// Kill sends SIGKILL to dockerd and containerd on these hosts.
 func (f *Fixture) Kill(names ...string) {
 	f.Helper()
 	f.Transcript.Logf("killed: dockerd of %s", strings.Join(names, ", "))
 	f.Check(f.Lab.Kill(names...))
 }
 
+// Start starts dockerd on these hosts and waits until its API answers. It does not unlock them.
 func (f *Fixture) Start(names ...string) {
 	f.Helper()
 	f.Transcript.Logf("started: dockerd of %s", strings.Join(names, ", "))
 	f.Check(f.Lab.Start(f.Context(), names...))
 }
 
+// Stop shuts down dockerd on a host, and kills it if that takes longer than stopTimeout.
 func (f *Fixture) Stop(node string) {
 	f.Helper()
 	f.Transcript.Logf("stopped: dockerd of %s", node)
@@ -147,6 +153,7 @@ func (f *Fixture) Renew(names ...string) {
 	f.Start(names...)
 }
 
+// UnlockKey returns the key in the lab's unlock key file.
 func (f *Fixture) UnlockKey() string {
 	f.Helper()
 	return strings.TrimSpace(f.Read(f.Lab.UnlockKeyFile()))
@@ -198,12 +205,14 @@ func (f *Fixture) RemoveDown(node string, n int) {
 	})
 }
 
+// Ready reports whether the manager lists the named host as ready.
 func (f *Fixture) Ready(node, name string) bool {
 	return slices.ContainsFunc(f.Nodes(node), func(n swarm.Node) bool {
 		return n.Description.Hostname == name && n.Status.State == swarm.NodeStateReady
 	})
 }
 
+// Leads reports whether the manager lists any node as the leader, not necessarily itself.
 func (f *Fixture) Leads(node string) bool {
 	r, err := f.Client(node).NodeList(f.Context(), client.NodeListOptions{})
 	return err == nil && slices.ContainsFunc(r.Items, func(n swarm.Node) bool {
@@ -211,6 +220,7 @@ func (f *Fixture) Leads(node string) bool {
 	})
 }
 
+// SetRaft changes any part of the swarm's spec through a manager.
 func (f *Fixture) SetRaft(node string, change func(*swarm.Spec)) {
 	f.Helper()
 	c := f.Client(node)
@@ -238,6 +248,8 @@ func updateSwarmOnce(ctx context.Context, c *client.Client, rotate bool, change 
 	return err
 }
 
+// UpdateSwarm retries an update until it succeeds. It keeps the current spec, except that it adds the
+// ForceRotate of o.Spec to the CA's counter.
 func (f *Fixture) UpdateSwarm(c *client.Client, o client.SwarmUpdateOptions) {
 	f.Helper()
 	f.WaitFor("the swarm is updated", func() bool {
@@ -265,6 +277,7 @@ func (f *Fixture) Held(node string) (h lease.Holder) {
 	return h
 }
 
+// WantAllUp waits until every manager reports a leader and all managers as reachable.
 func (f *Fixture) WantAllUp() {
 	f.Helper()
 	f.WaitFor("all managers are reachable and one leads", func() bool {

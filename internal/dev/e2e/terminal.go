@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Columns and rows are the size of a Terminal.
 const Columns, rows = 80, 24
 
 // Terminal is a screen of 80 by 24 that a command draws on.
@@ -22,6 +23,7 @@ type Terminal struct {
 	Screen Screen
 }
 
+// OpenTerminal opens a pseudoterminal whose output is drawn on its Screen until the test ends.
 func OpenTerminal(t *testing.T) *Terminal {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -68,6 +70,7 @@ func (t *Terminal) read() {
 	}
 }
 
+// Written returns all output so far, including escape sequences.
 func (t *Terminal) Written() string {
 	t.Mu.Lock()
 	defer t.Mu.Unlock()

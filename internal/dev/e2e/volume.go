@@ -39,11 +39,13 @@ type VolumeRig struct {
 	Configs map[string]string // as the lab wrote them
 }
 
+// NewVolumeRig starts a lab as NewFixture does, and wraps it with VolumeRigOf.
 func NewVolumeRig(t *testing.T, o lab.Options) *VolumeRig {
 	t.Helper()
 	return VolumeRigOf(NewFixture(t, o))
 }
 
+// VolumeRigOf wraps a fixture and saves the configurations of its hosts. It requires restic.
 func VolumeRigOf(f *Fixture) *VolumeRig {
 	tier.NeedCommands(f.T, "restic")
 	v := &VolumeRig{f, map[string]string{}}
@@ -67,6 +69,7 @@ func (v *VolumeRig) Configure(more string, stores ...string) {
 // ShellImage has the dash, bash, cat and sleep of this machine. As in Debian's images, sh lacks pipefail.
 const ShellImage = "--stop-signal KILL swarmdr/shell:1 sleep infinity"
 
+// ImportShellImage builds the image of ShellImage and imports it on m1.
 func (v *VolumeRig) ImportShellImage() {
 	v.Succeed("m1", `p="/bin/sh /bin/bash /bin/cat /bin/sleep"; tar -ch $p $(ldd $p | grep -o '/[^ ]*\.so[^ ]*' | sort -u) | docker import - swarmdr/shell:1`)
 }
@@ -77,16 +80,19 @@ func (v *VolumeRig) CreateService(name, flags string) {
 	v.CreateBare(name, fmt.Sprintf("--mount src=%s,dst=/data %s", name, flags))
 }
 
+// CreateBare is like CreateService, but adds no volume. It waits for a running task.
 func (v *VolumeRig) CreateBare(name, flags string) {
 	v.Helper()
 	v.Succeed("m1", "docker service create --detach --no-resolve-image --label swarmdr.backup=true --name "+name+" "+flags)
 	v.WaitFor("a task of "+name, func() bool { return len(v.RunningOn(name)) > 0 })
 }
 
+// RunningOn returns the sorted names of the nodes that m1 lists with a running task of the service.
 func (v *VolumeRig) RunningOn(service string) []string {
 	return slices.Sorted(slices.Values((&Application{Fixture: v.Fixture}).TaskNodes("m1", service)))
 }
 
+// VolumeDir returns the data directory of a local volume on that node.
 func (v *VolumeRig) VolumeDir(node, name string) string {
 	return filepath.Join(v.Node(node).DataRoot(), "volumes", name, "_data")
 }
@@ -127,6 +133,7 @@ func (v *VolumeRig) ListFiles(dir string) map[string]string {
 	return all
 }
 
+// WantFiles compares a directory with an earlier result of ListFiles.
 func (v *VolumeRig) WantFiles(dir string, want map[string]string) {
 	v.Helper()
 	if diff := cmp.Diff(want, v.ListFiles(dir)); diff != "" {
@@ -134,8 +141,10 @@ func (v *VolumeRig) WantFiles(dir string, want map[string]string) {
 	}
 }
 
+// Empty deletes the contents of a directory and keeps the directory.
 func (v *VolumeRig) Empty(dir string) { v.Succeed("m1", "find "+dir+" -mindepth 1 -delete") }
 
+// HoldOf returns the hold that keeps a service stopped, and whether there is one.
 func (v *VolumeRig) HoldOf(service string) (workload.Hold, bool) {
 	v.Helper()
 	c, err := engine.Connect(v.Node("m1").DockerHost(), engine.Options{})
@@ -174,6 +183,7 @@ func (v *VolumeRig) wantNoResticPassword(text string) {
 	}
 }
 
+// Must runs swarmdr on m1, expects exit code 0, and returns stdout.
 func (v *VolumeRig) Must(args ...string) string {
 	v.Helper()
 	out, stderr, code := v.Try("m1", args...)
@@ -197,6 +207,7 @@ func (v *VolumeRig) Fails(words string, args ...string) string {
 	return out + stderr
 }
 
+// RestoreArgs returns the arguments of `volume restore` for a service, without a confirmation token.
 func (v *VolumeRig) RestoreArgs(service string, flags ...string) []string {
 	return append([]string{"volume", "restore", service, "--identity", v.Identity(), "--wait", "40s"}, flags...)
 }
@@ -238,6 +249,7 @@ func (v *VolumeRig) nodeProcesses() (workers, guards []int) {
 // Victim names the processes that KillAt kills.
 type Victim string
 
+// The victims are the swarmdr command, its `volume node` process, or both and the guard of a pause.
 const (
 	TheCommand Victim = "the command"
 	TheNode    Victim = "the node"

@@ -28,6 +28,7 @@ func (f *Fixture) Soon(what string, ok func() bool) {
 	f.Poll(time.Millisecond, what, ok)
 }
 
+// Poll calls ok at a fixed interval until it returns true, and fails the test after WaitTimeout.
 func (f *Fixture) Poll(every time.Duration, what string, ok func() bool) {
 	f.Helper()
 	require.Poll(f, every, every, what, ok)
