@@ -42,7 +42,7 @@ func (f *Fixture) LoadConfig(path string) config.Config {
 }
 
 // AwaitBackupsInStatus waits until `status` on the host shows a backup for each of three managers, and
-// the next scheduled run.
+// a "Next" row.
 func (f *Fixture) AwaitBackupsInStatus(name string) {
 	f.Helper()
 	f.WaitFor(name+" trusts all signers, and shows all backups", func() bool {
