@@ -23,7 +23,7 @@ func buildLastRelease(t *testing.T) string {
 		tier.Missing(t, "the history of the repository, up to commit "+lastRelease)
 	}
 	dir := t.TempDir()
-	build := exec.Command("bash", "-ec", `git -C ../../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, lastRelease, dir)
+	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, lastRelease, dir, e2e.Root)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", lastRelease, err, out)
