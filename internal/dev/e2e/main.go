@@ -8,7 +8,6 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -34,10 +33,8 @@ func Main(m *testing.M) {
 		panic(err)
 	}
 	Exe = filepath.Join(dir, "swarmdr")
-	build := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w", "-o", Exe, labtest.Command) // the same flags as the tests, to share the build cache
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
+	if err := labtest.BuildTo(Exe, labtest.Command); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 	code := m.Run()

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/moby/moby/api/types/swarm"
-	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -82,10 +81,7 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	p := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 1}).WithAutopilot(e2e.BriskPilot) // --force-new-cluster fails on a locked manager
 	p.Check(p.Lab.Partition("m3"))
 	p.Lost["m3"] = true
-	_, err := p.Client("m3").SwarmInit(t.Context(), client.SwarmInitOptions{
-		ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: p.Node("m3").Address.String(),
-	})
-	p.Check(err)
+	forceNewCluster(p.Fixture, "m3")
 	p.AwaitDone("m1", membership.Remove)
 	own := p.Secrets("m3", "own", 1)
 	p.Check(p.Lab.Heal())

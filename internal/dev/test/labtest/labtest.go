@@ -4,6 +4,7 @@
 package labtest
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,14 +41,22 @@ var building sync.Mutex
 func Build(t testing.TB, pkg string) string {
 	t.Helper()
 	exe := filepath.Join(t.TempDir(), "swarmdr")
+	if err := BuildTo(exe, pkg); err != nil {
+		t.Fatal(err)
+	}
+	return exe
+}
+
+// BuildTo is like Build, but writes the file exe.
+func BuildTo(exe, pkg string) error {
 	cmd := exec.Command("go", "run", "-pgo=off", "-buildvcs=false", "-exec", "cp -T", pkg, exe)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	building.Lock()
 	defer building.Unlock()
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", pkg, err, out)
+		return fmt.Errorf("build %s: %v\n%s", pkg, err, out)
 	}
-	return exe
+	return nil
 }
 
 // Dir returns a new directory for a lab with a short path, because sockets need
