@@ -35,6 +35,7 @@ var staged = []struct{ pattern, dir string }{
 	{"CHANGELOG.md", docDir},
 	{"CONTRIBUTING.md", docDir},
 	{"docs/*.md", docDir},
+	{"docs/*.png", docDir},
 	{"docs/runbooks/*.md", docDir + "/runbooks"},
 }
 
