@@ -321,7 +321,7 @@ linters:
               desc: use internal/agent/schedule
   exclusions:
     rules:
-      - path: _test\.go
+      - path: _test\.go|internal/dev/e2e/
         linters: [errcheck] # cleanups; tests assign the errors that they check
 
 formatters:
