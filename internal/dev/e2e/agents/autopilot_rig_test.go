@@ -8,8 +8,6 @@ import (
 
 	"github.com/moby/moby/api/types/swarm"
 
-	"github.com/moby/moby/client"
-
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
@@ -95,17 +93,4 @@ func awaitWhole(p *e2e.Piloted) (leader string) {
 	})
 	p.Log(p.On(leader, "autopilot"))
 	return leader
-}
-
-// forceNewCluster does what an operator does on a running manager. On a busy machine, dockerd sometimes
-// times out before the manager is up again, so that error is followed by a second attempt.
-func forceNewCluster(f *e2e.Fixture, node string) {
-	f.Helper()
-	o := client.SwarmInitOptions{ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: f.Node(node).Address.String()}
-	_, err := f.Client(node).SwarmInit(f.Context(), o)
-	if err != nil && strings.Contains(err.Error(), "context deadline exceeded") {
-		f.Logf("force a new cluster on %s: %v", node, err)
-		_, err = f.Client(node).SwarmInit(f.Context(), o)
-	}
-	f.Check(err)
 }

@@ -193,7 +193,10 @@ func TestForcedClusterShowsWithoutKey(t *testing.T) {
 		}
 		f.WaitFor("neither manager looks forced", func() bool { return shows("m1", false, 2) && shows("m2", false, 2) })
 		f.Check(f.Lab.Partition("m2"))
-		forceNewCluster(f, "m2")
+		_, err := f.Client("m2").SwarmInit(t.Context(), client.SwarmInitOptions{
+			ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: f.Node("m2").Address.String(),
+		})
+		f.Check(err)
 		f.WaitFor("m2 looks forced", func() bool { return shows("m2", true, 1) })
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -79,9 +80,15 @@ func TestAutopilotPartition(t *testing.T) {
 func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	p := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 1}).WithAutopilot(e2e.BriskPilot) // --force-new-cluster fails on a locked manager
+	// dockerd allows its manager 15 s to stop. Requests that wait for the unreachable leader can use that up.
+	p.EndAgent("m3", syscall.SIGTERM)
 	p.Check(p.Lab.Partition("m3"))
 	p.Lost["m3"] = true
-	forceNewCluster(p.Fixture, "m3")
+	_, err := p.Client("m3").SwarmInit(t.Context(), client.SwarmInitOptions{
+		ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: p.Node("m3").Address.String(),
+	})
+	p.Check(err)
+	p.StartAgent("m3")
 	p.AwaitDone("m1", membership.Remove)
 	own := p.Secrets("m3", "own", 1)
 	p.Check(p.Lab.Heal())
