@@ -464,7 +464,7 @@ func TestSnapshotFiles(t *testing.T) {
 		damaged[snaps[1]] = damaged[snaps[0]]
 		check(t, damaged, older, 1)
 	})
-	t.Run("set aside", func(t *testing.T) {
+	t.Run("renamed to .broken", func(t *testing.T) {
 		damaged := clone(all)
 		damaged[snaps[1]+".broken"] = damaged[snaps[1]]
 		delete(damaged, snaps[1])

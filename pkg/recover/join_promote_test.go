@@ -41,7 +41,7 @@ func TestPromote(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
-	bubble(t, "installed anew", func(t *testing.T) {
+	bubble(t, "reinstalled", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "id-dead", Hostname: "w1", Down: true}, {ID: "id-w", Hostname: "w1", Ready: true}}
 		if err := r.promote(t.Context(), "w1"); err != nil {

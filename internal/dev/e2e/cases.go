@@ -54,7 +54,7 @@ var (
 	OpenOnly      = []bool{false}
 )
 
-// InMatrix reports whether the test tier is that of make matrix or higher.
+// InMatrix reports whether the test tier is matrix or higher.
 func InMatrix() bool { return tier.Now() >= tier.Matrix }
 
 // OnSwarms runs a test with the first Docker Engine, autolock setting and method, and in make matrix

@@ -313,7 +313,7 @@ func (f *Fixture) WantAside(broken string) {
 	f.Helper()
 	aside, err := filepath.Glob(f.Node(broken).SwarmDir() + ".swarmdr-old-*/certificates/swarm-node.key")
 	if err != nil || len(aside) != 1 {
-		f.Fatalf("set aside: %v, %v", aside, err)
+		f.Fatalf("kept directories: %v, %v", aside, err)
 	}
 	if out := f.On(broken, "recover", "status"); !strings.Contains(out, filepath.Dir(filepath.Dir(aside[0]))) {
 		f.Errorf("status does not name %s:\n%s", aside[0], out)

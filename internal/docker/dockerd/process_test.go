@@ -81,7 +81,7 @@ func TestStartTimeOfAnOddName(t *testing.T) {
 	cmd := exec.Command(odd, "60")
 	after := startSleeper(t, cmd)
 	if after < before || after > before+1000 {
-		t.Errorf("start %d, that of a process a moment before %d", after, before)
+		t.Errorf("start time %d, but %d for a process that started just before it", after, before)
 	}
 }
 

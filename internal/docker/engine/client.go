@@ -63,7 +63,7 @@ type Client struct {
 
 // Connect makes a client for a docker host URL:
 //
-//	unix:///var/run/docker.sock   (DefaultHost, also if host is empty)
+//	unix:///var/run/docker.sock   (DefaultHost, and the default if host is empty)
 //	[tcp://]HOST[:PORT]           with TLS from opts, or else from DOCKER_TLS_VERIFY
 //	ssh://[USER@]HOST[:PORT]      through ssh and the remote docker command
 //

@@ -65,7 +65,7 @@ func (n *Node) cut(peer *Node) error {
 }
 
 func (n *Node) reconnect(peer *Node) error {
-	return n.neighbour(peer, "mend", func(h *netlink.Handle, entry *netlink.Neigh) error {
+	return n.neighbour(peer, "reconnect", func(h *netlink.Handle, entry *netlink.Neigh) error {
 		cut, err := isCut(h, entry)
 		if err != nil || !cut {
 			return err

@@ -21,7 +21,7 @@ func TestRenamedDir(t *testing.T) {
 	}{
 		{"no rollback", `{}`, false},
 		{"begun", `{"undo": {"begun": "2026-11-21T14:02:00Z"}}`, false},
-		{"set aside", `{"undo": {"kept": "` + kept + `"}}`, true},
+		{"renamed and kept", `{"undo": {"kept": "` + kept + `"}}`, true},
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(stateDir, "recover.json"), []byte(c.journal), 0o600))
 		dir := renamedDir(stateDir)

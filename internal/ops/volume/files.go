@@ -94,7 +94,7 @@ func (o RestoreOptions) noBackup(from string) error {
 	return fmt.Errorf("%w that had finished by %s", err, units.Time(o.At))
 }
 
-// otherNodes returns a sentence if nodes other than that of b have backups.
+// otherNodes returns a sentence if nodes other than b's node have backups.
 func otherNodes(all []*volumes.Backup, b *volumes.Backup) []string {
 	var names []string
 	for _, other := range all {

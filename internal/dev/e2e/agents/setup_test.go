@@ -43,7 +43,7 @@ func TestSetupInParallel(t *testing.T) {
 	}
 	identity := filepath.Join(f.Dir, first+".identity")
 	if made, _ := filepath.Glob(filepath.Join(f.Dir, "*.identity")); !slices.Equal(made, []string{identity}) {
-		t.Fatalf("identities: %v, want only that of %s", made, first)
+		t.Fatalf("identities: %v, want only the identity of %s", made, first)
 	}
 	for name, run := range runs {
 		var r e2e.SetupJSON

@@ -121,7 +121,7 @@ func (r *ledgerRun) recover(survivor string) {
 	aside, err := filepath.Glob(r.Node(survivor).DataRoot() + "/swarm.swarmdr-old-*")
 	r.Check(err)
 	if len(aside) != 1 {
-		r.Errorf("set aside: %v", aside)
+		r.Errorf("kept directories: %v", aside)
 	}
 	for _, dir := range aside {
 		r.Check(os.RemoveAll(dir))

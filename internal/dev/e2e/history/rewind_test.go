@@ -67,7 +67,7 @@ func removeAndRewind(t *testing.T, c e2e.SwarmCase) {
 	key := removeAll(f, "m1")
 	flags[3] = filepath.Join(f.Dir, "new.key")
 	f.Write(flags[3], key)
-	f.WaitFor("the node key is locked anew", func() bool {
+	f.WaitFor("the node key is locked again", func() bool {
 		_, _, code := f.Try("m1", append([]string{"log", "state"}, flags...)...)
 		return code == 0
 	})

@@ -62,7 +62,7 @@ func runbookAccidentalRemoval(t *testing.T) {
 	set, err := filepath.Glob(r.Node("m1").SwarmDir() + ".swarmdr-old-*")
 	r.Check(err)
 	if r.Count("m1", "late-0") != 0 || len(set) != 1 {
-		t.Fatalf("the rewind did not lose what came late; set aside: %v", set)
+		t.Fatalf("the rewind did not discard the later changes; kept directories: %v", set)
 	}
 	r.Words["OLDDIR"] = set[0]
 	r.At("Roll back", "swarmdr recover undelete --dir OLDDIR --all-missing --confirm").Said = []string{"create secret late-0"}

@@ -30,9 +30,9 @@ func TestSlowLine(t *testing.T) {
 // testSlow adds the given latency in each direction.
 func testSlow(f *e2e.Fixture, far string, each time.Duration) {
 	f.Helper()
-	mend, err := f.Lab.Slow(far, each)
+	undo, err := f.Lab.Slow(far, each)
 	f.Check(err)
-	defer func() { f.Check(mend()) }()
+	defer func() { f.Check(undo()) }()
 	begin := time.Now()
 	if out, code := f.Shell(f.Leader(), "exec 3<>/dev/tcp/"+f.Node(far).Address.String()+"/2377"); code != 0 {
 		f.Errorf("%s: %s", far, out)

@@ -139,10 +139,10 @@ func (tr *trouble) cut(long time.Duration, name string, others ...string) {
 }
 
 func (tr *trouble) slow(name string, long time.Duration) {
-	mend, err := tr.Lab.Slow(name, 400*time.Millisecond)
+	undo, err := tr.Lab.Slow(name, 400*time.Millisecond)
 	tr.Check(err)
 	time.Sleep(long)
-	tr.Check(mend())
+	tr.Check(undo())
 }
 
 func (tr *trouble) demote(name string, long time.Duration) {

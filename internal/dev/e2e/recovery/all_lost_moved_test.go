@@ -132,15 +132,15 @@ func inherit(f *e2e.Fixture, from string, autolock bool) (flags, acked []string)
 	old.Populate("m1")
 	acked = old.Secrets("m1", "acked", 5)
 	old.Backup("m1", "--mode", "hot")
-	vouch := []string{"--any-signer"}
+	trust := []string{"--any-signer"}
 	if autolock {
 		keyFile := old.Dir + "/unlock.key"
 		old.Write(keyFile, old.UnlockKey()+"\n")
-		vouch = []string{"--unlock-key-file", keyFile}
+		trust = []string{"--unlock-key-file", keyFile}
 	}
 	old.Check(old.Lab.Down(f.Context()))
 
 	f.Dir, f.Recipient = old.Dir, old.Recipient
 	f.Leave("m3", "m2", "m1")
-	return slices.Concat(f.SnapshotFlags(), vouch, f.ManagerFlags([]string{"m2", "m3"})), acked
+	return slices.Concat(f.SnapshotFlags(), trust, f.ManagerFlags([]string{"m2", "m3"})), acked
 }

@@ -65,7 +65,7 @@ func holding(f *e2e.Fixture) situation {
 // rejoined manager is then reachable, while the old managers never reach each other.
 func reopenPortOnStop(a *e2e.Agents) {
 	a.Helper()
-	script := filepath.Join(a.Dir, "stop-and-mend")
+	script := filepath.Join(a.Dir, "stop-and-repair")
 	a.Write(script, "\"$@\" && iptables -w -F INPUT\n")
 	for name, text := range a.Base {
 		a.Base[name] = strings.Replace(text, "stop: [", fmt.Sprintf("stop: [/bin/sh, %q, ", script), 1)

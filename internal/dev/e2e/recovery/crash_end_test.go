@@ -75,7 +75,7 @@ func (c *crash) wantNothingPrepared() {
 		}
 	}
 	if len(found) > 1 {
-		c.Errorf("set aside more than once: %v", found)
+		c.Errorf("more than one kept directory: %v", found)
 	}
 	keys, err := filepath.Glob(c.Node(c.host).SwarmDir() + "*/certificates/swarm-node.key")
 	c.Check(err)

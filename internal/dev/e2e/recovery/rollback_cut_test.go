@@ -108,7 +108,7 @@ func refuseWithoutOld(r e2e.RollbackCut, token string) {
 	r.Helper()
 	found, err := filepath.Glob(r.Node(r.Host).SwarmDir() + ".swarmdr-old-*")
 	if err != nil || len(found) != 1 {
-		r.Fatalf("set aside: %v, %v", found, err)
+		r.Fatalf("kept directories: %v, %v", found, err)
 	}
 	aside, saved := found[0], filepath.Join(r.Node(r.Host).DataRoot(), "saved")
 	pid := r.Node(r.Host).PID()

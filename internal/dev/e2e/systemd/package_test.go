@@ -96,7 +96,7 @@ func (h packageHost) testUpgradeIdle(t *testing.T) {
 func (h packageHost) testEnable(t *testing.T) {
 	recipient := h.must(t, "swarmdr", "key", "new", "/root/identity.txt")
 	require.WriteFile(t, h.path("/etc/swarmdr/config.yaml"), "recipients: ["+recipient+"]\n")
-	require.WriteFile(t, h.path("/etc/swarmdr/unlock-key"), "not made anew by anybody\n")
+	require.WriteFile(t, h.path("/etc/swarmdr/unlock-key"), "an existing key that must be kept\n")
 	h.must(t, "systemctl", "enable", "--now", agentUnit)
 	h.wantUnits(t, "enabled active", "disabled inactive")
 	h.must(t, "swarmdr", "backup", "--mode", "hot")

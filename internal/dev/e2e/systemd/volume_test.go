@@ -242,7 +242,7 @@ func wantBetween(t *testing.T, what, before, got, after string) {
 		t.Errorf("%s: nothing was written during the backup", what)
 	}
 	if !strings.HasPrefix(got+"\n", before+"\n") || !strings.HasPrefix(after+"\n", got+"\n") {
-		t.Errorf("%s: the restored data is not that of the last backup", what)
+		t.Errorf("%s: the restored data differs from the last backup", what)
 	}
 }
 

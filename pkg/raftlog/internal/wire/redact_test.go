@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write testdata/hidden.txt and shown.txt anew; read every line that moved before you commit them")
+var rewrite = flag.Bool("rewrite", false, "rewrite testdata/hidden.txt and shown.txt; read every line that moved before you commit them")
 
 // planted maps paths to the canaries placed there.
 type planted map[string]string
