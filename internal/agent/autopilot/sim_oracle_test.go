@@ -232,7 +232,8 @@ func (w *world) checkMargin(before, after hostSet, wanted int, unreachable hostS
 	}) {
 		w.t.Errorf("%q lowers the failures that the swarm survives from %d to %d", w.open.Text, w.links().survives(before), w.links().survives(after))
 	}
-	unsteady := w.recentlyAbsent() | unreachable
+	// A voter without a log cannot vote, so the quorum depended on the others before its removal too.
+	unsteady := w.recentlyAbsent() | unreachable | before&^after&w.set(func(h *fakeHost) bool { return h.logStuck })
 	reserve := func(voters hostSet) int { return (voters &^ unsteady).count() - voters.count()/2 - 1 }
 	if reserve(after) < min(reserve(before), 0) {
 		w.t.Errorf("%q makes the quorum depend on a voter that was recently absent", w.open.Text)
