@@ -166,7 +166,10 @@ func (j *Journal) beginEviction(s Step, v View, now time.Time) {
 	if worker, ok := v.Node(s.Other); ok {
 		j.addReplaced(Replaced{Host: worker.Host, At: now, Evicted: true, DuplicateID: s.NodeID}, v)
 	}
-	j.Promotion, j.Unfinished = nil, now
+	j.Unfinished = now
+	if s.Kind == Separate { // until Evict is done, the promotion may still succeed
+		j.Promotion = nil
+	}
 }
 
 // beforePromotion returns a voter as it was when the open promotion began.
@@ -204,6 +207,9 @@ func (j *Journal) complete(s Step) {
 	j.Done[s.Kind]++
 	switch {
 	case s.Kind == Confirm && j.promotes(s.NodeID):
+		j.Promotion = nil
+		j.dropReplaced(s.NodeID)
+	case s.Kind == Evict:
 		j.Promotion = nil
 	case s.Kind == Adopt:
 		j.dropReplaced(s.Other)

@@ -21,7 +21,9 @@ const (
 // meanwhile.
 func (d *decider) followPromotion() Decision {
 	for _, r := range d.Journal.Replaced {
-		if n, listed := d.Node(r.ID); listed && r.Evicted {
+		n, listed := d.Node(r.ID)
+		started := n.Manager && n.alive() && d.Journal.promotes(n.ID) // since an eviction that had no effect
+		if listed && r.Evicted && !started {
 			return d.ifDispensable(n, step(Evict, n.ID, "remove %s, so that it can rejoin", r.Name()))
 		}
 	}
