@@ -70,6 +70,9 @@ func (d *decider) replace(lost Node) Decision {
 	}
 	if next.Due() && next.Step.Kind == Demote { // such a service is down already
 		next = d.accept(next, d.services().Unmatched(roles...), "Remove the node.role constraint, as "+lost.Name()+" can return only as a worker")
+		if !lost.Down && !d.impact(lost, roles[0]).IsZero() { // an election hides that its node is ready
+			next.Wait = lost.Name() + " is unreachable, but its tasks may still be running"
+		}
 	}
 	if next.Due() && !d.hasWitnesses() {
 		next.Wait = "the agents of a majority of the managers must confirm that " + lost.Name() + " is unreachable"
