@@ -334,6 +334,7 @@ func (w *world) repair() {
 	for _, h := range w.machines {
 		if !h.listed && !h.down {
 			h.id, h.listed, h.spec = h.id+"+", true, swarm.NodeSpec{Role: swarm.NodeRoleWorker, Availability: swarm.NodeAvailabilityActive}
+			w.allowPromotion(h, h.id)
 		}
 		setLabel(h, ineligibleLabel, "")
 		if !h.voter {
@@ -343,4 +344,16 @@ func (w *world) repair() {
 	w.editJournal((*membership.Journal).Resume)
 	w.forgive()
 	clear(w.evicted)
+}
+
+// allowPromotion removes the label from the new node of an evicted host, once. The autopilot sets that
+// label only after the operator has joined the host.
+func (w *world) allowPromotion(h *fakeHost, id string) {
+	switch {
+	case h.id != id:
+	case h.spec.Labels[ineligibleLabel] != "":
+		w.label(h, ineligibleLabel, "")
+	default:
+		w.after(1, func() { w.allowPromotion(h, id) })
+	}
 }
