@@ -291,6 +291,7 @@ func (w *world) reinstall(h *fakeHost) {
 	h.id, h.spec.Labels = h.id+"+", nil
 	delete(w.taken, hostStep{membership.Confirm, h}) // the autopilot has taken no label off this new node
 	delete(w.reversed, hostStep{membership.Confirm, h})
+	delete(w.taken, hostStep{membership.Promote, h}) // nor has it promoted this node
 	w.stopAgent(h)
 }
 

@@ -212,6 +212,9 @@ func (w *world) checkChange(by *fakeHost, verb string, h *fakeHost) {
 		w.lastTarget = h
 		maps.DeleteFunc(w.taken, func(s hostStep, _ bool) bool { return s.host == h })
 	}
+	if verb == "promote" { // the label of a worker reverses nothing, and every promoted spare loses it
+		delete(w.reversed, hostStep{membership.Confirm, h})
+	}
 	if kind != membership.Confirm || h.spec.Labels["role"] != "spare" {
 		w.taken[hostStep{kind, h}] = true
 	}
