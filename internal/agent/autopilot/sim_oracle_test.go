@@ -181,12 +181,14 @@ func (w *world) checkBeginning(by *fakeHost, s hostStep) {
 	if !w.stormy {
 		w.repeats[s]++
 	}
+	// A promotion must be confirmed even if the label was put back. checkChange verifies that it stays.
+	keepsLabel := s.kind == membership.Confirm && !w.open.Unlabel
 	switch text := w.open.Text; {
 	case time.Now().Before(w.pausedUntil):
 		w.t.Errorf("%q begins during a pause", text)
 	case by.config.Autopilot.Mode != "act":
 		w.t.Errorf("%q begins on %s, which only advises", text, by.name)
-	case w.reversed[s] || s.kind == membership.Retire && w.find(func(h *fakeHost) bool { return w.reversed[hostStep{s.kind, h}] }) != nil:
+	case w.reversed[s] && !keepsLabel || s.kind == membership.Retire && w.find(func(h *fakeHost) bool { return w.reversed[hostStep{s.kind, h}] }) != nil:
 		w.t.Errorf("%q fights an operator", text)
 	case s.kind == membership.Promote && w.evicted[s.host]:
 		w.t.Errorf("%q, although it was evicted", text)
@@ -217,6 +219,9 @@ func (w *world) checkChange(by *fakeHost, verb string, h *fakeHost) {
 	}
 	if kind != membership.Confirm || h.spec.Labels["role"] != "spare" {
 		w.taken[hostStep{kind, h}] = true
+		if kind == membership.Confirm && w.reversed[hostStep{kind, h}] {
+			w.t.Errorf("%q removes a label that an operator has put back", w.open.Text)
+		}
 	}
 	w.elect()
 }

@@ -22,6 +22,9 @@ const (
 	labelSet = "true"
 )
 
+// lastStepIs reports whether a step of that kind made the autopilot's last write to the node.
+func (n Node) lastStepIs(kind Kind) bool { return strings.HasPrefix(n.Labels[Label], string(kind)) }
+
 // spareLabel returns the configured label that marks spares.
 func (p Policy) spareLabel() (key, value string) {
 	key, value, _ = strings.Cut(p.Spares, "=")

@@ -3,7 +3,6 @@ package membership
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -110,7 +109,7 @@ const reversalRemedy = "If that was intended, change autopilot.managers or the l
 func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
-	return e.Outcome == Done || confirmed > 0 || strings.HasPrefix(n.Labels[Label], string(e.Kind))
+	return e.Outcome == Done || confirmed > 0 || n.lastStepIs(e.Kind)
 }
 
 func (e Event) changesRole() bool {
@@ -162,6 +161,18 @@ func (d *decider) unlessAdded(next Decision) Decision {
 // wasUnlabelled reports whether the autopilot has removed a spare label from n since n last
 // became a manager.
 func (d *decider) wasUnlabelled(n Node) bool {
-	_, e := d.Journal.count(func(e Event) bool { return e.NodeID == n.ID && e.Outcome != Failed })
-	return e.Unlabel && e.Outcome == Done && !e.Acknowledged
+	// The node's label shows that a step without an outcome took effect, unless an earlier step set it.
+	unlabelled, earlier := false, false
+	for _, e := range d.Journal.Events {
+		switch {
+		case e.NodeID != n.ID:
+		case e.Kind == Promote || e.changesRole() && e.Outcome != Failed:
+			unlabelled, earlier = false, false
+		case e.Unlabel && !e.Acknowledged:
+			unlabelled = unlabelled || e.Outcome == Done || n.lastStepIs(Confirm) && !earlier
+		case e.Kind == Confirm:
+			earlier = true
+		}
+	}
+	return unlabelled
 }

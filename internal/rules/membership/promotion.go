@@ -59,12 +59,12 @@ func (d *decider) awaitPromoted(n Node) Decision {
 }
 
 // confirm removes the spare label from a new manager and drains it like the others, each only if no
-// service is affected.
+// service is affected. It leaves a label that somebody has put back since an earlier attempt.
 func (d *decider) confirm(n Node) Decision {
 	next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
 	s := next.Step
 	s.DropLabels = d.spareLabels(n)
-	if !d.impact(n, s.labelChange(n)).IsZero() {
+	if d.wasUnlabelled(n) || !d.impact(n, s.labelChange(n)).IsZero() {
 		clear(s.DropLabels) // a chore reports the reason
 	}
 	s.Unlabel = len(s.DropLabels) > 0

@@ -24,7 +24,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 //	OUTCOME KIND NAME AGO      a step in the journal, taken on the nodes as they are so far
 //	service NAME WORD...       a service; the answer then also has the labels after the step
 //
-// setNode, setSwarm and addService have the words.
+// setNode, setSwarm and addService have the words. The kind unlabel is a confirm that removes a spare label.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
 		w := newWorld()
@@ -140,7 +140,11 @@ func (w *world) apply(t *testing.T, words []string) {
 	case "done", "failed", "interrupted":
 		at := noon.Add(-duration(t, words[3]))
 		id, other, _ := strings.Cut(words[2], ",")
-		w.Journal.Begin(membership.Step{Kind: membership.Kind(words[1]), NodeID: id, Other: other}, w.View, w.Policy, at)
+		s := membership.Step{Kind: membership.Kind(words[1]), NodeID: id, Other: other}
+		if words[1] == "unlabel" {
+			s.Kind, s.Unlabel = membership.Confirm, true
+		}
+		w.Journal.Begin(s, w.View, w.Policy, at)
 		w.Journal.End(membership.Outcome(words[0]), "it refuses", "m1", at)
 	default:
 		for name := range strings.SplitSeq(words[0], ",") {
