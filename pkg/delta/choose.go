@@ -175,12 +175,21 @@ func (h *History) liveAt(at time.Time) []*Timeline {
 	if len(live) > 0 || len(next) == 0 {
 		return live
 	}
-	before := h.filter(func(t *Timeline) bool { return at.After(t.Until) })
-	if len(before) == 0 || h.hasUnstoredPast(next[0], at) {
+	// The swarm was idle or down. The last write does not identify it, because a copy may have run beside it.
+	before := h.begunBy(at)
+	live = before.Unended()
+	if parent := h.Get(next[0].Parent); len(live) == 0 || h.hasUnstoredPast(next[0], at) && (parent == nil || slices.Contains(live, parent)) {
 		return next[:1]
 	}
-	// The swarm was idle or down.
-	return []*Timeline{slices.MaxFunc(before, byUntil)}
+	if latest, err := before.Latest(); err == nil {
+		return []*Timeline{latest}
+	}
+	return live
+}
+
+// begunBy returns the history without the timelines that began after a time.
+func (h *History) begunBy(at time.Time) *History {
+	return &History{Timelines: h.filter(func(t *Timeline) bool { return !at.Before(t.Started) })}
 }
 
 // hasUnstoredPast reports whether a time before the start of t can be found only in t's snapshots,

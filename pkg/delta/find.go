@@ -65,6 +65,11 @@ func (h *History) notes(chosen *Timeline, at PointInTime) (notes []string) {
 		if at.Time.After(chosen.Until) && !slices.Contains(live, chosen) {
 			notes = append(notes, fmt.Sprintf("that time is after the last stored write of timeline %s", chosen))
 		}
+		for _, t := range h.begunBy(at.Time).Unended() {
+			if !at.Time.IsZero() && t != chosen && h.isCopy(chosen, t) {
+				notes = append(notes, fmt.Sprintf("timeline %s is used, but may be a copy that ran beside timeline %s", chosen.ID, t))
+			}
+		}
 		return notes
 	}
 	for _, t := range live {

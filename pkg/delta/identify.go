@@ -109,7 +109,7 @@ func (l OwnLog) compare(w witness) Relation {
 	case own == w.Point:
 		return Continues
 	case own.Term == w.Term,
-		w.committed && (w.Index <= l.Committed.Index || l.Leadership >= w.leadership),
+		w.committed && (l.Current || w.Index <= l.Committed.Index || l.Leadership >= w.leadership),
 		w.Index <= l.Committed.Index && l.Leadership <= w.leadership:
 		return Diverges
 	}

@@ -23,6 +23,9 @@ type Base struct {
 	Time     time.Time // when it was taken
 	// Tail is its last committed entry and those after it, see TailOf.
 	Tail []Point
+	// Identified is true if the snapshot has a snapshot.Manifest.Committed. Its timeline is then one
+	// history, in which an index and a term identify an entry.
+	Identified bool
 }
 
 // TailOf returns the last committed entry of a log and those after it. Errors come from

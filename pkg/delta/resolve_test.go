@@ -52,6 +52,25 @@ func TestResolve(t *testing.T) {
 	}
 }
 
+func TestResolveAfterRaftSnapshot(t *testing.T) {
+	for _, c := range []struct {
+		name, snapshot, deltas, want string
+		identified                   bool
+	}{
+		{"the same leader", "a1 b1", "a1 b1 [c1]?; a1 b1 c1 [d2]", "a1 b1 c1 d2", true},
+		{"after another delta", "a1", "a1 [b1]; a1 b1 [c1]?", "a1 b1 c1", true},
+		{"a tail that may have been replaced", "a1 | b1", "a1 x2 [y2]?", "a1 b1", true},
+		{"a snapshot that predates timelines", "a1 b1", "a1 x1 [y1]?", "a1 b1", false},
+	} {
+		r := newRig(t)
+		r.shipAll(c.deltas)
+		got, chain := r.resolve(c.snapshot, delta.ResolveOptions{Base: delta.Base{Identified: c.identified}})
+		if stops := got == "a1 b1"; got != c.want || errors.Is(chain.Break, delta.ErrMissing) != stops {
+			t.Errorf("%s: %q, %v; want %q", c.name, got, chain.Break, c.want)
+		}
+	}
+}
+
 func TestResolveToPointInTime(t *testing.T) {
 	const recovered = "a1 [b1 c1]; a1 b1 c1 [d1]; a1 {b1 x2 y2}"
 	for _, c := range []struct {

@@ -37,13 +37,18 @@ func newRig(t *testing.T) *rig {
 }
 
 // ship stores the part of a writer's log that is in brackets: "a1 [b1 c1] d2". Braces
-// make a merged delta. With a "!" it is damaged afterwards.
+// make a merged delta. With a "!" it is damaged afterwards. With a "?" its writer has only a raft snapshot
+// of the earlier entries.
 func (r *rig) ship(text string) {
-	log := logOf(strings.NewReplacer("[", "", "]", "", "{", "", "}", "", "!", "").Replace(text))
+	log := logOf(strings.NewReplacer("[", "", "]", "", "{", "", "}", "", "!", "", "?", "").Replace(text))
 	first := len(strings.Fields(text[:strings.IndexAny(text, "[{")]))
 	last := len(strings.Fields(text[:strings.IndexAny(text, "]}")]))
+	prev := delta.PointOf(log[first-1])
+	if strings.Contains(text, "?") {
+		prev = delta.Point{Index: prev.Index}
+	}
 	name := r.Put(r.sealer, delta.Batch{
-		Prev: delta.PointOf(log[first-1]), Entries: log[first:last], Leadership: log[len(log)-1].Term, Merged: strings.Contains(text, "{"),
+		Prev: prev, Entries: log[first:last], Leadership: log[len(log)-1].Term, Merged: strings.Contains(text, "{"),
 	})
 	if strings.Contains(text, "!") {
 		r.Damage(name)
@@ -61,7 +66,7 @@ func (r *rig) shipAll(texts string) {
 func (r *rig) resolve(base string, o delta.ResolveOptions) (string, *delta.Chain) {
 	committed, tail, _ := strings.Cut(base, "|")
 	log := logOf(committed + tail)
-	o.Base, o.With, o.ScratchDir = delta.Base{Cluster: "c", Time: log[len(log)-1].Time}, r.Identities, r.t.TempDir()
+	o.Base, o.With, o.ScratchDir = delta.Base{Cluster: "c", Time: log[len(log)-1].Time, Identified: o.Base.Identified}, r.Identities, r.t.TempDir()
 	for _, e := range log[len(logOf(committed))-1:] {
 		o.Base.Tail = append(o.Base.Tail, delta.PointOf(e))
 	}

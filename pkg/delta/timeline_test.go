@@ -28,6 +28,9 @@ func TestChoose(t *testing.T) {
 	threeVoters, merging := manifestAt('f', forkAt("by-hand", "", 'e')), manifestAt('h', first)
 	threeVoters.Contents.Voters, merging.Committed.Includes = 3, map[string]uint64{"second": 7}
 	recovered, rehearsed := snapshots{manifestAt('c', nil), manifestAt('g', first)}, snapshots{manifestAt('f', first), manifestAt('h', nil)}
+	outlived := snapshots{manifestAt('f', nil), manifestAt('h', first)}
+	third, unstored := forkAt("third", "all-lost", 'j'), forkAt("unstored", "rewind", 'j')
+	unstored.ForkIndex = 4
 	for _, c := range []struct {
 		name      string
 		snapshots snapshots
@@ -44,9 +47,13 @@ func TestChoose(t *testing.T) {
 		{"a repeated index with an ID", recovered, "first", delta.PointInTime{Index: 3}, "first"},
 		{"latest after a rehearsal", rehearsed, "", delta.PointInTime{}, initial},
 		{"during a rehearsal", rehearsed, "", delta.PointInTime{Time: at('f')}, several},
-		{"a rehearsal has the last write", snapshots{manifestAt('f', nil), manifestAt('h', first)}, "", delta.PointInTime{}, several},
+		{"a rehearsal has the last write", outlived, "", delta.PointInTime{}, several},
 		{"a recovery during a rehearsal", snapshots{manifestAt('f', nil), manifestAt('h', second), manifestAt('i', first)}, "", delta.PointInTime{}, several},
 		{"a fork by hand that may be the real swarm", snapshots{threeVoters, manifestAt('h', nil)}, "", delta.PointInTime{}, several},
+		{"the quiet period after a rehearsal", append(rehearsed, manifestAt('k', third)), "", delta.PointInTime{Time: at('i')}, initial},
+		{"the quiet period, if a rehearsal has the last write", append(outlived, manifestAt('k', third)), "", delta.PointInTime{Time: at('i')}, several},
+		{"the quiet period before a rewind to entries that were never stored", snapshots{manifestAt('c', nil), manifestAt('g', first), manifestAt('k', unstored)},
+			"", delta.PointInTime{Time: at('i')}, "first"},
 		{"a duplicate", snapshots{manifestAt('c', nil), manifestAt('g', second), merging}, "", delta.PointInTime{}, "first"},
 	} {
 		h, err := delta.ReadHistory(t.Context(), nil, "c", delta.HistoryOptions{Known: c.snapshots})
@@ -172,5 +179,25 @@ func TestExpireNeedsTheBases(t *testing.T) {
 	require.NoError(t, err)
 	if done, err := snapshot.Expire(t.Context(), b.store, plan); err != nil || len(done.Removed) != 1 {
 		t.Errorf("removed %v: %v", done.Removed, err)
+	}
+}
+
+// A manager that was rolled back to an earlier term resembles a deposed leader, unless a write has shown
+// that it has all committed entries.
+func TestCurrentLogDiverges(t *testing.T) {
+	stored := manifestAt('c', nil)
+	stored.Contents.Term, stored.Committed.Term = 2, 2
+	h, err := delta.ReadHistory(t.Context(), nil, "c", delta.HistoryOptions{Known: []*snapshot.Manifest{stored}})
+	require.NoError(t, err)
+	log := logOf("a1 b1 x1")
+	own := delta.OwnLog{
+		First: 1, Last: 3, Leadership: 1, Committed: delta.PointOf(log[1]),
+		Point: func(index uint64) (delta.Point, bool) { return delta.PointOf(log[index-1]), true },
+	}
+	for current, want := range map[bool]delta.Relation{false: delta.Unknown, true: delta.Diverges} {
+		own.Current = current
+		if got := h.Timelines[0].Compare(own); got != want {
+			t.Errorf("current %t: the relation is %d, want %d", current, got, want)
+		}
 	}
 }

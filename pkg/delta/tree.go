@@ -15,12 +15,14 @@ type tree struct {
 	reach  uint64 // the highest index
 	reader linkReader
 	used   int64 // bytes of the scratch file
+
+	identified bool // see Base.Identified
 }
 
 func newTree(base Base, reader linkReader) *tree {
 	last := base.Tail[len(base.Tail)-1]
 	root := &link{name: Name{Leadership: last.Term}, from: base.Tail[0].Index, last: last, time: base.Time}
-	return &tree{base: base.Tail, links: []*link{root}, ends: map[Point]*link{}, reach: last.Index, reader: reader}
+	return &tree{base: base.Tail, links: []*link{root}, ends: map[Point]*link{}, reach: last.Index, reader: reader, identified: base.Identified}
 }
 
 // add links the part of a delta up to the point to, if it follows from the tree.
@@ -72,6 +74,12 @@ func (t *tree) findParent(l *link) error {
 			continue
 		}
 		own, err := t.point(l, index)
+		if err == nil && own.Term == 0 && t.identified {
+			// The writer had only a raft snapshot of the entry. An entry with the term of the next one is
+			// the right one, because a leader writes only one entry for each index.
+			own, err = t.point(l, index+1)
+			own = Point{Index: index, Term: own.Term}
+		}
 		if err != nil {
 			return err
 		}
@@ -107,7 +115,8 @@ func (t *tree) holds(l *link, p Point) (bool, error) {
 		l = l.parent
 	}
 	own, err := t.point(l, p.Index)
-	return own == p || own.Digest == Digest{} && own.Term == p.Term, err
+	termDecides := own.Digest == Digest{} || p.Digest == Digest{} && t.identified
+	return own == p || termDecides && own.Term == p.Term, err
 }
 
 // tip returns the end of the authoritative log: the log of the latest leadership, and any deltas that

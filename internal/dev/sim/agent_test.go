@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -163,10 +164,16 @@ func (l link) Put(ctx context.Context, name string, fill func(io.Writer) error) 
 	if err := l.connect(); err != nil {
 		return err
 	}
-	if err := l.Store.Put(ctx, name, fill); err != nil || !l.host.losesAnswer {
+	if err := l.Store.Put(ctx, name, fill); err != nil {
 		return err
 	}
-	return errUnreachable
+	if d, err := delta.ParseName(name); err == nil {
+		l.host.swarm.shippedTo.Store(cmp.Or(d.Timeline, snapshot.InitialTimeline), true)
+	}
+	if l.host.losesAnswer {
+		return errUnreachable
+	}
+	return nil
 }
 
 func (l link) Get(ctx context.Context, name string) (io.ReadCloser, error) {

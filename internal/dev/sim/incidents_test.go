@@ -134,8 +134,10 @@ func (w *world) recover(h *host, cause, parent string, clone bool) *swarm {
 		cause = "rehearsal"
 	}
 	s := w.newSwarm(cause, h)
+	deposed := !s.parent.head.has(h.tip)
 	s.clone = clone
 	s.forceNewCluster(h)
+	s.unknownFork = deposed && h.compacted >= dir.State.Index
 	return s
 }
 
@@ -178,6 +180,7 @@ func (w *world) cloneByHand() {
 	s := w.newSwarm("copy", h)
 	s.clone, s.byHand = true, true
 	s.forceNewCluster(h)
+	s.unknownFork = h.compacted > 0
 }
 
 // emptyLog starts a manager without its raft directory. The manager initializes a swarm with the same

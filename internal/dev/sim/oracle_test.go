@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
@@ -18,6 +19,7 @@ import (
 type ledger struct {
 	shipped   map[*state]promise
 	timelines map[string]bool
+	shippedTo sync.Map             // the timelines of its deltas, including those that a shipper left between two observations
 	since     uint64               // the index of that snapshot; a position before it promises the snapshot
 	unnoticed bool                 // see noteTimeline
 	bases     []*snapshot.Manifest // the last snapshot of a shipper, and the scheduled ones since
@@ -25,6 +27,7 @@ type ledger struct {
 
 type promise struct {
 	timeline string
+	since    time.Time
 	// manager is false while the only snapshots are those of a demoted manager.
 	manager bool
 }
@@ -54,7 +57,7 @@ func (w *world) observe() {
 
 func (s *swarm) promise(at *state, timeline string) {
 	if old, ok := s.shipped[at]; at.of == s && at.index >= s.since && (!ok || old.timeline != timeline) {
-		s.shipped[at] = promise{timeline, slices.ContainsFunc(s.bases, func(m *snapshot.Manifest) bool {
+		s.shipped[at] = promise{timeline, time.Now(), slices.ContainsFunc(s.bases, func(m *snapshot.Manifest) bool {
 			return m.Contents.Index <= at.index && at.isManager(m.Contents.NodeID) && m.TimelineID() == timeline
 		})}
 	}
@@ -217,11 +220,11 @@ func (w *world) checkIndex(at *state, timeline string) restored {
 }
 
 // repeats reports whether another history has the index too. After a fork by hand, the store may
-// not show that it is the same entry.
+// not show that it is the same entry. The same holds for a recovery whose fork is unknown.
 func (w *world) repeats(at *state) bool {
 	return slices.ContainsFunc(w.swarms, func(s *swarm) bool {
 		for p, other := range s.states {
-			if s != at.of && p.index == at.index && (other != at || s.byHand) {
+			if s != at.of && p.index == at.index && (other != at || s.byHand || s.unknownFork) {
 				return true
 			}
 		}
@@ -234,7 +237,13 @@ func (s *swarm) sharesTimeline(other *swarm) bool {
 }
 
 // split reports whether a history has several timelines.
-func (s *swarm) split() bool { return len(s.timelines) > 1 }
+func (s *swarm) split() bool {
+	all := maps.Clone(s.timelines)
+	for id := range s.shippedTo.Range {
+		all[id.(string)] = true
+	}
+	return len(all) > 1
+}
 
 func (w *world) checkManager(at *state, r restored) {
 	if at.of.shipped[at].manager && !at.isManager(r.Manifest.Contents.NodeID) {
@@ -261,7 +270,7 @@ func (w *world) checkTime(at *state, timeline string) {
 	if timeline == "" {
 		live = w.liveAt(t)
 	}
-	if errors.Is(err, delta.ErrSeveralTimelines) && (len(live) > 1 || timeline == "" && s.split() || timeline == "" && t.Add(w.skew).After(w.real.head.lastWrite()) && slices.ContainsFunc(w.swarms, w.rivals)) {
+	if errors.Is(err, delta.ErrSeveralTimelines) && timeline == "" && (len(live) > 1 || w.ambiguousAt(t, at)) {
 		return
 	}
 	if err != nil {
@@ -283,6 +292,16 @@ func (w *world) checkTime(at *state, timeline string) {
 		}
 	}
 	w.Fatalf("WRONG STATE by time: %s at %s in timeline %q gives %s", at, clock(t), timeline, r)
+}
+
+// ambiguousAt reports whether the store cannot show which swarm a time means, although only one was live.
+func (w *world) ambiguousAt(t time.Time, at *state) bool {
+	isAfterEnd := func(s *swarm) bool { return t.Add(w.skew).After(s.head.lastWrite()) && s.hasRival() }
+	// A fork by hand seems to begin with the first write that its parent had not stored.
+	storedFirst := func(c *swarm) bool {
+		return c.byHand && c.head.has(at) && at.of.shipped[at].since.After(c.born) && c != at.of
+	}
+	return at.of.split() || isAfterEnd(w.real) || !at.of.clone && isAfterEnd(at.of) || slices.ContainsFunc(w.swarms, storedFirst)
 }
 
 // succeeded returns when a swarm was replaced, or now.
@@ -342,7 +361,7 @@ func (w *world) checkLatest() {
 		w.Fatalf("NOT SHIPPED after the faults have ended: %s", s.head)
 	}
 	r, err := w.restore(delta.PointInTime{}, "")
-	if errors.Is(err, delta.ErrSeveralTimelines) && slices.ContainsFunc(w.swarms, w.rivals) {
+	if errors.Is(err, delta.ErrSeveralTimelines) && s.hasRival() {
 		r, err = w.restore(delta.PointInTime{}, promise.timeline)
 	}
 	if err != nil {
@@ -354,15 +373,17 @@ func (w *world) checkLatest() {
 	}
 }
 
-// rivals reports whether a clone may make "latest" ambiguous. The clone must have run beside the real
-// swarm. It must also be still running, or not derived from the real swarm, or not followed by a write
-// of the real swarm.
-func (w *world) rivals(c *swarm) bool {
-	if c == w.real { // compaction can remove the evidence that two timelines are one history
-		return c.split() && (c.byHand || w.autolock || w.compactAfter < 100)
+// hasRival reports whether another timeline may make "latest" ambiguous while s is the real swarm.
+func (s *swarm) hasRival() bool { return slices.ContainsFunc(s.swarms, s.isRival) }
+
+// isRival requires that a clone has run beside the real swarm s. The clone must also have outlived s, or
+// not be known to derive from s, or not be followed by a write of s.
+func (s *swarm) isRival(c *swarm) bool {
+	if c == s { // compaction can remove the evidence that two timelines are one history
+		return c.split() && (c.byHand || s.autolock || s.compactAfter < 100)
 	}
-	if !c.clone || !c.live() && !w.real.unnoticed && c.died.Add(2*w.skew).Before(w.real.born) {
+	if !c.clone || c.born.After(s.succeeded(s)) || !c.live() && !s.unnoticed && c.died.Add(2*s.skew).Before(s.born) {
 		return false
 	}
-	return c.live() || c.parent != w.real || !w.real.head.lastWrite().After(c.died.Add(2*w.skew))
+	return c.live() || c.parent != s || c.unknownFork || !s.head.lastWrite().After(c.died.Add(2*s.skew))
 }

@@ -60,7 +60,7 @@ func TestSimulation(t *testing.T) {
 		all = append(all, *firstSeed+i)
 	}
 	if *seeds == 0 && count == quickSeeds {
-		all = append(all, 1097, 1516, 1577, 700031) // each has found a bug
+		all = append(all, 1097, 1516, 1577, 700031, 930166, 930681, 930784, 931196, 931646) // each has found a bug
 	}
 	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -30,6 +30,8 @@ type swarm struct {
 	wrote      bool
 	touch      atomic.Bool // a shipper has asked for a write
 	marks      chan chan snapshot.WriteBarrier
+	// unknownFork is true if compaction may have removed the entries that show where it left its parent.
+	unknownFork bool
 	ledger
 }
 

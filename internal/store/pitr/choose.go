@@ -18,10 +18,10 @@ import (
 // deltas reaches.
 var ErrNotRetained = errors.New("that point in time is not retained")
 
-// shortChain is the error for a chain that ends at the index last, before the point in time.
+// shortChain is the error for a chain that ends at the entry last, before the point in time.
 type shortChain struct {
 	error
-	last uint64
+	last delta.Point
 }
 
 func (e shortChain) Unwrap() error { return e.error }
@@ -145,7 +145,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 		return o, nil
 	}
 	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, units.Timestamp(c.Time)))
-	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last.Index}, o.Close())
+	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last}, o.Close())
 }
 
 // openEarlier opens a point in time before the latest snapshot. If no deltas reach that point, the
@@ -171,15 +171,21 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	if err == nil && state.Index > o.Manifest.Contents.Commit { // a later leader may have replaced that entry
 		err = r.extend(ctx, o)
 	}
-	// A log that was shorter than the chain at that time was rolled back by a recovery.
 	var short shortChain
-	if err != nil || errors.As(first, &short) && max(state.Index, o.position.Last) < short.last {
+	if err != nil || errors.As(first, &short) && o.wasRolledBack(state, short.last) {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil && o.Replayed == nil {
 		o.Notes = append(o.Notes, fmt.Sprintf("reading the log in %s, where removals have no timestamp, because no deltas lead to that point in time: %v", o.Manifest.Name, first))
 	}
 	return o, nil
+}
+
+// wasRolledBack reports whether a recovery explains why the log was shorter at the point in time than
+// a chain that ends at last. Within a timeline, a later leader may have replaced the end of that chain instead.
+func (o *Opened) wasRolledBack(state *raftlog.State, last delta.Point) bool {
+	replaced := o.Manifest.Committed != nil && o.Manifest.Contents.Term > last.Term
+	return !replaced && max(state.Index, o.position.Last) < last.Index
 }
 
 // openInLog opens a snapshot whose own log may contain the point in time: the latest snapshot, or else

@@ -137,7 +137,7 @@ func (r *Reader) extend(ctx context.Context, o *Opened) error {
 
 func (r *Reader) resolveOptions(o *Opened) (options delta.ResolveOptions, err error) {
 	options = delta.ResolveOptions{
-		Base: delta.Base{Cluster: o.Manifest.Name.Cluster(), Timeline: o.Manifest.TimelineID(), Time: o.Manifest.Created},
+		Base: delta.Base{Cluster: o.Manifest.Name.Cluster(), Timeline: o.Manifest.TimelineID(), Time: o.Manifest.Created, Identified: o.Manifest.Committed != nil},
 		To:   o.at, With: r.Identities, Trusted: r.Trusted, ScratchDir: r.ScratchDir,
 	}
 	if err := o.openOwnLog(); err != nil {
