@@ -56,7 +56,7 @@ func TestSimulation(t *testing.T) {
 		all = append(all, *firstSeed+i)
 	}
 	if *seedCount == 0 {
-		all = append(all, 700524, 700646, 935615, 935112, 948133, 934657, 936981, 949920, 941544, 949763) // each has found a bug
+		all = append(all, 700524, 700646, 935615, 935112, 948133, 934657, 936981, 949920, 941544, 949763, 938657, 948019) // each has found a bug
 	}
 	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {

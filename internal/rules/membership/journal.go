@@ -92,6 +92,8 @@ type Event struct {
 	Error   string    `json:"error,omitempty"`
 	// Voters is the number of voters before the step.
 	Voters int `json:"voters,omitempty"`
+	// Applied means that a change of role took effect, although it is not recorded as done.
+	Applied bool `json:"applied,omitempty"`
 	// Acknowledged means that an operator has resumed the autopilot since.
 	Acknowledged bool `json:"acknowledged,omitempty"`
 }
@@ -119,6 +121,7 @@ func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 	self, _ := v.Node(v.Self)
 	j.End(Interrupted, "", self.Name(), now)
 	n, _ := v.Node(s.NodeID)
+	j.noteApplied(n)
 	voters := len(v.Voters())
 	j.Events = last(append(j.Events, Event{Step: s, At: now, By: self.Name(), Outcome: Begun, Voters: voters}), maxEvents)
 	switch s.Kind {
@@ -144,6 +147,17 @@ func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 		j.setUnfinished(voters-1 != p.Managers, now)
 	case Evict, Separate:
 		j.beginEviction(s, v, now)
+	}
+}
+
+// noteApplied records what the label of a node shows about its last step, before the next step
+// overwrites that label.
+func (j *Journal) noteApplied(n Node) {
+	for i, e := range slices.Backward(j.Events) {
+		if e.NodeID == n.ID {
+			j.Events[i].Applied = e.Applied || e.Outcome != Done && e.changesRole() && n.lastStepIs(e.Kind)
+			return
+		}
 	}
 }
 

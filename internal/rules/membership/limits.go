@@ -109,7 +109,7 @@ const reversalRemedy = "If that was intended, change autopilot.managers or the l
 func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
-	return e.Outcome == Done || confirmed > 0 || n.lastStepIs(e.Kind)
+	return e.Outcome == Done || e.Applied || confirmed > 0 || n.lastStepIs(e.Kind)
 }
 
 func (e Event) changesRole() bool {
@@ -118,7 +118,10 @@ func (e Event) changesRole() bool {
 
 // wasDemoted reports whether somebody has undone the autopilot's promotion of n.
 func (d *decider) wasDemoted(n Node) bool {
-	_, e := d.Journal.count(func(e Event) bool { return e.NodeID == n.ID && e.changesRole() })
+	untouched := n.lastStepIs(Promote) || n.lastStepIs(Confirm) // so a later attempt to demote it had no effect
+	_, e := d.Journal.count(func(e Event) bool {
+		return e.NodeID == n.ID && e.changesRole() && (e.Kind == Promote || !untouched || d.tookEffect(e))
+	})
 	return e.Kind == Promote && !e.Acknowledged && !n.Manager && d.tookEffect(e)
 }
 
