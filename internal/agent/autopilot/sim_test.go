@@ -56,7 +56,8 @@ func TestSimulation(t *testing.T) {
 		all = append(all, *firstSeed+i)
 	}
 	if *seedCount == 0 {
-		all = append(all, 700524, 700646, 935615, 935112, 948133, 934657, 936981, 949920, 941544, 949763, 938657, 948019) // each has found a bug
+		// Each of these has found a bug in the autopilot, the model or the oracle.
+		all = append(all, 700524, 700646, 934657, 935112, 935615, 936981, 938657, 941544, 948019, 948133, 949763, 949920)
 	}
 	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -105,11 +105,12 @@ func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
 const reversalRemedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
 
 // tookEffect is also true for a change of role whose outcome was lost, because the same write has set
-// the label.
+// the label. After a retry, the label says nothing about the earlier attempt.
 func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
-	return e.Outcome == Done || e.Applied || confirmed > 0 || n.lastStepIs(e.Kind)
+	retried, _ := d.Journal.count(func(r Event) bool { return r.Kind == e.Kind && r.NodeID == e.NodeID && r.At.After(e.At) })
+	return e.Outcome == Done || e.Applied || confirmed > 0 || n.lastStepIs(e.Kind) && retried == 0
 }
 
 func (e Event) changesRole() bool {
