@@ -126,7 +126,8 @@ func TestAutopilotTwoLeaders(t *testing.T) {
 // is promoted. The first spare is ineligible until an operator clears it.
 func TestAutopilotSpareDies(t *testing.T) {
 	tier.Need(t, tier.Matrix)
-	p := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 2, Autolock: true}).WithAutopilot(e2e.BriskPilot)
+	// The next spare is in another zone, so the autopilot rests only after it has balanced the zones.
+	p := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 2, Autolock: true}).WithAutopilot(e2e.BriskPilot + ", cooldown: 20s")
 	loseHost(p, "m2")
 	awaitBegun(p, membership.Promote)
 	loseHost(p, "w2")
