@@ -15,6 +15,11 @@ import (
 // ErrTooLargeToPause means that a database has no safe method that needs no decision of the operator.
 var ErrTooLargeToPause = errors.New("its database cannot be copied within the limit of the pause")
 
+// enableRedisLog begins with the running server, because Redis ignores dump.rdb if it starts with an append-only file enabled.
+const enableRedisLog = "To change that, first run `redis-cli config set appendonly yes` in its container. " +
+	"Wait until `redis-cli info persistence` shows aof_rewrite_in_progress:0, and only then add `--appendonly yes` to the service's command. " +
+	"With that option alone, Redis starts empty."
+
 // checkSearch refuses a backup that could copy a database live, because the node could not recognize it.
 func (j *job) checkSearch() error {
 	if !j.service.Policy.Automatic && j.service.Policy.Method == workload.Pause {
@@ -45,7 +50,7 @@ func (r *backupRun) findDatabases(j *job) {
 			}
 		}
 		if f.SavedRedis && len(f.Databases) == 0 {
-			j.warnf("Redis keeps no append-only file in %s, so the backup has only what it had last saved. Start it with --appendonly yes.", f.Data)
+			j.warnf("Redis keeps no append-only file in %s, so the backup has only what it had last saved. %s", f.Data, enableRedisLog)
 		}
 	}
 }
