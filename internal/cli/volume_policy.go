@@ -25,7 +25,8 @@ The labels of a service override it. "swarmdr setup --volumes" turns it on or of
 
   --exclude service:NAME     the data of a service
   --exclude stack:NAME       the data of all services of a stack
-  --exclude mount:NAME       a volume, or a path and all mounts below it
+  --exclude mount:NAME       a volume, or a host path and all mounts below it, of all services
+  --exclude target:NAME:PATH only what the service NAME has mounted at PATH in its containers
   --exclude files:PATTERN    files and directories, such as *.log; /tmp is at the top of a mount
   --exclude image:NAME       an image, with any tag
   --exclude container:NAME   a container outside the swarm, which is then not reported

@@ -259,10 +259,12 @@ func (a *assessment) findAnonymous() {
 		for _, n := range a.nodes {
 			targets = append(targets, n.Anonymous[s.ID]...)
 		}
-		targets = slices.DeleteFunc(targets, func(target string) bool { return a.policy.Excludes("mount", target) })
+		targets = slices.DeleteFunc(targets, func(target string) bool {
+			return a.policy.Excludes("mount", target) || a.policy.ExcludesTarget(s.Name, target)
+		})
 		if len(targets) > 0 && a.inventory.Model.Exclusion(s) == "" {
 			a.addOnce(quorum.CodeAnonymous, s.Name, "service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. Mount a named volume there, or run `swarmdr volume policy --exclude %s`",
-				s.Name, targets[0], sanitize.ShellWord("mount:"+targets[0]))
+				s.Name, targets[0], sanitize.ShellWord(workload.TargetRule(s.Name, targets[0])))
 		}
 	}
 }

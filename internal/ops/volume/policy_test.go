@@ -23,6 +23,7 @@ func TestPolicy(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"states": testStates, "exclusions": testExclusions, "only databases pause": testOnlyDatabasesPause, "too large": testTooLarge,
 		"nested database": testNestedDatabase, "task binds": testTaskBinds, "images": testImages, "outside": testOutside, "lost policy": testLostPolicy,
+		"anonymous volume": testAnonymousVolume,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -123,6 +124,26 @@ func testExclusions(w *world) {
 		w.mustRestore("web", RestoreOptions{KeepOld: true})
 		w.want(dir, kept)
 	}
+}
+
+// testAnonymousVolume has a cache whose VOLUME has the path below which the host keeps the data of another service.
+func testAnonymousVolume(w *world) {
+	n, anonymous := w.nodes["n1"], strings.Repeat("a", 64)
+	w.setPolicy(workload.AllData, PolicyChange{})
+	w.write(n.Binds, files{"uploads/photo": "1"})
+	w.deploy("cache", nil)
+	w.deploy("shop", nil, bindAt(n.Binds+"/uploads", "/uploads"))
+	n.Run("cache.2", "cache", engine.ContainerMount{Volume: anonymous, Target: n.Binds})
+	w.write(n.VolumeDir(anonymous), files{"dump.rdb": "keys"})
+	w.backUp("")
+	w.wantStatus("cache=unprotected shop=protected anonymous-volume")
+
+	_, advice, _ := strings.Cut(w.report().Problems()[0].Text, "--exclude ")
+	w.setPolicy(workload.AllData, PolicyChange{Exclude: []string{strings.Trim(advice, "`'")}})
+	if len(w.backUp("")) != 1 {
+		w.Errorf("the advice --exclude %s has ended the backups of shop", advice)
+	}
+	w.wantStatus("cache=protected shop=protected")
 }
 
 // testOnlyDatabasesPause changes all files when the pause ends.

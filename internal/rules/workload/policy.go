@@ -102,14 +102,21 @@ func (p *Policy) AddExclusion(rule string) error {
 	kind, name, _ := strings.Cut(rule, ":")
 	kind, name = strings.ToLower(strings.TrimSpace(kind)), strings.TrimSpace(name)
 	switch {
-	case name == "" || !slices.Contains([]string{"service", "stack", "mount", "files", "image", "container"}, kind):
-		return fmt.Errorf("%q is not an exclusion: use service:NAME, stack:NAME, mount:VOLUME, mount:/PATH, files:PATTERN, image:NAME or container:NAME", rule)
+	case name == "" || !slices.Contains([]string{"service", "stack", "mount", "target", "files", "image", "container"}, kind):
+		return fmt.Errorf("%q is not an exclusion: use service:NAME, stack:NAME, mount:VOLUME, mount:/PATH, target:SERVICE:/PATH, files:PATTERN, image:NAME or container:NAME", rule)
 	case kind == "files":
 		if err := checkPattern(name); err != nil {
 			return err
 		}
 	case kind == "mount":
 		name = path.Clean(name)
+	case kind == "target":
+		service, target, _ := strings.Cut(name, ":")
+		service, target = strings.TrimSpace(service), strings.TrimSpace(target)
+		if service == "" || !path.IsAbs(target) {
+			return fmt.Errorf("%q is not an exclusion: name a service and a path in its containers, such as target:cache:/data", rule)
+		}
+		name = service + ":" + path.Clean(target)
 	}
 	p.Exclude = withRule(p.Exclude, kind+":"+name)
 	return nil
@@ -188,6 +195,15 @@ func (p Policy) ExcludesData(d Data) bool {
 	return d.Kind == Bind && IsHostPath(d.Source) || slices.ContainsFunc(p.excluded("mount"), func(name string) bool {
 		return strings.HasPrefix(path.Clean(d.Source)+"/", name+"/")
 	})
+}
+
+// TargetRule returns the exclusion of what one service has mounted at a path in its containers. Unlike a rule for a
+// mount, it affects no other service and no other path, so advice uses it.
+func TargetRule(service, target string) string { return "target:" + service + ":" + path.Clean(target) }
+
+// ExcludesTarget reports whether the policy has the TargetRule.
+func (p Policy) ExcludesTarget(service, target string) bool {
+	return slices.Contains(p.Exclude, TargetRule(service, target))
 }
 
 // ExcludesImage takes a reference. The rule may lack its tag and its digest.
