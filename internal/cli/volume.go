@@ -100,7 +100,7 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		if b == nil {
 			continue
 		}
-		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", volumes.DescribeService(o.Service), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
+		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", workload.ParseSubject(o.Service).Describe(), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
 		if len(b.Suspect) > 0 {
 			text = strings.Replace(text, "Backed up", "Stored a suspect backup of", 1)
 		}

@@ -56,7 +56,7 @@ func (p *Plan) planServices() {
 	}
 	p.Services.Model, p.Services.Homes = model, map[string][]workload.Home{}
 	for _, s := range model.DataServices() {
-		if workload.HasBackupLabel(s.Labels) {
+		if s.Requested() {
 			p.Services.Homes[s.Name] = s.Homes
 		}
 	}

@@ -97,8 +97,8 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		})
 	}
 	var newest []*volumes.Backup
-	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, func(s workload.DataService) bool { return s.Policy != nil || s.Err != nil })
-	if isLabelled || cluster != "" && len(h.StoreConfigs()) > 0 && slices.ContainsFunc(services, func(s workload.DataService) bool { return !s.OptsOut() }) {
+	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
+	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
 		if newest, err = newestDataBackups(ctx, h, cluster); err != nil {
 			d.Error = err.Error()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -201,10 +200,10 @@ func (a *assessment) addPending(service, backups string) {
 // findFailures leaves out a failure that a newer backup has made obsolete, as after a recovery.
 func (a *assessment) findFailures() {
 	for _, name := range slices.Sorted(maps.Keys(a.policy.Runs.Failures)) {
-		failure, service := a.policy.Runs.Failures[name], strings.TrimPrefix(name, volumes.ImagePrefix)
+		failure, service := a.policy.Runs.Failures[name], workload.ParseSubject(name).Owner()
 		isCurrent := slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == name && b.Requested && b.At.Before(failure.At) })
 		if isCurrent || slices.Contains(a.lackingImages(), service) && name != service {
-			a.addOnce(quorum.CodeDataFailed, service, "the last backup of %s has failed at %s: %s", volumes.DescribeService(name), units.Time(failure.At), failure.Error)
+			a.addOnce(quorum.CodeDataFailed, service, "the last backup of %s has failed at %s: %s", workload.ParseSubject(name).Describe(), units.Time(failure.At), failure.Error)
 		}
 	}
 }
@@ -244,7 +243,7 @@ func (a *assessment) findImages() {
 			a.Waiting = true
 			a.addOnce(quorum.CodeNoImageBackup, name, "the image %s of service %s may exist only on %s, which cannot back it up: %v%s", image, name, a.nodes[i].Name(), a.nodes[i].Err, a.nodes[i].remedy())
 		default:
-			a.addPending(name, volumes.ImagePrefix+name)
+			a.addPending(name, workload.ImageOf(name).String())
 			a.addOnce(quorum.CodeNoImageBackup, name, "the image %s of service %s has no backup, and no outside registry is known to have it. Run `swarmdr volume backup %[2]s`", image, name)
 		}
 	}
@@ -262,7 +261,7 @@ func (a *assessment) findAnonymous() {
 		targets = slices.DeleteFunc(targets, func(target string) bool {
 			return a.policy.Excludes("mount", target) || a.policy.ExcludesTarget(s.Name, target)
 		})
-		if len(targets) > 0 && a.inventory.Model.Exclusion(s) == "" {
+		if len(targets) > 0 && a.inventory.Model.Decide(s).Action != workload.Exclude {
 			a.addOnce(quorum.CodeAnonymous, s.Name, "service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. Mount a named volume there, or run `swarmdr volume policy --exclude %s`",
 				s.Name, targets[0], sanitize.ShellWord(workload.TargetRule(s.Name, targets[0])))
 		}

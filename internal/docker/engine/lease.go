@@ -32,7 +32,7 @@ func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, err
 	}
 	for _, o := range r.Items { // the filter matches prefixes
 		if o.Spec.Name == name {
-			return lease.Object{ID: o.ID, Name: name, Version: o.Version.Index, Labels: o.Spec.Labels}, nil
+			return lease.Object{ID: o.ID, Name: name, Version: o.Version.Index, Labels: o.Spec.Labels, Created: o.CreatedAt}, nil
 		}
 	}
 	return lease.Object{}, fmt.Errorf("read config %s: %w", name, lease.ErrNotExist)

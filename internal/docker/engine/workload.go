@@ -39,7 +39,7 @@ func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 		if err != nil {
 			return err
 		}
-		w.Policy = workload.ParsePolicy(policy.Labels)
+		w.Policy = workload.ParsePolicy(policy.Labels, policy.Created)
 		w.Tasks, err = c.workloadTasks(ctx, w.Services)
 		return err
 	})

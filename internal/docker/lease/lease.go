@@ -56,6 +56,7 @@ type Object struct {
 	// acknowledged before the change are at or below it.
 	Version uint64
 	Labels  map[string]string
+	Created time.Time
 }
 
 // Store holds the objects. Its calls end when ctx is done. After an error other

@@ -49,8 +49,8 @@ func (r *run) findData(ctx context.Context) error {
 		need = "the policy covers all data"
 	}
 	for _, s := range workload.New(swarm).DataServices() {
-		r.manager.HasVolumes = r.manager.HasVolumes || s.Policy != nil || s.Err != nil
-		r.result.Unprotected = r.result.Unprotected || s.Policy == nil && s.Exclusion == ""
+		r.manager.HasVolumes = r.manager.HasVolumes || s.Requested()
+		r.result.Unprotected = r.result.Unprotected || s.Action == workload.NotRequested || s.Action == workload.Invalid
 		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
 			need, isRequired = fmt.Sprintf("%s has data of the service %s", r.node.Hostname, s.Name), true
 		}

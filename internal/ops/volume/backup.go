@@ -128,7 +128,7 @@ func (j *job) failure() error {
 	if b := j.Backup; b != nil && len(b.Suspect) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
 	}
-	if err := j.service.Err; j.service.Policy != nil && !errors.Is(err, volumes.ErrLabelsDropped) {
+	if err := j.service.Err; j.service.Policy != nil && !errors.Is(err, workload.ErrSettingsGone) {
 		failed = errors.Join(failed, err)
 	}
 	return failed
@@ -136,9 +136,9 @@ func (j *job) failure() error {
 
 func describe(service, hostname string) string {
 	if hostname == "" {
-		return volumes.DescribeService(service)
+		return workload.ParseSubject(service).Describe()
 	}
-	return volumes.DescribeService(service) + " on " + hostname
+	return workload.ParseSubject(service).Describe() + " on " + hostname
 }
 
 func (r *backupRun) coversAll() bool { return r.inventory.Model.Policy().Volumes == workload.AllData }
@@ -151,7 +151,8 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 	if err := r.inventory.Model.Policy().Err; err != nil {
 		r.host.Noticef("warning: %v", err)
 	}
-	if r.coversAll() || slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool { return !s.OptsOut() }) {
+	// Only the records show the backups that must continue after their labels or their policy have disappeared.
+	if r.coversAll() || len(r.host.StoreConfigs()) > 0 || slices.ContainsFunc(r.inventory.Services, (*volumes.Service).Requested) {
 		if err := r.readBackups(ctx, time.Time{}); err != nil {
 			return nil, err
 		}

@@ -25,6 +25,7 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 		found[id] = v.Images
 	}
 	items := slices.DeleteFunc(r.inventory.Images(found), func(it volumes.ImageItem) bool { return !r.wantsImage(it.Service) || it.Found == nil })
+	saveImage := workload.Decision{Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
 	for _, it := range items {
 		image := &volumes.Image{Name: it.Service.Image, Fingerprint: it.Found.Fingerprint, Recipients: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.recipients)))}
 		copies := r.storedImage(ctx, image)
@@ -34,9 +35,9 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 		if other, ok := find(jobs, func(j *job) bool { return j.template.Image.Fingerprint == image.Fingerprint }); ok {
 			it.Node.ID, it.Node.Hostname, it.Found.ID = other.item.NodeID, other.Hostname, other.imageID
 		}
-		name := volumes.ImagePrefix + it.Service.Name
+		name := workload.ImageOf(it.Service.Name).String()
 		j := &job{Outcome: Outcome{Service: name, Hostname: it.Node.Name()}, imageID: it.Found.ID}
-		j.service = &volumes.Service{DataService: workload.DataService{Service: it.Service, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}}
+		j.service = &volumes.Service{DataService: workload.DataService{Service: it.Service, Decision: saveImage}}
 		j.item = &volumes.Item{Home: workload.Home{NodeID: it.Node.ID, Hostname: it.Node.Name()}}
 		j.template = volumes.Backup{Cluster: r.self.ClusterID, Service: name, NodeID: it.Node.ID, Hostname: it.Node.Name(), Method: workload.Save, Image: image, ByPolicy: true}
 		if len(copies) > 0 {
@@ -84,6 +85,6 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 // isImageNeeded reports whether a backup is of an image that has written the data in another backup.
 func isImageNeeded(image *volumes.Backup, kept []*volumes.Backup) bool {
 	return image.Method == workload.Save && image.Image != nil && slices.ContainsFunc(kept, func(b *volumes.Backup) bool {
-		return volumes.ImagePrefix+b.Service == image.Service && b.Image != nil && b.Image.Fingerprint == image.Image.Fingerprint
+		return workload.ImageOf(b.Service) == image.Subject() && b.Image != nil && b.Image.Fingerprint == image.Image.Fingerprint
 	})
 }

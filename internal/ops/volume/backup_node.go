@@ -167,7 +167,7 @@ func (r *backupRun) verify(ctx context.Context, n workload.Node, jobs []*job) (n
 	request := node.Request{Op: node.Verify, Cluster: r.self.ClusterID, Hostname: n.Name(), ReadData: r.ReadData, Commands: map[string]volumes.Commands{}}
 	for _, j := range jobs {
 		if s := j.service; s.Policy.Method == workload.Dump && !s.Remembered {
-			request.Commands[s.Name] = volumes.Commands{Dump: strings.TrimSpace(s.Labels[workload.DumpLabel]), Restore: strings.TrimSpace(s.Labels[workload.RestoreLabel])}
+			request.Commands[s.Name] = volumes.Commands{Dump: strings.TrimSpace(s.Settings[workload.DumpLabel]), Restore: strings.TrimSpace(s.Settings[workload.RestoreLabel])}
 		}
 	}
 	result, err := r.call(ctx, n, request, func(text string) { r.Progress(n.Name() + ": " + text) })

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // The swarm keeps a failure in an object of its raft log, so the notes are limited.
@@ -36,7 +35,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 	}
 	isCovered := func(name string) bool {
-		return len(r.Services) == 0 || slices.Contains(r.Services, strings.TrimPrefix(name, volumes.ImagePrefix))
+		return len(r.Services) == 0 || slices.Contains(r.Services, workload.ParseSubject(name).Owner())
 	}
 	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
 		all := maps.Collect(maps.All(p.Runs.Failures))

@@ -104,7 +104,8 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	}
 	j.template = volumes.Backup{
 		Cluster: r.self.ClusterID, Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname,
-		Method: s.Policy.Method, Labels: r.inventory.RecordedLabels(s), ByPolicy: s.ByPolicy, ExcludedFiles: s.Policy.ExcludeFiles,
+		Method: s.Policy.Method, Labels: s.RecordedLabels(), ExcludedFiles: s.Policy.ExcludeFiles,
+		ByPolicy: s.ByPolicy, PolicyLost: s.IsPolicyLost(),
 	}
 	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
@@ -117,7 +118,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 		case s.ByPolicy && r.isSharedWithOther(it.NodeID, f, surveys):
 			j.template.Excluded, isShared = append(j.template.Excluded, d), true
 		case f.Err() != nil:
-			j.omit(d, explainRefusal(f, it.Hostname))
+			j.omit(d, j.explainRefusal(f))
 		default:
 			j.found = append(j.found, f)
 		}
@@ -144,7 +145,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	default:
 		j.planDump()
 	}
-	if errors.Is(s.Err, volumes.ErrLabelsDropped) && !s.ByPolicy {
+	if errors.Is(s.Err, workload.ErrSettingsGone) && !s.ByPolicy {
 		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
 	}
 	j.noteUnseen(v)
@@ -167,12 +168,12 @@ func (j *job) noteManual() {
 // ErrNothingLeft means that a node has none of the data that a service requests a backup of.
 var ErrNothingLeft = errors.New("nothing is left to back up")
 
-func explainRefusal(f node.Found, hostname string) error {
+func (j *job) explainRefusal(f node.Found) error {
 	if !errors.Is(f.Err(), node.ErrNotAllowed) || f.Kind != workload.Bind {
 		return f.Err()
 	}
-	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or `swarmdr volume policy --exclude %s`",
-		f.Err(), sanitize.ShellWord(f.Source), hostname, sanitize.ShellWord("mount:"+f.Source))
+	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or %s",
+		f.Err(), sanitize.ShellWord(f.Source), j.Hostname, volumes.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
 }
 
 func (j *job) writableMounts(f node.Found) []workload.Mount {

@@ -219,14 +219,14 @@ func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, 
 	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
 		return s.Policy.Restore, nil
 	}
-	if s.Err != nil && !errors.Is(s.Err, volumes.ErrLabelsDropped) {
+	if s.Action == workload.Invalid {
 		return nil, s.Err
 	}
 	commands, err := volumes.DecryptCommands(step.Backup.Commands, password)
 	if err != nil {
 		return nil, fmt.Errorf("backup %s is a dump, but %w", step.Backup.Name(), err)
 	}
-	if s.Remembered && step.names == nil { // a new host could not decrypt the commands for its own backups
+	if s.Remembered && errors.Is(s.Err, workload.ErrSettingsGone) && step.names == nil { // a new host could not decrypt the commands for its own backups
 		step.labels = maps.Collect(maps.All(step.Backup.Labels))
 		step.labels[workload.DumpLabel], step.labels[workload.RestoreLabel] = commands.Dump, commands.Restore
 	}

@@ -57,8 +57,10 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	identities, err := r.Host.Identities(r.Identities)
 	services := model.DataServices()
 	coversAll := model.Policy().Volumes == workload.AllData
-	mayHaveBackups := e.Snapshot != nil || coversAll || slices.ContainsFunc(services, func(s workload.DataService) bool { return workload.HasBackupLabel(s.Labels) })
-	if err != nil || len(services) == 0 && !coversAll || identities == nil && !(r.Describe && mayHaveBackups) {
+	mayHaveBackups := e.Snapshot != nil || coversAll || slices.ContainsFunc(services, workload.DataService.Requested)
+	mayHaveData := len(services) > 0 || coversAll || e.Snapshot != nil // a removed policy may have left images and included data
+	readsStores := identities != nil || (r.Describe && mayHaveBackups)
+	if err != nil || !mayHaveData || !readsStores {
 		return nil, err
 	}
 	inventory, index, _, err := readInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))

@@ -43,7 +43,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	if r.index, err = ReadIndex(ctx, r.host, cluster); err != nil {
 		return "", err
 	}
-	if r.foreignImages, err = r.index.Newest(ctx, volumes.ImagePrefix+r.origin, r.At); err != nil {
+	if r.foreignImages, err = r.index.Newest(ctx, workload.ImageOf(r.origin).String(), r.At); err != nil {
 		return "", err
 	}
 	if r.foreign, err = r.index.Newest(ctx, r.origin, r.At); err != nil {

@@ -171,7 +171,7 @@ func (t *Trial) Restore(ctx context.Context, samples []*Sample, dir string) erro
 		if err != nil {
 			return err
 		}
-		s.Policy, s.Err, s.Remembered = m.service.Policy, m.service.Err, m.service.Remembered
+		s.Decision = m.service.Decision
 		names := map[workload.Data]workload.Data{}
 		for _, mount := range m.service.Mounts {
 			if d, _ := m.dataOf(mount); m.Covers(mount) {

@@ -7,45 +7,57 @@ import (
 	"time"
 )
 
-// DataService is a service that has local data or requests a backup. Its labels include those that the swarm's
-// policy stands for. It contains secrets.
+// DataService is a service that has local data or requests a backup. It contains secrets.
 type DataService struct {
 	Service
+	Decision
 	// Homes are the nodes to which its tasks belong.
 	Homes []Home
-	// Policy is nil if the service requests no backup, or if its labels are invalid. Err describes a
-	// label that is invalid or has no effect, so there may be both.
-	Policy *BackupPolicy
-	Err    error
-	// ByPolicy means that the service has no labels of its own for backups.
-	ByPolicy bool
-	// Exclusion explains why the operator wants no backup of it, if that is so.
-	Exclusion string
 }
 
 // DataServices returns the services that have local data or request a backup, ordered by name, and then those
 // that stand for included data.
 func (m *Model) DataServices() (all []DataService) {
-	for _, s := range m.services {
-		d := m.policy.apply(s.Service)
-		if len(s.data) > 0 || d.Err != nil {
-			d.Homes = m.homes(s)
-			all = append(all, d)
+	for _, s := range slices.Concat(m.services, m.included) {
+		if d := m.Decide(s.Service); len(s.data) > 0 || d.Err != nil {
+			all = append(all, DataService{s.Service, d, m.homes(s)})
 		}
-	}
-	always := m.policy
-	always.Volumes = AllData
-	for _, s := range m.included {
-		all = append(all, always.apply(s.Service))
 	}
 	return all
 }
 
+// Decide resolves the settings of any service.
+func (m *Model) Decide(s Service) Decision {
+	if len(s.LocalData()) == 0 { // there is nothing to continue
+		return Resolve(s, m.policy, nil)
+	}
+	return Resolve(s, m.policy, m.recorded[s.Name])
+}
+
+// WithRecorded returns a model whose decisions can fall back to the newest backups, which it takes by
+// Subject.String. It also has the included data of a policy that was removed.
+func (m *Model) WithRecorded(newest map[string]*Recorded) *Model {
+	sources := slices.Clone(m.policy.Include)
+	for name, last := range newest {
+		if ParseSubject(name).Kind == IncludedSubject && m.policy.hasReplacedPolicyOf(last) {
+			sources = append(sources, last.Sources...)
+		}
+	}
+	with := *m
+	with.recorded = newest
+	with.included = includedServices(slices.Compact(slices.Sorted(slices.Values(sources))))
+	return &with
+}
+
+// WithPolicy returns the model that the swarm would have with another policy. It knows no backups.
+func (m *Model) WithPolicy(p Policy) *Model {
+	with := *m
+	with.policy = p
+	return with.WithRecorded(nil)
+}
+
 // Policy returns the swarm's policy for backups.
 func (m *Model) Policy() Policy { return m.policy }
-
-// Exclusion returns DataService.Exclusion for any service.
-func (m *Model) Exclusion(s Service) string { return m.policy.apply(s).Exclusion }
 
 // NodesOf returns the IDs of the nodes to which the tasks of a service are assigned.
 func (m *Model) NodesOf(name string) (ids []string) {

@@ -35,7 +35,7 @@ func TestDrillPolicy(t *testing.T) {
 	if got, err := p.DrillPolicy(db); err != nil || got.Skip || len(got.Check) != 1 {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if d := p.apply(db); d.Policy != nil || d.Err != nil {
+	if d := Resolve(db, p, nil); d.Policy != nil || d.Err != nil {
 		t.Errorf("the labels of a drill request a backup: %v", d.Err)
 	}
 	db.Labels[DrillLabel+".chek"] = "SECRET"

@@ -284,7 +284,7 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 		missing = append(missing[:maxHomes-1], fmt.Sprintf("and on %d more nodes", len(missing)-maxHomes+1))
 	}
 	remedy = fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
-	if HasBackupLabel(m.policy.apply(s.Service).Labels) {
+	if m.Decide(s.Service).Requested() {
 		remedy += fmt.Sprintf(" To restore it from a backup instead, run `swarmdr volume restore %s%s --kit FILE`.", s.Name, on)
 	}
 	return "It waits for its data: " + strings.Join(missing, "; ") + ".", remedy

@@ -19,6 +19,8 @@ type Model struct {
 	services []*service     // by name
 	included []*service     // see Service.IsIncluded
 	policy   Policy
+	// recorded has the settings of the newest backups, by Subject.String. See WithRecorded.
+	recorded map[string]*Recorded
 	// replacedBy has the ID of the node with each ReplacesLabel.
 	replacedBy map[string]string
 }
@@ -88,9 +90,7 @@ func New(s Swarm) *Model {
 	for _, spec := range s.Services {
 		m.services = append(m.services, newService(spec, tasks[spec.ID]))
 	}
-	for _, spec := range s.Policy.included() {
-		m.included = append(m.included, newService(spec, nil))
-	}
+	m.included = includedServices(s.Policy.Include)
 	slices.SortFunc(m.services, func(a, b *service) int { return cmp.Compare(a.Name, b.Name) })
 	return m
 }

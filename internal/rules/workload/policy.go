@@ -40,6 +40,8 @@ type Policy struct {
 	Set []string `json:"set,omitempty"`
 
 	Runs Runs `json:"-"`
+	// Created is when PolicyConfig was created. It is zero if the swarm has none.
+	Created time.Time `json:"-"`
 	// Err means that the stored policy cannot be read. The other fields are then empty.
 	Err error `json:"-"`
 }
@@ -67,12 +69,13 @@ const (
 	runsLabel   = "runs"
 )
 
-// ParsePolicy takes the labels of PolicyConfig, or nil.
-func ParsePolicy(labels map[string]string) (p Policy) {
+// ParsePolicy takes the labels of PolicyConfig and the time of its creation, or their zero values.
+func ParsePolicy(labels map[string]string, created time.Time) (p Policy) {
 	if json.Unmarshal([]byte(cmp.Or(labels[policyLabel], "{}")), &p) != nil {
 		p = Policy{Err: fmt.Errorf("the policy in the config %s is damaged. Run `docker config rm %[1]s`, and set it again", PolicyConfig)}
 	}
 	_ = json.Unmarshal([]byte(labels[runsLabel]), &p.Runs) // the next run replaces it
+	p.Created = created
 	return p
 }
 
@@ -84,7 +87,7 @@ func EditPolicy(labels map[string]string, edit func(*Policy) error) (map[string]
 		runs, _ := json.Marshal(p.Runs)
 		return map[string]string{policyLabel: string(policy), runsLabel: string(runs)}
 	}
-	p := ParsePolicy(labels)
+	p := ParsePolicy(labels, time.Time{})
 	before, edited := encode(p), maps.Collect(maps.All(labels))
 	if err := cmp.Or(p.Err, edit(&p)); err != nil {
 		return nil, err
@@ -225,81 +228,11 @@ func (p Policy) settings(service string) map[string]string {
 	return labels
 }
 
-// apply gives a service the labels that the policy stands for, and evaluates them.
-func (p Policy) apply(s Service) DataService {
-	own, labels := s.BackupLabels(), p.settings(s.Name)
-	d := DataService{ByPolicy: len(own) == 0}
-	isExcluded := func(m Mount) bool { return p.ExcludesData(Data{m.Type, m.Source}) }
-	switch stack := s.Labels[StackLabel]; {
-	case s.OptsOut():
-		d.Exclusion = "it has the label " + BackupLabel + "=false"
-	case !d.ByPolicy:
-	case p.Excludes("service", s.Name):
-		d.Exclusion = "the policy excludes the service"
-	case p.Excludes("stack", stack):
-		d.Exclusion = "the policy excludes the stack " + stack
-	case len(s.LocalData()) == 0:
-	case !slices.ContainsFunc(s.Mounts, func(m Mount) bool { return m.isLocalData() && !isExcluded(m) }):
-		d.Exclusion = "its mounts are excluded by the policy, or belong to the host"
-	case p.Volumes == AllData && !s.Job:
-		labels[BackupLabel] = "true"
-	}
-	if d.Exclusion != "" {
-		labels[BackupLabel] = "false"
-	} else if len(s.LocalData()) == 0 { // a setting that was made in advance
-		clear(labels)
-	}
-	maps.Copy(labels, own)
-	d.Service = s.WithBackupLabels(labels)
-	d.Policy, d.Err = d.BackupPolicy()
-	d.Err = cmp.Or(d.Err, d.ignoredLabels())
-	if d.Policy == nil {
-		if p.Volumes == ExternalData {
-			d.Exclusion = cmp.Or(d.Exclusion, "its data is backed up in another way")
-		}
-		return d
-	}
-	if d.ByPolicy {
-		d.Policy.mounts = slices.DeleteFunc(d.Policy.mounts, isExcluded)
-	}
-	if _, isSet := labels[ExcludeLabel]; !isSet {
-		d.Policy.ExcludeFiles = p.excluded("files")
-	}
-	if _, isSet := labels[MaxPauseLabel]; !isSet {
-		d.Policy.ShortPause = p.ShortPause()
-	}
-	return d
-}
-
 // ShortPause returns the limit of a pause for the services that have none of their own.
 func (p Policy) ShortPause() time.Duration {
 	var all BackupPolicy
 	_ = all.set(MaxPauseLabel, strings.TrimSpace(p.settings(AnyService)[MaxPauseLabel])) // it stays 0 without a setting
 	return cmp.Or(all.ShortPause, DefaultShortPause)
-}
-
-// ReservedPrefix begins the names under which the backups have included data and images. Docker allows no such name
-// for a service.
-const ReservedPrefix = "_"
-
-// IsIncluded reports whether the service stands for data in Policy.Include. It has no tasks, and is not in the swarm.
-func (s Service) IsIncluded() bool { return strings.HasPrefix(s.Name, ReservedPrefix) }
-
-// included returns a service for each entry of Include.
-func (p Policy) included() (all []Service) {
-	for _, source := range p.Include {
-		name := ReservedPrefix + regexp.MustCompile(`[^A-Za-z0-9_-]+`).ReplaceAllString(strings.TrimPrefix(source, "/"), "-")
-		m := Mount{Type: Volume, Source: source, Target: path.Join("/", source)}
-		if path.IsAbs(source) {
-			m.Type = Bind
-		}
-		if i := slices.IndexFunc(all, func(s Service) bool { return s.Name == name }); i >= 0 {
-			all[i].Mounts = append(all[i].Mounts, m)
-			continue
-		}
-		all = append(all, Service{ID: name, Name: name, Global: true, Mounts: []Mount{m}})
-	}
-	return all
 }
 
 func checkPattern(pattern string) error {

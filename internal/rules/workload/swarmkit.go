@@ -29,7 +29,8 @@ func Decode[O interface {
 			case *api.Task:
 				w.Tasks = append(w.Tasks, decodeTask(v))
 			case *api.Config:
-				w.Policy = ParsePolicy(v.Spec.Annotations.Labels)
+				created, _ := gogotypes.TimestampFromProto(v.Meta.CreatedAt) // a config without a time counts as old
+				w.Policy = ParsePolicy(v.Spec.Annotations.Labels, created)
 			}
 		}
 	}

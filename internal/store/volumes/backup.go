@@ -58,8 +58,10 @@ type Backup struct {
 	ExcludedFiles []string `json:"excluded_files,omitempty"`
 	// Image has written the data. With the method workload.Save, the dump is that image.
 	Image *Image `json:"image,omitempty"`
-	// ByPolicy means that the swarm's policy has requested the backup, and no label.
-	ByPolicy bool `json:"by_policy,omitempty"`
+	// ByPolicy means that the swarm's policy has requested the backup, and no label. PolicyLost means that this policy had
+	// been removed, and that the backup only continued the earlier ones.
+	ByPolicy   bool `json:"by_policy,omitempty"`
+	PolicyLost bool `json:"policy_lost,omitempty"`
 	// ShortPause is the limit of the pause if the files have decided the method. Online names the database if its
 	// built-in dump was used.
 	ShortPause time.Duration `json:"short_pause_ns,omitempty"`
@@ -247,6 +249,9 @@ func (b *Backup) PathOf(p Part) string {
 func (c *Contents) Covers(d workload.Data) bool {
 	return slices.ContainsFunc(c.Parts, func(p Part) bool { return p.Data == d })
 }
+
+// Subject returns what the backup protects.
+func (b *Backup) Subject() workload.Subject { return workload.ParseSubject(b.Service) }
 
 // Name returns SERVICE/NODE/TIME.
 func (b *Backup) Name() string {

@@ -78,7 +78,7 @@ func (x *Inventory) Assess() (all []Coverage) {
 func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested(), Exclusion: s.Exclusion, Job: s.Job}
 	c.ByPolicy = c.Requested && s.ByPolicy
-	if c.Dropped = errors.Is(s.Err, ErrLabelsDropped); !c.Dropped {
+	if c.Dropped = errors.Is(s.Err, workload.ErrSettingsGone); !c.Dropped {
 		c.Problem = errlist.Text(s.Err)
 	}
 	if it.Left != nil {

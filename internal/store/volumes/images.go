@@ -12,9 +12,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// ImagePrefix begins the Backup.Service of an image's backup. The name of the service that runs it follows.
-const ImagePrefix = workload.ReservedPrefix + "image."
-
 // Image is the image of a service.
 type Image struct {
 	// Name is the reference in the service's spec. Fingerprint is as in engine.Image, and may be empty if Name has a digest.
@@ -101,7 +98,7 @@ func (x *Inventory) ImagesToFind(nodeID string) map[string]string {
 
 // ImageBackup returns the newest backup of the image in a service's spec, or nil.
 func (x *Inventory) ImageBackup(s workload.Service) *Backup {
-	for _, b := range x.newest[ImagePrefix+s.Name] {
+	for _, b := range x.newest[workload.ImageOf(s.Name).String()] {
 		if b.Image != nil && b.Image.Name == s.Image {
 			return b
 		}
@@ -146,15 +143,4 @@ func (it ImageItem) rank(f FoundImage, n workload.Node) (rank int) {
 		}
 	}
 	return rank
-}
-
-// DescribeService takes a Backup.Service, and returns words such as "service db".
-func DescribeService(name string) string {
-	if service, isImage := strings.CutPrefix(name, ImagePrefix); isImage {
-		return "the image of service " + service
-	}
-	if strings.HasPrefix(name, workload.ReservedPrefix) {
-		return "the included data " + name
-	}
-	return "service " + name
 }

@@ -2,10 +2,8 @@ package volumes
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -23,12 +21,9 @@ type Inventory struct {
 	nodes  []workload.Node
 }
 
-// Service is a service with local data. If its labels are gone or invalid, Policy comes from its newest
-// backup, without the commands.
+// Service is a service with local data.
 type Service struct {
 	workload.DataService
-	// Remembered means that Policy comes from a backup.
-	Remembered bool
 	// Items are its Homes, followed by the other nodes that have its data.
 	Items []*Item
 }
@@ -47,24 +42,22 @@ type Item struct {
 	superseded []workload.Data
 }
 
-// ErrLabelsDropped means that a service has backups, but no labels for them.
-var ErrLabelsDropped = errors.New("it has backups, but no longer has their labels")
-
 // NewInventory takes the result of Index.Newest, or of several indexes.
 func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
-	x := &Inventory{Model: model, newest: map[string][]*Backup{}, nodes: model.Nodes()}
+	x := &Inventory{newest: map[string][]*Backup{}, nodes: model.Nodes()}
+	recorded := map[string]*workload.Recorded{}
 	for _, b := range NewestFirst(newest) {
 		x.newest[b.Service] = append(x.newest[b.Service], b)
+		if recorded[b.Service] == nil {
+			recorded[b.Service] = b.recorded()
+		}
 	}
-	for _, d := range model.DataServices() {
+	x.Model = model.WithRecorded(recorded)
+	for _, d := range x.Model.DataServices() {
 		s := &Service{DataService: d}
 		x.Services = append(x.Services, s)
 		for _, home := range s.Homes {
 			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: x.forHome(s, home)})
-		}
-		// The backups of a policy end with another policy, but not with the loss of its config.
-		if earlier := x.newest[s.Name]; len(earlier) > 0 && s.Policy == nil && !s.OptsOut() && (!earlier[0].ByPolicy || model.Policy().Volumes == "") {
-			s.remember(earlier[0])
 		}
 		x.addRecorded(s)
 	}
@@ -73,38 +66,54 @@ func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 
 // NewestFirst returns the backups in that order, and the undamaged copy of each before the others.
 func NewestFirst(all []*Backup) []*Backup {
-	isDamaged := map[bool]int{true: 1}
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *Backup) int {
-		return cmp.Or(b.Started.Compare(a.Started), isDamaged[a.Damaged]-isDamaged[b.Damaged])
+		return cmp.Or(b.Started.Compare(a.Started), undamagedFirst(a, b))
 	})
 }
 
-// Requested reports whether the labels or earlier backups ask for backups of the service.
-func (s *Service) Requested() bool { return s.Policy != nil || s.Err != nil }
+func undamagedFirst(a, b *Backup) int {
+	switch {
+	case a.Damaged == b.Damaged:
+		return 0
+	case a.Damaged:
+		return 1
+	}
+	return -1
+}
 
 // Wanted returns the data of an item that its backup must contain.
 func (s *Service) Wanted(it *Item) []workload.Data {
-	if s.Policy != nil {
+	switch s.Action {
+	case workload.BackUp:
 		return s.Policy.Choose(it.Data)
-	} else if s.Err != nil {
+	case workload.Invalid:
 		return it.Data
+	default:
+		return nil
 	}
-	return nil
 }
 
 // encrypted stands for a command in Backup.Labels.
 const encrypted = "(encrypted)"
 
 // RecordedLabels returns the value of Backup.Labels.
-func (x *Inventory) RecordedLabels(s *Service) map[string]string {
-	if s.Remembered {
-		return x.newest[s.Name][0].labels()
-	}
-	labels := s.BackupLabels()
+func (s *Service) RecordedLabels() map[string]string {
+	labels := maps.Clone(s.Settings)
 	if s.Policy.Method == workload.Dump {
 		labels[workload.DumpLabel], labels[workload.RestoreLabel] = encrypted, encrypted
 	}
 	return labels
+}
+
+func (b *Backup) recorded() *workload.Recorded {
+	r := &workload.Recorded{Started: b.Started, Settings: b.labels(), ByPolicy: b.ByPolicy, PolicyLost: b.PolicyLost, ExcludeFiles: b.ExcludedFiles}
+	for _, p := range b.Parts {
+		r.Sources = append(r.Sources, p.Source)
+	}
+	for _, o := range b.Omitted {
+		r.Sources = append(r.Sources, o.Source)
+	}
+	return r
 }
 
 // labels infers them from the method if an earlier version has written the record.
@@ -118,19 +127,6 @@ func (b *Backup) labels() map[string]string {
 		return map[string]string{workload.PauseLabel: "true"}
 	}
 	return map[string]string{workload.BackupLabel: "true"}
-}
-
-func (s *Service) remember(b *Backup) {
-	labels := maps.Clone(b.labels())
-	policy, err := s.WithBackupLabels(labels).BackupPolicy()
-	if err != nil { // the mounts have changed too
-		delete(labels, workload.MountsLabel)
-		delete(labels, workload.DumpMountsLabel)
-		labels[workload.BackupLabel] = "true"
-		policy, _ = s.WithBackupLabels(labels).BackupPolicy() // Err is set below
-	}
-	s.Policy, s.Remembered, s.Err = policy, policy != nil, cmp.Or(s.Err, ErrLabelsDropped)
-	s.ByPolicy, s.Exclusion = b.ByPolicy, ""
 }
 
 // forHome chooses the newest backup of a home, or returns nil. A host with a new node ID gets the backups of
@@ -307,8 +303,8 @@ func (x *Inventory) Service(name string) *Service {
 
 // Needs reports whether the backups of b's service on b's node protect data of the inventory.
 func (x *Inventory) Needs(b *Backup) bool {
-	if name, isImage := strings.CutPrefix(b.Service, ImagePrefix); isImage {
-		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == name && x.ImageBackup(s) != nil })
+	if subject := b.Subject(); subject.Kind == workload.ImageSubject {
+		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == subject.Name && x.ImageBackup(s) != nil })
 	}
 	s := x.Service(b.Service)
 	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
