@@ -29,6 +29,7 @@ The labels of a service override it. "swarmdr setup --volumes" turns it on or of
   --exclude target:NAME:PATH only what the service NAME has mounted at PATH in its containers
   --exclude files:PATTERN    files and directories, such as *.log; /tmp is at the top of a mount
   --exclude image:NAME       an image, with any tag
+  --exclude registry:HOST    the images that came from a registry outside the swarm
   --exclude container:NAME   a container outside the swarm, which is then not reported
 
 --set stands for a label that you cannot keep on the service: db:pause.max=30s is the label

@@ -105,11 +105,16 @@ func (p *Policy) AddExclusion(rule string) error {
 	kind, name, _ := strings.Cut(rule, ":")
 	kind, name = strings.ToLower(strings.TrimSpace(kind)), strings.TrimSpace(name)
 	switch {
-	case name == "" || !slices.Contains([]string{"service", "stack", "mount", "target", "files", "image", "container"}, kind):
-		return fmt.Errorf("%q is not an exclusion: use service:NAME, stack:NAME, mount:VOLUME, mount:/PATH, target:SERVICE:/PATH, files:PATTERN, image:NAME or container:NAME", rule)
+	case name == "" || !slices.Contains([]string{"service", "stack", "mount", "target", "files", "image", "registry", "container"}, kind):
+		return fmt.Errorf("%q is not an exclusion: use service:NAME, stack:NAME, mount:VOLUME, mount:/PATH, target:SERVICE:/PATH, files:PATTERN, image:NAME, registry:HOST or container:NAME", rule)
 	case kind == "files":
 		if err := checkPattern(name); err != nil {
 			return err
+		}
+	case kind == "registry":
+		name = strings.ToLower(name)
+		if RegistryOf(name+"/image") != name {
+			return fmt.Errorf("%q is not an exclusion: name a registry as the names of its images begin, such as registry:registry.example.com:5000", rule)
 		}
 	case kind == "mount":
 		name = path.Clean(name)
