@@ -74,13 +74,7 @@ func (b DataBackup) Describe(now time.Time) string {
 }
 
 // ListData names volumes and bind mounts.
-func ListData(data []workload.Data) string {
-	var names []string
-	for _, d := range data {
-		names = append(names, d.String())
-	}
-	return strings.Join(names, ", ")
-}
+func ListData(data []workload.Data) string { return volumes.ListData(data) }
 
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
@@ -190,7 +184,8 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
-		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, Missing: ListData(b.Missing),
+		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
+		Missing: ListData(b.Missing),
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 	}
 	if len(b.Omitted) > 0 {

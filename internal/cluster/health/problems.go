@@ -2,10 +2,14 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -104,33 +108,49 @@ func (d *Drill) OnHost() string {
 	return " on " + d.Host
 }
 
-// Protection returns the state of each service, or nil if the services are not known.
+// Protection returns the verdict for each service, or nil if the services are not known. It adds the needs that depend
+// on the snapshots, the schedules and the drills to those of Data.
 func (r *Report) Protection() []Protection {
 	if r.Data == nil {
 		return nil
 	}
-	all := slices.Clone(r.Data.Protection)
-	for _, f := range r.Problems() {
-		i := slices.IndexFunc(all, func(p Protection) bool { return p.Service == f.Subject && p.State != Unprotected })
-		if i >= 0 && slices.Contains(lossCodes, f.Code) {
-			all[i].State, all[i].Reason = Unprotected, f.Problem()
+	all, drills := slices.Clone(r.Data.Protection), r.ServiceDrills()
+	for i, v := range all {
+		all[i].Add(r.Data.recencyNeed(v, r.Schedules))
+		if slices.ContainsFunc(drills, func(s ServiceDrill) bool { return s.Service == v.Service && s.Result == Failed }) {
+			all[i].Add(volumes.Need{State: Unprotected, Reason: "it has failed its last drill"})
 		}
-	}
-	backup, _ := r.Ages()
-	shipping := r.WorstShipping()
-	isKnown := !r.SnapshotsAt.IsZero() && r.SnapshotsError == "" && (shipping == nil || shipping.Status() != quorum.StatusOK)
-	for i, p := range all {
-		if isKnown && p.State == Protected && p.Created.After(backup.At) {
-			all[i].State, all[i].Reason = Unprotected, "no snapshot of the swarm has it yet"
+		if all[i].State != Excluded {
+			all[i].Add(r.snapshotNeed(v.Created))
 		}
 	}
 	return all
 }
 
-// lossCodes are the findings about a service that would lose more than the time between two backups.
-var lossCodes = []string{
-	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeNoImageBackup, quorum.CodeAnonymous,
-	quorum.CodeDrillFailed,
+// recencyNeed requires that a service loses no more than its schedule allows.
+func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) volumes.Need {
+	age, every := d.At.Sub(v.InUseAt), cmp.Or(d.interval(v.Service, schedules), defaultBackupInterval)
+	switch {
+	case v.InUseAt.IsZero(), !quorum.IsOverdue(age, every):
+		return volumes.Need{State: Protected}
+	case d.Error != "":
+		return volumes.Need{State: NotKnown, Reason: "a store cannot be read"}
+	}
+	return volumes.Need{State: Unprotected, Reason: fmt.Sprintf("its newest backup is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(every))}
+}
+
+// snapshotNeed requires that a good snapshot, or the log that is shipped after it, has a service.
+func (r *Report) snapshotNeed(created time.Time) volumes.Need {
+	backup, _ := r.Ages()
+	shipping := r.WorstShipping()
+	isShipped := shipping != nil && shipping.Status() == quorum.StatusOK
+	switch {
+	case !backup.At.IsZero() && (isShipped || !created.After(backup.At)):
+		return volumes.Need{State: Protected}
+	case r.SnapshotsAt.IsZero() || r.SnapshotsError != "":
+		return volumes.Need{State: NotKnown, Reason: "the snapshots of the swarm could not be listed"}
+	}
+	return volumes.Need{State: Unprotected, Reason: "no snapshot of the swarm has it yet"}
 }
 
 // ServicesIn returns the names of the services that have a state.

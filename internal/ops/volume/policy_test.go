@@ -48,7 +48,8 @@ func (w *world) report() *health.Report {
 		s.inventory, s.self.NodeID = x, "n1"
 		return s.checkNodes(ctx), nil
 	}
-	return &health.Report{Data: health.ReadDataBackups(w.Context(), w.host, w.cluster, w.inventory().Model, check)}
+	data := health.ReadDataBackups(w.Context(), w.host, w.cluster, w.inventory().Model, check)
+	return &health.Report{Data: data, Snapshots: []health.Snapshot{{At: data.At}}, SnapshotsAt: data.At}
 }
 
 // wantStatus takes SERVICE=STATE for each service, and then the codes of all warnings.

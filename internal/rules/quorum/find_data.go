@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -16,6 +17,8 @@ type DataBackup struct {
 	Dropped bool
 	// ByPolicy means that the swarm's policy requests the backup, or did until it was lost.
 	ByPolicy bool
+	// PolicyRemedy has the commands that replace a lost policy.
+	PolicyRemedy string
 	// Missing names the mounts that are in no backup, and Omitted explains what the newest one lacks.
 	Missing, Omitted string
 	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
@@ -29,18 +32,21 @@ type DataBackup struct {
 	Unscheduled bool
 }
 
+// IsOverdue reports whether a backup is too old for the interval of its schedule.
+func IsOverdue(age, every time.Duration) bool { return age > staleWarn*every }
+
 type dataFinding struct{ code, text string }
 
 func (b DataBackup) findings() (all []dataFinding) {
 	add := func(code, format string, args ...any) {
 		all = append(all, dataFinding{code, fmt.Sprintf(format, args...)})
 	}
-	restore := "`swarmdr volume restore " + b.Service + " --keep-old --kit FILE`"
+	restore := "`swarmdr volume restore " + b.Service + " --keep-old --kit FILE`, and then `swarmdr volume backup " + b.Service + "`"
 	switch {
 	case b.Problem != "":
 		add(CodeDataLabels, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
 	case b.Dropped && b.ByPolicy:
-		add(CodeDataLabels, "the policy that requested the backups of service %s is gone. Its backups continue, but new services get none. Run `swarmdr setup --volumes all`", b.Service)
+		add(CodeDataLabels, "the policy that requested the backups of service %s is gone. Its backups continue as before. %s", b.Service, cmp.Or(b.PolicyRemedy, "Run `swarmdr setup --volumes all`"))
 	case b.Dropped:
 		add(CodeDataLabels, "service %s has lost its backup labels, for example in a deployment. Its backups continue as before. Put the labels into its stack file, or set swarmdr.backup=false there", b.Service)
 	}
@@ -48,14 +54,14 @@ func (b DataBackup) findings() (all []dataFinding) {
 	case b.Suspect != "":
 		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. To restore the last good backup, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.Hostname, b.Suspect, restore)
 	case b.MovedFrom != "":
-		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Otherwise run `swarmdr volume backup %[1]s`", b.Service, b.MovedFrom, b.Hostname, restore)
+		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, restore)
 	}
 	switch {
 	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:
-	case b.Age > staleWarn*b.Every:
+	case IsOverdue(b.Age, b.Every):
 		add(CodeDataStale, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every))
 	case b.Omitted != "":
-		add(CodeNoDataBackup, "the newest data backup of service %s on %s is incomplete: %s", b.Service, b.Hostname, b.Omitted)
+		add(CodeNoDataBackup, "the newest data backup of service %s on %s is incomplete: %s. Then run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, b.Omitted)
 	case b.Missing != "" && b.Hostname == "":
 		add(CodeNoDataBackup, "service %s has no task, and no backup of %s. Run `swarmdr volume backup %[1]s`, which looks for the data on all nodes", b.Service, b.Missing)
 	case b.Missing != "":

@@ -154,3 +154,11 @@ func (s Service) Unsupported() []Mount {
 		return m.isLocalData() || m.Type != Volume && m.Type != "cluster" || m.Options["type"] == "tmpfs"
 	})
 }
+
+// Remote returns the Unsupported mounts whose data outlives a task.
+func (s Service) Remote() []Mount {
+	return slices.DeleteFunc(s.Unsupported(), func(m Mount) bool {
+		bindsSystemPath := strings.Contains(m.Options["o"], "bind") && IsSystemPath(m.Options["device"])
+		return m.Source == "" || m.belongsToTask() || bindsSystemPath
+	})
+}

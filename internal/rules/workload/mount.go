@@ -55,9 +55,14 @@ func (s Service) LocalData() []Data {
 	return all
 }
 
+// belongsToTask reports whether a template gives the mount another name for each new task.
+func (m Mount) belongsToTask() bool {
+	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
+}
+
 func (m Mount) isLocalData() bool {
-	if strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name") {
-		return false // the template gives each new task another name
+	if m.belongsToTask() {
+		return false
 	}
 	switch m.Type {
 	case Bind:

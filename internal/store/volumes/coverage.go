@@ -22,6 +22,8 @@ type Coverage struct {
 	Requested bool   `json:"requested"`
 	Dropped   bool   `json:"labels_dropped,omitempty"`
 	Problem   string `json:"problem,omitempty"`
+	// PolicyRemedy has the commands that state the settings again if they came from a policy that was removed.
+	PolicyRemedy string `json:"policy_remedy,omitempty"`
 	// ByPolicy means that the swarm's policy has requested it. Exclusion is as in workload.DataService.
 	ByPolicy  bool   `json:"by_policy,omitempty"`
 	Exclusion string `json:"exclusion,omitempty"`
@@ -61,17 +63,30 @@ func (c Coverage) GetsNoBackups() bool {
 // IsUnprotected is like GetsNoBackups, unless the operator has chosen that.
 func (c Coverage) IsUnprotected() bool { return c.GetsNoBackups() && c.Exclusion == "" }
 
+// inUseAt returns when the oldest backup of data that may have changed since was started, or the zero time.
+func (c Coverage) inUseAt() time.Time {
+	if c.Unchanged {
+		return time.Time{}
+	}
+	return earliest(c.At, c.SharedAt)
+}
+
 // Assess returns the coverage of each item, and of each service without an item that may have data.
 func (x *Inventory) Assess() (all []Coverage) {
 	for _, s := range x.Services {
-		if len(s.Items) == 0 && !(s.ByPolicy && slices.Contains(x.Model.Policy().Runs.WithoutData, s.Name)) {
-			all = append(all, x.CoverageOf(s, &Item{Home: workload.Home{Data: s.LocalData()}}))
-		}
-		for _, it := range s.Items {
+		for _, it := range x.itemsToAssess(s) {
 			all = append(all, x.CoverageOf(s, it))
 		}
 	}
 	return all
+}
+
+func (x *Inventory) itemsToAssess(s *Service) []*Item {
+	hasNoData := s.ByPolicy && s.Err == nil && slices.Contains(x.Model.Policy().Runs.WithoutData, s.Name)
+	if len(s.Items) > 0 || hasNoData {
+		return s.Items
+	}
+	return []*Item{{Home: workload.Home{Data: s.LocalData()}}}
 }
 
 // CoverageOf compares an item with its newest backup.
@@ -81,6 +96,9 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	if c.Dropped = errors.Is(s.Err, workload.ErrSettingsGone); !c.Dropped {
 		c.Problem = errlist.Text(s.Err)
 	}
+	if s.IsPolicyLost() {
+		c.PolicyRemedy = x.lostPolicyRemedy(s)
+	}
 	if it.Left != nil {
 		c.MovedFrom = it.Left.Hostname
 	}
@@ -88,6 +106,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		x.addBackup(&c, it)
 	}
 	wanted := s.Wanted(it)
+	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o Omission) bool { return !slices.Contains(wanted, o.Data) })
 	for _, d := range it.Data {
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
@@ -129,18 +148,34 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup, isShared bool) {
 	for _, s := range x.Services {
 		for _, it := range s.Items {
-			if s.Policy == nil || it.Backup == nil || it.Backup != it.Good {
+			b := it.Backup
+			if s.Action != workload.BackUp || b == nil || b != it.Good || b.Damaged {
 				continue
 			}
-			for _, p := range it.Backup.Parts {
-				isInside := p.Kind == workload.Bind && d.Kind == workload.Bind && p.HasFiles() && IsWithin(path.Clean(d.Source), path.Clean(p.Source))
-				if (p.Data == d || isInside) && (it.NodeID == nodeID || p.Shared) {
-					return it.Backup, p.Shared
+			for _, p := range b.Parts {
+				if (it.NodeID == nodeID || p.Shared) && b.hasWhole(p, d) {
+					return b, p.Shared
 				}
 			}
 		}
 	}
 	return nil, false
+}
+
+// hasWhole reports whether a part of the backup has a usable copy of d, which may be a path inside it.
+func (b *Backup) hasWhole(p Part, d workload.Data) bool {
+	isOmitted := slices.ContainsFunc(b.Omitted, func(o Omission) bool { return o.Data == p.Data })
+	isUnsafe := p.LiveDatabase && len(b.Unsafe) > 0
+	switch {
+	case isOmitted, isUnsafe:
+		return false
+	case p.Data == d:
+		return true
+	case p.Kind != workload.Bind, d.Kind != workload.Bind, !p.HasFiles():
+		return false
+	}
+	inner, outer := path.Clean(d.Source), path.Clean(p.Source)
+	return IsWithin(inner, outer) && !workload.MatchesFile(b.ExcludedFiles, strings.TrimPrefix(inner[len(outer):], "/"))
 }
 
 // Requests reports whether the backups of a service or of included data will have the data of a node.

@@ -1,0 +1,155 @@
+package volumes
+
+import (
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// The states of a Need and of a Verdict. Any other value, also the empty one, counts as Unprotected.
+const (
+	Protected   = "protected"
+	Excluded    = "excluded"
+	NotKnown    = "unknown"
+	Unprotected = "unprotected"
+)
+
+// Verdict states whether a service, or included data, would return after the loss of all hosts. It contains no secrets.
+type Verdict struct {
+	Service string `json:"service"`
+	// State is the worst one of Needs, and Reason explains any state but Protected.
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+	// Note qualifies the state Protected.
+	Note string `json:"note,omitempty"`
+	// At is the time of its oldest data. It is zero if the snapshot of the swarm is all that the service needs.
+	// InUseAt leaves out the data that no task has used since its backup.
+	At      time.Time `json:"at,omitzero"`
+	InUseAt time.Time `json:"in_use_at,omitzero"`
+	// Created is when the service was created.
+	Created time.Time `json:"created,omitzero"`
+	Needs   []Need    `json:"-"`
+}
+
+// Need is one thing that the recovery of a service needs, with the evidence that it would be there.
+type Need struct {
+	// Subject names the backups that should cover it.
+	Subject workload.Subject
+	// Reason is a clause such as "its backup is suspect". It explains any State but Protected.
+	State, Reason string
+	// Coverage is set for the data on one node.
+	Coverage *Coverage
+	// Usable means that a backup has all of it, so that a drill can test it in spite of a doubt.
+	Usable bool
+	// Due means that the policy wants a backup of it, which the agent can make without the operator.
+	Due bool
+	// Finding is empty if the findings of Coverage describe the problem.
+	Finding Problem
+}
+
+// Problem is a finding about one service. The text ends with the remedy.
+type Problem struct {
+	Code, Text string
+	// IsAdvice means that it is no warning.
+	IsAdvice bool
+	// Summary, if set, replaces Text in one finding for all services with that summary. Its %s stands for them.
+	Summary string
+}
+
+// Evidence is what is known beside the inventory.
+type Evidence struct {
+	// StoreFailed means that a store or a record could not be read, so that a backup may be missing from the inventory.
+	StoreFailed bool
+	// Nodes are the answers of the nodes. There are none for a swarm that was read from a snapshot.
+	Nodes []NodeReport
+}
+
+// NodeReport is what a node has answered, even if Err is set.
+type NodeReport struct {
+	workload.Node
+	Err               error
+	NoRestic, NoAgent bool
+	Images            []FoundImage
+	// Anonymous has the targets of the anonymous volumes with data, by service ID. Outside has the data of the
+	// containers outside the swarm, by name.
+	Anonymous map[string][]string
+	Outside   map[string][]workload.Data
+}
+
+// Judge returns a verdict for each service, ordered by name, and then for the included data. It is the only place
+// that calls something protected, and does so only if each need has a good backup or an exclusion. The caller adds the
+// needs that it alone can know: a snapshot of the swarm, and a backup that is recent enough.
+func (x *Inventory) Judge(e Evidence) (all []Verdict) {
+	images := x.imageNeeds(e)
+	for _, s := range x.Model.Services() {
+		all = append(all, x.judge(s, e, images[s.Name]...))
+	}
+	for _, s := range x.Services {
+		if s.IsIncluded() {
+			all = append(all, x.judge(s.Service, e))
+		}
+	}
+	return all
+}
+
+func (x *Inventory) judge(spec workload.Service, e Evidence, images ...Need) Verdict {
+	v := Verdict{Service: spec.Name, State: Protected, Created: spec.Created}
+	s := x.Service(spec.Name)
+	if s != nil {
+		v.Add(x.DataNeeds(s, e)...)
+	}
+	v.Add(images...)
+	v.Add(x.unsupportedNeeds(spec, e)...)
+	if v.State == Protected {
+		v.Note = x.emptyNote(spec, s)
+	}
+	return v
+}
+
+// Add judges further needs.
+func (v *Verdict) Add(needs ...Need) {
+	order := []string{Protected, Excluded, NotKnown, Unprotected}
+	for _, n := range needs {
+		if !slices.Contains(order, n.State) {
+			n.State = Unprotected
+		}
+		if slices.Index(order, n.State) > slices.Index(order, v.State) {
+			v.State, v.Reason = n.State, n.Reason
+			v.Note = ""
+		}
+		if c := n.Coverage; c != nil && n.State != Excluded {
+			v.At = earliest(v.At, c.At, c.SharedAt)
+			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
+		}
+		v.Needs = append(slices.Clip(v.Needs), n)
+	}
+}
+
+// IsAtRisk reports whether the service is neither protected nor excluded.
+func (v Verdict) IsAtRisk() bool { return v.State != Protected && v.State != Excluded }
+
+// String returns a sentence without its period, such as "service db is not protected: its backup is suspect".
+func (v Verdict) String() string {
+	subject := workload.ParseSubject(v.Service).Describe()
+	switch v.State {
+	case Protected:
+		return subject + " is protected"
+	case Excluded:
+		return subject + " is excluded: " + v.Reason
+	case NotKnown:
+		return subject + " may not be protected: " + v.Reason
+	default:
+		return subject + " is not protected: " + v.Reason
+	}
+}
+
+// earliest ignores the zero time.
+func earliest(times ...time.Time) (first time.Time) {
+	for _, t := range times {
+		if first.IsZero() || (!t.IsZero() && t.Before(first)) {
+			first = t
+		}
+	}
+	return first
+}

@@ -1,0 +1,162 @@
+package volumes
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+const storeFailed = "a store cannot be read"
+
+// DataNeeds returns the need of each item of a service, or of all its data if no node is known to have that.
+func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
+	for _, it := range x.itemsToAssess(s) {
+		c := x.CoverageOf(s, it)
+		n := x.dataNeed(s, it, c, e)
+		n.Subject, n.Coverage = workload.ParseSubject(s.Name), &c
+		n.Due = c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == ""
+		all = append(all, n)
+	}
+	return all
+}
+
+func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need {
+	hasOnlySharedData := it.Backup == nil && len(c.SharedWith) > 0 && len(c.Missing) == 0
+	switch {
+	case s.Action == workload.Invalid:
+		return Need{Reason: "its settings are invalid: " + c.Problem}
+	case c.IsUnprotected():
+		return unrequestedNeed(s, c)
+	case c.GetsNoBackups():
+		return Need{State: Excluded, Reason: c.Exclusion}
+	case it.Backup == nil && !hasOnlySharedData && e.StoreFailed:
+		return Need{State: NotKnown, Reason: storeFailed}
+	case len(c.Suspect) > 0:
+		return Need{Reason: "its newest backup is suspect: " + strings.Join(c.Suspect, "; ")}
+	case c.MovedFrom != "":
+		return Need{Reason: fmt.Sprintf("it has moved from %s to %s, and has no backup there", c.MovedFrom, c.Hostname)}
+	case len(c.Omitted) > 0:
+		problem, _, _ := strings.Cut(c.Omitted[0].String(), ". ")
+		return Need{Reason: problem}
+	case len(c.Missing) > 0:
+		return Need{Reason: ListData(c.Missing) + " has no backup"}
+	case it.Backup == nil && !hasOnlySharedData:
+		return Need{Reason: "its data has no backup"}
+	case c.Problem != "":
+		return Need{State: NotKnown, Reason: "its backups may not be what its settings request: " + c.Problem}
+	case hasOnlySharedData:
+		return Need{State: Protected}
+	}
+	return backupNeed(s, it.Backup, c)
+}
+
+// backupNeed judges a backup that has all the data.
+func backupNeed(s *Service, b *Backup, c Coverage) Need {
+	switch {
+	case b.Damaged:
+		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
+	case len(c.Unsafe) > 0:
+		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), s.LiveDatabaseRemedy())
+		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Code: quorum.CodeLiveDatabase, Text: text}}
+	case b.Dump != "" && !b.DumpComplete:
+		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
+		text := fmt.Sprintf("service %s needs a new backup, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text}}
+	}
+	return Need{State: Protected, Usable: true}
+}
+
+func unrequestedNeed(s *Service, c Coverage) Need {
+	if !s.Job {
+		return Need{
+			Reason:  "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested",
+			Finding: Problem{Code: quorum.CodeUnprotected, Summary: "the data of %s has no backup. " + RequestAllRemedy},
+		}
+	}
+	remedy := "If it needs none, run " + policyCommand("--exclude", "service:"+s.Name)
+	if data := s.LocalData(); !slices.ContainsFunc(data, func(d workload.Data) bool { return strings.Contains(d.Source, "{{") }) {
+		remedy = "Run " + IncludeCommand(data) + ", and then `swarmdr volume backup`. " + remedy
+	}
+	text := fmt.Sprintf("the job %s has data that no backup contains: %s. %s", s.Name, ListData(s.LocalData()), remedy)
+	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Code: quorum.CodeUnprotected, Text: text}}
+}
+
+// unsupportedNeeds covers the files that no backup can contain: those in anonymous and in remote volumes.
+func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need) {
+	policy, decision := x.Model.Policy(), x.Model.Decide(s)
+	if decision.Action == workload.Exclude {
+		if len(s.Remote()) > 0 {
+			return []Need{{State: Excluded, Reason: decision.Exclusion}}
+		}
+		return nil
+	}
+	isExcluded := func(m workload.Mount) bool {
+		return policy.ExcludesTarget(s.Name, m.Target) || policy.Excludes("mount", cmp.Or(m.Source, m.Target))
+	}
+	var anonymous []workload.Mount
+	for _, n := range e.Nodes {
+		for _, target := range n.Anonymous[s.ID] {
+			if !slices.ContainsFunc(anonymous, func(m workload.Mount) bool { return m.Target == target }) {
+				anonymous = append(anonymous, workload.Mount{Target: target})
+			}
+		}
+	}
+	if mounts := slices.DeleteFunc(anonymous, isExcluded); len(mounts) > 0 {
+		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. "+
+			"Copy them into a named volume, and mount it there. If they need no backup, run %s", s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
+		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: Problem{Code: quorum.CodeAnonymous, Text: text}})
+	}
+	if mounts := slices.DeleteFunc(s.Remote(), isExcluded); len(mounts) > 0 && policy.Volumes != workload.ExternalData {
+		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
+			s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
+		reason := "no backup contains its remote volume at " + listTargets(mounts)
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Code: quorum.CodeUnprotected, Text: text, IsAdvice: true}})
+	}
+	return all
+}
+
+func listTargets(mounts []workload.Mount) string {
+	var targets []string
+	for _, m := range mounts {
+		targets = append(targets, m.Target)
+	}
+	return words.List(targets)
+}
+
+// isDatabaseImage only decides about a note, because the names of images mislead.
+var isDatabaseImage = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly|postgres(ql)?|postgis|mysql|mariadb|mongo(db)?|etcd)(:[^/]*|@.*)?$`).MatchString
+
+// emptyNote returns Verdict.Note for a service whose backups have no file. A database may keep all in memory, as Redis
+// does until its first save, and nothing on the disk shows that. s may be nil.
+func (x *Inventory) emptyNote(spec workload.Service, s *Service) string {
+	const consequence = ", so what it keeps in memory or in its container does not return"
+	isRunning := false
+	for _, it := range cmp.Or(s, &Service{}).Items {
+		if it.Backup == nil || it.Backup.Bytes > 0 {
+			return "" // without a backup of its own, it shares one
+		}
+		isRunning = isRunning || len(it.InUse) > 0
+	}
+	switch {
+	case isRunning:
+		return "its mounts were empty at its last backup" + consequence
+	case s == nil && len(spec.Remote()) == 0 && isDatabaseImage(spec.Image):
+		return "it seems to be a database, but has no volume" + consequence
+	}
+	return ""
+}
+
+// ListData names volumes and bind mounts.
+func ListData(data []workload.Data) string {
+	var names []string
+	for _, d := range data {
+		names = append(names, d.String())
+	}
+	return strings.Join(names, ", ")
+}
