@@ -320,6 +320,8 @@ func volumeHints() []hintEntry {
 		{volume.ErrExists, exitRefused, "name another directory with --target"},
 		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
+		{volumes.ErrUnreadable, exitDamaged, "if a newer swarmdr has written it, upgrade this host. If a manager of yours has signed it, add that signer to trusted_signers. Otherwise run `swarmdr volume remove --unreadable`"},
+		{volumes.ErrTimelineUnknown, exitRefused, "if a copy of this swarm runs, stop it. `swarmdr runbook split-brain` shows how to name the real swarm"},
 		{volume.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
 		{volume.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},

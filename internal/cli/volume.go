@@ -127,7 +127,7 @@ identity and no restic. "swarmdr services" shows which data has no backup.
 
 On a manager, it also lists the backups that the swarm no longer uses, such as those
 of removed services and lost hosts. They never expire. "swarmdr volume remove"
-removes them.
+removes them. If the backups are from several timelines, each is shown with its own.
 ` + exitHelp,
 		Example: `  swarmdr volume list`,
 		Args:    cobra.ArbitraryArgs,
@@ -151,13 +151,14 @@ removes them.
 func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error {
 	type listed struct {
 		*volumes.Backup
+		Timeline  string   `json:"timeline"`
 		Stores    []string `json:"stores"`
 		DamagedIn []string `json:"damaged_in,omitempty"`
 	}
 	list := []*listed{}
 	for _, b := range listing.Backups { // the copies of a backup follow each other
 		if len(list) == 0 || list[len(list)-1].Name() != b.Name() {
-			list = append(list, &listed{Backup: b})
+			list = append(list, &listed{Backup: b, Timeline: listing.TimelineOf(b)})
 		}
 		last := list[len(list)-1]
 		last.Stores = append(last.Stores, b.Store.URL())
@@ -172,14 +173,28 @@ func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error 
 		_, err := fmt.Fprintln(w, "The stores have no backups of volumes.")
 		return err
 	}
-	t := terminal.NewTable(w, "SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES")
+	header := []string{"SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES"}
+	if listing.Foreign > 0 || volumes.HasForks(listing.Backups) {
+		header = append(header, "TIMELINE")
+	}
+	t := terminal.NewTable(w, header...)
 	for _, b := range list {
 		// Rounded up, the time chooses this backup when it is given to --at.
-		t.Row(b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second-1)), units.Age(time.Since(b.Started)), b.Method, units.Size(b.Bytes),
-			backupState(b.Backup, len(b.DamagedIn) > 0), b.Mounts(), strings.Join(b.Stores, ", "))
+		row := []any{
+			b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second - 1)), units.Age(time.Since(b.Started)), b.Method, units.Size(b.Bytes),
+			backupState(b.Backup, len(b.DamagedIn) > 0), b.Mounts(), strings.Join(b.Stores, ", "), b.Timeline,
+		}
+		t.Row(row[:len(header)]...)
 	}
-	if err := t.Flush(); err != nil || len(listing.Unused) == 0 {
+	if err := t.Flush(); err != nil {
 		return err
+	}
+	if listing.Foreign > 0 {
+		fmt.Fprintf(w, "\nThis swarm has the timeline %s. It neither uses nor expires the %s that another copy of it has made.\n",
+			sanitize.Text(listing.Timeline), words.Count(listing.Foreign, "backup", "backups"))
+	}
+	if len(listing.Unused) == 0 {
+		return nil
 	}
 	fmt.Fprintln(w, "\nThe swarm no longer uses these backups. They are kept until you run `swarmdr volume remove`.")
 	return printSeries(w, listing.Unused)

@@ -30,6 +30,7 @@ func (o *backupChoice) AddFlags(c *cobra.Command) {
 	f.Var(&o.at, "at", "use the newest backup that had finished by this `TIME`")
 	f.StringVar(&o.restore.From, "from", "", "use the backups of this `NODE`, a host name or ID")
 	f.StringVar(&o.restore.Cluster, "cluster", "", clusterUsage)
+	f.StringVar(&o.restore.Timeline, "timeline", "", "use the backups of the timeline `ID`, as volume list shows it (default: this swarm's, or else the one that is live)")
 	f.BoolVar(&o.restore.Suspect, "suspect", false, "use the newest backup even if it is suspect")
 	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 }

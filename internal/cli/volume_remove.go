@@ -27,12 +27,18 @@ manager. It first shows the backups and the command that confirms their removal.
 
 Each node prunes its own repository. The repository of a lost host is deleted with its
 last backup, for which this host needs the permission to delete below volume-data/.
+
+Backups that another swarm with the same ID may need are kept, such as those that a copy
+has inherited. Nothing is removed while a record cannot be read.
 ` + exitHelp,
 		Example: `  swarmdr volume remove`,
 		Args:    cobra.ArbitraryArgs,
 	}
 	c.RunE = o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, args []string) error {
 		remove.Services = args
+		if remove.Unreadable && (len(args)+len(remove.Gone) > 0 || remove.Node != "" || remove.Damaged) {
+			return usagef("--unreadable takes no services, and excludes --node, --damaged and --timeline")
+		}
 		selected, err := volume.Remove(ctx, h, remove)
 		unconfirmed, isPlan := errors.AsType[volume.UnconfirmedError](err)
 		if isPlan {
@@ -62,6 +68,8 @@ last backup, for which this host needs the permission to delete below volume-dat
 	f := c.Flags()
 	f.StringVar(&remove.Node, "node", "", "remove only backups of this `NODE`, a host name or ID")
 	f.BoolVar(&remove.Damaged, "damaged", false, "remove the damaged backups that a good one has replaced")
+	f.BoolVar(&remove.Unreadable, "unreadable", false, "remove only the records that are damaged, untrusted or from a newer swarmdr")
+	f.StringArrayVar(&remove.Gone, "timeline", nil, "confirm that the swarm of the timeline `ID` is gone, and remove its unused backups too (repeatable)")
 	f.StringVar(&remove.Token, "confirm", "", "`TOKEN` that the command has printed")
 	return c
 }

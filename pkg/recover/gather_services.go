@@ -90,6 +90,7 @@ func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload
 	}
 	then, err := decodeWorkloads(e.rewound)
 	// The data is not rewound: it is where the tasks run today.
+	then.Lineage = now.Lineage
 	current := map[string]bool{}
 	for _, t := range now.Tasks {
 		current[t.ServiceID] = true
@@ -100,7 +101,7 @@ func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload
 
 func decodeWorkloads(s *raftlog.State) (workload.Swarm, error) {
 	policy := slices.DeleteFunc(s.OfKind(raftlog.KindConfig), func(o raftlog.Object) bool { return o.Name != workload.PolicyConfig })
-	return workload.Decode(s.OfKind(raftlog.KindNode), s.OfKind(raftlog.KindService), s.OfKind(raftlog.KindTask), policy)
+	return workload.Decode(s.OfKind(raftlog.KindNode), s.OfKind(raftlog.KindService), s.OfKind(raftlog.KindTask), s.OfKind(raftlog.KindCluster), policy)
 }
 
 // inspector looks for volumes, paths and images on one host.

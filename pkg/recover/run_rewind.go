@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -34,7 +35,11 @@ func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	if !reflect.DeepEqual(changes, planned.Rewind.Changes) {
 		return ErrEvidenceChanged
 	}
-	if err := r.plan().repairs().Apply(then); err != nil {
+	repairs := r.plan().repairs()
+	if cluster, _ := p.State.Cluster(); cluster != nil { // the data is not rewound, so it keeps today's backups
+		repairs.Ancestors = workload.ParseLineage(cluster.Spec.Annotations.Labels).OrInitial()
+	}
+	if err := repairs.Apply(then); err != nil {
 		return err
 	}
 	return w.dir(then).WriteStopped(dst)

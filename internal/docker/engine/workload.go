@@ -40,6 +40,11 @@ func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 			return err
 		}
 		w.Policy = workload.ParsePolicy(policy.Labels, policy.Created)
+		cluster, err := c.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
+		if err != nil {
+			return err
+		}
+		w.Lineage = workload.ParseLineage(cluster.Swarm.Spec.Labels)
 		w.Tasks, err = c.workloadTasks(ctx, w.Services)
 		return err
 	})

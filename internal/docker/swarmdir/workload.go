@@ -12,7 +12,7 @@ import (
 // Workloads returns the nodes, services, tasks and the policy in the state of a raft log.
 func Workloads(state *raftlog.State) (workload.Swarm, error) {
 	policy := slices.DeleteFunc(state.OfKind(raftlog.KindConfig), func(o raftlog.Object) bool { return o.Name != workload.PolicyConfig })
-	return workload.Decode(state.OfKind(raftlog.KindNode), state.OfKind(raftlog.KindService), state.OfKind(raftlog.KindTask), policy)
+	return workload.Decode(state.OfKind(raftlog.KindNode), state.OfKind(raftlog.KindService), state.OfKind(raftlog.KindTask), state.OfKind(raftlog.KindCluster), policy)
 }
 
 // RegistryCredentials returns the credentials that `docker service create --with-registry-auth`

@@ -73,6 +73,7 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 	for _, c := range copies {
 		b := *c
 		b.Service, b.Image, b.Started, b.Finished, b.Settings, b.OldestDamaged = j.Service, j.template.Image, now, now, "", ""
+		b.Lineage = r.inventory.Model.Lineage()
 		if err := volumes.Put(ctx, c.Store, &b, r.signingKey); err != nil {
 			failed = errors.Join(failed, err)
 		} else {

@@ -32,6 +32,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 	for _, location := range verified.Verified {
 		if b, ok := j.assemble(transfers, location); ok {
 			b.OldestDamaged, b.Commands, b.Settings = oldestDamaged, verified.Commands[j.Service], verified.Settings
+			b.Lineage = r.inventory.Model.Lineage()
 			r.compare(ctx, j, &b)
 			copies = append(copies, b)
 		}
@@ -134,13 +135,13 @@ func (r *backupRun) findOldestDamaged(ctx context.Context, j *job, wasDamaged bo
 	if j.item.Backup == nil || !wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "" {
 		return "", nil
 	}
-	index, err := ReadIndex(ctx, r.host, r.self.ClusterID)
+	index, err := r.readOwnIndex(ctx)
 	if err != nil {
 		return "", err
 	}
 	all, err := index.All(ctx, j.Service)
 	for _, b := range all {
-		if b.Damaged && b.NodeID == j.item.Backup.NodeID {
+		if b.Damaged && b.NodeID == j.item.Backup.NodeID && !index.IsInherited(b) { // this swarm may not remove an inherited one
 			name = b.Name()
 		}
 	}

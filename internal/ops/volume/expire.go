@@ -26,26 +26,29 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	if keep == (config.Retention{}) || len(jobs) == 0 {
 		return nil
 	}
-	index, err := ReadIndex(ctx, r.host, r.self.ClusterID)
+	index, err := r.readOwnIndex(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := index.All(ctx, "")
+	all, claims, err := r.readClaims(ctx, index, nil)
 	if err != nil {
 		return err
 	}
 	var expired []*volumes.Backup
 	for _, j := range jobs {
-		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !r.continues(j, b) })
-		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep))
+		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) || !r.continues(j, b) })
+		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep), claims)
 		expired = append(expired, found...)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
+	expired = withoutClaimed(expired, claims, func(count, timeline string) {
+		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
+	})
 	kept := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return slices.Contains(expired, b) })
 	expired = slices.DeleteFunc(expired, func(b *volumes.Backup) bool { return isImageNeeded(b, kept) })
-	removed, err := r.remove(ctx, removal{index: index, all: all, doomed: expired, progress: r.Progress, isRoutine: true})
+	removed, err := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
@@ -60,7 +63,7 @@ func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
 
 // chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A
 // suspect or damaged backup displaces no good one, so the policy first applies to the good ones alone.
-func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, policy snapshot.Policy) (expired []*volumes.Backup, err error) {
+func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, policy snapshot.Policy, claims *volumes.Claims) (expired []*volumes.Backup, err error) {
 	if len(own) == 0 {
 		return nil, nil
 	}
@@ -94,10 +97,15 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	policy.AllowShrink = r.AllowShrink || own[0].Method == workload.Save // many deployments on one day replace each other
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())
 	if shrink, ok := errors.AsType[*snapshot.ShrinkError](err); ok {
-		// Locked backups pile up without a change of the policy, and must not count as removed.
-		if plan, err = planWithoutLocked(ctx, policy, candidates, byName); errors.As(err, &shrink) {
+		// Locked and inherited backups pile up without a change of the policy, and must not count as removed.
+		counted := slices.DeleteFunc(slices.Clone(candidates), func(c snapshot.Candidate) bool { return claims.IsInherited(byName[c.Name]) })
+		if _, err = planWithoutLocked(ctx, policy, counted, byName); errors.As(err, &shrink) {
 			return nil, fmt.Errorf("%w: %d of %d", ErrShrink, shrink.Remove, shrink.Keep+shrink.Remove)
+		} else if err != nil {
+			return nil, err
 		}
+		policy.AllowShrink = true
+		plan, err = snapshot.NewPlan(policy, candidates, time.Now())
 	}
 	if err != nil {
 		return nil, err

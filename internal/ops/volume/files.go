@@ -34,14 +34,17 @@ type File struct {
 }
 
 // ReadFiles lists the entries of a service's backup that match a pattern of workload.MatchesFile, or all of them. Of the
-// options, it uses Source, Cluster, From and Suspect. A pattern without a match is an error.
+// options, it uses Source, Cluster, Timeline, From and Suspect. A pattern without a match is an error.
 func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []string, o RestoreOptions) (*Files, error) {
 	index, err := ReadIndex(ctx, h, o.Cluster)
 	if err != nil {
 		return nil, err
 	}
+	if err := followChosen(ctx, h, index, cmp.Or(service, "/"), o.Timeline, o.At); err != nil {
+		return nil, err
+	}
 	newest, err := index.Newest(ctx, cmp.Or(service, "/"), o.At)
-	for _, text := range index.Warnings {
+	for _, text := range slices.Concat(index.Warnings, index.Notes) {
 		h.Noticef("warning: %s", text)
 	}
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// ReadIndex lists the backups in the stores of h. The default is the kit's cluster, or this host's.
+// ReadIndex lists the backups in the stores of h. The default is the kit's cluster, or this host's. The index
+// includes every timeline until it follows one.
 func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Index, error) {
 	if k := h.Kit(); k != nil {
 		cluster = cmp.Or(cluster, k.Cluster)
@@ -33,9 +34,10 @@ func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Inde
 	return volumes.Read(ctx, stores, cluster, trusted)
 }
 
-// readInventory returns an inventory without backups after an error.
+// readInventory follows the timeline of the model. It returns an inventory without backups after an error.
 func readInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
 	if index, err = ReadIndex(ctx, h, cluster); err == nil {
+		index.Follow(model.Lineage())
 		newest, err = index.Newest(ctx, "", by)
 	}
 	if err != nil {

@@ -13,8 +13,13 @@ import (
 
 // Listing is the result of List.
 type Listing struct {
-	// Backups has each copy of each backup.
+	// Backups has each copy of each backup of each timeline.
 	Backups []*volumes.Backup
+	// TimelineOf returns the ID of a backup's timeline.
+	TimelineOf func(*volumes.Backup) string
+	// Timeline is that of the swarm, and Foreign counts the backups that are not part of it. Both need a manager.
+	Timeline string
+	Foreign  int
 	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
 	Unused []Series
 	// Warnings describe what was ignored.
@@ -42,24 +47,29 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 	}
 	l.Backups, err = backupsOf(ctx, index, services)
 	l.Warnings = index.Warnings
+	l.TimelineOf = index.TimelineOf
 	if err != nil || len(l.Backups) == 0 {
 		return l, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	if s, err := openSwarm(ctx, h); err == nil && s.self.ClusterID == l.Backups[0].Cluster {
-		s.inventory = volumes.NewInventory(s.inventory.Model, l.Backups)
-		l.Unused = slices.DeleteFunc(s.summarize(l.Backups), func(one Series) bool { return one.Reason == "" })
+	if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
+		index.Follow(s.inventory.Model.Lineage())
+		own := slices.DeleteFunc(slices.Clone(l.Backups), func(b *volumes.Backup) bool { return !index.Includes(b) })
+		l.Timeline = index.Lineage().Own().ID
+		l.Foreign = countBackups(l.Backups) - countBackups(own)
+		s.index = index
+		s.inventory = volumes.NewInventory(s.inventory.Model, own)
+		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })
 	}
 	return l, nil
 }
 
+// backupsOf includes every timeline.
 func backupsOf(ctx context.Context, index *volumes.Index, services []string) (all []*volumes.Backup, err error) {
 	if len(services) == 0 {
-		return index.All(ctx, "")
+		return index.Everything(ctx, "")
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(services))) {
-		found, err := index.All(ctx, name)
+		found, err := index.Everything(ctx, name)
 		if err != nil {
 			return nil, err
 		}
@@ -74,7 +84,7 @@ func backupsOf(ctx context.Context, index *volumes.Index, services []string) (al
 // summarize takes backups in the order of Index.All.
 func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
 	for i, b := range backups {
-		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID {
+		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID || s.index.Includes(b) != s.index.Includes(backups[i-1]) {
 			all = append(all, Series{Service: b.Service, NodeID: b.NodeID, Hostname: b.Hostname, Newest: b.Started, Bytes: b.Bytes, Reason: s.whyUnused(b)})
 		}
 		if i == 0 || b.Name() != backups[i-1].Name() {
@@ -87,6 +97,8 @@ func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
 func (s *swarm) whyUnused(b *volumes.Backup) string {
 	_, isMember := s.node(b.NodeID)
 	switch service := s.inventory.Service(b.Service); {
+	case !s.index.Includes(b):
+		return "another swarm has made them, in timeline " + s.index.TimelineOf(b)
 	case s.inventory.Needs(b):
 		return ""
 	case b.Method == workload.Save:

@@ -116,7 +116,7 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 	if r.index == nil || p.Services == nil {
 		return nil
 	}
-	p.Warnings = append(p.Warnings, r.index.Warnings...)
+	p.Warnings = slices.Concat(p.Warnings, r.index.Warnings, r.index.Notes)
 	for _, f := range r.forecasts {
 		h, isMapped := p.HostOf(f.NodeID)
 		f.Restores = slices.ContainsFunc(slices.Concat(p.Services.Restores, p.Services.Images), func(b recovery.DataBackup) bool {

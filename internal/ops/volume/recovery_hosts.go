@@ -57,6 +57,10 @@ func (r *Recovery) SettingsOf(ctx context.Context, p *recovery.Plan, nodeID stri
 		if r.index, err = ReadIndex(ctx, r.Host, e.Contents.ClusterID); err != nil {
 			return nil, err
 		}
+		if err := followChosen(ctx, r.Host, r.index, "", "", r.Point(e)); err != nil {
+			r.index = nil
+			return nil, err
+		}
 	}
 	all, err := r.index.Newest(ctx, "", r.Point(e))
 	isOwn := func(b *volumes.Backup) bool { // a host that has made no backup yet uses its predecessor's

@@ -43,6 +43,7 @@ func (w *world) loseAll(mapping map[string]string) func() []recovery.Problem {
 	require.NoError(w, err)
 	p.Services.Images = slices.DeleteFunc(slices.Clone(chosen), func(b recovery.DataBackup) bool { return b.Image == "" })
 	p.Services.Restores = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Image != "" })
+	w.beginTimeline()
 	for old, now := range mapping {
 		w.editNode(old, func(n *workload.Node) { n.Labels = map[string]string{} })
 		p.Mapping = append(p.Mapping, recovery.MappedHost{NodeID: old, Name: old, Option: now})

@@ -25,6 +25,10 @@ type RemoveOptions struct {
 	Node string
 	// Damaged selects the damaged backups that a good one has replaced.
 	Damaged bool
+	// Unreadable selects the records that are damaged, untrusted or from a newer version, and nothing else.
+	Unreadable bool
+	// Gone are timelines whose swarms have ended. They keep no backup of this swarm, and their other backups are unused.
+	Gone []string
 	// Token confirms the selection.
 	Token string
 	// Progress is required, and is called concurrently.
@@ -46,7 +50,10 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	if err := s.readBackups(ctx, time.Time{}); err != nil {
 		return nil, err
 	}
-	all, err := s.index.All(ctx, "")
+	if o.Unreadable {
+		return s.removeUnreadable(ctx, o.Token)
+	}
+	all, claims, err := s.readClaims(ctx, s.index, o.Gone)
 	if err != nil {
 		return nil, err
 	}
@@ -54,15 +61,24 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	if err != nil {
 		return nil, err
 	}
+	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !s.index.Includes(b) })
 	isOnNode := func(b *volumes.Backup) bool { return o.Node == "" || b.Hostname == o.Node || b.NodeID == o.Node }
 	if o.Node != "" && !slices.ContainsFunc(doomed, isOnNode) {
 		return nil, fmt.Errorf("%w from %s", ErrNoBackup, o.Node)
 	}
 	doomed = slices.DeleteFunc(doomed, func(b *volumes.Backup) bool {
-		if o.Damaged {
-			return !isOnNode(b) || !b.Damaged || !isReplaced(b, all)
+		switch {
+		case !isOnNode(b):
+			return true
+		case !s.index.Includes(b):
+			return o.Damaged || !slices.Contains(o.Gone, s.index.TimelineOf(b))
+		case o.Damaged:
+			return !b.Damaged || !isReplaced(b, own)
 		}
-		return !isOnNode(b) || len(o.Services) == 0 && s.inventory.Needs(b)
+		return len(o.Services) == 0 && s.inventory.Needs(b)
+	})
+	doomed = withoutClaimed(doomed, claims, func(count, timeline string) {
+		o.Progress(fmt.Sprintf("Keeping %s, because timeline %s may belong to a swarm that still runs. Only if that swarm is gone, add --timeline %[2]s.", count, timeline))
 	})
 	if len(doomed) == 0 {
 		return nil, nil
@@ -77,9 +93,32 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		names = append(names, b.Name(), b.Store.URL())
 	}
 	if err = confirm(o.Token, s.self.ClusterID+" remove", names); err == nil {
-		_, err = s.remove(ctx, removal{index: s.index, all: all, doomed: doomed, progress: o.Progress})
+		_, err = s.remove(ctx, removal{all: all, doomed: doomed, progress: o.Progress})
 	}
 	return s.summarize(doomed), err
+}
+
+func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []Series, err error) {
+	if _, err := s.index.Everything(ctx, ""); err != nil {
+		return nil, err
+	}
+	records := s.index.Unreadable()
+	var names []string
+	for _, u := range records {
+		names = append(names, u.Object, u.Store.URL())
+		reason := fmt.Sprintf("in %s, %v", u.Store.URL(), u.Cause)
+		selected = append(selected, Series{Service: u.Service, NodeID: u.NodeID, Hostname: u.NodeID, Backups: 1, Newest: u.Started, Reason: reason})
+	}
+	if len(records) == 0 {
+		return nil, nil
+	}
+	if err := confirm(token, s.self.ClusterID+" remove unreadable", names); err != nil {
+		return selected, err
+	}
+	for _, u := range records {
+		err = errors.Join(err, u.Delete(ctx))
+	}
+	return selected, err
 }
 
 func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
@@ -88,9 +127,8 @@ func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
 	})
 }
 
-// removal is the part doomed of all the backups in an index.
+// removal is the part doomed of all the backups of all timelines, as readClaims returns them.
 type removal struct {
-	index       *volumes.Index
 	all, doomed []*volumes.Backup
 	progress    func(string)
 	// isRoutine means that a busy node and a repository that cannot be deleted are no errors.
@@ -153,7 +191,7 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed
 		}
 		switch {
 		case slices.ContainsFunc(doomed[:i], isSame):
-		case slices.ContainsFunc(kept, isSame) || len(r.index.Warnings) > 0:
+		case slices.ContainsFunc(kept, isSame):
 			if !isReady {
 				step("the data stays in " + b.Repository + " until the last backup in it is removed")
 			}

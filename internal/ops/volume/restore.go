@@ -23,6 +23,8 @@ type RestoreOptions struct {
 	From, On string
 	// Cluster is the swarm that has made the backup. The default is the kit's, or this one.
 	Cluster string
+	// Timeline is the ID of the timeline whose backups are used. The default is this swarm's, or else the one that is live.
+	Timeline string
 	// IntoService or IntoVolume gets the data in place of the service that had it. Mount chooses the part of the backup
 	// for IntoVolume, by its name or its path in the container.
 	IntoService, IntoVolume, Mount string

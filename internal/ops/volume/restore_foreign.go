@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// isForeign reports whether the backups come from another service or another swarm.
+// isForeign reports whether the backups come from another service, another swarm or a chosen timeline.
 func (r *restorer) isForeign() bool { return r.origin != "" }
 
 // readSource reads the backups of a service, and returns the name of the service that gets them.
@@ -25,7 +25,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	}
 	into = cmp.Or(r.IntoService, service)
 	switch {
-	case cluster != r.self.ClusterID || into != service || r.IntoVolume != "":
+	case cluster != r.self.ClusterID || into != service || r.IntoVolume != "" || r.Timeline != "":
 	case r.inventory.Service(service) != nil || r.isService(service):
 		return service, r.readBackups(ctx, r.At)
 	default:
@@ -41,6 +41,11 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	}
 	r.origin = cmp.Or(service, "/")
 	if r.index, err = ReadIndex(ctx, r.host, cluster); err != nil {
+		return "", err
+	}
+	if cluster == r.self.ClusterID && r.Timeline == "" {
+		r.index.Follow(r.inventory.Model.Lineage())
+	} else if err := followChosen(ctx, r.host, r.index, r.origin, r.Timeline, r.At); err != nil {
 		return "", err
 	}
 	if r.foreignImages, err = r.index.Newest(ctx, workload.ImageOf(r.origin).String(), r.At); err != nil {

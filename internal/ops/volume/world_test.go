@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -44,6 +45,10 @@ type world struct {
 	steps     []string
 	// point is the time that a recovery returns to, or zero.
 	point time.Time
+	// elapsed is added to the time by which other timelines are judged.
+	elapsed time.Duration
+	// problems are those of the recovery that has made this copy.
+	problems []recovery.Problem
 }
 
 func newWorld(t *testing.T, nodes ...string) *world {
@@ -64,6 +69,7 @@ func (w *world) Workloads(context.Context) (workload.Swarm, error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	s := workload.Swarm{Nodes: slices.Clone(w.state.Nodes), Services: slices.Clone(w.state.Services), Tasks: slices.Clone(w.state.Tasks), Policy: w.state.Policy}
+	s.Lineage = w.state.Lineage
 	for i := range s.Nodes {
 		s.Nodes[i].Labels = maps.Clone(s.Nodes[i].Labels)
 	}
@@ -337,6 +343,7 @@ func (w *world) wantFinding(service, words string) {
 func (w *world) backups(service string) []*volumes.Backup {
 	index, err := ReadIndex(w.Context(), w.host, w.cluster)
 	require.NoError(w, err)
+	index.Follow(w.state.Lineage)
 	all, err := index.All(w.Context(), service)
 	require.NoError(w, err)
 	return all

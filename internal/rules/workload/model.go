@@ -19,6 +19,7 @@ type Model struct {
 	services []*service     // by name
 	included []*service     // see Service.IsIncluded
 	policy   Policy
+	lineage  Lineage
 	// recorded has the settings of the newest backups, by Subject.String. See WithRecorded.
 	recorded map[string]*Recorded
 	// replacedBy has the ID of the node with each ReplacesLabel.
@@ -71,7 +72,7 @@ type slot struct {
 
 // New indexes a swarm. The model shares the maps and slices of s, and does not change them.
 func New(s Swarm) *Model {
-	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy}
+	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy, lineage: s.Lineage}
 	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
 	}) {

@@ -26,6 +26,8 @@ type Swarm struct {
 	// that data is. Other services need only the tasks that should run.
 	Tasks  []Task
 	Policy Policy
+	// Lineage is the result of ParseLineage.
+	Lineage Lineage
 }
 
 // The availabilities of a node.

@@ -28,6 +28,8 @@ func Decode[O interface {
 				w.Services = append(w.Services, decodeService(v))
 			case *api.Task:
 				w.Tasks = append(w.Tasks, decodeTask(v))
+			case *api.Cluster:
+				w.Lineage = ParseLineage(v.Spec.Annotations.Labels)
 			case *api.Config:
 				created, _ := gogotypes.TimestampFromProto(v.Meta.CreatedAt) // a config without a time counts as old
 				w.Policy = ParsePolicy(v.Spec.Annotations.Labels, created)

@@ -44,6 +44,8 @@ type Backup struct {
 	Service  string `json:"service"`
 	NodeID   string `json:"node_id"`
 	Hostname string `json:"hostname"`
+	// Lineage ends with the timeline in which the backup was made. It is empty in the records of earlier versions.
+	Lineage workload.Lineage `json:"timelines,omitempty"`
 	// Started and Finished follow the clock of the manager.
 	Started  time.Time       `json:"started"`
 	Finished time.Time       `json:"finished"`

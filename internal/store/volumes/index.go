@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -30,10 +31,14 @@ const (
 type Index struct {
 	// Warnings name the stores and records that could not be used.
 	Warnings []string
+	// Notes name the other timelines whose backups are newer than those that Newest has returned.
+	Notes []string
 
-	cluster string
-	trusted []string
-	series  map[string][]*entry // by SERVICE/NODE, the newest first
+	lineage        workload.Lineage // see Follow
+	failedListings []error
+	cluster        string
+	trusted        []string
+	series         map[string][]*entry // by SERVICE/NODE, the newest first
 	// repositories has a func() (repositoryState, error) for each store and repository.
 	repositories sync.Map
 }
@@ -42,17 +47,18 @@ type entry struct {
 	store  snapshot.Store
 	object string
 	backup *Backup // once it was read
+	// ignored is what is wrong with the record, and failed is the error of the store.
+	ignored, failed error
 }
 
 // Read lists the records in the stores, and fails only if all stores fail. With no trusted signers,
 // every correctly signed record is accepted. Errors wrap snapshot.ErrStore.
 func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
 	x, prefix := &Index{cluster: cluster, trusted: trusted, series: map[string][]*entry{}}, indexPrefix+cluster+"/"
-	var failed []error
 	for _, store := range stores {
 		for o, err := range store.List(ctx, prefix) {
 			if err != nil {
-				failed = append(failed, storeio.Error(store, err))
+				x.failedListings = append(x.failedListings, storeio.Error(store, err))
 				x.Warnings = append(x.Warnings, storeio.Error(store, err).Error())
 				break
 			}
@@ -62,14 +68,17 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 			}
 		}
 	}
-	if len(failed) > 0 && len(failed) == len(stores) {
-		return nil, errors.Join(failed...)
+	if len(stores) > 0 && len(x.failedListings) == len(stores) {
+		return nil, errors.Join(x.failedListings...)
 	}
 	for _, entries := range x.series {
 		slices.SortStableFunc(entries, func(a, b *entry) int { return cmp.Compare(b.object, a.object) })
 	}
 	return x, nil
 }
+
+// Cluster returns the ID of the cluster.
+func (x *Index) Cluster() string { return x.cluster }
 
 // IsEmpty reports whether the stores have no record.
 func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
@@ -79,15 +88,35 @@ func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
 // A suspect backup is followed by those up to the last good one, and a damaged one by its other copies.
 func (x *Index) Newest(ctx context.Context, service string, by time.Time) ([]*Backup, error) {
 	by = cmp.Or(by, time.Now().Add(maxClockSkew))
-	return x.load(ctx, service, true, func(b *Backup) bool { return !b.Finished.After(by) })
+	var mutex sync.Mutex
+	var leftOut []*Backup
+	found, err := x.load(ctx, service, true, func(b *Backup) bool {
+		if b.Finished.After(by) {
+			return false
+		}
+		if x.Includes(b) {
+			return true
+		}
+		mutex.Lock()
+		defer mutex.Unlock()
+		leftOut = append(leftOut, b)
+		return false
+	})
+	x.noteNewer(found, leftOut)
+	return found, err
 }
 
 // All returns each copy of each backup, ordered by service and node, the newest first.
 func (x *Index) All(ctx context.Context, service string) ([]*Backup, error) {
+	return x.load(ctx, service, false, x.Includes)
+}
+
+// Everything is like All, but includes every timeline.
+func (x *Index) Everything(ctx context.Context, service string) ([]*Backup, error) {
 	return x.load(ctx, service, false, func(*Backup) bool { return true })
 }
 
-// Find returns nil unless the backup with this name can be read.
+// Find returns nil unless the backup with this name can be read. It may be of any timeline.
 func (x *Index) Find(ctx context.Context, name string) *Backup {
 	for _, e := range x.entriesOf(name) {
 		if problem, err := x.read(ctx, e); problem == "" && err == nil && e.backup != nil {
@@ -148,15 +177,16 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 	if e.backup != nil {
 		return "", nil
 	}
+	defer func() { e.failed = err }()
 	data, err := storeio.Get(ctx, e.store, e.object, maxObject)
 	if errors.Is(err, snapshot.ErrNotExist) {
 		return "", nil
 	} else if err != nil {
 		return "", storeio.Error(e.store, err)
 	}
-	b, err := x.open(e, data)
-	if err != nil {
-		return fmt.Sprintf("the record %s in %s is ignored: %v", e.object, e.store.URL(), err), nil
+	var b *Backup
+	if b, e.ignored = x.open(e, data); e.ignored != nil {
+		return e.unreadable().String(), nil
 	}
 	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},
 		sync.OnceValues(func() (repositoryState, error) { return inspectRepository(ctx, e.store, b.Repository) }))
@@ -177,7 +207,7 @@ func (x *Index) open(e *entry, data []byte) (*Backup, error) {
 	case b.object() != e.object:
 		return nil, errOtherBackup
 	case len(x.trusted) > 0 && !slices.Contains(x.trusted, b.Signer):
-		return nil, errUntrusted
+		return nil, fmt.Errorf("%w: %s", errUntrusted, b.Signer)
 	}
 	b.Store = e.store
 	return b, nil

@@ -34,6 +34,14 @@ type Repairs struct {
 	Relabel Relabel
 	// Timeline, if it has an ID, begins with the repairs. They complete its ForkIndex and Recovery.
 	Timeline snapshot.Timeline
+	// Ancestors are the timelines whose backups of volumes it continues. The default is those of the state.
+	Ancestors workload.Lineage
+}
+
+// timelineLabel is the value of snapshot.TimelineLabel. workload.ParseLineage reads it too.
+type timelineLabel struct {
+	snapshot.Timeline
+	Ancestors workload.Lineage `json:"ancestors"`
 }
 
 // Relabel gives a node the labels and the availability of the node From, or those of a new node
@@ -105,7 +113,10 @@ func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) 
 	case *api.Cluster:
 		before, _ := snapshot.RecoveryOf(v)
 		r.Timeline.Recovery = before.ID
-		label, _ := json.Marshal(r.Timeline) // it has only strings, numbers and times
+		if r.Ancestors == nil {
+			r.Ancestors = workload.ParseLineage(v.Spec.Annotations.Labels).OrInitial()
+		}
+		label, _ := json.Marshal(timelineLabel{r.Timeline, r.Ancestors}) // it has only strings, numbers and times
 		v.Spec.Annotations.Labels = maps.Collect(maps.All(v.Spec.Annotations.Labels))
 		v.Spec.Annotations.Labels[snapshot.TimelineLabel] = string(label)
 	case *api.Service:

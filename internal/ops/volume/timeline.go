@@ -1,0 +1,120 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+	"github.com/swarmdr/swarmdr/pkg/delta"
+)
+
+// readHistory returns the timelines of the snapshots in all stores. After an error, it has those of the other stores.
+func readHistory(ctx context.Context, h *host.Host, cluster string, period time.Duration) (_ *delta.History, failed error) {
+	stores, err := h.Stores()
+	if err != nil {
+		return &delta.History{}, err
+	}
+	trusted, err := h.TrustedSigners()
+	if err != nil {
+		return &delta.History{}, err
+	}
+	var all []*delta.History
+	for _, store := range stores {
+		history, err := delta.ReadHistory(ctx, store, cluster, delta.HistoryOptions{Trusted: trusted, Now: time.Now(), Period: period})
+		if err != nil {
+			failed = fmt.Errorf("read the timelines in %s: %w", store.URL(), err)
+			continue
+		}
+		all = append(all, history)
+	}
+	return delta.Union(all), failed
+}
+
+// readOwnIndex lists the backups of this swarm again.
+func (s *swarm) readOwnIndex(ctx context.Context) (*volumes.Index, error) {
+	index, err := ReadIndex(ctx, s.host, s.self.ClusterID)
+	if err == nil {
+		index.Follow(s.inventory.Model.Lineage())
+	}
+	return index, err
+}
+
+// followChosen makes an index follow the timeline id. The default is the swarm that this host manages, if that has the
+// cluster ID of the index, and otherwise the timeline that was live at a time. service may be empty.
+func followChosen(ctx context.Context, h *host.Host, index *volumes.Index, service, id string, at time.Time) error {
+	if id == "" {
+		if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
+			index.Follow(s.inventory.Model.Lineage())
+			return nil
+		}
+	}
+	if id != "" { // the service may have no backup of its own there
+		service = ""
+	}
+	all, err := index.Everything(ctx, service)
+	if err != nil || (id == "" && !volumes.HasForks(all)) {
+		return err
+	}
+	history, err := readHistory(ctx, h, index.Cluster(), delta.RivalPeriod)
+	if err != nil {
+		h.Noticef("warning: %v", err)
+	}
+	lineage, err := volumes.ChooseTimeline(all, history, id, at)
+	if err == nil {
+		index.Follow(lineage)
+	}
+	return err
+}
+
+// managedSwarm returns nil unless this host is a manager of a running swarm with this ID.
+func managedSwarm(ctx context.Context, h *host.Host, cluster string) *swarm {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	s, err := connect(ctx, h)
+	if err != nil || s.self.ClusterID != cluster || s.refresh(ctx) != nil {
+		return nil
+	}
+	return s
+}
+
+// readClaims returns the backups of all timelines, and the claims of other swarms on them. Each removal needs both, so it
+// fails if anything cannot be read. gone is as for volumes.NewClaims.
+func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []string) ([]*volumes.Backup, *volumes.Claims, error) {
+	all, err := index.Everything(ctx, "")
+	if err = cmp.Or(index.CheckComplete(), err); err != nil {
+		return nil, nil, err
+	}
+	var period time.Duration
+	isInherited := func(b *volumes.Backup) bool { return index.Includes(b) && index.IsInherited(b) }
+	if slices.ContainsFunc(all, isInherited) { // the snapshots of a copy hide those of the same manager
+		period = delta.RivalPeriod
+	}
+	history, err := readHistory(ctx, s.host, s.self.ClusterID, period)
+	if err != nil {
+		return nil, nil, fmt.Errorf("no backup of a volume is removed: %w", err)
+	}
+	claims, err := volumes.NewClaims(index.Lineage(), all, history, gone, time.Now())
+	return all, claims, err
+}
+
+// withoutClaimed returns the backups that no other swarm may need. It calls report for each timeline that keeps some.
+func withoutClaimed(doomed []*volumes.Backup, claims *volumes.Claims, report func(count, timeline string)) (free []*volumes.Backup) {
+	claimed := map[string][]*volumes.Backup{}
+	for _, b := range doomed {
+		if id := claims.Of(b); id != "" {
+			claimed[id] = append(claimed[id], b)
+		} else {
+			free = append(free, b)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(claimed)) {
+		report(words.Count(countBackups(claimed[id]), "backup", "backups"), id)
+	}
+	return free
+}

@@ -1,0 +1,185 @@
+package volumes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/pkg/delta"
+)
+
+// Follow limits Newest and All to the backups of one swarm: those of its own timeline, and those that each ancestor
+// had made before the swarm left it.
+func (x *Index) Follow(l workload.Lineage) { x.lineage = l.OrInitial() }
+
+// Lineage returns what the index follows, or nil.
+func (x *Index) Lineage() workload.Lineage { return x.lineage }
+
+// Includes reports whether a backup belongs to the swarm that the index follows.
+func (x *Index) Includes(b *Backup) bool { return x.lineage == nil || b.isPartOf(x.lineage) }
+
+// IsInherited reports whether a backup is not from the present timeline of the swarm that the index follows.
+func (x *Index) IsInherited(b *Backup) bool { return x.TimelineOf(b) != x.lineage.Own().ID }
+
+// TimelineOf returns the ID of the timeline in which a backup was made.
+func (x *Index) TimelineOf(b *Backup) string { return b.lineageIn(x.lineage).Own().ID }
+
+func (b *Backup) isPartOf(l workload.Lineage) bool {
+	return l.Contains(b.lineageIn(l).Own().ID, b.Started)
+}
+
+// lineageIn places a record without timelines in the last timeline of l that such a release had begun by then.
+func (b *Backup) lineageIn(l workload.Lineage) workload.Lineage {
+	if len(b.Lineage) > 0 {
+		return b.Lineage
+	}
+	for i, f := range slices.Backward(l) {
+		if f.Legacy && !b.Started.Before(f.Started) {
+			return l[:i+1]
+		}
+	}
+	return workload.Lineage{}.OrInitial()
+}
+
+// noteNewer sets Notes from the backups that a search has found, and those that it has left out.
+func (x *Index) noteNewer(found, leftOut []*Backup) {
+	newest := map[string]time.Time{}
+	for _, b := range found {
+		newest[b.Service] = later(newest[b.Service], b.Started)
+	}
+	for _, b := range leftOut {
+		if b.Method == workload.Save || !b.Started.After(newest[b.Service]) {
+			continue
+		}
+		text := fmt.Sprintf("timeline %s has newer backups of volumes, but they belong to another copy of this swarm and are not used. `swarmdr volume list` shows them", x.TimelineOf(b))
+		if !slices.Contains(x.Notes, text) {
+			x.Notes = append(x.Notes, text)
+		}
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// timeline is what the records and the snapshots show of one timeline.
+type timeline struct {
+	workload.Lineage
+	// lastBackup is when its newest backup of volumes began. until is its last known write of any kind.
+	lastBackup, until time.Time
+}
+
+type timelines []*timeline
+
+// findTimelines returns the timelines in the order in which they began. own may be nil.
+func findTimelines(own workload.Lineage, all []*Backup, history *delta.History) (found timelines) {
+	found.add(own.OrInitial())
+	for _, b := range all {
+		t := found.add(b.lineageIn(own))
+		t.lastBackup = later(t.lastBackup, b.Started)
+		t.until = later(t.until, b.Started)
+	}
+	for _, stored := range history.Timelines {
+		t := found.get(recoveryOf(stored))
+		if t == nil && stored.ID == stored.Recovery {
+			parent := cmp.Or(found.get(recoveryOf(history.Get(stored.Parent))), found[0])
+			t = found.add(append(slices.Clone(parent.Lineage), workload.Fork{ID: stored.ID, Started: stored.Started}))
+		}
+		if t != nil {
+			t.until = later(t.until, stored.Until)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *timeline) int { return a.Own().Started.Compare(b.Own().Started) })
+	return found
+}
+
+// recoveryOf returns the timeline of the backups of volumes that belong to a timeline of snapshots, which may be nil.
+// The two differ after a fork without a recovery, which only the raft log shows.
+func recoveryOf(t *delta.Timeline) string {
+	if t == nil {
+		return workload.InitialTimeline
+	}
+	return cmp.Or(t.Recovery, workload.InitialTimeline)
+}
+
+// add adds the timelines of a lineage, and returns the last one.
+func (all *timelines) add(l workload.Lineage) (t *timeline) {
+	for i, f := range l {
+		if t = all.get(f.ID); t == nil {
+			t = &timeline{Lineage: l[:i+1], until: f.Started}
+			*all = append(*all, t)
+		}
+	}
+	return t
+}
+
+func (all timelines) get(id string) *timeline {
+	for _, t := range all {
+		if t.Own().ID == id {
+			return t
+		}
+	}
+	return nil
+}
+
+func (all timelines) String() string {
+	var texts []string
+	for _, t := range all {
+		if t.until.IsZero() {
+			texts = append(texts, t.Own().ID)
+		} else {
+			texts = append(texts, fmt.Sprintf("%s (last write at %s)", t.Own().ID, units.Timestamp(t.until)))
+		}
+	}
+	return strings.Join(texts, " and ")
+}
+
+// HasForks reports whether backups are from several timelines.
+func HasForks(all []*Backup) bool {
+	return slices.ContainsFunc(all, func(b *Backup) bool { return b.Lineage.Own().ID != all[0].Lineage.Own().ID })
+}
+
+// ChooseTimeline returns the lineage of the timeline id. Without an ID, it chooses the timeline that was live at a
+// time, or else is live now, by the rules of delta.History.Latest. It may return delta.ErrNoTimeline and
+// delta.ErrSeveralTimelines.
+func ChooseTimeline(all []*Backup, history *delta.History, id string, at time.Time) (workload.Lineage, error) {
+	found := findTimelines(nil, all, history)
+	if id != "" {
+		if stored := history.Get(id); stored != nil {
+			id = recoveryOf(stored)
+		}
+		if t := found.get(id); t != nil {
+			return t.Lineage, nil
+		}
+		return nil, fmt.Errorf("%q: %w; the store has %s", id, delta.ErrNoTimeline, found)
+	}
+	if !at.IsZero() {
+		found = slices.DeleteFunc(found, func(t *timeline) bool { return t.Own().Started.After(at) })
+		for _, t := range found {
+			if t.until.After(at) {
+				t.until = at
+			}
+		}
+	}
+	end := slices.MaxFunc(found, func(a, b *timeline) int { return a.until.Compare(b.until) }).until
+	newest := found[len(found)-1]
+	live := slices.DeleteFunc(found, func(t *timeline) bool {
+		isReplaced := t != newest && !t.until.After(newest.Own().Started)
+		return isReplaced || end.Sub(t.until) > delta.RivalPeriod
+	})
+	senior := live[0]
+	for _, t := range live[1:] {
+		isCopy := t.Index(senior.Own().ID) >= 0
+		if !isCopy || !senior.until.After(t.until) {
+			return nil, fmt.Errorf("%w the backups of volumes: %s", delta.ErrSeveralTimelines, live)
+		}
+	}
+	return senior.Lineage, nil
+}
