@@ -94,7 +94,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
 	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
-		if newest, err = newestDataBackups(ctx, h, cluster); err != nil {
+		if newest, err = newestDataBackups(ctx, h, cluster, model.Lineage()); err != nil {
 			d.Error = err.Error()
 		}
 	}
@@ -120,7 +120,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 }
 
 // newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
-func newestDataBackups(ctx context.Context, h *host.Host, cluster string) ([]*volumes.Backup, error) {
+func newestDataBackups(ctx context.Context, h *host.Host, cluster string, lineage workload.Lineage) ([]*volumes.Backup, error) {
 	stores, trusted, err := openStores(h)
 	switch {
 	case err != nil:
@@ -135,6 +135,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string) ([]*vo
 		if err != nil {
 			return nil, err
 		}
+		index.Follow(lineage)
 		newest, err := index.Newest(ctx, "", time.Time{})
 		for _, text := range index.Warnings {
 			slog.Warn(text)
