@@ -203,25 +203,3 @@ func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
 func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error {
 	return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
 }
-
-// ErrDamaged means that a repository has lost an object, or has one with wrong contents.
-var ErrDamaged = errors.New("the repository is damaged")
-
-// damage matches restic's messages that prove damage. restic exits alike if the store is unreachable.
-var damage = regexp.MustCompile(`(?i)pack \S+: (does not exist|unexpected file size)|not (be )?found in (the )?(index|repository)|` +
-	`ciphertext verification failed|invalid data returned|hash does not match|wrong password or no key`)
-
-// Check verifies that each pack that a snapshot needs exists and has the right size. It reads no
-// contents of files, and takes no lock, so the caller must exclude a prune. It may return ErrDamaged.
-func (r *Repository) Check(ctx context.Context) error {
-	var found string
-	err := r.run(ctx, call{args: []string{"check", "--no-lock", "--with-cache", "--quiet"}, errs: &lineWriter{handle: func(line []byte) {
-		if found == "" && !bytes.Contains(line, []byte("retrying after")) {
-			found = string(damage.Find(line)) // the rest of the line may name a user's file
-		}
-	}}})
-	if err != nil && found != "" && ctx.Err() == nil {
-		return fmt.Errorf("%w: restic reports %q", ErrDamaged, found)
-	}
-	return err
-}

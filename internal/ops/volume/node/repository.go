@@ -74,10 +74,13 @@ func (r *repository) checkConfig(ctx context.Context) error {
 		return nil
 	}
 	found, err := exists(ctx, r.store, r.Path+"/data/")
-	if found {
-		return fmt.Errorf("%w: %s has no config file", restic.ErrDamaged, r.Path)
+	if !found {
+		return err
 	}
-	return err
+	if found, err = exists(ctx, r.store, r.Path+"/config"); found || err != nil { // another backup may have created it meanwhile
+		return err
+	}
+	return fmt.Errorf("%w: %s has no config file", restic.ErrDamaged, r.Path)
 }
 
 func (w *worker) initOnce(ctx context.Context, r *repository) error {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // samplePeriod is the time in which the samples cover a whole repository.
@@ -58,23 +56,15 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 	w.step("checking the repository in %s", r.store.URL())
 	sampled := make(chan error)
 	go func() { sampled <- w.readSample(ctx, r) }()
-	return errors.Join(r.Check(ctx), <-sampled)
+	return errors.Join(w.checkRepository(ctx, r), <-sampled)
 }
 
 // readSample reads the next objects in the order of their names, and compares them with their hashes.
 // Their number depends on the time since the last sample, so the schedule needs no setting.
 func (w *worker) readSample(ctx context.Context, r *repository) error {
-	var names []string
-	for o, err := range r.store.List(ctx, r.Path+"/") {
-		if err != nil {
-			return err
-		}
-		if volumes.IsNamedByHash(o.Name) {
-			names = append(names, o.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
+	names, err := r.objects(ctx, "/")
+	if err != nil || len(names) == 0 {
+		return err
 	}
 	file := statePath(w.Host, "volume-sample-"+digest(r.store.URL()+" "+r.Path)+".json")
 	stored, _ := durable.ReadJSON[sample](file, "sample") // an unreadable file begins another period
@@ -89,8 +79,7 @@ func (w *worker) readSample(ctx context.Context, r *repository) error {
 	}
 	for i := range min(max(int(count), 1), len(names)) {
 		last.Object = names[(next+i)%len(names)]
-		// A paused copy may forget its first pass meanwhile, and restic reports a missing pack.
-		if err := volumes.CopyObject(ctx, io.Discard, r.store, last.Object); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
+		if err := r.checkHash(ctx, last.Object); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,125 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// checkRepository runs restic's check. It returns restic.ErrDamaged only for what the store confirms.
+func (w *worker) checkRepository(ctx context.Context, r *repository) error {
+	complaints, failure := r.Check(ctx)
+	if err := r.confirmPacks(ctx, complaints); err != nil {
+		return errors.Join(err, failure)
+	}
+	hasFailedRequest := complaints.Retried || len(complaints.Missing) > 0
+	if failure == nil || ctx.Err() != nil || (complaints.Contents == "" && hasFailedRequest) {
+		return failure
+	}
+	w.step("checking the repository in %s again, without this host's cache", r.store.URL())
+	emptyCache(r.CacheDir)
+	uncached := *r.Repository
+	uncached.CacheDir = ""
+	complaints, failure = uncached.Check(ctx)
+	switch {
+	case complaints.Contents == "":
+		return errors.Join(r.confirmPacks(ctx, complaints), failure)
+	case !complaints.Retried: // restic has read everything from the store, which has answered each request
+		return fmt.Errorf("%w: restic reports %q", restic.ErrDamaged, complaints.Contents)
+	}
+	// restic also repeats a request whose answer is damaged.
+	return errors.Join(r.confirmHashes(ctx), failure)
+}
+
+// confirmPacks asks the store for the packs that restic has complained about.
+func (r *repository) confirmPacks(ctx context.Context, c restic.Complaints) error {
+	if len(c.Missing)+len(c.Resized) == 0 {
+		return nil
+	}
+	names, err := r.objects(ctx, "/data/")
+	if err != nil {
+		return err
+	}
+	find := func(id string) (string, bool) {
+		prefix := path.Join(r.Path, "data", id[:2], id)
+		i, _ := slices.BinarySearch(names, prefix)
+		if i == len(names) || !strings.HasPrefix(names[i], prefix) {
+			return "", false
+		}
+		return names[i], true
+	}
+	for _, id := range c.Missing {
+		if _, found := find(id); !found {
+			return fmt.Errorf("%w: pack %s does not exist", restic.ErrDamaged, id)
+		}
+	}
+	for _, id := range c.Resized {
+		if name, found := find(id); found {
+			if err := r.checkHash(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// confirmHashes reads the objects up to the first damaged one, and the packs last.
+func (r *repository) confirmHashes(ctx context.Context) error {
+	for _, dir := range []string{"/keys/", "/index/", "/snapshots/", "/data/"} {
+		names, err := r.objects(ctx, dir)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if err := r.checkHash(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// objects returns the sorted names of the objects in a directory of the repository that are named by their hashes.
+func (r *repository) objects(ctx context.Context, dir string) (names []string, err error) {
+	for o, err := range r.store.List(ctx, r.Path+dir) {
+		if err != nil {
+			return nil, err
+		}
+		if volumes.IsNamedByHash(o.Name) {
+			names = append(names, o.Name)
+		}
+	}
+	return names, context.Cause(ctx)
+}
+
+// checkHash accepts a missing object, because a paused copy may forget its first pass meanwhile. restic reports a
+// missing pack.
+func (r *repository) checkHash(ctx context.Context, name string) error {
+	if err := volumes.CopyObject(ctx, io.Discard, r.store, name); !errors.Is(err, snapshot.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// emptyCache keeps the directories and the unfinished files, because other runs of restic may be using them.
+func emptyCache(dir string) {
+	isCached := regexp.MustCompile(`/[0-9a-f]{64}$`).MatchString
+	_ = filepath.WalkDir(dir+"/", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() && isCached(name) {
+			_ = os.Remove(name) // a file that stays costs another check
+		}
+		return nil
+	})
+}

@@ -1,0 +1,84 @@
+package node_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// TestComplaintsAreNoDamage imitates the output of restic, whose retries would take up to 15 minutes.
+func TestComplaintsAreNoDamage(t *testing.T) {
+	const retry = "List(data) returned error, retrying after 1s: Please reduce your request rate.\n"
+	for name, output := range map[string]string{
+		"throttled listing": retry + "pack $pack: does not exist",
+		"refused listing":   "pack $pack: does not exist",
+		"wrong size":        "pack $pack: unexpected file size: got 0, expected 100",
+		"throttled reading": retry + "id 0123abcd not found in repository",
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1)
+			r.start("app", files{"rows": "1"})
+			repository := r.must(backupOf(workload.Live, volume("app"))).Repository
+			packs, _ := filepath.Glob(filepath.Join(r.stores[0], repository, "data/*/*"))
+			script := fmt.Sprintf("#!/bin/sh\n[ $1 = version ] && exec echo restic 0.14.0\npack=%s\necho \"%s\" >&2\nexit 1\n", filepath.Base(packs[0]), output)
+			require.NoError(t, exec.Command("sh", "-c", `printf %s "$1" >"$0"`, r.Host.Config.Volumes.Restic, script).Run())
+			result := r.must(node.Request{Op: node.Verify})
+			if len(result.Damage) > 0 || len(result.Verified) > 0 || len(result.Problems) != 1 {
+				t.Errorf("want a failed check without damage, got %+v", result)
+			}
+		})
+	}
+}
+
+func TestDamagedCacheIsNoDamage(t *testing.T) {
+	for _, kind := range []string{"index", "snapshots", "data"} {
+		t.Run(kind, func(t *testing.T) {
+			r := newRig(t, 1)
+			r.start("app", files{"rows": "1"})
+			first := r.must(backupOf(workload.Live, volume("app"))).Repository
+			r.must(node.Request{Op: node.Verify})
+			zero(t, filepath.Join(r.Host.Config.StateDir, "restic-cache/*", kind, "*/*"))
+			if result := r.must(node.Request{Op: node.Verify}); len(result.Verified) != 1 {
+				t.Errorf("with a damaged cache: %+v", result)
+			}
+			if next := r.must(backupOf(workload.Live, volume("app"))).Repository; next != first {
+				t.Errorf("the next backup has used %s", next)
+			}
+		})
+	}
+}
+
+func TestGoodCacheHidesNoDamage(t *testing.T) {
+	for _, pattern := range []string{"index/*", "snapshots/*", "data/*/*"} {
+		t.Run(pattern, func(t *testing.T) {
+			r := newRig(t, 1)
+			r.start("app", files{"rows": "1"})
+			repository := r.must(backupOf(workload.Live, volume("app"))).Repository
+			zero(t, filepath.Join(r.stores[0], repository, pattern))
+			if result := r.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Damage) != 1 {
+				t.Errorf("after the damage: %+v", result)
+			}
+		})
+	}
+}
+
+// zero overwrites files, and keeps their sizes.
+func zero(t *testing.T, pattern string) {
+	t.Helper()
+	names, _ := filepath.Glob(pattern)
+	if len(names) == 0 {
+		t.Fatalf("nothing matches %s", pattern)
+	}
+	for _, name := range names {
+		info, err := os.Stat(name)
+		require.NoError(t, err)
+		require.NoError(t, os.Chmod(name, 0o600))
+		require.NoError(t, os.WriteFile(name, make([]byte, info.Size()), 0o600))
+	}
+}
