@@ -35,6 +35,7 @@ func (s *Store) get(ctx context.Context, name string, o minio.GetObjectOptions) 
 		return nil, err
 	}
 	r, err := s.open(ctx, key, o)
+	err = s.confirmRefusal(ctx, key, err)
 	if missing(err) {
 		return nil, fmt.Errorf("get %s: %w", name, snapshot.ErrNotExist)
 	}

@@ -132,7 +132,7 @@ const legalHold = "by a legal hold"
 // locked returns when an object's lock expires. held is the reason why the object cannot be deleted
 // now, or "" if it can be.
 func (s *Store) locked(ctx context.Context, key string) (until time.Time, held string, err error) {
-	info, err := s.core.StatObject(ctx, s.o.Bucket, key, minio.StatObjectOptions{})
+	info, err := s.stat(ctx, key)
 	if err != nil {
 		return time.Time{}, "", err
 	}

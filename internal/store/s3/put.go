@@ -203,7 +203,7 @@ var errDeletedName = errors.New("the object was deleted, and the server does not
 // explainDeleted explains a refusal for a name without an object: versitygw
 // treats a delete marker as an object.
 func (u *upload) explainDeleted() error {
-	_, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
+	_, err := u.s.stat(u.ctx, u.key)
 	if missing(err) {
 		return errDeletedName
 	}
@@ -214,7 +214,7 @@ func (u *upload) explainDeleted() error {
 // request, if there was one. The token identifies only the Put that began an upload, which another
 // host may have resumed, so ambiguous cases are decided by content.
 func (u *upload) ours(etag string) (bool, error) {
-	info, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
+	info, err := u.s.stat(u.ctx, u.key)
 	if missing(err) {
 		return false, nil
 	}

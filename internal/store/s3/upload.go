@@ -204,7 +204,7 @@ func (u *upload) create() error {
 // server would refuse at the end, and replaces that refusal on servers without
 // If-None-Match.
 func (u *upload) checkFree() error {
-	_, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
+	_, err := u.s.stat(u.ctx, u.key)
 	if err == nil {
 		return snapshot.ErrExist
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -92,13 +91,27 @@ func (w *worker) initOnce(ctx context.Context, r *repository) error {
 		return err
 	}
 	defer lock.Close()
+	err = r.create(ctx, func() error {
+		w.step("creating the repository in %s", r.store.URL())
+		return r.Init(ctx)
+	})
+	if _, isDirectory := r.store.(*file.Store); err == nil || isDirectory || errors.Is(err, restic.ErrDamaged) {
+		return err
+	}
+	if uploadErr := r.create(ctx, func() error { return initByUpload(ctx, r.store, *r.Repository) }); uploadErr != nil {
+		return errors.Join(err, uploadErr)
+	}
+	return nil
+}
+
+// create calls initialize unless the repository exists.
+func (r *repository) create(ctx context.Context, initialize func() error) (err error) {
 	if r.exists, err = exists(ctx, r.store, r.Path+"/config"); r.exists || err != nil {
 		return err
 	}
 	if err := r.checkConfig(ctx); err != nil { // a new key would make the data that is there unreadable
 		return err
 	}
-	w.step("creating the repository in %s", r.store.URL())
 	// An interrupted creation leaves a key that would not match the new config.
 	for old, err := range r.store.List(ctx, r.Path+"/keys/") {
 		if err == nil {
@@ -108,15 +121,11 @@ func (w *worker) initOnce(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	err = r.Init(ctx)
-	if err != nil && strings.Contains(err.Error(), "BucketExists") {
-		return initByUpload(ctx, r.store, *r.Repository)
-	}
-	return err
+	return initialize()
 }
 
-// initByUpload creates the repository on disk and uploads it. restic 0.14 cannot create one with
-// credentials that are limited to a prefix, because it first asks whether the bucket exists.
+// initByUpload creates the repository on disk and uploads it. With credentials that are limited to a prefix, restic may
+// be unable to create one: version 0.14 asks whether the bucket exists, and later ones need a 404 for the missing config.
 func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
 	dir := filepath.Join(r.CacheDir, "init")
 	if err := durable.Remove(dir); err != nil {
