@@ -3,6 +3,8 @@ package agent
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"sync"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 const targetsRetryInterval = time.Minute
@@ -27,11 +30,25 @@ type notifier struct {
 }
 
 func newNotifier(a *Agent) *notifier {
-	state, err := durable.ReadJSON[notify.State](a.path("notify.json"), "state")
+	state, err := readNotifyState(a.path("notify.json"))
 	if err != nil {
 		a.log.Warn("the record of notifications is lost: open alerts will be sent again", "err", err)
 	}
 	return &notifier{a: a, changed: make(chan struct{}, 1), state: *cmp.Or(state, &notify.State{})}
+}
+
+// readNotifyState returns nil if there is none.
+func readNotifyState(path string) (*notify.State, error) {
+	stored, err := durable.ReadJSON[json.RawMessage](path, "state")
+	if stored == nil {
+		return nil, err
+	}
+	data, _ := sanitize.CutCommandOutput(*stored)
+	state := &notify.State{}
+	if err := json.Unmarshal(data, state); err != nil {
+		return nil, fmt.Errorf("read state %s: %w", path, err)
+	}
+	return state, nil
 }
 
 func (t *notifier) reload() { trySend(t.changed) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -56,6 +57,9 @@ func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
 // openHost reads the configuration and the kit. The host prints its notices on stderr.
 func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.Host, error) {
 	o.Version, o.Notice = version, notice(s)
+	if s.Terminal {
+		o.Terminal = volumeProgress(s)
+	}
 	h, err := host.Open(o.Options)
 	if err != nil {
 		return nil, err
@@ -66,8 +70,15 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	return h.WithKit(ctx, o.kit(s))
 }
 
+// stderrMutex keeps the notices and the steps of concurrent work apart.
+var stderrMutex sync.Mutex
+
 func notice(s *terminal.Streams) func(string) {
-	return func(text string) { fmt.Fprintln(s.Err, text) }
+	return func(text string) {
+		stderrMutex.Lock()
+		defer stderrMutex.Unlock()
+		fmt.Fprintln(s.Err, text)
+	}
 }
 
 // flagGroup is a set of flags that several commands share.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,12 +27,7 @@ func newVolumeCommand(s *terminal.Streams) *cobra.Command {
 
 // volumeProgress prints steps on stderr, also in a log, because a transfer may take hours.
 func volumeProgress(s *terminal.Streams) func(string) {
-	var mutex sync.Mutex
-	return func(step string) {
-		mutex.Lock()
-		defer mutex.Unlock()
-		fmt.Fprintln(s.Err, sanitize.Text(step))
-	}
+	return func(step string) { notice(s)(sanitize.Text(step)) }
 }
 
 func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {

@@ -39,6 +39,8 @@ type Options struct {
 	Version string
 	// Notice, if set, receives lines for the operator, such as warnings.
 	Notice func(text string)
+	// Terminal, if set, receives lines that may contain secrets. It is nil unless they go to a terminal.
+	Terminal func(text string)
 }
 
 // ConfigPath returns the configuration file that Open reads.
@@ -116,6 +118,16 @@ func (h *Host) DockerHost() string { return h.options.DockerHost }
 func (h *Host) Noticef(format string, args ...any) {
 	if h.options.Notice != nil {
 		h.options.Notice(fmt.Sprintf(format, args...))
+	}
+}
+
+// Confide shows a text that may contain secrets on the operator's terminal. Without one, it only names what is hidden.
+// It may be called concurrently.
+func (h *Host) Confide(what, text string) {
+	if h.options.Terminal != nil {
+		h.options.Terminal(what + ": " + text)
+	} else {
+		h.Noticef("note: %s may contain secrets, so swarmdr prints it only on a terminal", what)
 	}
 }
 

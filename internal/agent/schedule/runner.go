@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -226,6 +227,7 @@ func (f File) Load() (map[string]State, error) {
 	if err != nil {
 		return nil, err
 	}
+	data, _ = sanitize.CutCommandOutput(data)
 	if err := json.Unmarshal(data, &states); err != nil {
 		return nil, fmt.Errorf("decode %s: %v", string(f), err)
 	}

@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // Client sends requests to the agents of other managers, or to this manager's agent by its address. It
@@ -197,6 +198,9 @@ func parseAnswer(data []byte) (answer, error) {
 	var ans answer
 	if err := json.Unmarshal(data, &ans); err != nil {
 		return answer{}, errors.New("the response is not the expected JSON")
+	}
+	if rest, output := sanitize.CutCommandOutput(data); output != "" && ans.Volumes == nil { // node.ParseResult cuts that one
+		return parseAnswer(rest)
 	}
 	switch {
 	case ans.Version > version:

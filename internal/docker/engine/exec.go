@@ -19,10 +19,25 @@ import (
 // of its output.
 var ErrOutputUncertain = errors.New("the end of its output may be missing")
 
+// ExitError means that a command in a container has failed.
+type ExitError struct {
+	Code int
+	// Output is the end of its error output. It may contain passwords or data, so it is not part of the message.
+	Output string
+}
+
+func (e ExitError) Error() string { return fmt.Sprintf("the command exited with code %d", e.Code) }
+
+// CommandOutput returns the Output of the ExitError in err, or "".
+func CommandOutput(err error) string {
+	exit, _ := errors.AsType[ExitError](err)
+	return exit.Output
+}
+
 // Exec runs a command in a container, as the container's user. It returns an error unless the command
 // has exited with code 0 and out has all its output; see ErrOutputUncertain. out may be nil. in may be
 // nil; otherwise the command must read all of it. If ctx ends, the command is killed, provided that
-// this process can see it. Errors quote its last message, but not its arguments.
+// this process can see it. Errors quote neither its arguments nor its output; see ExitError.
 func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
 	var exec client.ExecCreateResult
 	err := c.call(ctx, "create the command", callTimeout, func(ctx context.Context) (err error) {
@@ -69,7 +84,7 @@ func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reade
 	if code, err := c.exitCode(ctx, exec.ID); err != nil {
 		return err
 	} else if code != 0 {
-		return errors.New(strings.TrimSuffix(fmt.Sprintf("the command exited with code %d: %s", code, strings.Join(strings.Fields(string(message)), " ")), ": "))
+		return ExitError{Code: code, Output: strings.Join(strings.Fields(string(message)), " ")}
 	}
 	if !complete {
 		return fmt.Errorf("%w, because the output was still open 2 seconds after the command had exited. The host may be overloaded, or the command may leave a process in the background", ErrOutputUncertain)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -45,7 +44,7 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 		s.result.Result = health.Passed
 		return
 	}
-	reason, result := withoutOutput(err.Error()), health.Failed
+	reason, result := err.Error(), health.Failed
 	last, wasRejected := r.lastTaskError(ctx, s)
 	if last != "" && !errors.Is(err, errCheck) {
 		reason += ". Docker reports: " + last
@@ -57,11 +56,6 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 	}
 	s.result.Result, s.result.Reason = result, reason
 	r.printLogs(ctx, s, err)
-}
-
-// withoutOutput removes the message of a command from the errors of engine.Client.Exec, because it may quote data.
-func withoutOutput(text string) string {
-	return regexp.MustCompile(`(?s)(exited with code \d+).*`).ReplaceAllString(text, "$1")
 }
 
 var errCheck = errors.New("its check command fails")
@@ -127,6 +121,9 @@ func (r *rehearsal) printLogs(ctx context.Context, s *subject, cause error) {
 	}
 	var log strings.Builder
 	fmt.Fprintln(&log, errors.Join(cause, r.client().ServiceLog(ctx, s.id, &log)))
+	if output := engine.CommandOutput(cause); output != "" {
+		fmt.Fprintln(&log, output)
+	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for line := range strings.Lines(log.String()) {

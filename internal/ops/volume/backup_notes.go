@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -29,9 +30,11 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			if j.Hostname != "" {
 				text = "on " + j.Hostname + ", " + text
 			}
-			failures[j.Service] = workload.Failure{
-				At: time.Now().UTC(), Error: strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], ""), Lasting: errors.Is(j.err, ErrTooLargeToPause),
+			text = strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], "")
+			if engine.CommandOutput(j.err) != "" {
+				text += ". To see its error output, run `swarmdr volume backup " + j.Service + "` on a terminal"
 			}
+			failures[j.Service] = workload.Failure{At: time.Now().UTC(), Error: text, Lasting: errors.Is(j.err, ErrTooLargeToPause)}
 		}
 	}
 	isCovered := func(name string) bool {

@@ -44,6 +44,9 @@ type swarm struct {
 	// other nodes are reached through their agents.
 	logins map[string]string
 
+	// confides means that the operator gets the error output of commands.
+	confides bool
+
 	// included, if set, replaces the included data of the policy.
 	included []string
 
@@ -68,7 +71,7 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}}
+	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, confides: true}
 	if s.self, err = client.Status(ctx); err != nil {
 		return nil, err
 	}
@@ -159,11 +162,26 @@ func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onSte
 	if err != nil {
 		return node.Result{}, err
 	}
-	result, err := s.send(ctx, n, request, onStep)
+	answer, err := s.send(ctx, n, request, onStep)
 	if err != nil {
 		return node.Result{}, err
 	}
-	return node.ParseResult(result)
+	result, err := node.ParseResult(answer)
+	if result.CommandOutput != "" && s.confides {
+		s.host.Confide("the error output of "+s.describeCommand(r)+" on "+n.Name(), result.CommandOutput)
+	}
+	return result, err
+}
+
+func (s *swarm) describeCommand(r node.Request) string {
+	kind := "the dump command"
+	if r.Op == node.Load {
+		kind = "the restore command"
+	}
+	if service, found := find(s.inventory.Model.Services(), func(one workload.Service) bool { return one.ID == r.ServiceID }); found {
+		return kind + " of service " + service.Name
+	}
+	return kind
 }
 
 // callAsRoot sends a request to this host, or to the host of an ssh:// URL.

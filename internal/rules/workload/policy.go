@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // PolicyConfig is the config of the swarm whose labels have the Policy. It is part of every snapshot, and no
@@ -74,7 +76,8 @@ func ParsePolicy(labels map[string]string, created time.Time) (p Policy) {
 	if json.Unmarshal([]byte(cmp.Or(labels[policyLabel], "{}")), &p) != nil {
 		p = Policy{Err: fmt.Errorf("the policy in the config %s is damaged. Run `docker config rm %[1]s`, and set it again", PolicyConfig)}
 	}
-	_ = json.Unmarshal([]byte(labels[runsLabel]), &p.Runs) // the next run replaces it
+	runs, _ := sanitize.CutCommandOutput([]byte(labels[runsLabel]))
+	_ = json.Unmarshal(runs, &p.Runs) // the next run replaces it
 	p.Created = created
 	return p
 }
@@ -91,6 +94,9 @@ func EditPolicy(labels map[string]string, edit func(*Policy) error) (map[string]
 	before, edited := encode(p), maps.Collect(maps.All(labels))
 	if err := cmp.Or(p.Err, edit(&p)); err != nil {
 		return nil, err
+	}
+	if runs, output := sanitize.CutCommandOutput([]byte(labels[runsLabel])); output != "" {
+		edited[runsLabel] = string(runs)
 	}
 	for key, value := range encode(p) {
 		if value != before[key] {

@@ -313,7 +313,7 @@ func (b *backup) dumpCommand(password string) ([]string, error) {
 
 func (b *backup) runDump(ctx context.Context, task engine.Container, command []string, to io.Writer) error {
 	counted := &countingWriter{w: to}
-	err := b.Engine.Exec(ctx, task.ID, command, nil, counted)
+	err := b.exec(ctx, task.ID, command, nil, counted)
 	if err == nil && counted.n == 0 {
 		err = errors.New("the command wrote nothing to its standard output")
 	}

@@ -28,7 +28,7 @@ func (w *worker) load(ctx context.Context) error {
 	}
 	w.reportProgress(r, "loading the dump into "+task.Name)
 	return w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
-		if err := w.Engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
+		if err := w.exec(ctx, task.ID, w.Command, in, nil); err != nil {
 			return fmt.Errorf("load the dump into %s: %w", task.Name, err)
 		}
 		return nil

@@ -19,10 +19,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // Op is what a request asks for.
@@ -121,7 +123,7 @@ type Mount struct {
 	Uncovered bool `json:"uncovered,omitempty"`
 }
 
-// Result is the answer to a request. It contains no secrets.
+// Result is the answer to a request. It contains no secrets, apart from CommandOutput.
 type Result struct {
 	// Repository and Key are as in volumes.Backup. Copies has one entry for each store that works.
 	Repository string `json:"repository,omitempty"`
@@ -149,6 +151,8 @@ type Result struct {
 	OldPaths []string `json:"old_paths,omitempty"`
 	// Untouched means that a restore has failed before any attempt changed a mount, or that no image was loaded.
 	Untouched bool `json:"untouched,omitempty"`
+	// CommandOutput is the engine.ExitError.Output of a dump or a restore command. It must be neither stored nor logged.
+	CommandOutput string `json:"command_output,omitempty"`
 
 	Failure
 }
@@ -223,10 +227,23 @@ type remoteError struct {
 func (e remoteError) Error() string { return e.text }
 func (e remoteError) Unwrap() error { return e.kind }
 
-// ParseResult returns a result and its error.
+// commandError has the text of a Failure, and the output of the command that has caused it.
+type commandError struct {
+	error
+	exit engine.ExitError
+}
+
+func (e commandError) Unwrap() []error { return []error{e.error, e.exit} }
+
+// ParseResult returns a result and its error, from which engine.CommandOutput gets the output of a failed command.
 func ParseResult(data []byte) (r Result, err error) {
+	data, earlier := sanitize.CutCommandOutput(data)
 	if err := json.Unmarshal(data, &r); err != nil {
 		return r, fmt.Errorf("read the result: %w", err)
+	}
+	r.CommandOutput = cmp.Or(r.CommandOutput, earlier)
+	if r.Err() != nil && r.CommandOutput != "" {
+		return r, commandError{r.Err(), engine.ExitError{Output: r.CommandOutput}}
 	}
 	return r, r.Err()
 }

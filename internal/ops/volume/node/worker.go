@@ -200,6 +200,15 @@ func (w *worker) reportProgress(r *restic.Repository, what string) {
 	}
 }
 
+// exec runs a command in a container, and keeps its error output apart from the error.
+func (w *worker) exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
+	err := w.Engine.Exec(ctx, id, argv, in, out)
+	if output := engine.CommandOutput(err); output != "" {
+		w.result.CommandOutput = output
+	}
+	return err
+}
+
 // tasks returns the running containers of the service.
 func (w *worker) tasks(ctx context.Context) ([]engine.Container, error) {
 	all, err := w.Engine.Containers(ctx)
