@@ -85,13 +85,24 @@ var (
 )
 
 // isSharedWithOther reports whether another node backs up the same directory of a shared file system: the first that may.
-func (r *backupRun) isSharedWithOther(nodeID string, f node.Found, surveys map[string]*survey) bool {
-	first, found := find(r.nodes, func(n workload.Node) bool {
+// If that one may not supply the data of the service, it is the first on which the service itself uses the directory.
+func (r *backupRun) isSharedWithOther(s *volumes.Service, nodeID string, f node.Found, surveys map[string]*survey) bool {
+	if f.Shared == "" {
+		return false
+	}
+	hasSame := func(n workload.Node) bool {
 		return slices.ContainsFunc(surveys[n.ID].Found, func(other node.Found) bool {
-			return other.Shared == f.Shared && other.Data == f.Data && other.Err() == nil && r.isInUse(n.ID, f.Data)
+			return other.Shared == f.Shared && other.Data == f.Data && other.Err() == nil
 		})
-	})
-	return f.Shared != "" && found && first.ID != nodeID
+	}
+	first, found := find(r.nodes, func(n workload.Node) bool { return hasSame(n) && r.isInUse(n.ID, f.Data) })
+	if found && !r.inventory.MaySupply(s, first) {
+		first, found = find(r.nodes, func(n workload.Node) bool {
+			it := itemOf(s, workload.Home{NodeID: n.ID})
+			return hasSame(n) && it != nil && slices.Contains(it.InUse, f.Data)
+		})
+	}
+	return found && first.ID != nodeID
 }
 
 func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error {
@@ -115,7 +126,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 		switch f := v.find(d); {
 		case !slices.Contains(wanted, d):
 			j.template.Excluded = append(j.template.Excluded, d)
-		case s.ByPolicy && r.isSharedWithOther(it.NodeID, f, surveys):
+		case s.ByPolicy && r.isSharedWithOther(s, it.NodeID, f, surveys):
 			j.template.Excluded, isShared = append(j.template.Excluded, d), true
 		case f.Err() != nil:
 			j.omit(d, j.explainRefusal(f))

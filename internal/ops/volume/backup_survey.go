@@ -46,6 +46,9 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 	for _, n := range r.nodes {
 		request, timeout, v := node.Request{Op: node.Survey}, otherSurveyTimeout, &survey{}
 		for _, s := range services {
+			if !r.inventory.MaySupply(s, n) {
+				continue
+			}
 			data, _ := r.inventory.Model.DataOn(s.Name, n.ID)
 			if it := itemOf(s, workload.Home{NodeID: n.ID}); it != nil {
 				data, timeout = append(data, it.Data...), surveyTimeout
@@ -80,6 +83,9 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 	add := func(counts func(n workload.Node, f node.Found, isSlot, allowed bool) bool) {
 		for _, n := range r.nodes {
+			if !r.inventory.MaySupply(s, n) { // it may have reported the data for another service, or unasked
+				continue
+			}
 			patterns, allowed := r.inventory.Model.DataOn(s.Name, n.ID)
 			for _, pattern := range s.Policy.Choose(patterns) {
 				for _, f := range surveys[n.ID].Found {

@@ -65,10 +65,16 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 	return f, f.keep(patterns)
 }
 
-// pick returns the newest backup of a node, or of any node, and the newer one that it has skipped as suspect.
+// pick returns the newest backup of a node, and the newer one that it has skipped as suspect. The default is the node
+// on which the data was last in use, because any other may merely have a volume with the same name.
 func (o RestoreOptions) pick(newest []*volumes.Backup, from string) (b, skipped *volumes.Backup, err error) {
-	for _, one := range volumes.NewestFirst(newest) {
+	all := volumes.NewestFirst(newest)
+	if from == "" {
+		slices.SortStableFunc(all, func(a, b *volumes.Backup) int { return b.LastUse().Compare(a.LastUse()) })
+	}
+	for _, one := range all {
 		switch {
+		case from == "" && !one.WasUsed() && all[0].WasUsed():
 		case from != "" && one.Hostname != from && one.NodeID != from:
 		case len(one.Suspect) == 0 || o.Suspect:
 			return one, skipped, nil

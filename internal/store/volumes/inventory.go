@@ -182,6 +182,9 @@ func (x *Inventory) Newest(service string) (all []*Backup) {
 func (x *Inventory) addRecorded(s *Service) {
 	for _, b := range x.Newest(s.Name) {
 		it := s.itemWith(b)
+		if it == nil && x.isForeign(s, b) {
+			continue
+		}
 		if it == nil && slices.ContainsFunc(s.Items, func(it *Item) bool { return x.IsPredecessor(b, it.Home) }) {
 			continue // the host has newer backups under another node ID
 		}
