@@ -15,50 +15,124 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// taskBindsDir has a file for each path that a backup has allowed because of volumes.task_binds. So the path stays
+// taskBindsDir has a file for each path that a backup has allowed because a container had mounted it. So the path stays
 // allowed while its service is stopped.
 const taskBindsDir = "volume-binds/"
 
+func (l location) isLinked() bool { return l.named != l.path }
+
+// marker applies to one name of one path, so that it allows no link that is made later.
+func (l location) marker() string {
+	if l.isLinked() {
+		return taskBindsDir + digest(l.named+"\x00"+l.path)
+	}
+	return taskBindsDir + digest(l.path)
+}
+
 // checkAllowed applies the section volumes of the configuration to a path of the host.
 func (w *worker) checkAllowed(ctx context.Context, m workload.Data, l location) error {
-	isAbove := func(dir string) bool {
-		dir, err := resolve(dir)
-		return err == nil && volumes.IsWithin(l.path, dir)
-	}
-	if !l.onHost || slices.ContainsFunc(w.Host.Config.Volumes.BindPaths, isAbove) {
-		return nil
-	}
-	if !w.Host.Config.Volumes.TaskBinds {
-		return ErrNotAllowed
-	}
-	if err := w.checkTaskBind(ctx, l.path); err != nil {
-		return err
-	}
-	marker := statePath(w.Host, taskBindsDir+digest(l.path))
-	if pathExists(marker) || w.proposes {
+	if !l.onHost {
 		return nil
 	}
 	containers, err := w.Engine.Containers(ctx)
-	mounts := func(c engine.Container) bool {
-		return slices.ContainsFunc(c.Mounts, func(own engine.ContainerMount) bool {
-			return own.Volume == m.Source || own.Path == filepath.Clean(m.Source)
-		})
+	if err != nil {
+		return err
 	}
+	isListed := false
+	for _, dir := range w.Host.Config.Volumes.BindPaths {
+		if resolved, err := resolve(dir); err != nil || !volumes.IsWithin(l.path, resolved) {
+			continue
+		}
+		if !w.mayBeRedirected(dir, containers) {
+			return nil
+		}
+		isListed = isListed || volumes.IsWithin(l.named, filepath.Clean(dir))
+	}
+	if !isListed {
+		if err := w.checkTaskBind(ctx, l.path); err != nil {
+			return explainLink(l, err)
+		}
+	}
+	marker := statePath(w.Host, l.marker())
+	if pathExists(marker) {
+		return nil
+	}
+	isNamed, isMounted, err := w.findMount(ctx, m, l, containers)
 	switch {
 	case err != nil:
 		return err
-	case !slices.ContainsFunc(containers, mounts):
-		return ErrNotAllowed
+	case w.proposes && !isNamed:
+		return nil
+	case !isMounted:
+		return explainLink(l, ErrNotAllowed)
 	case w.Op != Backup:
 		return nil
 	}
 	return errors.Join(durable.MkdirAll(filepath.Dir(marker)), durable.WriteFile(marker, []byte(l.path), 0o600))
 }
 
+// explainLink replaces ErrNotAllowed, whose usual remedy would allow the target of the link without naming it.
+func explainLink(l location, err error) error {
+	if !l.isLinked() || !errors.Is(err, ErrNotAllowed) {
+		return err
+	}
+	return fmt.Errorf("a symbolic link leads it to %s, which that host does not allow. Check who has made the link. If it is right, run `swarmdr setup --bind-path %s` there",
+		l.path, sanitize.ShellWord(l.path))
+}
+
+// findMount reports whether a container has asked for the data, and whether one has what is at its path now. These
+// differ if a symbolic link was made after the container had started.
+func (w *worker) findMount(ctx context.Context, d workload.Data, l location, containers []engine.Container) (isNamed, isMounted bool, err error) {
+	for _, c := range containers {
+		for _, m := range c.Mounts {
+			if m.Volume != d.Source && m.Path != filepath.Clean(d.Source) {
+				continue
+			}
+			isNamed = true
+			if !l.isLinked() {
+				return true, true, nil
+			}
+			if isMounted, err = w.hasMounted(ctx, c, m, l.path); isMounted || err != nil {
+				return true, isMounted, err
+			}
+		}
+	}
+	return isNamed, false, nil
+}
+
+// mayBeRedirected reports whether an entry of volumes.bind_paths leads through a symbolic link that a container may have
+// made. The link is then in a directory that one has mounted now, or that is allowed for one.
+func (w *worker) mayBeRedirected(entry string, containers []engine.Container) bool {
+	links := linksOn(entry)
+	if len(links) == 0 {
+		return false
+	}
+	reachable := slices.Clone(w.Host.Config.Volumes.BindPaths)
+	for _, marker := range w.stateFiles(taskBindsDir + "*") {
+		path, _ := os.ReadFile(statePath(w.Host, marker)) // an empty path is skipped
+		reachable = append(reachable, string(path))
+	}
+	for _, c := range containers {
+		for _, m := range c.Mounts {
+			if m.Writable && (m.Volume != "" || !workload.IsSystemPath(m.Path)) {
+				reachable = append(reachable, m.Path)
+			}
+		}
+	}
+	return slices.ContainsFunc(reachable, func(dir string) bool {
+		dir, err := resolve(dir)
+		return err == nil && containsAny(dir, links)
+	})
+}
+
 // checkTaskBind refuses the paths that only the operator can allow.
 func (w *worker) checkTaskBind(ctx context.Context, path string) error {
+	if !w.Host.Config.Volumes.TaskBinds {
+		return ErrNotAllowed
+	}
 	st, err := w.Engine.Status(ctx)
 	if err != nil {
 		return err

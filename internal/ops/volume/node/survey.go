@@ -170,12 +170,7 @@ func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, er
 // isStale is true if a directory was replaced on the host, or a disk was mounted on it, after the
 // container had started. It is false if it cannot tell, as for a target behind an absolute link.
 func isStale(containerRoot string, m engine.ContainerMount) bool {
-	root, err := os.OpenRoot(containerRoot)
-	if err != nil {
-		return false
-	}
-	defer root.Close() //nolint:errcheck // it is only read
-	inside, insideErr := root.Stat("." + m.Target)
-	outside, outsideErr := os.Stat(m.Path)
-	return insideErr == nil && outsideErr == nil && inside.IsDir() && !os.SameFile(inside, outside)
+	inside := statInside(containerRoot, m.Target)
+	outside, err := os.Stat(m.Path)
+	return inside != nil && err == nil && inside.IsDir() && !os.SameFile(inside, outside)
 }

@@ -219,6 +219,8 @@ func (w *worker) tasks(ctx context.Context) ([]engine.Container, error) {
 type location struct {
 	// path has no symbolic links. It is empty for a volume that does not exist.
 	path string
+	// named is the path that a container asks for, if onHost is true.
+	named string
 	// onHost means that the path is not Docker's own: it is a bind mount, or a volume that binds a directory.
 	onHost bool
 	// onDevice means that Docker mounts a device on the path while a container uses the volume.
@@ -244,6 +246,9 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 		if l.onDevice = options["device"] != ""; l.onDevice && strings.Contains(options["o"], "bind") {
 			l = location{path: options["device"], onHost: true}
 		}
+	}
+	if l.onHost {
+		l.named = filepath.Clean(l.path)
 	}
 	if l.path != "" {
 		l.path, err = resolve(l.path)

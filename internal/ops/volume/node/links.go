@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// linksOn returns the symbolic links through which an absolute path leads. Their own paths have none.
+func linksOn(path string) (links []string) {
+	const maxLinks = 255
+	dir := "/"
+	for rest := strings.Split(path, "/"); len(rest) > 0 && len(links) < maxLinks; {
+		next := filepath.Join(dir, rest[0])
+		rest = rest[1:]
+		target, err := os.Readlink(next)
+		if err != nil {
+			dir = next
+			continue
+		}
+		links = append(links, next)
+		rest = append(strings.Split(target, "/"), rest...)
+		if filepath.IsAbs(target) {
+			dir = "/"
+		}
+	}
+	return links
+}
+
+// hasMounted reports whether a mount of a container is the file or the directory at path. It is false if it cannot tell.
+func (w *worker) hasMounted(ctx context.Context, c engine.Container, m engine.ContainerMount, path string) (bool, error) {
+	outside, err := os.Stat(path)
+	if err != nil {
+		return false, nil //nolint:nilerr // nothing is there to mount
+	}
+	if m.Volume != "" { // Docker binds the directory to the volume's own, of which the container may have only a subpath
+		if bound, err := os.Stat(m.Path); err == nil && os.SameFile(bound, outside) {
+			return true, nil
+		}
+	}
+	state, err := w.Engine.ContainerState(ctx, c.ID)
+	inside := statInside(state.Root, m.Target)
+	return inside != nil && os.SameFile(inside, outside), err
+}
+
+// statInside returns what a container has at a path, or nil if it cannot tell, as for a path behind an absolute link.
+func statInside(containerRoot, path string) os.FileInfo {
+	root, err := os.OpenRoot(containerRoot)
+	if err != nil {
+		return nil
+	}
+	defer root.Close() //nolint:errcheck // it is only read
+	info, err := root.Stat("." + path)
+	if err != nil {
+		return nil
+	}
+	return info
+}
+
+func isWithinAny(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return volumes.IsWithin(path, dir) })
+}
+
+// containsAny reports whether one of the paths is dir, or is inside it.
+func containsAny(dir string, paths []string) bool {
+	return slices.ContainsFunc(paths, func(path string) bool { return volumes.IsWithin(path, dir) })
+}
