@@ -31,12 +31,32 @@ type source struct {
 	// databases are absolute paths. paused is a staged copy that has only those, if from does not.
 	databases []string
 	paused    string
+	// own are the places inside path that have swarmdr's own files.
+	own []string
+}
+
+// contains reports whether the copy of s has a path.
+func (s source) contains(path string) bool {
+	return volumes.IsWithin(path, s.path) && !isWithinAny(path, s.own)
+}
+
+// ownPatterns returns the patterns of workload.MatchesFile for s.own.
+func (s source) ownPatterns() (patterns []string) {
+	for _, path := range s.own {
+		patterns = append(patterns, restic.Literal(filepath.Join("/", path[len(s.path):])))
+	}
+	return patterns
+}
+
+// rootOf returns the index of the root whose copy has s.
+func rootOf(roots []source, s source) int {
+	return slices.IndexFunc(roots, func(root source) bool { return root.contains(s.path) })
 }
 
 // outermost returns the sources that are not inside another one. sources are ordered by path.
 func outermost(sources []source) (roots []source) {
 	for _, s := range sources {
-		if !slices.ContainsFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) }) {
+		if rootOf(roots, s) < 0 {
 			roots = append(roots, s)
 		}
 	}
@@ -106,6 +126,11 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 		return nil, errors.Join(append(skipped, errors.New("nothing is left to back up"))...)
 	}
 	w.addProblems(skipped)
+	for _, s := range sources {
+		for _, path := range s.own {
+			w.step("leaving out %s, which has swarmdr's own files", path)
+		}
+	}
 	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.path, b.path) })
 	return sources, nil
 }
@@ -129,7 +154,11 @@ func (w *worker) findSource(ctx context.Context, d workload.Data, containers []e
 	if err := w.checkAllowed(ctx, d, s.location); err != nil {
 		return s, err
 	}
-	s.Data, s.from, s.isFile = d, s.path, err == nil && !info.IsDir()
+	if err != nil {
+		return s, err
+	}
+	s.Data, s.from, s.isFile = d, s.path, !info.IsDir()
+	s.own, err = w.ownInside(s.path)
 	return s, err
 }
 
@@ -203,6 +232,9 @@ func (b *backup) filesOf(root source) restic.Files {
 			files.Exclude = append(files.Exclude, restic.Literal(path+suffix))
 		}
 	}
+	for _, pattern := range root.ownPatterns() { // the last match counts
+		files.Exclude = append(files.Exclude, strings.TrimSuffix(restic.Literal(root.from), "/")+pattern)
+	}
 	if root.paused != "" {
 		files.Paths = append(files.Paths, root.paused)
 	}
@@ -219,7 +251,7 @@ func (b *backup) databasesIn(root source) (paths []string) {
 		all = append(all, s.databases...)
 	}
 	for _, path := range slices.Sorted(slices.Values(all)) {
-		if volumes.IsWithin(path, root.path) && !slices.ContainsFunc(paths, func(dir string) bool { return volumes.IsWithin(path, dir) }) {
+		if root.contains(path) && !isWithinAny(path, paths) {
 			paths = append(paths, path)
 		}
 	}
@@ -235,7 +267,7 @@ func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) e
 		}
 		c.Bytes += stored.Bytes
 		for i, s := range b.sources {
-			if volumes.IsWithin(s.path, root.path) {
+			if root.contains(s.path) {
 				p := &c.Parts[i]
 				p.Snapshot, p.Path, p.Paused, p.Nested = stored.ID, s.from, s.paused, s.path != root.path
 			}
@@ -251,7 +283,7 @@ func (b *backup) measure(live time.Time) error {
 		return err
 	}
 	for i, s := range b.sources {
-		t, err := tally(s.from, live, b.ExcludeFiles...)
+		t, err := tally(s.from, live, append(s.ownPatterns(), b.ExcludeFiles...)...)
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}

@@ -122,8 +122,8 @@ type searchedDir struct {
 	database int
 }
 
-// search sets the size and the databases of a mount.
-func (f *Found) search() {
+// search sets the size and the databases of a mount, apart from some directories inside it.
+func (f *Found) search(except []string) {
 	reflinks := mayHaveReflinks(f.Path)
 	if info, err := os.Stat(f.Path); err == nil && !info.IsDir() {
 		f.addFile(".", info, -1, reflinks)
@@ -137,6 +137,7 @@ func (f *Found) search() {
 		}
 		left -= len(entries)
 		f.Larger = left == 0
+		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return slices.Contains(except, filepath.Join(f.Path, dir.path, e.Name())) })
 		if d, ok := recognizeDir(entries); ok && dir.database < 0 {
 			d.Path, d.Alone, d.Reflinks = dir.path, dir.alone, reflinks
 			dir.database, f.Databases = len(f.Databases), append(f.Databases, d)

@@ -80,7 +80,7 @@ func (b *backup) copyStaged(ctx context.Context) (err error) {
 	}
 	b.step("the tasks have resumed after %s", units.Milliseconds(paused))
 	for i, s := range b.sources {
-		root := slices.IndexFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) })
+		root := rootOf(roots, s)
 		staged := filepath.Join(dirs[root], "data", s.path[len(roots[root].path):])
 		if slices.ContainsFunc(b.stagedPaths(roots[root]), func(path string) bool { return volumes.IsWithin(s.path, path) }) {
 			b.sources[i].from = staged
@@ -106,7 +106,7 @@ func (b *backup) stagedPaths(root source) []string {
 // stage runs during the pause, when no container can put a symbolic link in the way of cp.
 func (b *backup) stage(ctx context.Context, root source, to string) error {
 	paths := b.stagedPaths(root)
-	if paths[0] == root.path {
+	if paths[0] == root.path && len(root.own) == 0 {
 		return copyLocally(ctx, "/", "--no-target-directory", "--", root.path, to)
 	}
 	var names []string
@@ -115,8 +115,15 @@ func (b *backup) stage(ctx context.Context, root source, to string) error {
 			return errors.New("the directory of a database was replaced by a symbolic link")
 		}
 		for _, suffix := range journalSuffixes {
-			if pathExists(path + suffix) {
-				names = append(names, path[len(root.path)+1:]+suffix)
+			if !pathExists(path+suffix) || !root.contains(path+suffix) {
+				continue
+			}
+			parts, err := without(path+suffix, root.own)
+			if err != nil {
+				return err
+			}
+			for _, part := range parts {
+				names = append(names, part[len(root.path)+1:])
 			}
 		}
 	}
@@ -196,7 +203,9 @@ func (b *backup) prepareStaging(roots []source, dirs []string) error {
 		}
 		var allocated int64
 		for _, path := range b.stagedPaths(roots[i]) {
-			t, err := tally(path, time.Time{}) // this also fills the kernel's cache of inodes
+			own := slices.DeleteFunc(slices.Clone(roots[i].own), func(own string) bool { return !volumes.IsWithin(own, path) })
+			staged := source{location: location{path: path}, own: own}
+			t, err := tally(path, time.Time{}, staged.ownPatterns()...) // this also fills the kernel's cache of inodes
 			if err != nil {
 				return err
 			}

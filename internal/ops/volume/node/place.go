@@ -65,8 +65,9 @@ func dataEntries(path string, limit int) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return !data.IsData(name) }), err
 }
 
-// moveAside keeps a directory itself in place, because Docker or a mount may refer to it.
-func moveAside(path, old string) error {
+// moveAside keeps a directory itself in place, because Docker or a mount may refer to it. It also keeps some
+// places inside it.
+func moveAside(path, old string, kept []string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err
@@ -78,8 +79,18 @@ func moveAside(path, old string) error {
 	if err == nil {
 		err = errors.Join(durable.MkdirAll(old), copyAttributes(path, old))
 	}
+	var whole []string
+	for _, name := range names {
+		switch inner := filepath.Join(path, name); {
+		case err != nil, slices.Contains(kept, inner):
+		case containsAny(inner, kept):
+			err = moveAside(inner, filepath.Join(old, name), kept)
+		default:
+			whole = append(whole, name)
+		}
+	}
 	if err == nil {
-		err = durable.MoveEntries(path, old, names)
+		err = durable.MoveEntries(path, old, whole)
 	}
 	if errors.Is(err, syscall.EXDEV) {
 		return errors.Join(mountPointError(path), os.Remove(old))

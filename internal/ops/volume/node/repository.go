@@ -62,7 +62,7 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 		return nil, err
 	}
 	r := &repository{w.newRepository(path, password), store, exists}
-	r.CacheDir = statePath(w.Host, "restic-cache")
+	r.CacheDir = statePath(w.Host, backupCache)
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
 }

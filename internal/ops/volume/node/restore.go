@@ -50,7 +50,9 @@ type target struct {
 	repeats bool
 	// emptied are the paths inside the mount that the dump or another mount fills.
 	emptied []string
-	// others are the paths of Request.Except inside the mount.
+	// own are the places inside the mount that have swarmdr's own files or lead to them. A restore leaves them alone.
+	own []string
+	// others are those, and the paths of Request.Except inside the mount.
 	others []string
 }
 
@@ -80,6 +82,13 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 		if err := w.checkAllowed(ctx, m.Data, t.location); err != nil {
 			return t, err
 		}
+	}
+	if t.path != "" && !m.Uncovered {
+		if t.own, err = w.ownInside(t.path); err != nil {
+			return t, err
+		}
+		t.own = append(t.own, w.linksToOwn(t.path)...)
+		t.others = slices.Clone(t.own)
 	}
 	for _, d := range w.Except {
 		if inner, err := resolve(d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
@@ -313,5 +322,5 @@ func (w *worker) keepOld(t target, j journal) error {
 		}
 	}
 	w.step("moving the old data to %s", old)
-	return moveAside(t.path, old)
+	return moveAside(t.path, old, t.own)
 }

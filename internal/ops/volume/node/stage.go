@@ -100,6 +100,9 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	for _, name := range t.emptied {
 		err = cmp.Or(err, empty(dir, name))
 	}
+	for _, path := range t.own { // a backup of an earlier version, or of another host, may have files there
+		err = cmp.Or(err, removeInside(dir, path[len(t.path)+1:]))
+	}
 	return err
 }
 
@@ -132,6 +135,16 @@ func empty(dir, name string) error {
 	return cmp.Or(err, durable.SyncFileSystem(dir))
 }
 
+// removeInside removes a file or a directory below dir. Links do not lead it out of dir.
+func removeInside(dir, name string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // it is only read
+	return cmp.Or(root.RemoveAll(name), durable.SyncFileSystem(dir))
+}
+
 // download replaces dir with the files in the backup of t, and makes them durable.
 func (w *worker) download(ctx context.Context, t target, dir string) error {
 	r, err := w.source(ctx)
@@ -139,7 +152,7 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		return err
 	}
 	// Without a cache, restic makes a request for each directory. It has only encrypted metadata.
-	r.CacheDir = statePath(w.Host, "restore-cache")
+	r.CacheDir = statePath(w.Host, restoreCache)
 	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore removes it
 	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err

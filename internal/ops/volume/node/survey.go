@@ -94,9 +94,9 @@ func (w *worker) survey(ctx context.Context) error {
 				f.Shared = sharedAs(s.path)
 			}
 			if err == nil {
-				has, _ := hasData(s.path) // the copy reports an error
+				has, _ := hasData(s.path, s.own...) // the copy reports an error
 				f.Path, f.File, f.Empty = s.path, s.isFile, !has
-				f.search()
+				f.search(s.own)
 			}
 			w.result.Found = append(w.result.Found, f)
 		}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// mountEntry shows the directory root of a file system at point.
+type mountEntry struct{ device, root, point string }
+
+// mountTable has the mounts of this process, the later ones last.
+type mountTable []mountEntry
+
+// readMounts returns an empty table if the kernel's cannot be read.
+func readMounts() (table mountTable) {
+	text, _ := os.ReadFile("/proc/self/mountinfo")
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
+	for line := range strings.Lines(string(text)) {
+		if fields := strings.Split(line, " "); len(fields) > 4 {
+			table = append(table, mountEntry{fields[2], unescape(fields[3]), unescape(fields[4])})
+		}
+	}
+	return table
+}
+
+// locate returns the file system of a path, and its path in that file system.
+func (table mountTable) locate(path string) (device, inner string) {
+	longest := ""
+	for _, m := range table {
+		if volumes.IsWithin(path, m.point) && len(m.point) >= len(longest) {
+			longest = m.point
+			device, inner = m.device, filepath.Join(m.root, path[len(m.point):])
+		}
+	}
+	return device, inner
+}
+
+// namesOf returns a path, and the other names that bind mounts give it. Its directory must have no symbolic links.
+func (table mountTable) namesOf(path string) []string {
+	names := []string{path}
+	device, inner := table.locate(path)
+	for _, m := range table {
+		if m.device != device || !volumes.IsWithin(inner, m.root) {
+			continue
+		}
+		name := filepath.Join(m.point, inner[len(m.root):])
+		otherDevice, otherInner := table.locate(name) // another mount may hide it
+		if otherDevice == device && otherInner == inner && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
