@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -167,7 +168,7 @@ func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error 
 		_, err := fmt.Fprintln(w, "The stores have no backups of volumes.")
 		return err
 	}
-	header := []string{"SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES"}
+	header := []any{"SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES"}
 	if listing.Foreign > 0 || volumes.HasForks(listing.Backups) {
 		header = append(header, "TIMELINE")
 	}
