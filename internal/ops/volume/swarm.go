@@ -47,6 +47,9 @@ type swarm struct {
 	// confides means that the operator gets the error output of commands.
 	confides bool
 
+	// now is the time by which other timelines are judged.
+	now func() time.Time
+
 	// included, if set, replaces the included data of the policy.
 	included []string
 
@@ -71,7 +74,7 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, confides: true}
+	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, confides: true, now: time.Now}
 	if s.self, err = client.Status(ctx); err != nil {
 		return nil, err
 	}
@@ -109,7 +112,7 @@ func (s *swarm) reportWarnings() {
 	if s.index == nil {
 		return
 	}
-	for _, text := range s.index.Warnings {
+	for _, text := range slices.Concat(s.index.Warnings, s.index.Notes) {
 		s.host.Noticef("warning: %s", text)
 	}
 }

@@ -99,7 +99,7 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 	if err != nil {
 		return nil, nil, fmt.Errorf("no backup of a volume is removed: %w", err)
 	}
-	claims, err := volumes.NewClaims(index.Lineage(), all, history, gone, time.Now())
+	claims, err := volumes.NewClaims(index.Lineage(), all, history, gone, s.now())
 	return all, claims, err
 }
 

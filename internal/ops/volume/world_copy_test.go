@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -41,5 +42,13 @@ func (w *world) copySwarm() *world {
 		n.Host.Config.Volumes.BindPaths = w.nodes[id].Host.Config.Volumes.BindPaths
 	}
 	c.problems = restore()
+	c.releaseRestored()
 	return c
+}
+
+// releaseRestored is the last step of a recovery.
+func (w *world) releaseRestored() {
+	w.Helper()
+	r := w.open().newRestorer(w.Context(), w.restoreOptions(RestoreOptions{}))
+	require.NoError(w, r.releaseRestored(w.Context(), func(*volumes.Service) bool { return false }))
 }
