@@ -57,6 +57,7 @@ func (r *backupRun) runJobs(ctx context.Context, n workload.Node, jobs []*job, w
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	transfers, needs := planTransfers(jobs)
+	requestComparableSizes(needs)
 	r.startTransfers(ctx, &wg, n, transfers)
 	copied := make(chan *job, len(jobs))
 	for _, j := range jobs {

@@ -117,6 +117,7 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	r.indexMutex.Lock()
 	defer r.indexMutex.Unlock()
 	j.item.Compare(b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
+	j.item.CompareReturned(b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
 		b.Suspect, b.ComparedWith = []string{"an update of the service ended its hold before its data was restored"}, good.NodeID
 	}

@@ -149,6 +149,8 @@ type Measurement struct {
 	// Files counts all but directories, and Size is the sum of their sizes in bytes.
 	Files int64 `json:"files,omitempty"`
 	Size  int64 `json:"size,omitempty"`
+	// AsBefore is what they would be with the ExcludedFiles of the last good backup, if those were different.
+	AsBefore *Amount `json:"as_before,omitempty"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.
 	Allocated int64 `json:"allocated,omitempty"`
 	Owner     Owner `json:"owner,omitzero"`
@@ -159,6 +161,12 @@ type Measurement struct {
 	Created    time.Time `json:"created,omitzero"`
 	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
 	Restore string `json:"restore,omitempty"`
+}
+
+// Amount is as in Measurement.
+type Amount struct {
+	Files int64 `json:"files"`
+	Size  int64 `json:"size"`
 }
 
 // Owner is the owner and the mode of a directory.

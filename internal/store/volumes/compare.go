@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -80,6 +81,42 @@ func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
 	}
 }
 
+// CompareReturned continues Compare for the data that the last good backup lacks, such as a mount that was excluded for
+// a while. It compares that data with the newest good backup that has it. list returns the backups of the service.
+func (it *Item) CompareReturned(b *Backup, list func() ([]*Backup, error)) {
+	good := cmp.Or(it.Good, it.Left)
+	if good == nil || len(b.Suspect) > 0 {
+		return
+	}
+	for _, p := range b.Parts {
+		if good.Covers(p.Data) {
+			continue
+		}
+		all, err := list()
+		if err != nil {
+			b.Suspect = append(b.Suspect, fmt.Sprintf("%s could not be compared with its earlier backups", p.Data))
+			continue
+		}
+		all = NewestFirst(all)
+		i := slices.IndexFunc(all, func(old *Backup) bool {
+			isSameHost := old.NodeID == good.NodeID || old.Hostname == b.Hostname
+			return isSameHost && len(old.Suspect) == 0 && old.Covers(p.Data)
+		})
+		if i < 0 {
+			continue
+		}
+		if old, _ := all[i].Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
+			continue // it has been restored since, perhaps to an earlier state
+		}
+		if reason := shrunk(all[i], b, p); reason != "" {
+			b.Suspect = append(b.Suspect, fmt.Sprintf("%s since the backup of %s", reason, units.Time(all[i].Finished.Add(time.Second-1))))
+		}
+	}
+	if len(b.Suspect) > 0 {
+		b.ComparedWith = good.NodeID
+	}
+}
+
 // lostParts describes the data of good that b lacks, unless the labels exclude it or it has moved.
 func (it *Item) lostParts(good, b *Backup) (reasons []string) {
 	for _, old := range good.Parts {
@@ -111,17 +148,23 @@ const (
 	emptyRedis = 200
 )
 
-// shrunk compares dumps with dumps, because the files of a database vary more than its contents.
+// shrunk compares dumps with dumps, because the files of a database vary more than its contents. If the exclusions
+// have changed and the node has not measured the data with the earlier ones, what is newly excluded counts as lost.
 func shrunk(base, b *Backup, p Part) string {
 	old, found := base.Part(p.Data)
+	total := b.Bytes
+	if p.AsBefore != nil && !slices.Equal(base.ExcludedFiles, b.ExcludedFiles) {
+		p.Files, p.Size = p.AsBefore.Files, p.AsBefore.Size
+		total = b.bytesAsBefore()
+	}
 	what, before, now := p.Data.String(), old.Size, p.Size
 	switch {
-	case !found, !slices.Equal(base.ExcludedFiles, b.ExcludedFiles):
+	case !found:
 		return ""
 	case base.Dump != "" && b.Dump != "" && (p.Dumped != "" || old.Snapshot == ""):
 		what, before, now = "the dump", cmp.Or(base.DumpBytes, base.Bytes), b.DumpBytes
 	case old.FileSystem == "" && base.Dump == "" && b.Dump == "": // an earlier version has recorded only the total
-		what, before, now = "the data", base.Bytes, b.Bytes
+		what, before, now = "the data", base.Bytes, total
 	case p.Database == Redis && now > emptyRedis: // it rewrites its log, which then shrinks to the size of the data
 		return ""
 	case isLessThanHalf(old.Files, p.Files, minComparedFiles):
@@ -131,6 +174,16 @@ func shrunk(base, b *Backup, p Part) string {
 		return fmt.Sprintf("%s has shrunk from %s to %s", what, units.Size(before), units.Size(now))
 	}
 	return ""
+}
+
+func (b *Backup) bytesAsBefore() int64 {
+	total := b.Bytes
+	for _, p := range b.Parts {
+		if p.AsBefore != nil && !p.Nested {
+			total += p.AsBefore.Size - p.Size
+		}
+	}
+	return total
 }
 
 func isLessThanHalf(before, now, minimum int64) bool {

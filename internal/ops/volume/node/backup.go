@@ -291,6 +291,12 @@ func (b *backup) measure(live time.Time) error {
 			Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Owner: ownerOf(s.path),
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
 		}
+		if b.ExcludedBefore != nil {
+			if t, err = tally(s.from, time.Time{}, *b.ExcludedBefore...); err != nil {
+				return fmt.Errorf("measure %s: %w", s.Data, err)
+			}
+			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}
+		}
 		for _, c := range b.copies {
 			c.Parts[i].Measurement = m
 		}

@@ -79,6 +79,8 @@ type Request struct {
 	ReadData bool `json:"read_data,omitempty"`
 	// ExcludeFiles are patterns for workload.MatchesFile. They never apply inside a database.
 	ExcludeFiles []string `json:"exclude_files,omitempty"`
+	// ExcludedBefore, if set, are the patterns for volumes.Measurement.AsBefore.
+	ExcludedBefore *[]string `json:"excluded_before,omitempty"`
 	// OnlyDatabases makes a pause last only for the copy of the databases. The other files are copied live.
 	OnlyDatabases bool `json:"only_databases,omitempty"`
 	// Images are the references that Survey and Check look for, by service ID.
