@@ -22,6 +22,7 @@ func newVolumePolicyCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Show the swarm's policy for backups, or change its rules. Run it on a manager. The policy is
 kept in the swarm, so it applies to all nodes, and survives deployments and recoveries.
 The labels of a service override it. "swarmdr setup --volumes" turns it on or off.
+A change lists what it stops protecting. A rule that matches nothing gets a warning.
 
   --exclude service:NAME     the data of a service
   --exclude stack:NAME       the data of all services of a stack
@@ -62,7 +63,7 @@ db:check=COMMAND and db:drill=false stand for swarmdr.drill.check and swarmdr.dr
 	return c
 }
 
-func describePolicy(screen terminal.Screen, p workload.Policy) string {
+func describePolicy(screen terminal.Screen, p volume.PolicyResult) string {
 	var b strings.Builder
 	b.WriteString(screen.Field("volumes", setupIndent, terminal.Plain, p.Volumes+": "+map[string]string{
 		workload.AllData:      "all local data is backed up, and each image that no outside registry has",
@@ -73,6 +74,9 @@ func describePolicy(screen terminal.Screen, p workload.Policy) string {
 		for _, rule := range rules {
 			b.WriteString(screen.Field([]string{"exclude", "include", "set"}[i], setupIndent, terminal.Plain, rule))
 		}
+	}
+	for _, text := range p.Stops {
+		b.WriteString(screen.Field("stopped", setupIndent, terminal.Warning, "this change ends the backups of "+text))
 	}
 	return b.String()
 }

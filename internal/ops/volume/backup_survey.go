@@ -38,13 +38,14 @@ func (v *survey) find(d workload.Data) node.Found {
 	return f
 }
 
-// surveyNodes asks every node for the data that the services could have there. The result is by node ID.
-func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service) map[string]*survey {
+// surveyNodes asks every node for the data that the services could have there, and which patterns match
+// files in it. The result is by node ID.
+func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service, patterns ...string) map[string]*survey {
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
 	surveys := map[string]*survey{}
 	for _, n := range r.nodes {
-		request, timeout, v := node.Request{Op: node.Survey}, otherSurveyTimeout, &survey{}
+		request, timeout, v := node.Request{Op: node.Survey, ExcludeFiles: patterns}, otherSurveyTimeout, &survey{}
 		for _, s := range services {
 			if !r.inventory.MaySupply(s, n) {
 				continue

@@ -14,35 +14,77 @@ import (
 // PolicyChange has rules as the operator has typed them.
 type PolicyChange struct{ Exclude, Include, Set, Remove []string }
 
-// ChangePolicy applies all of a change or nothing, and returns the policy without its commands. It warns of a rule that
-// names nothing in the swarm.
-func ChangePolicy(ctx context.Context, h *host.Host, c PolicyChange) (workload.Policy, error) {
+func (c PolicyChange) isEmpty() bool {
+	return len(c.Exclude)+len(c.Include)+len(c.Set)+len(c.Remove) == 0
+}
+
+// PolicyResult is the policy after a change, without its commands.
+type PolicyResult struct {
+	workload.Policy
+	// Stops describes what had backups before the change, and gets none after it.
+	Stops []string `json:"stops_protecting,omitempty"`
+}
+
+// ChangePolicy applies all of a change or nothing. It refuses a change that makes the settings of a service invalid, and
+// warns of each rule that matches nothing.
+func ChangePolicy(ctx context.Context, h *host.Host, c PolicyChange) (PolicyResult, error) {
 	s, err := openSwarm(ctx, h)
 	if err != nil {
-		return workload.Policy{}, err
+		return PolicyResult{}, err
 	}
-	var result workload.Policy
-	_, err = s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		err := c.apply(p)
-		result = *p
-		return err
+	return s.changePolicy(ctx, c)
+}
+
+func (s *swarm) changePolicy(ctx context.Context, c PolicyChange) (PolicyResult, error) {
+	var before, after workload.Policy
+	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		before = *p
+		if err := c.apply(p); err != nil {
+			return err
+		}
+		after = *p
+		return s.checkSettings(before, after)
 	})
 	if err != nil {
-		return result, err
+		return PolicyResult{}, err
 	}
-	for _, rule := range result.Exclude {
-		kind, name, _ := strings.Cut(rule, ":")
-		s.warnIfUnknown(kind, name)
+	before.Created = s.inventory.Model.Policy().Created
+	after.Created = before.Created
+	result := PolicyResult{Policy: after}
+	result.Set = redactSettings(after.Set)
+	if c.isEmpty() && len(after.Exclude)+len(after.Set) == 0 {
+		return result, nil
 	}
-	result.Set = slices.Clone(result.Set)
-	for i, rule := range result.Set {
-		service, _, _ := strings.Cut(rule, ":")
-		s.warnIfUnknown("service", service)
-		if key, _, _ := strings.Cut(rule, "="); slices.ContainsFunc([]string{":dump", ":restore", ":check"}, func(name string) bool { return strings.HasSuffix(key, name) }) {
-			result.Set[i] = key + "=(redacted)"
-		}
+	review := s.newPolicyReview(ctx, !c.isEmpty())
+	result.Stops = review.stopped(before, after)
+	for _, rule := range slices.Concat(review.idleRules(after), review.idleOnNodes(ctx, before, after)) {
+		s.host.Noticef("warning: %s", rule)
 	}
 	return result, nil
+}
+
+// checkSettings accepts an error that a service had before, so that a change can be made in spite of it.
+func (s *swarm) checkSettings(before, after workload.Policy) (failed error) {
+	for _, service := range s.inventory.Model.WithPolicy(after).DataServices() {
+		if service.Err != nil && workload.Resolve(service.Service, before, nil).Err == nil {
+			failed = errors.Join(failed, fmt.Errorf("the policy is unchanged, because the settings of service %s would be invalid: %w", service.Name, service.Err))
+		}
+	}
+	if failed != nil {
+		return host.UsageError{Err: failed}
+	}
+	return nil
+}
+
+func redactSettings(rules []string) (redacted []string) {
+	for _, rule := range rules {
+		key, _, _ := strings.Cut(rule, "=")
+		if _, name, _ := strings.Cut(key, ":"); slices.Contains([]string{"dump", "restore", "check"}, name) {
+			rule = key + "=(redacted)"
+		}
+		redacted = append(redacted, rule)
+	}
+	return redacted
 }
 
 func (c PolicyChange) apply(p *workload.Policy) (failed error) {
@@ -65,12 +107,4 @@ func (c PolicyChange) apply(p *workload.Policy) (failed error) {
 		return host.UsageError{Err: failed}
 	}
 	return nil
-}
-
-func (s *swarm) warnIfUnknown(kind, name string) {
-	inStack := func(one workload.Service) bool { return one.Labels[workload.StackLabel] == name }
-	if kind == "service" && name != workload.AnyService && !s.isService(name) && s.inventory.Service(name) == nil ||
-		kind == "stack" && !slices.ContainsFunc(s.inventory.Model.Services(), inStack) {
-		s.host.Noticef("warning: the policy names the %s %s, which the swarm does not have now", kind, name)
-	}
 }

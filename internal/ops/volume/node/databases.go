@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
@@ -123,7 +124,7 @@ type searchedDir struct {
 }
 
 // search sets the size and the databases of a mount, apart from some directories inside it.
-func (f *Found) search(except []string) {
+func (f *Found) search(except, patterns []string) {
 	reflinks := mayHaveReflinks(f.Path)
 	if info, err := os.Stat(f.Path); err == nil && !info.IsDir() {
 		f.addFile(".", info, -1, reflinks)
@@ -144,6 +145,9 @@ func (f *Found) search(except []string) {
 		}
 		for _, e := range entries {
 			name := filepath.Join(dir.path, e.Name())
+			if dir.database < 0 {
+				f.noteMatches(name, patterns)
+			}
 			if e.IsDir() {
 				queue = append(queue, searchedDir{name, dir.alone && len(entries) == 1, dir.database})
 			} else if info, err := e.Info(); err == nil {
@@ -151,6 +155,14 @@ func (f *Found) search(except []string) {
 			} else if dir.database < 0 {
 				f.noteUnread(name, err)
 			}
+		}
+	}
+}
+
+func (f *Found) noteMatches(name string, patterns []string) {
+	for _, pattern := range patterns {
+		if !slices.Contains(f.Matched, pattern) && workload.MatchesFile([]string{pattern}, name) {
+			f.Matched = append(f.Matched, pattern)
 		}
 	}
 }

@@ -32,6 +32,8 @@ type Found struct {
 	Databases []Database `json:"databases,omitempty"`
 	// Unread are the entries that the search could not read.
 	Unread []Unread `json:"unread,omitempty"`
+	// Matched are the patterns of Request.ExcludeFiles that match a file or a directory outside of the databases.
+	Matched []string `json:"matched,omitempty"`
 	// SavedRedis means that it has the periodic save of Redis, and no append-only file.
 	SavedRedis bool `json:"saved_redis,omitempty"`
 }
@@ -96,7 +98,7 @@ func (w *worker) survey(ctx context.Context) error {
 			if err == nil {
 				has, _ := hasData(s.path, s.own...) // the copy reports an error
 				f.Path, f.File, f.Empty = s.path, s.isFile, !has
-				f.search(s.own)
+				f.search(s.own, w.ExcludeFiles)
 			}
 			w.result.Found = append(w.result.Found, f)
 		}
