@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -94,12 +95,16 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if err != nil {
 			return err
 		}
-		data := dataPlan{t.Forecasts(), how.DataPoint(&p.Evidence)}
+		data := dataPlan{forecasts: t.Forecasts(), at: how.DataPoint(&p.Evidence)}
+		if data.atRisk, err = t.AtRisk(ctx, p); err != nil {
+			return err
+		}
 		if o.json() {
 			return terminal.WriteJSON(s.Out, struct {
 				*recovery.Plan
 				Volumes []volume.Forecast `json:"volumes,omitempty"`
-			}{p, data.forecasts})
+				AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
+			}{p, data.forecasts, data.atRisk})
 		}
 		pinFlag(c, "store", t.Source().URL)
 		pinFlag(c, "timeline", t.Source().Latest.Timeline)

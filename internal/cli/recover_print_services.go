@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -18,6 +19,7 @@ import (
 type dataPlan struct {
 	forecasts []volume.Forecast
 	at        time.Time // zero for the newest backups
+	atRisk    []volumes.Verdict
 }
 
 func (d dataPlan) restores(service, nodeID string) bool { return d.supplies(service, nodeID, false) }
@@ -47,6 +49,13 @@ func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
 	if len(lacking) > 0 {
 		lines = append(lines, "No backup of their own is restored for these services: "+strings.Join(lacking, ", ")+".")
 	}
+	var risky []string
+	for _, v := range d.atRisk {
+		risky = append(risky, v.Service)
+	}
+	if len(risky) > 0 {
+		lines = append(lines, "The backups are not known to protect "+words.ListSome(risky, 10)+". The section SERVICES has the reasons.")
+	}
 	return lines
 }
 
@@ -68,6 +77,9 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 		default:
 			line("backup", "service %s has %s. If %s is lost, add --worker %[3]s=ssh://root@ADDRESS, or restore it later with `swarmdr volume restore`.", f.Service, f.Backup, f.Hostname)
 		}
+	}
+	for _, v := range d.atRisk {
+		line("at risk", "%s", v)
 	}
 	if len(d.forecasts) > 0 && !d.at.IsZero() {
 		line("backup", "These are the newest backups that had finished by %s.", units.Time(d.at))

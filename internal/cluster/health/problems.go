@@ -153,6 +153,28 @@ func (r *Report) snapshotNeed(created time.Time) volumes.Need {
 	return volumes.Need{State: Unprotected, Reason: "no snapshot of the swarm has it yet"}
 }
 
+// Caveat is a note or a reason that several services may have.
+type Caveat struct {
+	Services []string
+	Text     string
+}
+
+// Caveats returns what no warning would show: the notes of protected services, and why a state is not known.
+func Caveats(all []Protection) (groups []Caveat) {
+	for _, p := range all {
+		text := p.Note
+		if p.State == NotKnown {
+			text = p.Reason
+		}
+		if i := slices.IndexFunc(groups, func(c Caveat) bool { return c.Text == text }); i >= 0 {
+			groups[i].Services = append(groups[i].Services, p.Service)
+		} else if text != "" {
+			groups = append(groups, Caveat{[]string{p.Service}, text})
+		}
+	}
+	return groups
+}
+
 // ServicesIn returns the names of the services that have a state.
 func ServicesIn(all []Protection, state string) (names []string) {
 	for _, p := range all {

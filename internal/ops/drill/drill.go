@@ -28,7 +28,7 @@ type Options struct {
 	// CheckKit is set in a kit drill, and runs first.
 	CheckKit func(ctx context.Context) error
 	// RestoreVolumes, if set, runs last.
-	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error)
+	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) (volume.Verification, error)
 	// Services, if set, makes the drill start services on their restored data.
 	Services *ServiceOptions
 	// Inside is the command line of a process that calls the function Inside.
@@ -111,8 +111,9 @@ func (d *driller) run(ctx context.Context) error {
 	if err != nil || d.RestoreVolumes == nil {
 		return err
 	}
-	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() (err error) {
-		d.report.Volumes, err = d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.services)
+	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() error {
+		verified, err := d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.services)
+		d.report.Volumes, d.report.AtRisk = verified.Backups, verified.AtRisk
 		return err
 	})
 }

@@ -77,7 +77,7 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 		o.Services, s.stores, s.local, s.data, s.point = s, h, local, data, recovery.DataPoint
 	}
 	if req.Volumes {
-		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error) {
+		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) (volume.Verification, error) {
 			return volume.Verify(ctx, h, model, volume.VerifyOptions{Source: data, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
 		}
 	}

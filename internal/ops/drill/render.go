@@ -76,6 +76,9 @@ func (r *Report) Summary() []byte {
 		fmt.Fprintf(&b, "objects   %d of %d restored\n", total.Same+total.Newer, total.Snapshot)
 	}
 	r.services(&b)
+	for _, v := range r.AtRisk {
+		fmt.Fprintf(&b, "at risk   %s\n", sanitize.Text(v.String()))
+	}
 	r.footer(&b)
 	return []byte(b.String())
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -74,6 +75,8 @@ type Report struct {
 	History []health.ServiceDrill `json:"history,omitempty"`
 	// BackedUp names the services that request a backup of their data.
 	BackedUp []string `json:"backed_up,omitempty"`
+	// AtRisk has the services that the backups do not protect, if the drill has read the backups of volumes.
+	AtRisk []volumes.Verdict `json:"at_risk,omitempty"`
 	// NotCovered describes what a successful drill has not tested.
 	NotCovered []string `json:"not_covered,omitempty"`
 }

@@ -120,6 +120,7 @@ func (d *driller) tryServices(ctx context.Context) (err error) {
 	if err := r.open(ctx); err != nil {
 		return err
 	}
+	d.report.AtRisk = r.trial.AtRisk()
 	for _, s := range subjects {
 		r.admit(ctx, s)
 	}

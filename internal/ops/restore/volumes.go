@@ -1,10 +1,12 @@
 package restore
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -31,3 +33,8 @@ func (t *Target) newData(o Options) *volume.Recovery {
 
 // Forecasts returns what the result of Plan does with the backups of volumes.
 func (t *Target) Forecasts() []volume.Forecast { return t.forecasts }
+
+// AtRisk returns the services that the result of Plan needs backups for, but that those do not protect.
+func (t *Target) AtRisk(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+	return t.data.AtRisk(ctx, p)
+}

@@ -47,6 +47,9 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 	return t, s.refresh(ctx)
 }
 
+// AtRisk returns the verdicts of the services that are neither protected nor excluded.
+func (t *Trial) AtRisk() []volumes.Verdict { return atRisk(t.recorded, t.index) }
+
 // Sample is what a trial has for a service. It covers one node of a service that has data on several.
 type Sample struct {
 	// Backup and Image may be nil.
@@ -78,9 +81,9 @@ func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 		} else {
 			m.Cautions = append(m.Cautions, fmt.Sprintf("Its data on %s was not tested.", it.Hostname))
 		}
-		if c := t.recorded.CoverageOf(s, it); m.Err == nil && c.Requested && (it.Backup != nil || len(c.SharedWith) == 0 || len(c.Missing) > 0) {
-			m.Err = checkCoverage(c)
-		}
+	}
+	for _, n := range t.recorded.DataNeeds(s, evidenceOf(t.index)) {
+		m.Err = cmp.Or(m.Err, errorOfNeed(n))
 	}
 	switch b, _ := defaultBackup(m.item); {
 	case !s.Requested():

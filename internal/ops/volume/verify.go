@@ -39,6 +39,13 @@ type Verified struct {
 	fingerprint string
 }
 
+// Verification is the result of Verify.
+type Verification struct {
+	Backups []Verified
+	// AtRisk has the verdicts of the services that are neither protected nor excluded.
+	AtRisk []volumes.Verdict
+}
+
 // VerifyOptions define a run of Verify.
 type VerifyOptions struct {
 	Source
@@ -55,11 +62,12 @@ var ErrNotRestorable = errors.New("the data of a service cannot be restored")
 
 // Verify restores the newest backup of each service that requests one into scratch space, has restic
 // compare the files with their hashes, and removes them. It runs no restore command.
-func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOptions) (all []Verified, failed error) {
+func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOptions) (result Verification, failed error) {
 	inventory, index, _, err := readInventory(ctx, h, o.Cluster, model, o.At)
 	if err != nil {
-		return nil, err
+		return result, err
 	}
+	result.AtRisk = atRisk(inventory, index)
 	try := func(v Verified, b *volumes.Backup, err error) {
 		begin := time.Now()
 		if err == nil {
@@ -70,47 +78,55 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(v.Service, v.Hostname), err))
 		}
-		all = append(all, v)
+		result.Backups = append(result.Backups, v)
 	}
 	var unprotected []string
-	for _, c := range inventory.Assess() {
-		it := cmp.Or(itemOf(inventory.Service(c.Service), workload.Home{NodeID: c.NodeID}), &volumes.Item{})
-		switch {
-		case c.IsUnprotected():
-			unprotected = append(unprotected, c.Service)
-		case c.Requested && (it.Backup != nil || len(c.Missing) > 0 || len(c.SharedWith) == 0):
-			try(Verified{Service: c.Service, Hostname: c.Hostname}, it.Backup, checkCoverage(c))
+	for _, s := range inventory.Services {
+		for _, n := range inventory.DataNeeds(s, evidenceOf(index)) {
+			c := n.Coverage
+			switch {
+			case c.IsUnprotected():
+				unprotected = append(unprotected, s.Name)
+			case n.Usable:
+				try(Verified{Service: s.Name, Hostname: c.Hostname}, itemOf(s, workload.Home{NodeID: c.NodeID}).Backup, nil)
+			case errorOfNeed(n) != nil:
+				try(Verified{Service: s.Name, Hostname: c.Hostname}, nil, errorOfNeed(n))
+			}
 		}
 	}
 	for _, s := range model.Services() {
 		b := inventory.ImageBackup(s)
-		if b != nil && !slices.ContainsFunc(all, func(v Verified) bool { return v.fingerprint == b.Image.Fingerprint }) {
+		if b != nil && !slices.ContainsFunc(result.Backups, func(v Verified) bool { return v.fingerprint == b.Image.Fingerprint }) {
 			try(Verified{Service: b.Service, Hostname: b.Hostname, fingerprint: b.Image.Fingerprint}, b, nil)
 		}
 	}
 	if ctx.Err() != nil {
-		return all, context.Cause(ctx)
+		return result, context.Cause(ctx)
 	}
-	if len(all) == 0 && len(unprotected) > 0 {
-		return nil, fmt.Errorf("%w: there is no backup of %s. Run `swarmdr setup --volumes all`", ErrNotRestorable, words.List(slices.Compact(unprotected)))
+	if len(result.Backups) == 0 && len(unprotected) > 0 {
+		return result, fmt.Errorf("%w: there is no backup of %s. Run `swarmdr setup --volumes all`", ErrNotRestorable, words.List(slices.Compact(unprotected)))
 	}
-	return all, failed
+	return result, failed
 }
 
-func checkCoverage(c volumes.Coverage) error {
-	switch {
-	case c.Problem != "":
-		return errors.New(c.Problem)
+// evidenceOf is for a swarm that was read from a log, so that no node can be asked.
+func evidenceOf(index *volumes.Index) volumes.Evidence {
+	return volumes.Evidence{StoreFailed: len(index.Warnings) > 0}
+}
+
+func atRisk(inventory *volumes.Inventory, index *volumes.Index) []volumes.Verdict {
+	return slices.DeleteFunc(inventory.Judge(evidenceOf(index)), func(v volumes.Verdict) bool { return !v.IsAtRisk() })
+}
+
+// errorOfNeed returns an error if backups of the data are requested, but a drill has none that it could test.
+func errorOfNeed(n volumes.Need) error {
+	switch c := n.Coverage; {
+	case !c.Requested, n.Usable, n.State == volumes.Protected:
+		return nil
 	case len(c.Suspect) > 0:
 		return fmt.Errorf("%w: %s", ErrSuspect, strings.Join(c.Suspect, "; "))
-	case len(c.Omitted) > 0:
-		return errors.New(c.Omitted[0].String())
-	case len(c.Missing) > 0:
-		return fmt.Errorf("%s has no backup", c.Missing[0])
-	case c.At.IsZero():
-		return ErrNoBackup
 	}
-	return nil
+	return errors.New(n.Reason)
 }
 
 func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (err error) {

@@ -396,7 +396,7 @@ func testReplicas(w *world) {
 
 	tier.NeedRoot(w.T)
 	o := VerifyOptions{Source: w.restoreOptions(RestoreOptions{}).Source, Cluster: w.cluster, Progress: w.progress}
-	if all, err := Verify(w.Context(), w.host, w.inventory().Model, o); len(all) != 2 || err != nil {
+	if all, err := Verify(w.Context(), w.host, w.inventory().Model, o); len(all.Backups) != 2 || err != nil {
 		w.Errorf("the drill in memory: %+v, %v", all, err)
 	}
 }

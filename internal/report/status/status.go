@@ -183,6 +183,9 @@ func (s Summary) protection() (rows []row) {
 		}
 		rows = append(rows, one)
 	}
+	for _, group := range health.Caveats(s.Protection) {
+		rows = append(rows, row{"", list(group.Services) + ": " + group.Text, terminal.Plain})
+	}
 	if s.Data != nil && len(s.Data.Outside) > 0 {
 		rows = append(rows, row{"Outside", "not recovered: " + words.Plural(len(s.Data.Outside), "container ", "containers ") + list(s.Data.Outside), terminal.Plain})
 	}

@@ -171,6 +171,7 @@ func (c clock) serviceLines(all []health.Protection, d *health.DataBackups) (lin
 		}
 	}
 	add("Not protected", health.ServicesIn(all, health.Unprotected), false)
+	add("Not known", health.ServicesIn(all, health.NotKnown), false)
 	add("Excluded", health.ServicesIn(all, health.Excluded), true)
 	if d != nil {
 		add("Not recovered, because outside the swarm", d.Outside, true)

@@ -66,6 +66,8 @@ func (c clock) protection(all []health.Protection) table {
 			state = line{Grade: warning, Text: "Not protected: " + text(p.Reason) + "."}
 		case p.State != health.Protected:
 			state = line{Grade: unknown, Text: "Not known: " + text(p.Reason) + "."}
+		case p.Note != "":
+			state = line{Grade: ok, Text: "Protected, but " + text(p.Note) + "."}
 		case p.At.IsZero():
 			state = line{Grade: ok, Text: "Protected. It has no local data."}
 		}

@@ -48,12 +48,15 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 		return Need{Reason: ListData(c.Missing) + " has no backup"}
 	case it.Backup == nil && !hasOnlySharedData:
 		return Need{Reason: "its data has no backup"}
-	case c.Problem != "":
-		return Need{State: NotKnown, Reason: "its backups may not be what its settings request: " + c.Problem}
-	case hasOnlySharedData:
-		return Need{State: Protected}
 	}
-	return backupNeed(s, it.Backup, c)
+	n := Need{State: Protected}
+	if it.Backup != nil {
+		n = backupNeed(s, it.Backup, c)
+	}
+	if n.State == Protected && c.Problem != "" {
+		n.State, n.Reason = NotKnown, "its backups may not be what its settings request: "+c.Problem
+	}
+	return n
 }
 
 // backupNeed judges a backup that has all the data.

@@ -1,0 +1,27 @@
+package volume
+
+import (
+	"context"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// AtRisk returns the verdicts of the services that the plan from the last call of Choose needs backups for, but that
+// are neither protected nor excluded. Unless all hosts are lost, those are the services that lack data.
+func (r *Recovery) AtRisk(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+	if r.index == nil || p.Services == nil || p.Services.Model == nil {
+		return nil, nil
+	}
+	newest, err := r.index.Newest(ctx, "", r.Point(&p.Evidence))
+	if err != nil {
+		return nil, err
+	}
+	keepsItsData := func(v volumes.Verdict) bool {
+		lacksData := func(g workload.Guard) bool { return g.Service == v.Service && len(g.Missing) > 0 }
+		return p.Evidence.Snapshot == nil && !slices.ContainsFunc(p.Services.Guards, lacksData)
+	}
+	return slices.DeleteFunc(atRisk(volumes.NewInventory(p.Services.Model, newest), r.index), keepsItsData), nil
+}
