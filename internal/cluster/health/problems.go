@@ -71,9 +71,7 @@ func (r *Report) Problems() []quorum.Finding {
 		}
 	}
 	// Among equals, a cause comes before its effects.
-	isCause := func(f quorum.Finding) bool {
-		return slices.Contains([]string{quorum.CodeCause, quorum.CodeServiceHeld, quorum.CodeDataNode, quorum.CodeRestic, quorum.CodeDataFailed}, f.Code)
-	}
+	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
 	return quorum.WorstFirst(all)
 }

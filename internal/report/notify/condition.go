@@ -47,7 +47,7 @@ func findings(r *health.Report) []finding {
 			continue
 		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause:
 			one.kind = Quorum
-		case slices.Contains(missedCodes, f.Code):
+		case quorum.TraitsOf(f.Code).IsUrgent:
 			one.kind = Missed
 		case f.Code == quorum.CodeStore || f.Code == quorum.CodeSpooled: // each manager has its own
 			one.swarm = false
@@ -56,9 +56,6 @@ func findings(r *health.Report) []finding {
 	}
 	return all
 }
-
-// missedCodes are urgent, and can occur without a failing schedule.
-var missedCodes = []string{quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged}
 
 func quorumRunbook(r *health.Report) string {
 	if r.Quorum.SingleManager {
@@ -136,16 +133,15 @@ func hasSnapshotList(r *health.Report) bool { return r.SnapshotsError == "" && !
 // isEndKnown reports whether r has the facts that a condition about backups, drills or
 // timelines needs. A shipper that has just started knows of no conflict yet.
 func isEndKnown(r *health.Report, code string) bool {
+	if quorum.TraitsOf(code).IsAboutData {
+		return r.Data != nil && r.Data.Error == ""
+	}
 	backup, drill := r.Ages()
 	switch code {
 	case quorum.CodeBackup:
 		return !backup.At.IsZero()
 	case quorum.CodeStore, quorum.CodeNoBackup:
 		return hasSnapshotList(r)
-	case quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeNoDataBackup,
-		quorum.CodeServiceHeld, quorum.CodeDataNode, quorum.CodeRestic, quorum.CodeDataFailed, quorum.CodeUnprotected,
-		quorum.CodeLiveDatabase, quorum.CodeAnonymous, quorum.CodeNoImageBackup, quorum.CodeOutside, quorum.CodeDataLabels:
-		return r.Data != nil && r.Data.Error == ""
 	case quorum.CodeDrill:
 		return !drill.At.IsZero()
 	case quorum.CodeConflict, quorum.CodeBackwards:

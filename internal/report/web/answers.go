@@ -118,19 +118,11 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 	return a
 }
 
-// recoveryRisks are the codes of the findings that can make a recovery fail or lose more than usual.
-var recoveryRisks = []string{
-	quorum.CodeBackup, quorum.CodeNoEscrow, quorum.CodeConflict, quorum.CodeBackwards, quorum.CodeOutdated, quorum.CodeOnHost,
-	quorum.CodeKitUntrusted, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeKitDiffers,
-	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, quorum.CodeStore, quorum.CodeDrillFailed,
-	quorum.CodeKitRecipients, quorum.CodeSigner, quorum.CodeOutside, quorum.CodeDataFailed,
-}
-
 // recoveryAnswer states what a recovery from the stores would reach if all managers were lost.
 func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) answer {
 	a := c.recoveryPoint(r)
 	a.Question = "Can I recover, and to when?"
-	i := slices.IndexFunc(problems, func(p problem) bool { return p.Status != quorum.StatusOK && slices.Contains(recoveryRisks, p.Code) })
+	i := slices.IndexFunc(problems, func(p problem) bool { return p.Status != quorum.StatusOK && quorum.TraitsOf(p.Code).RisksRecovery })
 	services := r.Protection()
 	switch isGood := a.Grade == ok; {
 	case isGood && len(health.ServicesIn(services, health.Unprotected)) > 0:

@@ -15,35 +15,6 @@ const (
 	maxHosts    = 7 // named in one line
 )
 
-// groupTitles name the findings that several managers can have at once. The host names follow.
-var groupTitles = map[string]string{
-	quorum.CodeAgent:         "the agent is unreachable on",
-	quorum.CodeCertificate:   "the node certificate needs attention on",
-	quorum.CodeClock:         "the clock is wrong on",
-	quorum.CodeCut:           "links to other managers are broken on",
-	quorum.CodeDisabled:      "the agent will not start after a reboot on",
-	quorum.CodeDisk:          "disk space is low on",
-	quorum.CodeDynamic:       "the advertise address is not stable on",
-	quorum.CodeFsync:         "the disk is slow on",
-	quorum.CodeHeld:          "dockerd is kept stopped for a recovery on",
-	quorum.CodeKeyUnknown:    "the unlock key is not verified on",
-	quorum.CodeKeyWrong:      "the saved unlock key is wrong on",
-	quorum.CodeKitIncomplete: "the records of the recovery kit are incomplete for",
-	quorum.CodeKitUntrusted:  "the recovery kit does not trust the backups of",
-	quorum.CodeLag:           "the raft log lags behind on",
-	quorum.CodeLocked:        "dockerd is waiting for the unlock key on",
-	quorum.CodeNoKit:         "the recovery kit is not maintained on",
-	quorum.CodeNotify:        "notifications fail on",
-	quorum.CodeNotSetUp:      "swarmdr is not set up on",
-	quorum.CodeOneWay:        "links to other managers work in one direction only on",
-	quorum.CodeOutside:       "a recovery does not start the containers outside the swarm on",
-	quorum.CodePort:          "swarm ports are closed on",
-	quorum.CodeRoot:          "the CA certificate expires soon or has expired on",
-	quorum.CodeSchedule:      "a schedule fails on",
-	quorum.CodeTasks:         "tasks run on the managers",
-	quorum.CodeZoneless:      "the zone label is missing on",
-}
-
 // problem is one finding, or the same finding on several managers.
 type problem struct {
 	quorum.Finding
@@ -60,7 +31,7 @@ func problemsOf(r *health.Report) []problem {
 	}
 	groups := map[key][]quorum.Finding{}
 	for _, f := range all {
-		if k := (key{f.Code, f.Runbook, f.Status}); f.Subject != "" && groupTitles[f.Code] != "" {
+		if k := (key{f.Code, f.Runbook, f.Status}); f.Subject != "" && quorum.TraitsOf(f.Code).GroupTitle != "" {
 			groups[k] = append(groups[k], f)
 		}
 	}
@@ -71,7 +42,7 @@ func problemsOf(r *health.Report) []problem {
 		case f.Subject == "" || len(hosts) < 2:
 			problems = append(problems, problem{Finding: nameUnreachable(f, r.Quorum)})
 		case f == members[0]:
-			f.Text = groupTitles[f.Code] + " " + listHosts(hosts)
+			f.Text = quorum.TraitsOf(f.Code).GroupTitle + " " + listHosts(hosts)
 			problems = append(problems, problem{f, members})
 		}
 	}

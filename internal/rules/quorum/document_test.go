@@ -165,7 +165,7 @@ func codeSections() []codeSection {
 			{CodeKitRecipients, warning, "The kit decrypts for none of a manager's recipients."},
 			{CodeSigner, warning, "A manager's own signer is not in its `trusted_signers`, and no kit trusts it."},
 			{CodeServiceHeld, warning, "A service is held, or an update has ended its hold too early."},
-			{CodeUnprotected, warning, "A service has local data that is neither backed up nor excluded."},
+			{CodeUnprotected, mild, "A service has data that is neither backed up nor excluded. Advice for a remote volume, and otherwise a warning."},
 			{CodeNoImageBackup, warning, "An image has no backup, and no outside registry is known to have it."},
 			{CodeDataFailed, warning, "The last backup of a service's data or image has failed."},
 			{CodeLiveDatabase, warning, "A backup has only a live copy of a database."},
@@ -269,7 +269,7 @@ func TestDocument(t *testing.T) {
 	for _, s := range codeSections() {
 		fmt.Fprintf(&b, "\n## %s\n\n| Code | Severity | Meaning | Runbook |\n|---|---|---|---|\n", s.title)
 		for _, r := range s.rows {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.code, r.severity, r.meaning, runbookLink(t, cmp.Or(runbook(r.code), otherRunbooks[r.code])))
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.code, r.severity, r.meaning, runbookLink(t, cmp.Or(TraitsOf(r.code).Runbook, otherRunbooks[r.code])))
 		}
 	}
 	writeAlerts(t, &b)

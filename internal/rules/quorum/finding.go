@@ -163,57 +163,12 @@ func (d Verdict) Runbook() string {
 	return worst.Runbook
 }
 
-func runbook(code string) string {
-	switch code {
-	case CodeLost, CodeNoLeader, CodeUnknown, CodeHeld:
-		return "quorum-lost"
-	case CodeUnreachable, CodeNoMargin, CodeLag:
-		return "manager-broken"
-	case CodeStaleNode, CodeStale, CodeOneWay, CodeCut, CodePort, CodeGossip, CodeConflict, CodeBackwards:
-		return "split-brain"
-	case CodeLocked:
-		return "locked-after-reboot"
-	case CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow:
-		return "unlock-key-lost"
-	case CodeDisk, CodeFsync, CodeGrowth:
-		return "disk-full"
-	case CodeCertificate, CodeClock:
-		return "certificates-expired"
-	case CodeRoot, CodeRotation:
-		return "ca-certificate"
-	case CodeEven, CodeSingle:
-		return "too-few-managers"
-	case CodeSwarmReplaced, CodeOnHost:
-		return "only-server"
-	case CodeEngines:
-		return "engine-upgrade"
-	case CodeDynamic:
-		return "new-addresses"
-	case CodeDataSuspect:
-		return "data-lost"
-	case CodeServiceHeld:
-		return "service-held"
-	case CodeSnapshotBad:
-		return "snapshot-bad"
-	case CodeAgent, CodeAgentDown, CodeNotSetUp, CodeDisabled, CodeNotify:
-		return "agent-down"
-	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
-		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataDamaged,
-		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete, CodeKitRecipients, CodeSigner, CodeStore, CodeSpooled,
-		CodeDataNode, CodeRestic, CodeDataFailed, CodeUnprotected, CodeLiveDatabase, CodeAnonymous, CodeNoImageBackup, CodeOutside:
-		return "backup-failing"
-	case CodeDrill, CodeNoDrill, CodeDrillFailed:
-		return "rehearsal"
-	}
-	return ""
-}
-
 // Findings is a list that is being built.
 type Findings []Finding
 
 // Add adds a finding with the runbook of its code, and makes its texts safe to print.
 func (f *Findings) Add(status Status, code, subject, format string, args ...any) {
-	f.AddFor(runbook(code), status, code, subject, format, args...)
+	f.AddFor(TraitsOf(code).Runbook, status, code, subject, format, args...)
 }
 
 // AddFor is Add with another runbook.

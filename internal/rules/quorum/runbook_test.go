@@ -10,7 +10,7 @@ import (
 func TestRunbooksExist(t *testing.T) {
 	named := 0
 	for _, code := range Codes() {
-		name := runbook(code)
+		name := TraitsOf(code).Runbook
 		if name == "" {
 			continue
 		}
