@@ -292,7 +292,7 @@ func (b *backup) measure(live time.Time) error {
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
 		}
 		if b.ExcludedBefore != nil {
-			if t, err = tally(s.from, time.Time{}, *b.ExcludedBefore...); err != nil {
+			if t, err = tally(s.from, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}
