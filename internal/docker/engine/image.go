@@ -3,10 +3,8 @@ package engine
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -14,6 +12,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/image"
 	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // CheckImage has dockerd ask the image's registry for its manifest. It pulls nothing. The credentials
@@ -28,8 +29,8 @@ func (c *Client) CheckImage(ctx context.Context, image, credentials string) erro
 // Image is an image on dockerd's host.
 type Image struct {
 	ID string
-	// Fingerprint identifies the contents. Unlike ID, it is the same in both of Docker's image stores.
-	Fingerprint string
+	// Fingerprint is that of imagearchive.Config, and Platform is as in workload.Platform.Name.
+	Fingerprint, Platform string
 	// Size is in bytes.
 	Size int64
 	// Repositories are those that the image is known to have been pulled from or pushed to.
@@ -41,7 +42,7 @@ func (c *Client) Image(ctx context.Context, name string) (found *Image, err erro
 	err = c.call(ctx, "inspect image "+name, callTimeout, func(ctx context.Context) error {
 		r, err := c.api.ImageInspect(ctx, name)
 		if err == nil {
-			found = describeImage(r.InspectResponse)
+			found, err = describeImage(r.InspectResponse)
 		} else if errdefs.IsNotFound(err) {
 			return nil
 		}
@@ -50,13 +51,17 @@ func (c *Client) Image(ctx context.Context, name string) (found *Image, err erro
 	return found, err
 }
 
-func describeImage(r image.InspectResponse) *Image {
-	created, _ := time.Parse(time.RFC3339Nano, r.Created) // reproducible builds have none
-	contents := fmt.Appendf(nil, "%q %d", r.RootFS.Layers, created.Unix())
-	if c := r.Config; c != nil {
-		contents = fmt.Appendf(contents, "%q %q %q %q %q", c.Env, c.Entrypoint, c.Cmd, c.User, c.WorkingDir)
+func describeImage(r image.InspectResponse) (*Image, error) {
+	config := imagearchive.Config{OS: r.Os, Architecture: r.Architecture, Variant: r.Variant, RootFS: imagearchive.RootFS{Layers: r.RootFS.Layers}}
+	config.Created, _ = time.Parse(time.RFC3339Nano, r.Created) // reproducible builds have none
+	settings, err := json.Marshal(r.Config)
+	if err != nil {
+		return nil, err
 	}
-	found := &Image{ID: r.ID, Fingerprint: fmt.Sprintf("%.12x", sha256.Sum256(contents)), Size: r.Size}
+	if err := json.Unmarshal(settings, &config.Settings); err != nil {
+		return nil, err
+	}
+	found := &Image{ID: r.ID, Fingerprint: config.Fingerprint(), Platform: workload.Platform{OS: r.Os, Arch: r.Architecture}.Name(), Size: r.Size}
 	for _, pull := range cmp.Or(r.Identity, &image.Identity{}).Pull {
 		found.Repositories = append(found.Repositories, pull.Repository)
 	}
@@ -66,13 +71,13 @@ func describeImage(r image.InspectResponse) *Image {
 			found.Repositories = append(found.Repositories, repository)
 		}
 	}
-	return found
+	return found, nil
 }
 
 // transferTimeout applies to a whole image.
 const transferTimeout = 12 * time.Hour
 
-// SaveImage writes the image with an ID as `docker save` does, without any name.
+// SaveImage writes the image with an ID as `docker save` does, without any name. The archive may be incomplete.
 func (c *Client) SaveImage(ctx context.Context, id string, to io.Writer) error {
 	return c.call(ctx, "save image "+id, transferTimeout, func(ctx context.Context) error {
 		archive, err := c.api.ImageSave(ctx, []string{id})
@@ -85,7 +90,7 @@ func (c *Client) SaveImage(ctx context.Context, id string, to io.Writer) error {
 	})
 }
 
-// LoadImage loads what SaveImage has written, and returns the ID that the image has here.
+// LoadImage loads what imagearchive.Copy has written, and returns the ID that the image has here.
 func (c *Client) LoadImage(ctx context.Context, from io.Reader) (id string, err error) {
 	err = c.call(ctx, "load image", transferTimeout, func(ctx context.Context) error {
 		out, err := c.api.ImageLoad(ctx, from, client.ImageLoadWithQuiet(true))
@@ -103,6 +108,9 @@ func (c *Client) LoadImage(ctx context.Context, from io.Reader) (id string, err 
 			}
 			if m.ErrorDetail.Message != "" {
 				return errors.New(m.ErrorDetail.Message)
+			}
+			if strings.HasPrefix(m.Stream, "Error unpacking image") { // the containerd store reports it as ordinary output
+				return errors.New(strings.TrimSpace(m.Stream))
 			}
 			if loaded, ok := strings.CutPrefix(m.Stream, "Loaded image ID: "); ok {
 				id = strings.TrimSpace(loaded)

@@ -122,6 +122,8 @@ func (c *Client) Unpause(ctx context.Context, id string) error {
 type ContainerState struct {
 	// Root is the container's root directory as this process sees it, or empty if it cannot.
 	Root string
+	// Image is the reference with which the container was created.
+	Image string
 	// Unhealthy is also true during a pause, and afterwards until a health check passes. Failed means
 	// that enough checks have failed for Swarm to replace the task.
 	Unhealthy, Failed bool
@@ -136,6 +138,9 @@ func (c *Client) ContainerState(ctx context.Context, id string) (s ContainerStat
 			return nil
 		} else if err != nil || state == nil || !state.Running {
 			return err
+		}
+		if config != nil {
+			s.Image = config.Image
 		}
 		if isInContainer(state.Pid, id) {
 			s.Root = fmt.Sprintf("/proc/%d/root", state.Pid)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
@@ -72,8 +73,14 @@ func (r *rehearsal) imageFromHost(ctx context.Context, s *subject) (id string, e
 		return "", err
 	}
 	r.progress(s.Name + ": copying the image from this host's Docker")
-	in, out := io.Pipe()
-	defer in.Close() //nolint:errcheck // closing a pipe cannot fail
-	go func() { out.CloseWithError(docker.SaveImage(ctx, image.ID, out)) }()
-	return r.client().LoadImage(ctx, in)
+	save := func(to io.Writer) error {
+		return imagearchive.Pipe(
+			func(archive io.Writer) error { return docker.SaveImage(ctx, image.ID, archive) },
+			func(archive io.Reader) error { return imagearchive.Copy(to, archive, image.Fingerprint) })
+	}
+	err = imagearchive.Pipe(save, func(archive io.Reader) (err error) {
+		id, err = r.client().LoadImage(ctx, archive)
+		return err
+	})
+	return id, err
 }

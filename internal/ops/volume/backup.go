@@ -85,7 +85,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	defer s.reportWarnings()
 	r := &backupRun{BackupOptions: o, swarm: s}
 	services, err := r.chooseServices(ctx)
-	if err == nil && (r.coversAll() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
+	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)
 	}
 	if err != nil {
@@ -159,7 +159,7 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 	}
 	for _, name := range r.Services {
 		switch s, err := r.service(name); {
-		case r.coversAll() && r.isService(name): // it may have an image
+		case r.savesImages() && r.isService(name): // it may have an image
 		case err != nil:
 			return nil, err
 		case !s.Requested():

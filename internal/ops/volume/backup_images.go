@@ -12,47 +12,97 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// wantsImage reports whether this run backs up the image of a service, if no outside registry has it.
-func (r *backupRun) wantsImage(s workload.Service) bool {
-	policy := r.inventory.Model.Policy()
-	return policy.Volumes == workload.AllData && !policy.ExcludesImage(s.Image) && r.isNamed(s)
+// keepReplacedImage is how long an image stays after the next one was saved, for the snapshots that still name it.
+const keepReplacedImage = 7 * 24 * time.Hour
+
+// savesImages reports whether a service may need a backup of its image.
+func (r *backupRun) savesImages() bool {
+	return r.coversAll() || slices.ContainsFunc(r.inventory.Model.Services(), r.inventory.SavesImage)
 }
 
-// planImages returns a job for each service whose image lacks a backup. Services with the same image share one copy.
+// planImages returns a job for each service and platform whose image lacks a backup.
 func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) (jobs []*job) {
 	found := map[string][]volumes.FoundImage{}
 	for id, v := range surveys {
 		found[id] = v.Images
 	}
-	items := slices.DeleteFunc(r.inventory.Images(found), func(it volumes.ImageItem) bool { return !r.wantsImage(it.Service) || it.Found == nil })
-	saveImage := workload.Decision{Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
-	for _, it := range items {
-		image := &volumes.Image{Name: it.Service.Image, Fingerprint: it.Found.Fingerprint, Recipients: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.recipients)))}
-		copies := r.storedImage(ctx, image)
-		if len(copies) > 0 && it.Backup != nil && it.Backup.Dump == copies[0].Dump {
+	for _, it := range r.inventory.Images(found) {
+		if !r.inventory.SavesImage(it.Service) || !r.isNamed(it.Service) {
 			continue
 		}
-		if other, ok := find(jobs, func(j *job) bool { return j.template.Image.Fingerprint == image.Fingerprint }); ok {
-			it.Node.ID, it.Node.Hostname, it.Found.ID = other.item.NodeID, other.Hostname, other.imageID
+		if j := r.planImage(ctx, it, jobs); j != nil {
+			jobs = append(jobs, j)
 		}
-		name := workload.ImageOf(it.Service.Name).String()
-		j := &job{Outcome: Outcome{Service: name, Hostname: it.Node.Name()}, imageID: it.Found.ID}
-		j.service = &volumes.Service{DataService: workload.DataService{Service: it.Service, Decision: saveImage}}
-		j.item = &volumes.Item{Home: workload.Home{NodeID: it.Node.ID, Hostname: it.Node.Name()}}
-		j.template = volumes.Backup{Cluster: r.self.ClusterID, Service: name, NodeID: it.Node.ID, Hostname: it.Node.Name(), Method: workload.Save, Image: image, ByPolicy: true}
-		if len(copies) > 0 {
-			j.err = r.referTo(ctx, j, copies)
+		if it.GoneOn != "" {
+			j := r.newImageJob(it.Service, workload.Home{Hostname: it.GoneOn}, nil)
+			j.err = errors.New(it.DescribeGone())
+			jobs = append(jobs, j)
 		}
-		jobs = append(jobs, j)
 	}
 	return jobs
 }
 
+// planImage returns nil if there is nothing to do. Services with the same image share one copy.
+func (r *backupRun) planImage(ctx context.Context, it volumes.ImageItem, planned []*job) *job {
+	var image volumes.Image
+	switch {
+	case it.Found != nil:
+		image = volumes.Image{Name: it.Service.Image, Fingerprint: it.Found.Fingerprint, ID: it.Found.ID, Platform: it.Platform, Checked: true}
+		image.Recipients = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.recipients)))
+	case it.Replaced: // after a rollback, the record must be the newest again
+		image = *it.Backup.Image
+	default:
+		return nil
+	}
+	j := r.newImageJob(it.Service, workload.Home{NodeID: it.Node.ID, Hostname: it.Node.Name()}, &image)
+	if copies := r.storedImage(ctx, it, &image); len(copies) > 0 {
+		if it.Backup != nil && !it.Replaced && it.Backup.Name() == copies[0].Name() {
+			return nil
+		}
+		j.err = r.referTo(ctx, j, copies)
+		return j
+	}
+	if it.Found == nil {
+		return nil
+	}
+	j.imageID = it.Found.ID
+	other, isShared := find(planned, func(other *job) bool {
+		return other.imageID != "" && isSameCopy(other.template.Image, &image) && r.inventory.MaySupplyImage(it.Service, other.item.NodeID)
+	})
+	if isShared {
+		j = r.newImageJob(it.Service, other.item.Home, &image)
+		j.imageID = other.imageID
+	}
+	return j
+}
+
+func (r *backupRun) newImageJob(s workload.Service, home workload.Home, image *volumes.Image) *job {
+	name := workload.ImageOf(s.Name).String()
+	saveImage := workload.Decision{Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
+	return &job{
+		Outcome: Outcome{Service: name, Hostname: home.Hostname},
+		service: &volumes.Service{DataService: workload.DataService{Service: s, Decision: saveImage}},
+		item:    &volumes.Item{Home: home},
+		template: volumes.Backup{
+			Cluster: r.self.ClusterID, Service: name, NodeID: home.NodeID, Hostname: home.Hostname,
+			Method: workload.Save, Image: image, ByPolicy: true,
+		},
+	}
+}
+
+// isSameCopy reports whether one stored archive can serve both.
+func isSameCopy(a, b *volumes.Image) bool {
+	return a.Fingerprint == b.Fingerprint && a.Platform == b.Platform && a.Recipients == b.Recipients && a.Checked == b.Checked
+}
+
 // storedImage returns the undamaged copies of one backup of an image, if each store has one. A directory may be on one
-// manager alone, so it need not.
-func (r *backupRun) storedImage(ctx context.Context, image *volumes.Image) []*volumes.Backup {
-	for _, b := range r.newest {
-		if b.Method != workload.Save || b.Image == nil || b.Image.Fingerprint != image.Fingerprint || b.Image.Recipients != image.Recipients {
+// manager alone, so it need not. A node merely claims a fingerprint, so its copy serves only the services that it may supply.
+func (r *backupRun) storedImage(ctx context.Context, it volumes.ImageItem, image *volumes.Image) []*volumes.Backup {
+	for _, b := range append([]*volumes.Backup{it.Backup}, r.newest...) {
+		if b == nil || b.Method != workload.Save || b.Image == nil || !isSameCopy(b.Image, image) {
+			continue
+		}
+		if b.Subject() != workload.ImageOf(it.Service.Name) && !r.inventory.MaySupplyImage(it.Service, b.NodeID) {
 			continue
 		}
 		copies, isComplete := slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(c *volumes.Backup) bool { return c.Damaged }), true
@@ -83,9 +133,21 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 	return failed
 }
 
-// isImageNeeded reports whether a backup is of an image that has written the data in another backup.
-func isImageNeeded(image *volumes.Backup, kept []*volumes.Backup) bool {
-	return image.Method == workload.Save && image.Image != nil && slices.ContainsFunc(kept, func(b *volumes.Backup) bool {
-		return workload.ImageOf(b.Service) == image.Subject() && b.Image != nil && b.Image.Fingerprint == image.Image.Fingerprint
+// isImageNeeded reports whether a backup is of an image that a spec names, that a recent snapshot may name, or that has
+// written the data in a backup that is kept. own are all backups of this timeline.
+func (r *backupRun) isImageNeeded(image *volumes.Backup, own, kept []*volumes.Backup) bool {
+	if image.Method != workload.Save || image.Image == nil {
+		return false
+	}
+	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return workload.ImageOf(s.Name) == image.Subject() })
+	series := slices.DeleteFunc(slices.Clone(own), func(b *volumes.Backup) bool { return b.Service != image.Service })
+	current := r.inventory.ChooseImage(series, s.Image, image.Image.Platform)
+	isCurrent := current != nil && current.Name() == image.Name()
+	isLongReplaced := slices.ContainsFunc(series, func(b *volumes.Backup) bool {
+		return b.ReplacesImage(image) && time.Since(b.Started) > keepReplacedImage
 	})
+	hasWritten := slices.ContainsFunc(kept, func(b *volumes.Backup) bool {
+		return workload.ImageOf(b.Service) == image.Subject() && b.Image != nil && volumes.IsSameImage(b.Image.Fingerprint, image.Image.Fingerprint)
+	})
+	return isCurrent || !isLongReplaced || hasWritten
 }

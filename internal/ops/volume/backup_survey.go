@@ -60,7 +60,7 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 				}
 			}
 		}
-		if len(request.Mounts) > 0 || r.coversAll() {
+		if len(request.Mounts) > 0 || r.savesImages() {
 			request.Images, v.asked = r.inventory.ImagesToFind(n.ID), true
 		}
 		surveys[n.ID] = v

@@ -141,7 +141,9 @@ func (j *job) stream(planned []*transfer) *transfer {
 		t, found := find(planned, func(t *transfer) bool { return t.request.Image == j.imageID })
 		if !found {
 			t = newTransfer(j, workload.Save, 0)
-			t.service, t.request.Image = j.service.Name, j.imageID
+			t.service = j.service.Name
+			t.request.Image = j.imageID
+			t.request.Fingerprint = j.template.Image.Fingerprint
 		}
 		return t
 	}

@@ -47,7 +47,8 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
 	})
 	kept := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return slices.Contains(expired, b) })
-	expired = slices.DeleteFunc(expired, func(b *volumes.Backup) bool { return isImageNeeded(b, kept) })
+	included := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) })
+	expired = slices.DeleteFunc(expired, func(b *volumes.Backup) bool { return r.isImageNeeded(b, included, kept) })
 	removed, err := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))

@@ -40,6 +40,9 @@ func readInventory(ctx context.Context, h *host.Host, cluster string, model *wor
 		index.Follow(model.Lineage())
 		newest, err = index.Newest(ctx, "", by)
 	}
+	if err == nil {
+		newest, err = index.WithImages(ctx, newest, model, by)
+	}
 	if err != nil {
 		newest = nil
 	}

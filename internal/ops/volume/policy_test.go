@@ -237,7 +237,7 @@ func testImages(w *world) {
 	use := func(service, image string) { w.edit(service, func(s *workload.Service) { s.Image = image }) }
 	wantImage := func(nodeID, name, want string) {
 		w.Helper()
-		if got, _ := w.nodes[nodeID].Image(w.Context(), name); got == nil || got.Fingerprint != want {
+		if got, _ := w.nodes[nodeID].Image(w.Context(), name); got == nil || got.ID != want {
 			w.Errorf("%s has %+v as %s, want %s", nodeID, got, name, want)
 		}
 	}

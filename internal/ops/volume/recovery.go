@@ -77,8 +77,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 		return problems[key]
 	}
 	for _, s := range model.Services() {
-		b := inventory.ImageBackup(s)
 		for _, n := range model.Nodes() {
+			b := inventory.ImageToLoad(s, n)
 			if b == nil || !model.MayRun(s, n.ID) {
 				continue
 			}
@@ -223,11 +223,7 @@ func (r *restorer) recoverImages(ctx context.Context, chosen []recovery.DataBack
 	for _, b := range chosen {
 		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
-			step := r.imageStep(s, n, r.index.Find(ctx, b.Name))
-			steps = append(steps, step)
-			if step.Backup == nil {
-				step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, b.Name)
-			}
+			steps = append(steps, r.recoveredImageStep(ctx, s, n, b.Name))
 		}
 	}
 	r.loadImages(ctx, steps)

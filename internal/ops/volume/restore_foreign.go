@@ -48,7 +48,8 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	} else if err := followChosen(ctx, r.host, r.index, r.origin, r.Timeline, r.At); err != nil {
 		return "", err
 	}
-	if r.foreignImages, err = r.index.Newest(ctx, workload.ImageOf(r.origin).String(), r.At); err != nil {
+	target, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == into || s.ID == into })
+	if r.foreignImages, err = r.index.ImagesNamed(ctx, r.origin, target.Image, r.At); err != nil {
 		return "", err
 	}
 	if r.foreign, err = r.index.Newest(ctx, r.origin, r.At); err != nil {

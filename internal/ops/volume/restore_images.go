@@ -21,14 +21,31 @@ func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Bac
 	}
 }
 
-// imageSteps returns a step for each ready node on which a service may run, if its image has a backup.
+// recoveredImageStep takes the name of the backup that the plan has chosen. The host that has replaced the node may
+// have another platform, and then gets the backup for that one.
+func (r *restorer) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
+	step := r.imageStep(s, n, r.index.Find(ctx, name))
+	if step.Backup == nil {
+		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, name)
+		return step
+	}
+	if r.inventory.ChooseImage([]*volumes.Backup{step.Backup}, s.Image, n.Platform.Name()) == nil {
+		step.Backup = r.inventory.ImageToLoad(s, n)
+	}
+	if step.Backup == nil {
+		step.err = fmt.Errorf("%w for the platform %s", ErrNoBackup, n.Platform.Name())
+	}
+	return step
+}
+
+// imageSteps returns a step for each ready node on which a service may run, if its image has a backup for that platform.
 func (r *restorer) imageSteps(name string) (steps []*Step) {
 	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
-	b := r.inventory.ImageBackup(s)
-	if r.isForeign() {
-		b, _ = find(volumes.NewestFirst(r.foreignImages), func(b *volumes.Backup) bool { return b.Image != nil && b.Image.Name == s.Image })
-	}
 	for _, n := range r.nodes {
+		b := r.inventory.ImageToLoad(s, n)
+		if r.isForeign() {
+			b = r.inventory.ChooseImage(r.foreignImages, s.Image, n.Platform.Name())
+		}
 		if b != nil && n.Ready && r.inventory.Model.MayRun(s, n.ID) {
 			steps = append(steps, r.imageStep(s, n, b))
 		}
@@ -41,7 +58,7 @@ func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 	var loaded sync.Map
 	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
-			f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image}}
+			f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image, Fingerprint: step.Backup.CheckedFingerprint()}}
 			if step.err = r.setSource(ctx, step, f); step.err != nil {
 				continue
 			}
@@ -76,7 +93,7 @@ func imageCautions(inventory *volumes.Inventory, s workload.Service, b *volumes.
 	if tag, _, isPinned := strings.Cut(s.Image, "@"); isPinned && b.Method == workload.Save {
 		return []string{fmt.Sprintf("Docker finds a digest only in a registry. If that registry does not return, run `docker service update --no-resolve-image --image %s %s`.", tag, s.Name)}
 	}
-	if stored := inventory.ImageBackup(s); stored != nil && fingerprint == "" {
+	if stored := inventory.ImageBackup(s, inventory.PlatformOf(b)); stored != nil && fingerprint == "" {
 		fingerprint = stored.Image.Fingerprint
 	}
 	if text := b.ImageCaution(s.Image, fingerprint); text != "" {

@@ -70,7 +70,8 @@ type Sample struct {
 // SampleOf chooses the backups as a recovery does.
 func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 	s := t.recorded.Service(service.Name)
-	m = &Sample{Image: t.recorded.ImageBackup(service), service: s, item: &volumes.Item{}}
+	sandbox, _ := t.node(t.self.NodeID)
+	m = &Sample{Image: t.recorded.ImageBackup(service, sandbox.Platform.Name()), service: s, item: &volumes.Item{}}
 	if s == nil || len(s.LocalData()) == 0 {
 		return m
 	}

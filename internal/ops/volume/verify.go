@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,9 +14,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -36,7 +40,8 @@ type Verified struct {
 	// Cautions are doubts that a trial restore cannot remove.
 	Cautions []string `json:"cautions,omitempty"`
 
-	fingerprint string
+	// archive is the restic snapshot of an image, which services may share.
+	archive string
 }
 
 // Verification is the result of Verify.
@@ -95,9 +100,10 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		}
 	}
 	for _, s := range model.Services() {
-		b := inventory.ImageBackup(s)
-		if b != nil && !slices.ContainsFunc(result.Backups, func(v Verified) bool { return v.fingerprint == b.Image.Fingerprint }) {
-			try(Verified{Service: b.Service, Hostname: b.Hostname, fingerprint: b.Image.Fingerprint}, b, nil)
+		for _, b := range inventory.ImageBackups(s) {
+			if !slices.ContainsFunc(result.Backups, func(v Verified) bool { return v.archive == b.Dump }) {
+				try(Verified{Service: b.Service, Hostname: b.Hostname, archive: b.Dump}, b, nil)
+			}
 		}
 	}
 	if ctx.Err() != nil {
@@ -140,7 +146,11 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	for _, id := range b.SnapshotIDs() {
 		restore := func(dir string) error {
 			r.CacheDir = filepath.Join(dir, "cache") // a new one, so that everything is read from the store
-			return r.Restore(ctx, id, nestedPaths(b, id), filepath.Join(dir, "files"), true)
+			err := r.Restore(ctx, id, nestedPaths(b, id), filepath.Join(dir, "files"), true)
+			if err != nil || b.Method != workload.Save {
+				return err
+			}
+			return checkArchive(filepath.Join(dir, "files", restic.DumpFile), b)
 		}
 		if o.Scratch == "" {
 			err = inMemory(sizeOf(b, id), restore)
@@ -152,6 +162,15 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 		}
 	}
 	return nil
+}
+
+func checkArchive(path string, b *volumes.Backup) error {
+	archive, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	return imagearchive.Copy(io.Discard, archive, b.CheckedFingerprint())
 }
 
 // nestedPaths returns the paths of b in a snapshot that has the data of other services too, or nil.

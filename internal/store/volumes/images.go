@@ -1,13 +1,11 @@
 package volumes
 
 import (
+	"context"
 	"fmt"
-	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/distribution/reference"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -17,8 +15,39 @@ type Image struct {
 	// Name is the reference in the service's spec. Fingerprint is as in engine.Image, and may be empty if Name has a digest.
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// Recipients is a digest of those that can decrypt the backup of an image.
+
+	// The other fields are set only in the backup of an image. Recipients is a digest of those that can decrypt it.
 	Recipients string `json:"recipients,omitempty"`
+	// ID is the one that the image had on its node, and Platform is that node's.
+	ID       string `json:"id,omitempty"`
+	Platform string `json:"platform,omitempty"`
+	// Checked means that the archive had the configuration and all layers. Release ad237dbe did not check that.
+	Checked bool `json:"checked,omitempty"`
+}
+
+// IsSameImage compares two fingerprints. Those of release ad237dbe are only the beginning of today's.
+func IsSameImage(a, b string) bool {
+	const earlierLength = 24
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	return a != "" && (a == b || (len(a) == earlierLength && strings.HasPrefix(b, a)))
+}
+
+// CheckedFingerprint returns the fingerprint that the archive in the backup of an image must have, or "".
+func (b *Backup) CheckedFingerprint() string {
+	if b.Image == nil || !b.Image.Checked {
+		return ""
+	}
+	return b.Image.Fingerprint
+}
+
+// fitsPlatform is also true if a platform is not known.
+func fitsPlatform(a, b string) bool { return a == b || a == "" || b == "" }
+
+// ReplacesImage reports whether b is a newer backup of the same service's image for the same platform.
+func (b *Backup) ReplacesImage(old *Backup) bool {
+	return b.Service == old.Service && b.Started.After(old.Started) && b.Image != nil && fitsPlatform(b.Image.Platform, old.Image.Platform)
 }
 
 // IsPinned reports whether an image's reference has a digest.
@@ -30,7 +59,7 @@ func (b *Backup) ImageCaution(image, fingerprint string) string {
 	const risk = "Another version may be unable to read the data."
 	switch wrote := b.Image; {
 	case wrote == nil || b.Method == workload.Save:
-	case fingerprint != "" && fingerprint == wrote.Fingerprint:
+	case IsSameImage(fingerprint, wrote.Fingerprint):
 	case wrote.Name != image:
 		return fmt.Sprintf("The image %s wrote this data, but the service now has the image %s. %s", wrote.Name, image, risk)
 	case IsPinned(image):
@@ -42,105 +71,106 @@ func (b *Backup) ImageCaution(image, fingerprint string) string {
 	return ""
 }
 
-// FoundImage is the image of a service on one node. See engine.Image for most fields.
-type FoundImage struct {
-	ServiceID    string   `json:"service_id"`
-	ID           string   `json:"id"`
-	Fingerprint  string   `json:"fingerprint"`
-	Size         int64    `json:"size"`
-	Repositories []string `json:"repositories,omitempty"`
-	// InUse means that a task runs it.
-	InUse bool `json:"in_use,omitempty"`
-}
-
-// ImageItem is an image that no outside registry is known to have.
-type ImageItem struct {
-	Service workload.Service
-	// Found is the image on Node. It is nil if no node has reported it.
-	Found *FoundImage
-	Node  workload.Node
-	// Backup is the newest one of this image, or nil.
-	Backup *Backup
-}
-
-// outsideRepository returns the repository of an image, or "" if its registry is on a node.
-func (x *Inventory) outsideRepository(image string) string {
-	named, err := reference.ParseNormalizedNamed(image)
-	if err != nil || strings.HasPrefix(image, "sha256:") {
-		return ""
+// ImagesNamed returns the newest backups of a service's image with this reference, even if newer ones have replaced
+// them. An image is saved after its deployment, so a platform without a backup by that time gets a later one.
+func (x *Index) ImagesNamed(ctx context.Context, service, image string, by time.Time) (all []*Backup, err error) {
+	limits := []time.Time{time.Now().Add(maxClockSkew)}
+	if !by.IsZero() {
+		limits = slices.Insert(limits, 0, by)
 	}
-	host := (&url.URL{Host: reference.Domain(named)}).Hostname()
-	addr, _ := netip.ParseAddr(host) // a name is no loopback address
-	if host == "localhost" || addr.IsLoopback() || slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return n.Hostname == host || n.Addr == host }) {
-		return ""
-	}
-	return named.Name()
-}
-
-// isInRegistry is true if an outside registry has confirmed the image when the service was deployed.
-func (x *Inventory) isInRegistry(s workload.Service) bool {
-	return s.Image == "" || IsPinned(s.Image) && x.outsideRepository(s.Image) != ""
-}
-
-// ImagesToFind returns the references of the images that a node must look for, by service ID.
-func (x *Inventory) ImagesToFind(nodeID string) map[string]string {
-	images := map[string]string{}
-	for _, s := range x.Model.Services() {
-		if x.isInRegistry(s) {
-			continue
+	for _, limit := range limits {
+		earlier := slices.Clone(all)
+		found, err := x.load(ctx, workload.ImageOf(service).String(), true, func(b *Backup) bool {
+			return b.Image != nil && b.Image.Name == image && !b.Finished.After(limit) && x.Includes(b)
+		})
+		if err != nil {
+			return nil, err
 		}
-		if nodes := x.Model.NodesOf(s.Name); len(nodes) == 0 || slices.Contains(nodes, nodeID) {
-			images[s.ID] = s.Image
+		for _, b := range found {
+			if !slices.ContainsFunc(earlier, func(other *Backup) bool { return fitsPlatform(other.Image.Platform, b.Image.Platform) }) {
+				all = append(all, b)
+			}
 		}
 	}
-	return images
+	return all, nil
 }
 
-// ImageBackup returns the newest backup of the image in a service's spec, or nil.
-func (x *Inventory) ImageBackup(s workload.Service) *Backup {
-	for _, b := range x.newest[workload.ImageOf(s.Name).String()] {
-		if b.Image != nil && b.Image.Name == s.Image {
+// WithImages adds to the result of Newest the backups of the images in the specs of a model.
+func (x *Index) WithImages(ctx context.Context, newest []*Backup, model *workload.Model, by time.Time) ([]*Backup, error) {
+	for _, s := range model.Services() {
+		found, err := x.ImagesNamed(ctx, s.Name, s.Image, by)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range found {
+			if !slices.Contains(newest, b) {
+				newest = append(newest, b)
+			}
+		}
+	}
+	return newest, nil
+}
+
+func (x *Inventory) imageRecords(s workload.Service) []*Backup {
+	return x.newest[workload.ImageOf(s.Name).String()]
+}
+
+// ChooseImage returns the newest of some backups that has this image for a platform, or nil. An empty platform means any.
+func (x *Inventory) ChooseImage(backups []*Backup, image, platform string) *Backup {
+	for _, b := range NewestFirst(backups) {
+		if b.Image != nil && b.Image.Name == image && fitsPlatform(x.PlatformOf(b), platform) {
 			return b
 		}
 	}
 	return nil
 }
 
-// Images takes what the nodes have found, by node ID.
-func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
-	for _, s := range x.Model.Services() {
-		if x.isInRegistry(s) {
-			continue
-		}
-		it := ImageItem{Service: s, Backup: x.ImageBackup(s)}
-		for _, n := range x.nodes {
-			for _, f := range found[n.ID] {
-				if f.ServiceID == s.ID && (it.Found == nil || it.rank(f, n) > it.rank(*it.Found, it.Node)) {
-					it.Found, it.Node = &f, n
-				}
-			}
-		}
-		isOutside := func(repository string) bool {
-			name := x.outsideRepository(repository)
-			return name != "" && name == x.outsideRepository(s.Image)
-		}
-		if it.Found != nil && it.Backup != nil && it.Found.Fingerprint != it.Backup.Image.Fingerprint {
-			it.Backup = nil
-		}
-		if it.Found == nil || !slices.ContainsFunc(it.Found.Repositories, isOutside) {
-			all = append(all, it)
+// PlatformOf returns the platform of a backup's node, or "" if it is not known.
+func (x *Inventory) PlatformOf(b *Backup) string {
+	if b.Image != nil && b.Image.Platform != "" {
+		return b.Image.Platform
+	}
+	if i := slices.IndexFunc(x.nodes, func(n workload.Node) bool { return n.ID == b.NodeID }); i >= 0 {
+		return x.nodes[i].Platform.Name()
+	}
+	return ""
+}
+
+// ImageBackup returns the newest backup of the image in a service's spec for a platform, as ChooseImage does.
+func (x *Inventory) ImageBackup(s workload.Service, platform string) *Backup {
+	return x.ChooseImage(x.imageRecords(s), s.Image, platform)
+}
+
+// ImageBackups returns the ImageBackup for the platform of each node, without duplicates.
+func (x *Inventory) ImageBackups(s workload.Service) (all []*Backup) {
+	for _, n := range x.nodes {
+		if b := x.ImageBackup(s, n.Platform.Name()); b != nil && !slices.Contains(all, b) {
+			all = append(all, b)
 		}
 	}
 	return all
 }
 
-// rank prefers an image that runs, then the one in the backup, and then a manager's, because other nodes will load it.
-func (it ImageItem) rank(f FoundImage, n workload.Node) (rank int) {
-	for _, counts := range []bool{f.InUse, it.Backup != nil && it.Backup.Image.Fingerprint == f.Fingerprint, n.Manager} {
-		rank *= 2
-		if counts {
-			rank++
+// ImageToLoad returns the backup that a node gets for a service, or nil. On a node, all services with the same
+// reference start the same image, so it prefers a backup from a node that may supply each of them.
+func (x *Inventory) ImageToLoad(s workload.Service, n workload.Node) *Backup {
+	own := x.ImageBackup(s, n.Platform.Name())
+	if own == nil {
+		return nil
+	}
+	sharers := slices.DeleteFunc(x.Model.Services(), func(other workload.Service) bool {
+		return other.Image != s.Image || !x.Model.MayRun(other, n.ID)
+	})
+	maySupplyAll := func(b *Backup) bool {
+		return !slices.ContainsFunc(sharers, func(other workload.Service) bool { return !x.MaySupplyImage(other, b.NodeID) })
+	}
+	if maySupplyAll(own) {
+		return own
+	}
+	for _, other := range sharers {
+		if b := x.ImageBackup(other, n.Platform.Name()); b != nil && !b.Damaged && maySupplyAll(b) {
+			return b
 		}
 	}
-	return rank
+	return own
 }

@@ -307,7 +307,7 @@ func (x *Inventory) Service(name string) *Service {
 // Needs reports whether the backups of b's service on b's node protect data of the inventory.
 func (x *Inventory) Needs(b *Backup) bool {
 	if subject := b.Subject(); subject.Kind == workload.ImageSubject {
-		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == subject.Name && x.ImageBackup(s) != nil })
+		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == subject.Name && x.ImageBackup(s, "") != nil })
 	}
 	s := x.Service(b.Service)
 	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }

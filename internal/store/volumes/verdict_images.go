@@ -8,44 +8,125 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// imageNeeds returns the needs by the name of the service. An image that is available elsewhere has none.
+// imageNeeds returns the needs by the name of the service, one for each platform. An image that is available elsewhere
+// has none.
 func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
 	found := map[string][]FoundImage{}
 	for _, n := range e.Nodes {
 		found[n.ID] = n.Images
 	}
+	items := x.Images(found)
 	all := map[string][]Need{}
-	for _, it := range x.Images(found) {
+	for _, it := range items {
+		s := it.Service
 		n := x.imageNeed(it, e)
-		n.Subject = workload.ImageOf(it.Service.Name)
-		all[it.Service.Name] = append(all[it.Service.Name], n)
+		n.Subject = workload.ImageOf(s.Name)
+		n.Usable = it.Backup != nil && !it.Backup.Damaged
+		lacksEvidence := slices.ContainsFunc(items, func(other ImageItem) bool { return other.Service.ID == s.ID && !other.FromRegistry })
+		if n.Finding.Code == quorum.CodeNoImageBackup && !lacksEvidence && x.mayBeOutside(s.Image) {
+			n.Finding.adviseRegistry(s.Image)
+		}
+		all[s.Name] = append(all[s.Name], n)
 	}
 	return all
 }
 
+func (p *Problem) adviseRegistry(image string) {
+	advice := fmt.Sprintf(". If the registry %s is outside the swarm, and would survive its loss, run %s",
+		workload.RegistryOf(image), policyCommand("--exclude", workload.RegistryRule(image)))
+	if p.Summary != "" {
+		p.Summary += advice // the name of a registry has no percent sign
+	} else {
+		p.Text += advice
+	}
+}
+
 func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
-	name, image, policy := it.Service.Name, it.Service.Image, x.Model.Policy()
-	silent := slices.IndexFunc(e.Nodes, func(n NodeReport) bool { return n.Err != nil && slices.Contains(x.Model.NodesOf(name), n.ID) })
-	lacking := Need{Reason: "its image " + image + " has no backup, and no outside registry is known to have it"}
-	lacking.Finding.Code = quorum.CodeNoImageBackup
+	s := it.Service
+	silent := x.silentNode(it, e)
+	doubt := x.doubtAbout(it, e, silent)
 	switch {
-	case it.Backup != nil && !it.Backup.Damaged:
-		return Need{State: Protected, Usable: true}
-	case policy.ExcludesImage(image):
+	case doubt.State == Protected:
+		return doubt
+	case x.Model.Policy().ExcludesImage(s.Image):
 		return Need{State: Excluded, Reason: "its image is excluded, or is backed up in another way"}
 	case e.StoreFailed:
 		return Need{State: NotKnown, Reason: storeFailed}
-	case it.Found == nil && silent < 0:
-		return Need{State: NotKnown, Reason: "no node has reported its image " + image}
-	case policy.Volumes != workload.AllData:
-		lacking.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + RequestAllRemedy
-	case silent >= 0:
-		n := e.Nodes[silent]
-		lacking.Due = true
-		lacking.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", image, name, n.Name(), n.Err, n.Remedy())
-	default:
-		lacking.Due = true
-		lacking.Finding.Text = fmt.Sprintf("the image %s of service %s has no backup, and no outside registry is known to have it. Run `swarmdr volume backup %[2]s`", image, name)
 	}
-	return lacking
+	n := doubt
+	n.Finding.Code = quorum.CodeNoImageBackup
+	problem := fmt.Sprintf("service %s is not known to be protected, because %s", s.Name, n.Reason)
+	if n.State == Unprotected {
+		problem = fmt.Sprintf("service %s is not protected, because %s", s.Name, n.Reason)
+	}
+	backUp := command("swarmdr volume backup", s.Name)
+	switch {
+	case !x.SavesImage(s):
+		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + RequestAllRemedy
+	case silent != nil:
+		n.Due = true
+		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", s.Image, s.Name, silent.Name(), silent.Err, silent.Remedy())
+	case it.GoneOn != "":
+		n.Due = it.Found != nil && it.Backup == nil
+		n.Finding.Text = fmt.Sprintf("service %s is not protected, because %s", s.Name, it.DescribeGone())
+	case it.Found == nil && len(e.Nodes) > 0:
+		n.Finding.Text = fmt.Sprintf("%s. No node of the service has that image, so it cannot be saved. Build or pull it there, and run %s", problem, backUp)
+	default:
+		n.Due = true
+		n.Finding.Text = fmt.Sprintf("%s. Run %s", problem, backUp)
+	}
+	return n
+}
+
+// doubtAbout returns a need with only its state and its reason.
+func (x *Inventory) doubtAbout(it ImageItem, e Evidence, silent *NodeReport) Need {
+	s, b := it.Service, it.Backup
+	image := "its image " + s.Image
+	if len(x.platformsOf(s, nil)) > 1 {
+		image += " for " + it.Platform
+	}
+	failure := x.Model.Policy().Runs.Failures[workload.ImageOf(s.Name).String()]
+	isUnreported := len(e.Nodes) == 0 || silent != nil
+	switch {
+	case it.GoneOn != "":
+		return Need{State: Unprotected, Reason: image + " was rebuilt or removed while its task runs, and cannot be saved"}
+	case b == nil && it.Found == nil && isUnreported && !IsPinned(s.Image):
+		return Need{State: NotKnown, Reason: image + " has no backup, and no node has reported where it came from"}
+	case b == nil:
+		return Need{State: Unprotected, Reason: image + " has no backup, and no outside registry is known to have it"}
+	case b.Damaged:
+		return Need{State: Unprotected, Reason: "the backup of " + image + " is damaged"}
+	case !b.Image.Checked:
+		return Need{State: NotKnown, Reason: "the backup of " + image + " is from an earlier version of swarmdr, and may be incomplete"}
+	case IsPinned(s.Image):
+		return Need{State: Protected}
+	case silent != nil:
+		return Need{State: NotKnown, Reason: silent.Name() + " has not reported whether " + image + " is still the one in the backup"}
+	case len(e.Nodes) == 0 && failure.At.After(b.Started):
+		return Need{State: NotKnown, Reason: "the last backup of " + image + " has failed, so the stored one may be outdated"}
+	}
+	return Need{State: Protected}
+}
+
+// silentNode returns a node with a task of the item that could not be asked, or nil. A node without restic reports its
+// images, so it counts only if it must save one.
+func (x *Inventory) silentNode(it ImageItem, e Evidence) *NodeReport {
+	for _, n := range e.Nodes {
+		hasTask := slices.Contains(x.Model.NodesOf(it.Service.Name), n.ID) && fitsPlatform(n.Platform.Name(), it.Platform)
+		hasReported := n.Err == nil || (n.NoRestic && it.Backup != nil)
+		if hasTask && !hasReported {
+			return &n
+		}
+	}
+	return nil
+}
+
+// DescribeGone returns the problem and the remedy for an item with GoneOn. It has no final period.
+func (it ImageItem) DescribeGone() string {
+	remedy := "Build or pull the image there"
+	if it.Found != nil {
+		remedy = "Check the image that has this name now"
+	}
+	return fmt.Sprintf("its task on %s runs an image that was rebuilt or removed as %s, and that Docker cannot save. %s, and run %s and then %s",
+		it.GoneOn, it.Service.Image, remedy, command("docker service update", "--force", it.Service.Name), command("swarmdr volume backup", it.Service.Name))
 }

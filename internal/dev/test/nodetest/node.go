@@ -32,11 +32,13 @@ type Node struct {
 	Dir, Binds string
 	// OnEvent, if set, is called after "pause ID", "unpause ID" and "kill ID".
 	OnEvent func(string)
+	// LacksLayers makes SaveImage leave them out, as the containerd store may.
+	LacksLayers bool
 
 	t          testing.TB
 	mutex      sync.Mutex
 	containers []engine.Container
-	images     map[string]string // the contents by name or ID
+	images     map[string]string // the IDs by name or ID
 	states     map[string]engine.ContainerState
 }
 
@@ -125,31 +127,6 @@ func (n *Node) edit(change func()) {
 
 func (n *Node) Status(context.Context) (engine.Status, error) {
 	return engine.Status{DataRoot: n.Dir}, nil
-}
-
-// Image returns an image whose contents are its ID and its fingerprint.
-func (n *Node) Image(_ context.Context, name string) (found *engine.Image, _ error) {
-	n.edit(func() {
-		if contents, ok := n.images[name]; ok {
-			found = &engine.Image{ID: contents, Fingerprint: contents}
-		}
-	})
-	return found, nil
-}
-
-func (n *Node) SaveImage(_ context.Context, id string, to io.Writer) error {
-	_, err := io.WriteString(to, id)
-	return err
-}
-
-func (n *Node) LoadImage(_ context.Context, from io.Reader) (string, error) {
-	contents, err := io.ReadAll(from)
-	return string(contents), err
-}
-
-func (n *Node) TagImage(_ context.Context, id, name string) error {
-	n.edit(func() { n.images[name] = id })
-	return nil
 }
 
 func (n *Node) Volume(_ context.Context, name string) (*engine.Volume, error) {

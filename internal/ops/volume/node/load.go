@@ -49,8 +49,6 @@ func (w *worker) readDump(ctx context.Context, r *restic.Repository, read func(c
 	}()
 	if err := read(ctx, in); err != nil {
 		cancel(err)
-	} else if w.Op == LoadImage {
-		_, _ = io.Copy(io.Discard, in) // dockerd need not read the padding of the archive
 	}
 	_ = in.Close()
 	<-done

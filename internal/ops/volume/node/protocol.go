@@ -87,6 +87,8 @@ type Request struct {
 	Images map[string]string `json:"images,omitempty"`
 	// Image is the ID of the image to save, or the reference of the one to load.
 	Image string `json:"image,omitempty"`
+	// Fingerprint is the one that this image must have. It is empty for a backup of release ad237dbe.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// Timeout limits a pause, a dump, or the wait for a task.
 	Timeout time.Duration `json:"timeout_ns,omitempty"`
 

@@ -1,0 +1,26 @@
+package workload
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Name returns the platform of a node as that of an image, such as linux/amd64. It returns "" if that is not known.
+func (p Platform) Name() string {
+	arch := goArch(p.Arch)
+	switch {
+	case arch == "":
+		return ""
+	case strings.HasPrefix(arch, "armv"):
+		arch = "arm"
+	case arch == "i386", arch == "i686":
+		arch = "386"
+	}
+	return cmp.Or(p.OS, "linux") + "/" + arch
+}
+
+// HasRunningTask reports whether a task of a service runs.
+func (m *Model) HasRunningTask(name string) bool {
+	return slices.ContainsFunc(cmp.Or(m.service(name), &service{}).slots, func(t slot) bool { return t.State == "running" })
+}

@@ -1,0 +1,204 @@
+package volumes
+
+import (
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// FoundImage is the image of a service on one node. See engine.Image for most fields.
+type FoundImage struct {
+	ServiceID string `json:"service_id"`
+	ID        string `json:"id"`
+	// Fingerprint is empty if a task runs the image, but Docker no longer has it.
+	Fingerprint  string   `json:"fingerprint"`
+	Platform     string   `json:"platform,omitempty"`
+	Size         int64    `json:"size"`
+	Repositories []string `json:"repositories,omitempty"`
+	// InUse means that a task runs it.
+	InUse bool `json:"in_use,omitempty"`
+}
+
+// ImageItem is the image of a service for one platform, if no outside registry is known to have it.
+type ImageItem struct {
+	Service workload.Service
+	// Platform is that of the nodes. It is empty if it is not known.
+	Platform string
+	// Found is the image on Node. It is nil if no node can supply it.
+	Found *FoundImage
+	Node  workload.Node
+	// Backup is the newest one of this image, or nil. Replaced means that the service has a newer one of another image.
+	Backup   *Backup
+	Replaced bool
+	// GoneOn names a node that no longer has the image of its running task, of which there is no backup. Found and
+	// Backup then belong to the image that has taken its name.
+	GoneOn string
+	// FromRegistry means that the registry in the image's name is known to have had it.
+	FromRegistry bool
+}
+
+// isInRegistry is true if an outside registry has confirmed the image when the service was deployed.
+func (x *Inventory) isInRegistry(s workload.Service) bool {
+	return s.Image == "" || (IsPinned(s.Image) && x.Model.Policy().NamesOutsideRegistry(s.Image))
+}
+
+// mayBeOutside reports whether only the operator can tell where the registry of an image is.
+func (x *Inventory) mayBeOutside(image string) bool {
+	host := (&url.URL{Host: workload.RegistryOf(image)}).Hostname()
+	addr, _ := netip.ParseAddr(host) // a name is no loopback address
+	isNode := slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return strings.EqualFold(n.Hostname, host) || n.Addr == host })
+	return host != "" && host != "localhost" && !addr.IsLoopback() && !isNode
+}
+
+// isFromRegistry reports whether the node has exchanged the image with the repository in a reference.
+func (f FoundImage) isFromRegistry(image string) bool {
+	want, err := reference.ParseNormalizedNamed(image)
+	return err == nil && slices.ContainsFunc(f.Repositories, func(repository string) bool {
+		named, err := reference.ParseNormalizedNamed(repository)
+		return err == nil && named.Name() == want.Name()
+	})
+}
+
+// isAskedFor reports whether a node is a source of a service's image: it has a task, or may have one while none runs.
+func (x *Inventory) isAskedFor(s workload.Service, nodeID string) bool {
+	return slices.Contains(x.Model.NodesOf(s.Name), nodeID) || (!x.Model.HasRunningTask(s.Name) && x.Model.MayRun(s, nodeID))
+}
+
+// MaySupplyImage reports whether a service may get an image that a node has stored, even for another service.
+func (x *Inventory) MaySupplyImage(s workload.Service, nodeID string) bool {
+	isManager := slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return n.ID == nodeID && n.Manager })
+	return isManager || slices.Contains(x.Model.NodesOf(s.Name), nodeID) || x.Model.MayRun(s, nodeID)
+}
+
+// ImagesToFind returns the references of the images that a node must look for, by service ID.
+func (x *Inventory) ImagesToFind(nodeID string) map[string]string {
+	images := map[string]string{}
+	for _, s := range x.Model.Services() {
+		if !x.isInRegistry(s) && x.isAskedFor(s, nodeID) {
+			images[s.ID] = s.Image
+		}
+	}
+	return images
+}
+
+// SavesImage reports whether the image of a service gets backups if no outside registry has it. They continue after
+// the policy was removed or damaged.
+func (x *Inventory) SavesImage(s workload.Service) bool {
+	policy := x.Model.Policy()
+	continues := policy.Volumes == "" && len(x.imageRecords(s)) > 0
+	return (policy.Volumes == workload.AllData || continues) && !policy.ExcludesImage(s.Image)
+}
+
+// report is what one node has of the image of a service.
+type report struct {
+	FoundImage
+	node workload.Node
+}
+
+// Images takes what the nodes have found, by node ID. It returns an item for each platform that a service uses.
+func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
+	for _, s := range x.Model.Services() {
+		if x.isInRegistry(s) {
+			continue
+		}
+		reports := x.reportsOf(s, found)
+		for _, platform := range x.platformsOf(s, reports) {
+			it := x.imageItem(s, platform, reports)
+			if !it.FromRegistry || !x.Model.Policy().NamesOutsideRegistry(s.Image) {
+				all = append(all, it)
+			}
+		}
+	}
+	return all
+}
+
+// reportsOf leaves out what a node was not asked for, and an image for another platform unless it runs by emulation.
+func (x *Inventory) reportsOf(s workload.Service, found map[string][]FoundImage) (all []report) {
+	for _, n := range x.nodes {
+		for _, f := range found[n.ID] {
+			if f.ServiceID != s.ID || !x.isAskedFor(s, n.ID) {
+				continue
+			}
+			f.InUse = f.InUse && slices.Contains(x.Model.NodesOf(s.Name), n.ID)
+			if f.InUse || (f.Fingerprint != "" && fitsPlatform(f.Platform, n.Platform.Name())) {
+				all = append(all, report{f, n})
+			}
+		}
+	}
+	return all
+}
+
+// platformsOf returns those of the nodes with tasks. For a stopped service, it returns those that have its image.
+func (x *Inventory) platformsOf(s workload.Service, reports []report) (all []string) {
+	for _, n := range x.nodes {
+		if slices.Contains(x.Model.NodesOf(s.Name), n.ID) {
+			all = append(all, n.Platform.Name())
+		}
+	}
+	if len(all) == 0 {
+		for _, r := range reports {
+			all = append(all, r.node.Platform.Name())
+		}
+	}
+	if len(all) == 0 {
+		return []string{""}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (x *Inventory) imageItem(s workload.Service, platform string, reports []report) ImageItem {
+	it := ImageItem{Service: s, Platform: platform, Backup: x.ImageBackup(s, platform)}
+	var best, gone *report
+	for _, r := range reports {
+		switch {
+		case !fitsPlatform(r.node.Platform.Name(), platform):
+			continue
+		case r.Fingerprint == "":
+			gone = &r
+		case best == nil || it.rank(r) > it.rank(*best):
+			best = &r
+		}
+	}
+	if gone != nil && (best == nil || !best.InUse) {
+		if b := it.Backup; b != nil && !b.Damaged && (b.Image.ID == gone.ID || IsPinned(s.Image)) {
+			best = nil
+		} else {
+			it.GoneOn = gone.node.Name()
+		}
+	}
+	it.FromRegistry = IsPinned(s.Image)
+	if best != nil {
+		it.Found = &best.FoundImage
+		it.Node = best.node
+		it.FromRegistry = it.FromRegistry || best.isFromRegistry(s.Image)
+		if !it.isStored(*best) {
+			it.Backup = nil
+		}
+	}
+	if it.Backup != nil {
+		it.Replaced = slices.ContainsFunc(x.imageRecords(s), func(b *Backup) bool { return b.ReplacesImage(it.Backup) })
+	}
+	return it
+}
+
+func (it ImageItem) isStored(r report) bool {
+	return it.Backup != nil && IsSameImage(it.Backup.Image.Fingerprint, r.Fingerprint)
+}
+
+// rank prefers an image that runs, then one that no registry has, then the one in the backup, and then a manager's,
+// because other nodes will load it.
+func (it ImageItem) rank(r report) (rank int) {
+	for _, counts := range []bool{r.InUse, !r.isFromRegistry(it.Service.Image), it.isStored(r), r.node.Manager} {
+		rank *= 2
+		if counts {
+			rank++
+		}
+	}
+	return rank
+}
