@@ -311,12 +311,12 @@ func volumeHints() []hintEntry {
 		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
-		{node.ErrHasData, exitRefused, "`swarmdr volume restore SERVICE --keep-old` renames the existing data first"},
+		{node.ErrHasData, exitRefused, "add --keep-old, which renames the existing data first"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
-		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups. `swarmdr volume restore --from NODE` uses the backups of another node"},
-		{volume.ErrNoMatch, exitFailed, "`swarmdr volume ls SERVICE` lists the files, and --at chooses an older backup"},
+		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups, and --from NODE uses those of another node"},
+		{volume.ErrNoMatch, exitFailed, "`swarmdr volume ls SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
 		{volume.ErrExists, exitRefused, "name another directory with --target"},
 		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
@@ -326,7 +326,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
 		{volume.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},
 		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store. A directory must be mounted on both"},
-		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again. --force starts the service on incomplete data"},
+		{recovery.ErrRestoreUnfinished, exitRefused, "repeat the restore, or run `swarmdr volume restore SERVICE --keep-old --kit FILE`. --force starts the service on incomplete data"},
 	}
 }
 

@@ -31,9 +31,12 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 			add("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
 		}
 		if !b.Requested {
-			if b.IsUnprotected() {
+			switch {
+			case b.IsUnprotected() && b.Job:
+				add("No backup of its data is requested. The policy must include the data of a job, and `swarmdr status` prints that command.")
+			case b.IsUnprotected():
 				add("No backup of its data is requested. Run `swarmdr setup --volumes all` on each host.")
-			} else if b.GetsNoBackups() {
+			case b.GetsNoBackups():
 				add("It gets no backups, because %s.", b.Exclusion)
 			}
 			continue

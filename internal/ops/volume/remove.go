@@ -177,8 +177,8 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed
 	step := func(text string) { r.progress(doomed[0].Hostname + ": " + text) }
 	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.self.ClusterID, n.Name()) == prefix }
 	n, isReady := find(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
-	if !isReady && slices.ContainsFunc(s.nodes, isOwner) {
-		return fmt.Errorf("%w. If it is lost, remove it with `docker node rm` first", ErrNodeDown)
+	if owner, isListed := find(s.nodes, isOwner); isListed && !isReady {
+		return fmt.Errorf("%w. If it is lost, first run `docker node rm %s`", ErrNodeDown, owner.ID)
 	}
 	if ids := unsharedSnapshots(doomed, kept); isReady && len(ids) > 0 {
 		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids}, step); err != nil {

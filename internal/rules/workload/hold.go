@@ -262,7 +262,7 @@ func (m *Model) countMatching(s *service) (n int) {
 func (m *Model) describeHold(s *service) (text, remedy string) {
 	awaited := m.awaited(s)
 	if hold, _ := s.Hold(); len(hold.Restoring) > 0 {
-		return "A restore of its data has not finished.", "Unless the restore is still running, run `swarmdr volume restore " + s.Name + "` again."
+		return "A restore of its data has not finished.", "Unless it is still running, repeat its command. To restore the newest good backup, run `swarmdr volume restore " + s.Name + " --keep-old --kit FILE`."
 	}
 	if len(awaited) == 0 {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
