@@ -14,8 +14,14 @@ import (
 // The functions in this file return the commands that findings and warnings print, in backquotes. Each command must
 // end its finding, and must reduce the protection of nothing else.
 
-// RequestAllRemedy is for data and images of which nobody has requested a backup.
-const RequestAllRemedy = "Run `swarmdr setup --volumes all` on each host. If you back it up in another way, run `swarmdr setup --volumes external`"
+// requestAllRemedy is for data and images of which nobody has requested a backup.
+func (x *Inventory) requestAllRemedy() string {
+	const remedy = "Run `swarmdr setup --volumes all` on each host"
+	if slices.ContainsFunc(x.Services, (*Service).IsPolicyLost) {
+		return remedy // the policy external would end the backups that continue for the lost one
+	}
+	return remedy + ". If you back it up in another way, run `swarmdr setup --volumes external`"
+}
 
 func policyCommand(args ...string) string { return command("swarmdr volume policy", args...) }
 
@@ -47,30 +53,39 @@ func includeArgs(data []workload.Data) (args []string) {
 
 func settingName(label string) string { return strings.TrimPrefix(label, workload.BackupLabel+".") }
 
-// LongerPauseCommand lets swarmdr choose a pause for the databases of a service, with a higher limit than now. It
-// changes the labels if the service has them, because they override the policy.
-func (s *Service) LongerPauseCommand() string {
+// longerPauseCommands let swarmdr choose a pause for the databases of a service, with a higher limit than now. They
+// remove the method from both the policy and the labels, and set the limit in the labels if those override the policy.
+func (x *Inventory) longerPauseCommands(s *Service) (commands []string) {
 	limit := fmt.Sprintf("%dm", max(1, 4*s.Policy.ShortPause/time.Minute))
 	_, hasPause := s.Labels[workload.PauseLabel]
 	_, hasLimit := s.Labels[workload.MaxPauseLabel]
-	setting := []string{"--set", s.Name + ":" + settingName(workload.MaxPauseLabel) + "=" + limit}
-	switch {
-	case hasPause:
-		return command("docker service update", "--detach", "--label-rm", workload.PauseLabel, "--label-add", workload.MaxPauseLabel+"="+limit, s.Name)
-	case hasLimit:
-		return command("docker service update", "--detach", "--label-add", workload.MaxPauseLabel+"="+limit, s.Name)
-	case !s.Policy.Automatic && !s.Remembered:
-		return policyCommand(append([]string{"--remove", s.Name + ":" + settingName(workload.PauseLabel)}, setting...)...)
+	var rules, labels []string
+	if rule, policy := s.Name+":"+settingName(workload.PauseLabel), x.Model.Policy(); policy.RemoveRule(rule) { // from a copy
+		rules = append(rules, "--remove", rule)
 	}
-	return policyCommand(setting...)
+	if hasPause {
+		labels = append(labels, "--label-rm", workload.PauseLabel)
+	}
+	if hasPause || hasLimit {
+		labels = append(labels, "--label-add", workload.MaxPauseLabel+"="+limit)
+	} else {
+		rules = append(rules, "--set", s.Name+":"+settingName(workload.MaxPauseLabel)+"="+limit)
+	}
+	if len(rules) > 0 {
+		commands = append(commands, policyCommand(rules...))
+	}
+	if len(labels) > 0 {
+		commands = append(commands, command("docker service update", slices.Concat([]string{"--detach"}, labels, []string{s.Name})...))
+	}
+	return commands
 }
 
-// LiveDatabaseRemedy is for a service whose settings have caused a live copy of a database. It has no final period.
-func (s *Service) LiveDatabaseRemedy() string {
+// liveDatabaseRemedy is for a service whose settings have caused a live copy of a database. It has no final period.
+func (x *Inventory) liveDatabaseRemedy(s *Service) string {
 	if s.Policy.Method == workload.Dump {
 		return fmt.Sprintf("If its dump covers that mount, name the mount in the label %s. Otherwise remove the labels of the dump, so that the files are copied during a pause", workload.DumpMountsLabel)
 	}
-	return fmt.Sprintf("To allow a pause, run %s, and then `swarmdr volume backup %s`", s.LongerPauseCommand(), s.Name)
+	return fmt.Sprintf("To allow a pause, run %s, and then `swarmdr volume backup %s`", strings.Join(x.longerPauseCommands(s), " and "), s.Name)
 }
 
 // lostPolicyRemedy states again what a removed policy had for a service. A record does not reveal its commands.

@@ -32,7 +32,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 	case s.Action == workload.Invalid:
 		return Need{Reason: "its settings are invalid: " + c.Problem}
 	case c.IsUnprotected():
-		return unrequestedNeed(s, c)
+		return x.unrequestedNeed(s, c)
 	case c.GetsNoBackups():
 		return Need{State: Excluded, Reason: c.Exclusion}
 	case it.Backup == nil && !hasOnlySharedData && e.StoreFailed:
@@ -51,7 +51,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 	}
 	n := Need{State: Protected}
 	if it.Backup != nil {
-		n = backupNeed(s, it.Backup, c)
+		n = x.backupNeed(s, it.Backup, c)
 	}
 	if n.State == Protected && c.Problem != "" {
 		n.State, n.Reason = NotKnown, "its backups may not be what its settings request: "+c.Problem
@@ -60,12 +60,12 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 }
 
 // backupNeed judges a backup that has all the data.
-func backupNeed(s *Service, b *Backup, c Coverage) Need {
+func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 	switch {
 	case b.Damaged:
 		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
 	case len(c.Unsafe) > 0:
-		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), s.LiveDatabaseRemedy())
+		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s))
 		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Code: quorum.CodeLiveDatabase, Text: text}}
 	case b.Dump != "" && !b.DumpComplete:
 		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
@@ -75,11 +75,11 @@ func backupNeed(s *Service, b *Backup, c Coverage) Need {
 	return Need{State: Protected, Usable: true}
 }
 
-func unrequestedNeed(s *Service, c Coverage) Need {
+func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 	if !s.Job {
 		return Need{
 			Reason:  "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested",
-			Finding: Problem{Code: quorum.CodeUnprotected, Summary: "the data of %s has no backup. " + RequestAllRemedy},
+			Finding: Problem{Code: quorum.CodeUnprotected, Summary: "the data of %s has no backup. " + x.requestAllRemedy()},
 		}
 	}
 	remedy := "If it needs none, run " + policyCommand("--exclude", "service:"+s.Name)

@@ -62,7 +62,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	backUp := command("swarmdr volume backup", s.Name)
 	switch {
 	case !x.SavesImage(s):
-		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + RequestAllRemedy
+		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + x.requestAllRemedy()
 	case silent != nil:
 		n.Due = true
 		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", s.Image, s.Name, silent.Name(), silent.Err, silent.Remedy())
