@@ -162,6 +162,10 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 		case r.savesImages() && r.isService(name): // it may have an image
 		case err != nil:
 			return nil, err
+		case s.Action == workload.Exclude:
+			return nil, host.Usagef("service %s requests no backup, because %s", s.Name, s.Exclusion)
+		case !s.Requested() && s.Job:
+			return nil, host.Usagef("the job %s requests no backup: `swarmdr status` prints the command that includes its data", s.Name)
 		case !s.Requested():
 			return nil, host.Usagef("service %s requests no backup: run `swarmdr setup --volumes all`, or give it the label %s=true", s.Name, workload.BackupLabel)
 		}

@@ -110,7 +110,7 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		return result, context.Cause(ctx)
 	}
 	if len(result.Backups) == 0 && len(unprotected) > 0 {
-		return result, fmt.Errorf("%w: there is no backup of %s. Run `swarmdr setup --volumes all`", ErrNotRestorable, words.List(slices.Compact(unprotected)))
+		return result, fmt.Errorf("%w: there is no backup of %s", ErrNotRestorable, words.List(slices.Compact(unprotected)))
 	}
 	return result, failed
 }
