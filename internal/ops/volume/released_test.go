@@ -1,0 +1,271 @@
+package volume
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+const (
+	// released has what ad237dbe has written, in a lab below releasedLab.
+	released    = "../../../testfixtures/volumes/ad237dbe/"
+	releasedLab = "/var/tmp/swarmdr-fixture/"
+)
+
+var releasedOptions = RestoreOptions{Source: Source{AnySigner: true, At: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)}}
+
+func readReleased(t *testing.T, name string) string {
+	data, err := os.ReadFile(released + name)
+	require.NoError(t, err)
+	return string(data)
+}
+
+// newReleasedWorld has the recorded store and policy, and the services of that swarm with empty volumes.
+func newReleasedWorld(t *testing.T) *world {
+	w := newWorld(t, "n1")
+	require.NoError(t, os.CopyFS(w.store, os.DirFS(released)))
+	clusters, err := os.ReadDir(released + "volume-index")
+	require.NoError(t, err)
+	w.cluster, w.identity = clusters[0].Name(), released+"identity.txt"
+	w.editNode("n1", func(n *workload.Node) { n.Hostname = "m1" })
+	var stored map[string]string
+	require.NoError(t, json.Unmarshal([]byte(readReleased(t, "policy.json")), &stored))
+	w.state.Policy = workload.ParsePolicy(stored, time.Time{})
+	w.deploy("db", nil, volumeAt("tables", "/var/lib/postgresql/data"))
+	w.deploy("shop", nil, volumeAt("shop", "/data"), volumeAt("sessions", "/sessions"))
+	w.deploy("ledger", nil, volumeAt("ledger", "/data"))
+	w.deploy("labelled", labels("=true"), volumeAt("sessions", "/data"))
+	return w
+}
+
+func (w *world) wantReleasedFiles(volume, recorded string) {
+	w.Helper()
+	want := nodetest.Files(w.T, released+"files/"+recorded)
+	if len(want) == 0 {
+		w.Fatalf("the fixture has no files of %s", recorded)
+	}
+	w.want(w.nodes["n1"].VolumeDir(volume), want)
+}
+
+func (w *world) wantReleasedStream(subject, recorded string) {
+	f, err := ReadFiles(w.Context(), w.host, subject, nil, w.releasedOptions())
+	require.NoError(w, err)
+	dir := w.TempDir()
+	_, err = f.Extract(w.Context(), dir, w.progress)
+	require.NoError(w, err)
+	w.want(dir, files{path.Base(restic.DumpFile): readReleased(w.T, "files/"+recorded)})
+}
+
+func (w *world) releasedOptions() RestoreOptions {
+	o := w.restoreOptions(releasedOptions)
+	o.Cluster = w.cluster
+	return o
+}
+
+// TestStoreOfRelease restores each kind of backup that ad237dbe has written.
+func TestStoreOfRelease(t *testing.T) {
+	// The fake dockerd runs the built-in restore command on this machine.
+	programs := t.TempDir()
+	require.NoError(t, os.WriteFile(programs+"/pg_isready", []byte("#!/bin/sh\n"), 0o700))
+	require.NoError(t, os.WriteFile(programs+"/psql", []byte("#!/bin/sh\ncat >\"$0.input\"\n"), 0o700))
+	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+
+	tests := map[string]func(*testing.T){}
+	for name, test := range map[string]func(*world){
+		"list":    testReleasedList,
+		"policy":  testReleasedPolicy,
+		"image":   testReleasedImage,
+		"journal": testReleasedRestoreJournal,
+		"paused": func(w *world) {
+			w.mustRestore("shop", releasedOptions)
+			w.wantReleasedFiles("shop", "shop")
+		},
+		"included": func(w *world) {
+			w.mustRestore("_archive", releasedOptions)
+			w.wantReleasedFiles("archive", "archive")
+		},
+		"suspect": func(w *world) {
+			w.mustRestore("ledger", releasedOptions)
+			w.wantReleasedFiles("ledger", "ledger")
+			o := releasedOptions
+			o.Suspect, o.KeepOld = true, true
+			w.mustRestore("ledger", o)
+			w.wantReleasedFiles("ledger", "ledger-suspect")
+		},
+		"labelled": func(w *world) {
+			w.scale("shop", 0) // it has mounted the volume too
+			w.mustRestore("labelled", releasedOptions)
+			w.wantReleasedFiles("sessions", "sessions")
+		},
+		"built-in dump": func(w *world) {
+			w.wantReleasedStream("db", "dump.sql")
+			w.mustRestore("db", releasedOptions)
+			_, databases, _ := strings.Cut(readReleased(w.T, "files/dump.sql"), `\connect `) // the command edits only the roles before them
+			if got := nodetest.Files(w.T, programs)["psql.input"]; databases == "" || !strings.HasSuffix(got, databases) {
+				w.Errorf("psql has read:\n%s", got)
+			}
+		},
+	} {
+		tests[name] = func(t *testing.T) { test(newReleasedWorld(t)) }
+	}
+	concurrently(t, tests)
+}
+
+func testReleasedList(w *world) {
+	listing, err := List(w.Context(), w.host, w.cluster, nil)
+	require.NoError(w, err)
+	got := listing.Warnings
+	for _, b := range listing.Backups {
+		got = append(got, fmt.Sprintf("%s %s suspect=%t", b.Service, b.Method, len(b.Suspect) > 0))
+	}
+	want := []string{
+		"_archive live suspect=false", "_image.shop image suspect=false", "db dump suspect=false", "labelled live suspect=false",
+		"ledger live suspect=false", "ledger live suspect=true", "shop pause suspect=false",
+	}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" {
+		w.Errorf("the list differs:\n%s", diff)
+	}
+}
+
+// testReleasedPolicy expects the decisions that have led to the recorded backups.
+func testReleasedPolicy(w *world) {
+	w.deploy("cache", nil, volumeAt("cache", "/data"))
+	w.deploy("test_db", map[string]string{workload.StackLabel: "test"}, volumeAt("test", "/data"))
+	w.deploy("thumbnails", nil, bindAt(releasedLab+"scratch/thumbnails", "/data"))
+	got := map[string]string{}
+	for _, s := range w.inventory().Services {
+		require.NoError(w, s.Err)
+		if s.Action == workload.Exclude {
+			got[s.Name] = "excluded"
+		} else if s.Policy != nil && len(s.Items) > 0 {
+			got[s.Name] = fmt.Sprintf("%s without %s, pause %s", listData(s.Wanted(s.Items[0])), s.Policy.ExcludeFiles, s.Policy.ShortPause)
+		}
+	}
+	want := map[string]string{
+		"cache": "excluded", "test_db": "excluded", "thumbnails": "excluded",
+		"_archive": "volume archive without [*.log], pause 20s",
+		"db":       "volume tables without [*.log], pause 1ms",
+		"labelled": "volume sessions without [*.log], pause 20s",
+		"ledger":   "volume ledger without [*.log], pause 20s",
+		"shop":     "volume shop without [*.log], pause 20s",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		w.Errorf("the decisions differ:\n%s", diff)
+	}
+	p := w.state.Policy
+	if p.Volumes != workload.AllData || !p.ExcludesImage("swarmdr/task:1") || p.ExcludesImage("shop:1") || !p.Excludes("container", "watchtower") {
+		w.Errorf("the policy is read as %+v", p)
+	}
+}
+
+// archiveLoader is a dockerd that loads a real archive.
+type archiveLoader struct {
+	*nodetest.Node
+	loaded map[string]string
+}
+
+const loadedID = "loaded"
+
+func (l *archiveLoader) LoadImage(_ context.Context, from io.Reader) (id string, err error) {
+	l.loaded, err = nodetest.ReadTar(from)
+	return loadedID, err
+}
+
+func (l *archiveLoader) Image(ctx context.Context, name string) (*engine.Image, error) {
+	if name != loadedID {
+		return l.Node.Image(ctx, name)
+	}
+	var manifests []struct{ Config string }
+	if err := json.Unmarshal([]byte(l.loaded["manifest.json"]), &manifests); err != nil {
+		return nil, err
+	}
+	var config imagearchive.Config
+	err := json.Unmarshal([]byte(l.loaded[manifests[0].Config]), &config)
+	return &engine.Image{ID: loadedID, Fingerprint: config.Fingerprint()}, err
+}
+
+func testReleasedImage(w *world) {
+	w.wantReleasedStream("_image.shop", "image.tar")
+
+	loader := &archiveLoader{Node: w.nodes["n1"]}
+	w.nodes["n1"].Engine = loader
+	w.edit("shop", func(s *workload.Service) { s.Image, s.Mounts = "shop:1", nil })
+	w.mustRestore("shop", releasedOptions)
+	want, err := nodetest.ReadTar(strings.NewReader(readReleased(w.T, "files/image.tar")))
+	require.NoError(w, err)
+	maps.DeleteFunc(want, func(name, _ string) bool { return !strings.HasSuffix(name, "/layer.tar") })
+	for name, layer := range want {
+		if !slices.Contains(slices.Collect(maps.Values(loader.loaded)), layer) { // the files are renamed
+			w.Errorf("the loaded archive lacks %s", name)
+		}
+	}
+	if image, _ := loader.Image(w.Context(), "shop:1"); image == nil || len(want) == 0 {
+		w.Errorf("the node has the image %v, and its archive has %d layers", image, len(want))
+	}
+}
+
+// testReleasedRestoreJournal continues a restore with --keep-old that was interrupted after its last write to the node.
+func testReleasedRestoreJournal(w *world) {
+	n := w.nodes["n1"]
+	dir := n.VolumeDir("ledger")
+	text := strings.ReplaceAll(readReleased(w.T, "volume-restores.json"), releasedLab+"lab/m1/data", n.Dir)
+	require.WriteFile(w.T, n.Host.Config.StateDir+"/volume-restores.json", text)
+	var journal map[string]string
+	require.NoError(w, json.Unmarshal([]byte(text), &journal))
+	id := journal[dir]
+
+	r := w.open().newRestorer(w.Context(), w.restoreOptions(releasedOptions))
+	_, err := r.readSource(w.Context(), "ledger")
+	require.NoError(w, err)
+	steps, err := r.plan(w.Context(), r.inventory.Service("ledger"))
+	require.NoError(w, err)
+	steps[0].restoring.ID = id
+	require.NoError(w, r.begin(w.Context(), steps))
+	w.write(dir, nodetest.Files(w.T, released+"files/ledger"))
+
+	step := w.mustRestore("ledger", releasedOptions)
+	w.wantReleasedFiles("ledger", "ledger")
+	if want := []string{journal[id+" "+dir]}; !slices.Equal(step.OldPaths, want) {
+		w.Errorf("the old data is in %q, want %q", step.OldPaths, want)
+	}
+}
+
+// TestRecoveryJournalOfRelease checks that no field of the journal is lost when it is read.
+func TestRecoveryJournalOfRelease(t *testing.T) {
+	j, err := recovery.OpenJournal(released)
+	require.NoError(t, err)
+	again, err := json.Marshal(j)
+	require.NoError(t, err)
+	var want, got any
+	require.NoError(t, json.Unmarshal([]byte(readReleased(t, "recover.json")), &want))
+	require.NoError(t, json.Unmarshal(again, &got))
+	ignoreNewFields := cmp.FilterPath(func(p cmp.Path) bool {
+		recorded, _ := p.Last().Values()
+		_, isField := p.Last().(cmp.MapIndex)
+		return isField && !recorded.IsValid()
+	}, cmp.Ignore())
+	if diff := cmp.Diff(want, got, ignoreNewFields); diff != "" {
+		t.Errorf("the journal differs:\n%s", diff)
+	}
+	if j.Recovered().IsZero() {
+		t.Error("the recovery does not count as done")
+	}
+}
