@@ -61,6 +61,11 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	if err != nil {
 		return nil, err
 	}
+	for _, b := range s.index.UntrustedCopies() {
+		if len(o.Services) == 0 || slices.Contains(o.Services, b.Service) {
+			doomed = append(doomed, b)
+		}
+	}
 	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !s.index.Includes(b) })
 	isOnNode := func(b *volumes.Backup) bool { return o.Node == "" || b.Hostname == o.Node || b.NodeID == o.Node }
 	if o.Node != "" && !slices.ContainsFunc(doomed, isOnNode) {

@@ -90,6 +90,7 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 	if err = cmp.Or(index.CheckComplete(), err); err != nil {
 		return nil, nil, err
 	}
+	all = append(all, index.UntrustedCopies()...)
 	var period time.Duration
 	isInherited := func(b *volumes.Backup) bool { return index.Includes(b) && index.IsInherited(b) }
 	if slices.ContainsFunc(all, isInherited) { // the snapshots of a copy hide those of the same manager

@@ -20,7 +20,7 @@ func TestTimelines(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"copy": testCopyOfSwarm, "same repository": testCopyWithSameRepository, "recovery": testRecoveryContinues, "removal": testCopyRemoves,
-		"unreadable record": testUnreadableRecord, "unreadable store": testUnreadableStore,
+		"untrusted copy": testUntrustedCopy, "unreadable record": testUnreadableRecord, "unreadable store": testUnreadableStore,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1")
@@ -155,6 +155,19 @@ func testCopyRemoves(w *world) {
 	w.wantRecords(1)
 	c.confirmRemoval(RemoveOptions{Gone: []string{snapshot.InitialTimeline}}, 1)
 	w.wantRecords(0)
+}
+
+func testUntrustedCopy(w *world) {
+	w.deployApp()
+	c := w.copySwarm()
+	c.host.Config.StateDir = w.TempDir() // for another signing key
+	w.host.Config.TrustedSigners = []string{w.backups("app")[0].Signer}
+	c.backUpAs("copy")
+	w.backUpAs("tuesday")
+	w.wantRecords(2)
+	w.confirmRemoval(RemoveOptions{Gone: []string{c.state.Lineage.Own().ID}}, 1)
+	w.wantRecords(1)
+	w.wantRestored("tuesday", RestoreOptions{})
 }
 
 func testUnreadableRecord(w *world) {

@@ -49,6 +49,8 @@ type entry struct {
 	backup *Backup // once it was read
 	// ignored is what is wrong with the record, and failed is the error of the store.
 	ignored, failed error
+	// untrusted is the record if only its signer is wrong.
+	untrusted *Backup
 }
 
 // Read lists the records in the stores, and fails only if all stores fail. With no trusted signers,
@@ -207,7 +209,8 @@ func (x *Index) open(e *entry, data []byte) (*Backup, error) {
 	case b.object() != e.object:
 		return nil, errOtherBackup
 	case len(x.trusted) > 0 && !slices.Contains(x.trusted, b.Signer):
-		return nil, fmt.Errorf("%w: %s", errUntrusted, b.Signer)
+		b.Store, e.untrusted = e.store, b
+		return nil, fmt.Errorf("%w: %s, in timeline %s", errUntrusted, b.Signer, b.Lineage.Own().ID)
 	}
 	b.Store = e.store
 	return b, nil

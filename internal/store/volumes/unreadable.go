@@ -26,6 +26,8 @@ type Unreadable struct {
 	Service, NodeID string
 	Started         time.Time
 	Cause           error
+
+	untrusted *Backup
 }
 
 func (u Unreadable) String() string {
@@ -55,10 +57,26 @@ func (x *Index) Unreadable() (all []Unreadable) {
 func (e *entry) unreadable() Unreadable {
 	dir := path.Dir(e.object)
 	started, _ := time.Parse(timeLayout, strings.TrimSuffix(path.Base(e.object), recordSuffix)) // the name may be anything
-	return Unreadable{Store: e.store, Object: e.object, Service: path.Base(path.Dir(dir)), NodeID: path.Base(dir), Started: started, Cause: e.ignored}
+	return Unreadable{Store: e.store, Object: e.object, Service: path.Base(path.Dir(dir)), NodeID: path.Base(dir), Started: started, Cause: e.ignored, untrusted: e.untrusted}
 }
 
-// CheckComplete returns an error unless the index has read every listing and every record. Only then is it known which
+// UntrustedCopies returns the untrusted records of timelines outside the swarm's past. A copy of the swarm signs with a
+// key of its own, and must not stop the retention. These records are never restored, but their data must be kept.
+func (x *Index) UntrustedCopies() (all []*Backup) {
+	for _, u := range x.Unreadable() {
+		if x.isFromCopy(u) {
+			all = append(all, u.untrusted)
+		}
+	}
+	return all
+}
+
+func (x *Index) isFromCopy(u Unreadable) bool {
+	return u.untrusted != nil && x.lineage != nil && x.lineage.Index(x.TimelineOf(u.untrusted)) < 0
+}
+
+// CheckComplete returns an error unless the index has read every listing, and every record apart from UntrustedCopies.
+// Only then is it known which
 // data no backup refers to. Call Everything first. Errors wrap snapshot.ErrStore or ErrUnreadable.
 func (x *Index) CheckComplete() error {
 	failed := cmp.Or(x.failedListings...)
@@ -72,7 +90,9 @@ func (x *Index) CheckComplete() error {
 	}
 	var texts []string
 	for _, u := range x.Unreadable() {
-		texts = append(texts, u.String())
+		if !x.isFromCopy(u) {
+			texts = append(texts, u.String())
+		}
 	}
 	if len(texts) > 0 {
 		return fmt.Errorf("no backup of a volume is removed while %w: %s", ErrUnreadable, words.ListSome(texts, 3))
