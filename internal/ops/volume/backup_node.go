@@ -167,8 +167,8 @@ func (r *backupRun) awaitTransfers(ctx context.Context, j *job, transfers []*tra
 func (r *backupRun) verify(ctx context.Context, n workload.Node, jobs []*job) (node.Result, error) {
 	request := node.Request{Op: node.Verify, Cluster: r.self.ClusterID, Hostname: n.Name(), ReadData: r.ReadData, Commands: map[string]volumes.Commands{}}
 	for _, j := range jobs {
-		if s := j.service; s.Policy.Method == workload.Dump && !s.Remembered {
-			request.Commands[s.Name] = volumes.Commands{Dump: strings.TrimSpace(s.Settings[workload.DumpLabel]), Restore: strings.TrimSpace(s.Settings[workload.RestoreLabel])}
+		if d := j.dump; d != nil {
+			request.Commands[j.Service] = volumes.Commands{Dump: strings.TrimSpace(d.Settings[workload.DumpLabel]), Restore: strings.TrimSpace(d.Settings[workload.RestoreLabel])}
 		}
 	}
 	result, err := r.call(ctx, n, request, func(text string) { r.Progress(n.Name() + ": " + text) })

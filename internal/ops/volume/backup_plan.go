@@ -33,6 +33,8 @@ type job struct {
 	pauses    bool
 	// running counts the tasks on the node.
 	running int
+	// dump has the commands of the dump. It is nil if only the last backup has them, or if the method is another.
+	dump *workload.Decision
 	// imageID is set in the backup of an image, which has no found data.
 	imageID string
 }
@@ -143,6 +145,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 		return err
 	}
 	r.findDatabases(j)
+	j.dump = r.dumpSettings(s)
 	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
 	switch {
 	case s.Policy.Automatic:
@@ -161,6 +164,23 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	}
 	j.noteUnseen(v)
 	j.noteManual()
+	return nil
+}
+
+// dumpSettings returns the value of job.dump. A service whose other settings are invalid keeps its own commands, because
+// only the node of its last backup could decrypt the remembered ones.
+func (r *backupRun) dumpSettings(s *volumes.Service) *workload.Decision {
+	if s.Policy.Method != workload.Dump {
+		return nil
+	}
+	if !s.Remembered {
+		return &s.Decision
+	}
+	policy := r.inventory.Model.Policy()
+	policy.Volumes = workload.AllData // it skips the invalid settings
+	if valid := workload.Resolve(s.Service, policy, nil); valid.Policy != nil && valid.Policy.Method == workload.Dump {
+		return &valid
+	}
 	return nil
 }
 

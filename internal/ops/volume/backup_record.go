@@ -107,7 +107,7 @@ func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, t *tran
 
 // compare completes a record with what follows from the earlier ones.
 func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
-	if j.service.Remembered && j.item.Backup != nil {
+	if j.service.Remembered && j.dump == nil && j.item.Backup != nil {
 		b.Commands = j.item.Backup.Commands
 	}
 	j.item.NoteUsage(b)

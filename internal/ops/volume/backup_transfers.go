@@ -156,8 +156,8 @@ func (j *job) stream(planned []*transfer) *transfer {
 	switch online, isOnline := node.OnlineMethod(j.template.Online); {
 	case isOnline:
 		t.request.Command, _ = workload.ParseCommand(online.Dump) // it is not empty
-	case !j.service.Remembered:
-		t.request.Command = j.service.Policy.Dump
+	case j.dump != nil:
+		t.request.Command = j.dump.Policy.Dump
 	case j.item.Backup != nil:
 		t.request.EncryptedCommands = j.item.Backup.Commands
 	}
