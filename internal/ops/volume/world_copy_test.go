@@ -20,21 +20,32 @@ func (w *world) beginTimeline() {
 	w.state.Lineage = append(slices.Clone(w.state.Lineage.OrInitial()), workload.Fork{ID: snapshot.NewTimelineID(), Started: time.Now().UTC()})
 }
 
-// copySwarm recovers the swarm onto new hosts with the same node IDs and names, while w goes on. The copy has its own
-// timeline and its own volumes, and shares the store. Host paths are shared too, so it leaves them as they are.
-func (w *world) copySwarm() *world {
+// clone returns a world with the same state and store, whose hosts are empty.
+func (w *world) clone() *world {
 	w.Helper()
 	c := &world{T: w.T, cluster: w.cluster, store: w.store, identity: w.identity, nodes: map[string]*nodetest.Node{}, elapsed: w.elapsed}
 	c.host = host.New(w.host.Config, w.host.Options())
 	var err error
 	c.state, err = w.Workloads(w.Context())
 	require.NoError(w, err)
-	same := map[string]string{}
-	for _, id := range slices.Sorted(maps.Keys(w.nodes)) {
+	c.state.Policy.Runs.WithoutData = slices.Clone(c.state.Policy.Runs.WithoutData)
+	for i, s := range c.state.Services {
+		c.state.Services[i].Labels = maps.Clone(s.Labels)
+		c.state.Services[i].Constraints = slices.Clone(s.Constraints)
+	}
+	for id := range w.nodes {
 		c.nodes[id] = nodetest.New(w.T, w.store)
-		if slices.ContainsFunc(c.state.Nodes, func(n workload.Node) bool { return n.ID == id }) {
-			same[id] = id
-		}
+	}
+	return c
+}
+
+// copySwarm recovers the swarm onto new hosts with the same node IDs and names, while w goes on. The copy has its own
+// timeline and its own volumes, and shares the store. Host paths are shared too, so it leaves them as they are.
+func (w *world) copySwarm() *world {
+	w.Helper()
+	c, same := w.clone(), map[string]string{}
+	for _, n := range c.state.Nodes {
+		same[n.ID] = n.ID
 	}
 	restore := c.loseAll(same)
 	for id, n := range c.nodes {
