@@ -23,11 +23,12 @@ func buildApp(v *e2e.VolumeRig, name, version string) {
 // TestImagesAcrossStores moves images between the classic image store and containerd's, in archives that name another image.
 func TestImagesAcrossStores(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	var rigs []*e2e.VolumeRig
 	var clients []*engine.Client
 	engines := e2e.InstalledFirst(t)
 	for _, version := range engines[:min(2, len(engines))] {
-		v := e2e.NewVolumeRig(t, e2e.SwarmCase{Engine: version}.Lab(1, 0))
+		v := e2e.VolumeRigOf(e2e.NewLoneFixture(t, e2e.SwarmCase{Engine: version}.Lab(1, 0)))
 		v.ImportShellImage()
 		buildApp(v, "vault:1", fmt.Sprint(len(rigs)))
 		c, err := engine.Connect(v.Node("m1").DockerHost(), engine.Options{})
