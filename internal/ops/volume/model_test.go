@@ -22,7 +22,7 @@ var (
 // modelSeeds cover the events, and fail with the reverts in CONTRIBUTING.md. regressionSeeds have found a bug.
 var (
 	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 34, 37}
-	regressionSeeds = []uint64{1}
+	regressionSeeds = []uint64{1, 13}
 )
 
 // TestModel runs random layouts of mounts and images through random histories. Its oracle knows the true bytes, where each

@@ -154,17 +154,48 @@ func (r *restorer) divide(steps []*Step) {
 			}
 		}
 	}
+	covered := dropSuperseded(owners)
 	taken = slices.AppendSeq(taken, maps.Keys(owners))
 	for _, step := range steps {
 		isOthers := func(d workload.Data) bool { return owners[d] != step && slices.Contains(taken, d) }
 		for _, f := range step.fills {
 			f.request.Mounts = slices.DeleteFunc(f.request.Mounts, func(m node.Mount) bool {
-				return isOthers(m.Data) || m.Uncovered && slices.ContainsFunc(taken, func(d workload.Data) bool { return contains(d, m.Data) })
+				isInsideTaken := slices.ContainsFunc(taken, func(d workload.Data) bool { return contains(d, m.Data) })
+				return isOthers(m.Data) || slices.Contains(covered, m.Data) || (m.Uncovered && isInsideTaken)
 			})
 			f.request.Except = slices.DeleteFunc(slices.Clone(taken), func(d workload.Data) bool { return d.Kind != workload.Bind || !isOthers(d) })
 			slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
 		}
 	}
+}
+
+// dropSuperseded removes and returns the paths that come with a newer copy of the nearest path above them.
+func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
+	var outer []workload.Data
+	for _, d := range slices.SortedFunc(maps.Keys(owners), func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) }) {
+		nearest, isInside := find(outer, func(above workload.Data) bool { return contains(above, d) })
+		if isInside && owners[nearest].supersedes(nearest, owners[d], d) {
+			delete(owners, d)
+			dropped = append(dropped, d)
+		} else {
+			outer = slices.Insert(outer, 0, d)
+		}
+	}
+	return dropped
+}
+
+// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. A database
+// stays with its own service while that gets backups.
+func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
+	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
+		return false
+	}
+	own, _ := inner.Backup.Part(d)
+	p, _ := s.Backup.Part(outer)
+	if own.Database != "" && (inner.service.Requested() || p.LiveDatabase) {
+		return false
+	}
+	return s.Backup.HasWhole(p, d)
 }
 
 func (s *Step) loads(d workload.Data) bool {
