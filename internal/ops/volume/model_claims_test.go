@@ -8,7 +8,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // goodCopy is a part of a backup that is not suspect.
@@ -82,9 +81,6 @@ func (m *model) withCopy(mapping map[string]string, then func(*world)) {
 		n.Engine = startingEngine{n, map[string]bool{}}
 	}
 	problems := restore()
-	if m.startDumps(c, claimed, problems) {
-		problems = restore()
-	}
 	for _, p := range problems {
 		m.Logf("problem: %+v", p)
 		if slices.Contains(claimed, p.Service) {
@@ -97,21 +93,6 @@ func (m *model) withCopy(mapping map[string]string, then func(*world)) {
 	then(c)
 	require.NoError(m, os.RemoveAll(binds))
 	require.NoError(m, os.Rename(binds+".real", binds))
-}
-
-// startDumps corrects the one cause for which a protected service may stay held: its newest backup is a dump, but it has
-// been stopped since, and so has no task to load it. It reports whether the recovery must be repeated.
-func (m *model) startDumps(c *world, claimed []string, problems []recovery.Problem) (isCorrected bool) {
-	for _, p := range problems {
-		if !slices.Contains(claimed, p.Service) || !m.hasDump(p.Service) || len(m.running(p.Service)) > 0 {
-			continue
-		}
-		m.Logf("starting %s, because: %s", p.Service, p.Reason)
-		c.activateNodes()
-		c.scale(p.Service, 1)
-		isCorrected = true
-	}
-	return isCorrected
 }
 
 func (m *model) checkClaim(c *world, mapping map[string]string, service string, hasFiles map[use]bool) {

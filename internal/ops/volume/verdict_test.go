@@ -20,6 +20,7 @@ func TestVerdict(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"mistyped label": testMistypedLabel, "replaced policy": testReplacedPolicy, "nothing on disk": testNothingOnDisk,
 		"remote volume": testRemoteVolume, "other needs": testOtherNeeds, "shared backup": testSharedBackup, "review": testPolicyReview,
+		"silent node": testSilentNode,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1")) }
 	}
@@ -107,6 +108,14 @@ func testRemoteVolume(w *world) {
 	w.wantStatus("media=unknown")
 	w.setPolicy(workload.AllData, PolicyChange{Exclude: []string{"target:media:/films/"}})
 	w.wantStatus("media=protected")
+}
+
+func testSilentNode(w *world) {
+	w.setPolicy(workload.AllData, PolicyChange{})
+	w.deploy("web", nil)
+	w.wantStatus("web=protected")
+	w.state.Nodes[0].Ready = false // its task stays, and could have an anonymous volume
+	w.wantStatus("web=unknown")
 }
 
 func testOtherNeeds(w *world) {

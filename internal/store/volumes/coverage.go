@@ -111,7 +111,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
 		}
-		if other, isShared := x.BackupContaining(it.NodeID, d); slices.Contains(wanted, d) && !(isShared && s.ByPolicy) {
+		if other, isShared := x.backupFor(s, it.NodeID, d); slices.Contains(wanted, d) && !(isShared && s.ByPolicy) {
 			c.Missing = append(c.Missing, d)
 		} else if other == nil {
 			c.Excluded = append(c.Excluded, d)
@@ -143,6 +143,18 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	}
 }
 
+// backupFor is BackupContaining for the data of a service, which not every node may supply.
+func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *Backup, isShared bool) {
+	b, isShared := x.BackupContaining(nodeID, d)
+	if b != nil && b.NodeID != nodeID && isShared {
+		home := x.homeOf(b)
+		if home.NodeID != nodeID && !x.MaySupply(s, workload.Node{ID: home.NodeID, Hostname: home.Hostname}) {
+			return nil, false
+		}
+	}
+	return b, isShared
+}
+
 // BackupContaining returns a good backup of any service that has the data of a node, or nil. isShared means that
 // the data is on a shared file system, so that the backup may be from another node.
 func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup, isShared bool) {
@@ -153,7 +165,7 @@ func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup,
 				continue
 			}
 			for _, p := range b.Parts {
-				if (it.NodeID == nodeID || p.Shared) && b.hasWhole(p, d) {
+				if (it.NodeID == nodeID || p.Shared) && b.HasWhole(p, d) {
 					return b, p.Shared
 				}
 			}
@@ -162,8 +174,8 @@ func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup,
 	return nil, false
 }
 
-// hasWhole reports whether a part of the backup has a usable copy of d, which may be a path inside it.
-func (b *Backup) hasWhole(p Part, d workload.Data) bool {
+// HasWhole reports whether a part of the backup has a usable copy of d, which may be a path inside it.
+func (b *Backup) HasWhole(p Part, d workload.Data) bool {
 	isOmitted := slices.ContainsFunc(b.Omitted, func(o Omission) bool { return o.Data == p.Data })
 	isUnsafe := p.LiveDatabase && len(b.Unsafe) > 0
 	switch {

@@ -67,6 +67,10 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 	case len(c.Unsafe) > 0:
 		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s))
 		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Code: quorum.CodeLiveDatabase, Text: text}}
+	case b.Method == workload.Dump && !s.Global && s.Replicas == 0:
+		const reason = "it is stopped, and its newest backup is a dump, which only a task can load"
+		text := fmt.Sprintf("service %s needs a backup of its files, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text, IsAdvice: true}}
 	case b.Dump != "" && !b.DumpComplete:
 		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
 		text := fmt.Sprintf("service %s needs a new backup, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
@@ -115,6 +119,9 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 			"Copy them into a named volume, and mount it there. If they need no backup, run %s", s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
 		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: Problem{Code: quorum.CodeAnonymous, Text: text}})
 	}
+	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
+		all = append(all, Need{State: NotKnown, Reason: name + " has not reported whether its tasks have files in anonymous volumes"})
+	}
 	if mounts := slices.DeleteFunc(s.Remote(), isExcluded); len(mounts) > 0 && policy.Volumes != workload.ExternalData {
 		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
 			s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
@@ -122,6 +129,21 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Code: quorum.CodeUnprotected, Text: text, IsAdvice: true}})
 	}
 	return all
+}
+
+// unexaminedNode names a node with a task of the service that has not described its containers, or returns "". Without any
+// report, the swarm is one from a snapshot, whose containers are gone.
+func (x *Inventory) unexaminedNode(s workload.Service, e Evidence) string {
+	if len(e.Nodes) == 0 {
+		return ""
+	}
+	for _, id := range x.Model.NodesOf(s.Name) {
+		hasReported := slices.ContainsFunc(e.Nodes, func(r NodeReport) bool { return r.ID == id && (r.Err == nil || r.NoRestic) })
+		if i := slices.IndexFunc(x.nodes, func(n workload.Node) bool { return n.ID == id }); i >= 0 && !hasReported {
+			return x.nodes[i].Name()
+		}
+	}
+	return ""
 }
 
 func listTargets(mounts []workload.Mount) string {
