@@ -93,6 +93,28 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	}
 	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
+	damage := r.runOnNodes(ctx, jobs)
+	if errors.Join(damage...) != nil {
+		images, err := r.planDamagedImages(ctx, surveys, jobs)
+		jobs = append(jobs, images...)
+		damage = append(append(damage, err), r.runOnNodes(ctx, images)...)
+	}
+	if err := r.noteRun(ctx, jobs, surveys); err != nil {
+		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
+	}
+	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
+	for _, j := range jobs {
+		err := j.failure()
+		j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome)
+		if err != nil {
+			failed = append(failed, fmt.Errorf("back up %s: %w", describe(j.Service, j.Hostname), err))
+		}
+	}
+	return outcomes, errors.Join(failed...)
+}
+
+// runOnNodes carries out the jobs that are left to do, and returns the result of backUpNode for each node.
+func (r *backupRun) runOnNodes(ctx context.Context, jobs []*job) []error {
 	byNode := map[string][]*job{}
 	for _, j := range jobs {
 		if j.err == nil && j.Backup == nil {
@@ -108,18 +130,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		}
 	}
 	_ = g.Wait() // each job has its own error
-	if err := r.noteRun(ctx, jobs, surveys); err != nil {
-		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
-	}
-	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
-	for _, j := range jobs {
-		err := j.failure()
-		j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome)
-		if err != nil {
-			failed = append(failed, fmt.Errorf("back up %s: %w", describe(j.Service, j.Hostname), err))
-		}
-	}
-	return outcomes, errors.Join(failed...)
+	return damage
 }
 
 // failure returns all that keeps the outcome from being good.

@@ -42,6 +42,19 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 	return jobs
 }
 
+// planDamagedImages returns jobs for the images that were stored already, but in a repository that the run has found
+// damaged. It does not repeat a job that has failed.
+func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*survey, done []*job) ([]*job, error) {
+	inventory, index, newest, err := readInventory(ctx, r.host, r.self.ClusterID, r.inventory.Model, time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	r.inventory, r.index, r.newest = inventory, index, newest
+	return slices.DeleteFunc(r.planImages(ctx, surveys), func(j *job) bool {
+		return slices.ContainsFunc(done, func(earlier *job) bool { return earlier.Service == j.Service && earlier.err != nil })
+	}), nil
+}
+
 // planImage returns nil if there is nothing to do. Services with the same image share one copy.
 func (r *backupRun) planImage(ctx context.Context, it volumes.ImageItem, planned []*job) *job {
 	var image volumes.Image

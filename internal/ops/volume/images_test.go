@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -23,6 +24,7 @@ func TestImageBackups(t *testing.T) {
 		"registries": testRegistries, "incomplete": testIncompleteImage, "platforms": testImagePlatforms, "rebuilt": testRebuiltImage,
 		"update": testImageDuringUpdate, "pruned": testPrunedImage, "earlier release": testUncheckedImage, "older snapshot": testImageOfOlderSnapshot,
 		"retention": testImageRetention, "suppliers": testImageSuppliers, "lost policy": testImageWithoutPolicy,
+		"damage": testImageInDamagedRepository,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
@@ -96,6 +98,21 @@ func (w *world) editImageRecords(service string, edit func(*volumes.Backup)) {
 		edit(b)
 		require.NoError(w, volumes.Put(w.Context(), b.Store, b, key))
 	}
+}
+
+func testImageInDamagedRepository(w *world) {
+	w.buildImage("n1", "web:1", "web")
+	w.deployImage("web", "web:1", "n1")
+	w.backUp("")
+	require.NoError(w, exec.Command("sh", "-c", `rm "$0"/volume-data/*/*/*/data/*/*`, w.store).Run())
+	w.deploy("db", nil, volumeAt("rows", "/data"))
+	w.restart("db", "n1")
+	w.write(w.nodes["n1"].VolumeDir("rows"), files{"rows": "rows"})
+	w.backUp("the repository is damaged")
+	if v := w.verdictOf(w.report(), "web"); v.State != volumes.Protected {
+		w.Errorf("after the run that has found the damage, %s", v)
+	}
+	require.NoError(w, w.drill())
 }
 
 func testRegistries(w *world) {
