@@ -63,7 +63,7 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 	for _, f := range d.forecasts {
 		switch {
 		case f.Restores:
-			line("restore", "service %s on %s gets %s", f.Service, f.Hostname, f.Backup)
+			line("restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
 			for _, text := range append(volume.Cautions(f.Backup, f.Skipped), f.ImageCautions...) {
 				line("caution", "service %s: %s", f.Service, text)
 			}

@@ -88,7 +88,7 @@ is kept. Restore it, or check the data and run the command again with --accept.
 
 func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 	if len(outcomes) == 0 {
-		fmt.Fprintln(s.Out, "Nothing was backed up, because no label and no policy requests it. `swarmdr setup --volumes all` covers all data.")
+		fmt.Fprintln(s.Out, "Nothing was backed up, because no node has data of which a label or the policy requests a backup. `swarmdr status` shows what is not protected.")
 	}
 	for _, o := range outcomes {
 		b := o.Backup
