@@ -43,7 +43,9 @@ await() {
 `
 
 const (
-	postgresLogin = shellFunctions + `PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
+	// A database may share its variables with its clients. They must not lead a command to another server.
+	postgresLogin = shellFunctions + `unset PGHOST PGHOSTADDR PGSERVICE PGSERVICEFILE PGDATABASE PGOPTIONS PGTARGETSESSIONATTRS
+PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
 export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 `
 	postgresDump = `exec pg_dumpall --no-password --clean --if-exists`
