@@ -126,7 +126,8 @@ const (
 func (a *assessment) addPending(lacking workload.Subject) {
 	model, service := a.inventory.Model, lacking.Owner()
 	failure := a.policy.Runs.Failures[lacking.String()]
-	if a.Error != "" || failure.Lasting || a.policy.Volumes != workload.AllData {
+	wouldPauseInVain := a.policy.Runs.Failures[service].Lasting // the backup of an image includes the service's data
+	if a.Error != "" || wouldPauseInVain || a.policy.Volumes != workload.AllData {
 		return
 	}
 	a.Waiting = true

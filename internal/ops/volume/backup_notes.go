@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -25,7 +26,9 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	}
 	failures := map[string]workload.Failure{}
 	for _, j := range jobs {
-		if j.err != nil && j.Backup == nil && j.service.Policy != nil {
+		// A backup of the other mounts must not hide a pause that has failed, or the agent would repeat that pause.
+		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong)
+		if j.err != nil && (j.Backup == nil || isLasting) && j.service.Policy != nil {
 			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")
 			if j.Hostname != "" {
 				text = "on " + j.Hostname + ", " + text
@@ -34,7 +37,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			if engine.CommandOutput(j.err) != "" {
 				text += ". To see its error output, run `swarmdr volume backup " + j.Service + "` on a terminal"
 			}
-			failures[j.Service] = workload.Failure{At: time.Now().UTC(), Error: text, Lasting: errors.Is(j.err, ErrTooLargeToPause)}
+			failures[j.Service] = workload.Failure{At: time.Now().UTC(), Error: text, Lasting: isLasting || failures[j.Service].Lasting}
 		}
 	}
 	isCovered := func(name string) bool {
