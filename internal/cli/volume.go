@@ -95,7 +95,7 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		if b == nil {
 			continue
 		}
-		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", workload.ParseSubject(o.Service).Describe(), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
+		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", workload.ParseSubject(o.Service).Describe(), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.DescribeMethod(), units.Seconds(b.Finished.Sub(b.Started)))
 		if len(b.Suspect) > 0 {
 			text = strings.Replace(text, "Backed up", "Stored a suspect backup of", 1)
 		}
@@ -176,7 +176,7 @@ func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error 
 	for _, b := range list {
 		// Rounded up, the time chooses this backup when it is given to --at.
 		row := []any{
-			b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second - 1)), units.Age(time.Since(b.Started)), b.Method, units.Size(b.Bytes),
+			b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second - 1)), units.Age(time.Since(b.Started)), b.DescribeMethod(), units.Size(b.Bytes),
 			backupState(b.Backup, len(b.DamagedIn) > 0), b.Mounts(), strings.Join(b.Stores, ", "), b.Timeline,
 		}
 		t.Row(row[:len(header)]...)

@@ -133,7 +133,7 @@ func newVolumeBench(b *testing.B) *volumeBench {
 	require.NoError(b, err)
 	require.NoError(b, os.WriteFile(filepath.Join(v.dir, "identity.txt"), []byte(identity+"\n"), 0o600))
 	v.sh(`mkdir store && printf 'stores:\n  - url: file://%s/store\nrecipients: [` + recipient + `]\n' "$PWD" >> "$SWARMDR_CONFIG"`)
-	v.sh(`docker service create --quiet --no-resolve-image --name files --label swarmdr.backup=true --mount src=files,dst=/data ` + lab.TaskImage)
+	v.sh(`docker service create --quiet --no-resolve-image --name files --label swarmdr.backup.pause=true --mount src=files,dst=/data ` + lab.TaskImage)
 	return v
 }
 
@@ -182,36 +182,56 @@ func (v *volumeBench) timed(c *cost, script string) map[string]time.Duration {
 	return steps
 }
 
-// BenchmarkPause reports how long a task is paused for a backup of 1 GB, from dockerd's own events. Each
-// file system is on a loop device, and is paired with a bare `cp --archive` of the same files there.
+// BenchmarkPause reports how long a task is paused, from dockerd's own events. The files change after the upload has
+// begun. Each file system is on a loop device, and is paired with a bare `find` and a `cp` of the changed files there.
 func BenchmarkPause(b *testing.B) {
-	v := newVolumeBench(b)
-	v.writeLargeFiles()
-	for _, kind := range []string{"ext4", "xfs"} {
-		v.sh(`truncate -s 4G ` + kind + `.img && mkfs -t ` + kind + ` -q ` + kind + `.img && mkdir ` + kind)
-		disk := filepath.Join(v.dir, kind)
-		require.NoError(b, exec.Command("mount", "-o", "loop", disk+".img", disk).Run())
-		b.Cleanup(func() { require.NoError(b, exec.Command("umount", "--lazy", disk).Run()) })
-		v.sh(`cp -a "$data" ` + kind + `/app && docker service create --quiet --no-resolve-image --name ` + kind +
-			` --label swarmdr.backup.pause=true --mount type=bind,src=$PWD/` + kind + `/app,dst=/data ` + lab.TaskImage)
+	for _, c := range []struct {
+		fileSystem           string
+		files, size, changed int
+	}{{"ext4", 20_000, 250_000, 200}, {"xfs", 500, 2_000_000, 500}} {
+		b.Run(c.fileSystem, func(b *testing.B) {
+			v := newVolumeBench(b)
+			disk := filepath.Join(v.dir, "disk")
+			v.sh(`truncate -s 8G disk.img && mkfs -t ` + c.fileSystem + ` -q disk.img && mkdir disk`)
+			require.NoError(b, exec.Command("mount", "-o", "loop", disk+".img", disk).Run())
+			b.Cleanup(func() { require.NoError(b, exec.Command("umount", "--lazy", disk).Run()) })
+			content := make([]byte, c.size)
+			rand.Read(content)
+			changed := ""
+			for i := range c.files {
+				name := fmt.Sprintf("app/%d/%d", i/100, i%100)
+				require.WriteFile(b, filepath.Join(disk, name), string(content)) // equal files keep the store small
+				if i%(c.files/c.changed) == 0 {
+					changed += name + "\n"
+				}
+			}
+			require.WriteFile(b, filepath.Join(v.dir, "changed"), changed)
+			v.sh(`echo "volumes: {bind_paths: [$PWD]}" >>"$SWARMDR_CONFIG"
+				docker service create --quiet --no-resolve-image --name app --label swarmdr.backup.pause=true --mount type=bind,src=$PWD/disk/app,dst=/data ` + lab.TaskImage + `
+				swarmdr volume backup app 2>/dev/null`)
+			v.measurePause(fmt.Sprintf(`for f in $(cat changed); do head -c %d /dev/urandom 1<>disk/$f; done`, c.size))
+		})
 	}
-	v.sh(`echo "volumes: {bind_paths: [$PWD]}" >>"$SWARMDR_CONFIG"`)
-	paused, copied := map[string]time.Duration{}, map[string]time.Duration{}
-	for b.Loop() {
-		for _, kind := range []string{"ext4", "xfs"} {
-			v.sh(`sync`)
-			begin := time.Now()
-			v.sh(`cp --archive --reflink=auto ` + kind + `/app ` + kind + `/bare`)
-			copied[kind] += time.Since(begin)
-			var pause, unpause int64
-			_, err := fmt.Sscan(string(v.sh(`rm -r `+kind+`/bare; sync; since=$(date +%s.%N); swarmdr volume backup `+kind+` >&2
-				docker events --since $since --until $(date +%s.%N) --filter event=pause --filter event=unpause --format '{{.TimeNano}}'`)), &pause, &unpause)
-			require.NoError(b, err)
-			paused[kind] += time.Duration(unpause - pause)
-		}
+}
+
+// measurePause runs change once in each backup, just before restic uploads the live files.
+func (v *volumeBench) measurePause(change string) {
+	v.sh(`mkdir wrapper; printf '#!/bin/sh\ncd %s\ncase "$*" in *" backup "*) if rm due 2>/dev/null; then sh change; fi;; esac\nexec %s "$@"\n' "$PWD" "$(command -v restic)" >wrapper/restic; chmod +x wrapper/restic`)
+	require.WriteFile(v.B, filepath.Join(v.dir, "change"), change)
+	var paused, bare time.Duration
+	for v.Loop() {
+		var begin, end int64
+		_, err := fmt.Sscan(string(v.sh(`sh change; sync; cd disk; mkdir bare; date +%s%N
+			find app -printf '%p %i %C@ %s\n' >/dev/null; xargs cp --archive --reflink=auto --parents --target-directory bare <../changed
+			date +%s%N; rm -r bare`)), &begin, &end)
+		require.NoError(v.B, err)
+		bare += time.Duration(end - begin)
+		_, err = fmt.Sscan(string(v.sh(`touch due; since=$(date +%s.%N); PATH=$PWD/wrapper:$PATH swarmdr volume backup app >&2
+			docker events --since $since --until $(date +%s.%N) --filter event=pause --filter event=unpause --format '{{.TimeNano}}'`)), &begin, &end)
+		require.NoError(v.B, err)
+		paused += time.Duration(end - begin)
 	}
-	for kind := range paused {
-		b.ReportMetric(paused[kind].Seconds()/float64(b.N), kind+"-pause-s")
-		b.ReportMetric(copied[kind].Seconds()/float64(b.N), kind+"-cp-s")
-	}
+	v.ReportMetric(paused.Seconds()/float64(v.N), "pause-s")
+	v.ReportMetric(bare.Seconds()/float64(v.N), "find-and-cp-s")
+	v.ReportMetric(paused.Seconds()/bare.Seconds(), "pause-of-bare")
 }

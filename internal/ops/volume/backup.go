@@ -66,6 +66,8 @@ type backupRun struct {
 	withoutData []string
 	// indexMutex protects the index while the nodes work.
 	indexMutex sync.Mutex
+	// turnMutex is held while a node may pause.
+	turnMutex sync.Mutex
 }
 
 // BackUp backs up the data of services on all their nodes, and then applies the retention. It

@@ -86,16 +86,33 @@ func (j *job) allDatabases() (all []node.Database) {
 
 // chooseMethod prefers a short pause, which needs no password and keeps all files of a server.
 func (j *job) chooseMethod() error {
-	limit, all := j.service.Policy.ShortPause, j.allDatabases()
-	j.template.ShortPause = limit
-	if len(all) == 0 {
+	j.template.ShortPause = j.service.Policy.ShortPause
+	if len(j.allDatabases()) == 0 {
 		return nil
 	}
 	j.template.Method, j.pauses = workload.Pause, true
-	if j.running > 0 && (!node.MayFitPause(all, limit) || j.wasTooLarge()) {
+	if j.running > 0 && j.wasTooLarge() {
 		return j.avoidPause()
 	}
 	return nil
+}
+
+// considerInstant gives data without a recognized database its instant too, under the policy for all data. That must
+// not pause a service whose label forbids it.
+func (r *backupRun) considerInstant(j *job) {
+	if len(j.allDatabases()) > 0 || !r.coversAll() {
+		return
+	}
+	neverPauses := func(s *volumes.Service) bool {
+		it := itemOf(s, j.item.Home)
+		if it == nil || s.Policy == nil || s.Policy.Automatic || s.Policy.Method != workload.Live {
+			return false
+		}
+		return slices.ContainsFunc(it.InUse, func(d workload.Data) bool {
+			return slices.ContainsFunc(j.found, func(f node.Found) bool { return contains(f.Data, d) || contains(d, f.Data) })
+		})
+	}
+	j.triesInstant = !slices.ContainsFunc(r.inventory.Services, neverPauses)
 }
 
 // wasTooLarge avoids a pause that the last backup has tried in vain, unless the data has shrunk.
@@ -119,8 +136,8 @@ func (j *job) avoidPause() error {
 	}
 	j.found = slices.DeleteFunc(j.found, func(f node.Found) bool {
 		if all := j.databases[f.Data]; len(all) > 0 {
-			j.omit(f.Data, fmt.Errorf("%w, which is %s (%s, %s). Allow more with `swarmdr volume policy --set %s:pause.max=1m`, or set a dump command",
-				ErrTooLargeToPause, units.DescribeDuration(j.template.ShortPause), all[0].Name, units.Size(sizeOfAll(all)), j.Service))
+			j.omit(f.Data, fmt.Errorf("%w, which is %s (%s, %s). Set a dump command, or allow a longer pause with %s",
+				ErrTooLargeToPause, units.DescribeDuration(j.template.ShortPause), all[0].Name, units.Size(sizeOfAll(all)), j.longerPause))
 		}
 		return len(j.databases[f.Data]) > 0
 	})
@@ -142,7 +159,7 @@ func sizeOfAll(all []node.Database) (size int64) {
 func (j *job) planOnline() bool {
 	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
 	others := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return d.Server })
-	if len(mains) != 1 || j.running != 1 || j.template.Online != "" || !node.MayFitPause(others, j.template.ShortPause) {
+	if len(mains) != 1 || j.running != 1 || j.template.Online != "" {
 		return false
 	}
 	online, exists := node.OnlineMethod(mains[0].Name)
@@ -163,12 +180,5 @@ func DescribeMethod(f node.Found, policy *workload.BackupPolicy) string {
 	if !policy.Automatic || len(f.Databases) == 0 {
 		return map[workload.Method]string{workload.Live: "live copy", workload.Pause: "pause", workload.Dump: "its dump command"}[policy.Method]
 	}
-	name := f.Databases[0].Name
-	if node.MayFitPause(f.Databases, policy.ShortPause) {
-		return fmt.Sprintf("%s, pause of at most %s", name, units.DescribeDuration(policy.ShortPause))
-	}
-	if _, exists := node.OnlineMethod(name); exists {
-		return name + ", online dump"
-	}
-	return name + ", too large for a short pause, so it needs a setting"
+	return fmt.Sprintf("%s, pause of at most %s for what changes during the upload", f.Databases[0].Name, units.DescribeDuration(policy.ShortPause))
 }

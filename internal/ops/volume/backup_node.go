@@ -32,11 +32,17 @@ func (r *backupRun) backUpNode(ctx context.Context, n workload.Node, jobs []*job
 	damage := r.runJobs(ctx, n, jobs, false)
 	var again []*job
 	for _, j := range jobs {
-		if damage == nil && j.pauses && errors.Is(j.err, node.ErrPauseTooLong) {
-			stepsOf(r.Progress, j.Service, j.Hostname)("the pause has reached its limit")
-			if j.err = j.avoidPause(); j.err == nil {
-				again = append(again, j)
-			}
+		if damage != nil || !errors.Is(j.err, node.ErrPauseTooLong) {
+			continue
+		}
+		if j.pauses {
+			stepsOf(r.Progress, j.Service, j.Hostname)(j.err.Error())
+			j.err = j.avoidPause()
+		} else if j.template.Method != workload.Pause { // it has only shared the copy of another service
+			j.err = nil
+		}
+		if j.err == nil {
+			again = append(again, j)
 		}
 	}
 	if len(again) > 0 {
@@ -123,8 +129,12 @@ func (r *backupRun) startTransfers(ctx context.Context, wg *sync.WaitGroup, n wo
 func (r *backupRun) transfer(ctx context.Context, n workload.Node, t *transfer) {
 	t.request.Cluster, t.request.Hostname, t.request.Recipients = r.self.ClusterID, n.Name(), r.recipients
 	t.started = time.Now().UTC()
+	call := r.call
+	if t.request.Method == workload.Pause {
+		call = r.callInTurns
+	}
 	if t.err = context.Cause(ctx); t.err == nil {
-		t.result, t.err = r.call(ctx, n, t.request, stepsOf(r.Progress, t.service, n.Name()))
+		t.result, t.err = call(ctx, n, t.request, stepsOf(r.Progress, t.service, n.Name()))
 	}
 	t.finished = time.Now().UTC()
 	if t.err == nil {

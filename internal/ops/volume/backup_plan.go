@@ -31,6 +31,10 @@ type job struct {
 	// databases are those in found that no other service backs up. pauses means that the job has chosen a pause for them.
 	databases map[workload.Data][]node.Database
 	pauses    bool
+	// longerPause has the commands that raise the limit of that pause.
+	longerPause string
+	// triesInstant means that it has no database, and keeps a live copy if its instant does not fit into a short pause.
+	triesInstant bool
 	// running counts the tasks on the node.
 	running int
 	// dump has the commands of the dump. It is nil if only the last backup has them, or if the method is another.
@@ -149,9 +153,11 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
 	switch {
 	case s.Policy.Automatic:
+		j.longerPause = r.inventory.LongerPause(s)
 		if err := j.chooseMethod(); err != nil {
 			return err
 		}
+		r.considerInstant(j)
 	case s.Policy.Method != workload.Dump:
 	case j.running == 0:
 		j.template.Method = workload.Pause

@@ -58,6 +58,9 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		}
 		copied.Parts, b.Key, b.Warnings = append(copied.Parts, c.Parts...), t.result.Key, append(b.Warnings, c.Warnings...)
 		b.Dump, b.DumpBytes, b.DumpComplete = c.Dump, c.DumpBytes, c.DumpComplete // the dump is the last transfer
+		if t == transfers[0] && j.wantsInstant() {                                // it has all that the job wants from one instant
+			b.Instant, b.NotInstant = c.Instant, c.NotInstant
+		}
 		if t.started.Before(b.Started) {
 			b.Started = t.started
 		}
@@ -78,22 +81,28 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			b.Bytes += p.Size
 		}
 		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
-			j.noteLive(&b, &p, f, t)
+			j.noteLive(&b, &p, f, t.isConsistentIn(location))
 		}
 		b.Parts = append(b.Parts, p)
 	}
 	return b, len(b.Parts) > 0 || b.Method == workload.Save
 }
 
-// noteLive records what a transfer has copied of a part while it could be written to.
-func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, t *transfer) {
+// isConsistentIn reports whether the copy in a repository has each database as it was at one instant.
+func (t *transfer) isConsistentIn(location node.Location) bool {
+	c, _ := find(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
+	return t.request.Method == workload.Pause && (c.Instant || !t.request.MayStayLive)
+}
+
+// noteLive records what was copied of a part while it could be written to.
+func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsistent bool) {
 	if p.Changed > 0 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
 			p.Data, words.Count(p.Changed, "file or directory", "files or directories")))
 	}
 	for _, d := range f.Databases {
 		p.Database = cmp.Or(p.Database, d.Name)
-		if t.pauses(path.Join(f.Path, d.Path)) || p.Dumped != "" && volumes.IsWithin(d.Path, p.Dumped) {
+		if isConsistent || (p.Dumped != "" && volumes.IsWithin(d.Path, p.Dumped)) {
 			continue
 		}
 		p.LiveDatabase = true

@@ -2,8 +2,6 @@ package volume
 
 import (
 	"cmp"
-	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -11,6 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
+
+// maxOptionalPause limits the pause of a service in which no database was recognized.
+const maxOptionalPause = time.Second
 
 // transfer is one request for a backup. It may serve several jobs.
 type transfer struct {
@@ -27,23 +28,18 @@ type transfer struct {
 
 func newTransfer(j *job, method workload.Method, timeout time.Duration, found ...node.Found) *transfer {
 	t := &transfer{service: j.Service, request: node.Request{Op: node.Backup, Method: method, Timeout: timeout}, done: make(chan struct{})}
-	t.request.ExcludeFiles, t.request.OnlyDatabases = j.template.ExcludedFiles, j.pauses && method == workload.Pause
+	t.request.ExcludeFiles = j.template.ExcludedFiles
 	for _, f := range found {
-		m := node.Mount{Part: volumes.Part{Data: f.Data}}
-		for _, d := range j.databases[f.Data] {
-			m.Databases = append(m.Databases, d.Path)
-		}
-		t.add(m, f.Path)
+		t.add(node.Mount{Part: volumes.Part{Data: f.Data}}, f.Path)
 	}
 	return t
 }
 
 func (t *transfer) add(m node.Mount, path string) {
-	if i := slices.IndexFunc(t.request.Mounts, func(own node.Mount) bool { return own.Data == m.Data }); i >= 0 {
-		t.request.Mounts[i].Databases = slices.Concat(t.request.Mounts[i].Databases, m.Databases)
-		return
+	if !t.has(m.Data) {
+		t.request.Mounts = append(t.request.Mounts, m)
+		t.paths = append(t.paths, path)
 	}
-	t.request.Mounts, t.paths = append(t.request.Mounts, m), append(t.paths, path)
 }
 
 // absorb makes t copy the mounts of another transfer too. It then excludes only what both exclude.
@@ -64,64 +60,109 @@ func (t *transfer) contains(name string) bool {
 	return slices.ContainsFunc(t.paths, func(dir string) bool { return volumes.IsWithin(name, dir) })
 }
 
-// pauses reports whether the transfer copies a path during its pause.
-func (t *transfer) pauses(name string) bool {
-	for i, m := range t.request.Mounts {
-		isInside := slices.ContainsFunc(m.Databases, func(database string) bool { return volumes.IsWithin(name, path.Join(t.paths[i], database)) })
-		if t.request.Method == workload.Pause && volumes.IsWithin(name, t.paths[i]) && (isInside || !t.request.OnlyDatabases) {
-			return true
-		}
-	}
-	return false
+// containsAll reports whether the transfer copies the paths of all these mounts.
+func (t *transfer) containsAll(found []node.Found) bool {
+	return !slices.ContainsFunc(found, func(f node.Found) bool { return !t.contains(f.Path) })
 }
 
-// join adds t to all, merged with the transfers of the same method whose paths overlap with its own.
+// join adds t to all, merged with the transfers of the same kind whose paths overlap with its own.
 func (t *transfer) join(all []*transfer) []*transfer {
+	own := t.request
 	all = slices.DeleteFunc(all, func(other *transfer) bool {
-		isAlike := other.request.Method == t.request.Method && other.request.OnlyDatabases == t.request.OnlyDatabases
-		if !isAlike || !slices.ContainsFunc(t.paths, other.contains) && !slices.ContainsFunc(other.paths, t.contains) {
+		isAlike := other.request.Method == own.Method && other.request.Automatic == own.Automatic && other.request.MayStayLive == own.MayStayLive
+		overlaps := slices.ContainsFunc(t.paths, other.contains) || slices.ContainsFunc(other.paths, t.contains)
+		if !isAlike || !overlaps {
 			return false
 		}
 		t.absorb(other)
-		t.service, t.request.Timeout = min(t.service, other.service), min(t.request.Timeout, other.request.Timeout)
+		t.service = min(t.service, other.service)
+		t.request.Timeout = min(t.request.Timeout, other.request.Timeout)
 		return true
 	})
 	return append(all, t)
 }
 
-// planTransfers returns the transfers of a node, and those that each job needs, with its dump last. Shared
-// and nested data is copied once, unless the inner data needs a pause and the outer data does not.
-func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
+// instantMounts returns the files of a job that must be from one instant. It leaves out what no service on the node
+// writes to, so that a common file of settings does not join the pauses of all services.
+func (j *job) instantMounts(jobs []*job) []node.Found {
+	return slices.DeleteFunc(slices.Clone(j.files), func(f node.Found) bool {
+		if len(j.databases[f.Data]) > 0 || (j.template.Method == workload.Pause && !j.pauses) {
+			return false
+		}
+		return j.dumped[f.Data] != "" || !slices.ContainsFunc(jobs, func(other *job) bool { return other.writesTo(f.Path) })
+	})
+}
+
+func (j *job) writesTo(path string) bool {
+	return slices.ContainsFunc(j.found, func(f node.Found) bool {
+		overlaps := volumes.IsWithin(path, f.Path) || volumes.IsWithin(f.Path, path)
+		return overlaps && slices.ContainsFunc(j.service.MountsOf(f.Data), func(m workload.Mount) bool { return !m.ReadOnly })
+	})
+}
+
+// planInstants returns the transfers that may pause. Those that must get their instant come first.
+func planInstants(jobs []*job) (all []*transfer) {
 	for _, j := range jobs {
-		if j.pauses {
-			paused := slices.DeleteFunc(slices.Clone(j.files), func(f node.Found) bool { return len(j.databases[f.Data]) == 0 })
-			all = newTransfer(j, workload.Pause, j.template.ShortPause, paused...).join(all)
-		} else if j.template.Method == workload.Pause {
+		if j.template.Method == workload.Pause && !j.pauses {
 			all = newTransfer(j, workload.Pause, cmp.Or(j.service.Policy.MaxPause, workload.DefaultMaxPause), j.files...).join(all)
 		}
 	}
-	// A pause of all files comes first, because it serves every job.
-	slices.SortStableFunc(all, func(a, b *transfer) int {
-		return cmp.Compare(fmt.Sprint(a.request.OnlyDatabases), fmt.Sprint(b.request.OnlyDatabases))
-	})
-	paused := slices.Clone(all)
-	for _, j := range jobs {
-		for _, f := range j.files {
-			live := newTransfer(j, workload.Live, 0, f)
-			if t, ok := find(paused, func(t *transfer) bool { return t.contains(f.Path) }); ok {
-				if !j.pauses { // its databases belong to a dump, or are too large
-					live.request.Mounts[0].Databases = nil
+	for _, mayStayLive := range []bool{false, true} {
+		for _, j := range jobs {
+			isWanted := (mayStayLive && j.triesInstant) || (!mayStayLive && j.pauses)
+			if !isWanted {
+				continue
+			}
+			mounts := j.instantMounts(jobs)
+			if len(mounts) == 0 {
+				continue
+			}
+			t := newTransfer(j, workload.Pause, j.template.ShortPause, mounts...)
+			t.request.Automatic, t.request.MayStayLive = true, mayStayLive
+			if mayStayLive {
+				t.request.Timeout = min(t.request.Timeout, maxOptionalPause)
+			}
+			if other, found := find(all, func(other *transfer) bool { return other.containsAll(mounts) }); found {
+				other.absorb(t)
+				if other.request.Automatic && !mayStayLive {
+					other.request.Timeout = min(other.request.Timeout, t.request.Timeout)
 				}
+			} else {
+				all = t.join(all)
+			}
+		}
+	}
+	return all
+}
+
+// planTransfers returns the transfers of a node, and those that each job needs, with its dump last. Shared and
+// nested data is copied once, unless it belongs to the instants of services that need different pauses.
+func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
+	all = planInstants(jobs)
+	instants := slices.Clone(all)
+	needs = map[*job][]*transfer{}
+	for _, j := range jobs {
+		own := j.instantOf(instants, jobs)
+		if own != nil {
+			needs[j] = []*transfer{own}
+		}
+		for _, f := range j.files {
+			if own != nil && own.has(f.Data) {
+				continue
+			}
+			live := newTransfer(j, workload.Live, 0, f)
+			if t, found := find(instants, func(t *transfer) bool { return t.contains(f.Path) }); found {
 				t.absorb(live)
 			} else {
 				all = live.join(all)
 			}
 		}
 	}
-	needs, copies := map[*job][]*transfer{}, slices.Clone(all)
+	copies := slices.Clone(all)
 	for _, j := range jobs {
 		for _, f := range j.files {
-			if t, _ := find(copies, func(t *transfer) bool { return t.has(f.Data) }); !slices.Contains(needs[j], t) {
+			if has := func(t *transfer) bool { return t.has(f.Data) }; !slices.ContainsFunc(needs[j], has) {
+				t, _ := find(copies, has)
 				needs[j] = append(needs[j], t)
 			}
 		}
@@ -133,6 +174,22 @@ func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
 		}
 	}
 	return all, needs
+}
+
+func (j *job) wantsInstant() bool {
+	return j.pauses || j.triesInstant || j.template.Method == workload.Pause
+}
+
+// instantOf returns the first transfer that has all instantMounts of a job, or nil if the job wants no instant.
+func (j *job) instantOf(instants []*transfer, jobs []*job) *transfer {
+	if !j.wantsInstant() {
+		return nil
+	}
+	mounts := j.instantMounts(jobs)
+	t, _ := find(instants, func(t *transfer) bool {
+		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(f node.Found) bool { return !t.has(f.Data) })
+	})
+	return t
 }
 
 // stream returns the transfer of the job's dump or image, or nil. It may be one of planned.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -117,24 +118,44 @@ func otherNodes(all []*volumes.Backup, b *volumes.Backup) []string {
 	return []string{"There are also backups from " + words.ListSome(names, 5) + ", which --from chooses."}
 }
 
-func (f *Files) list(ctx context.Context) error {
-	add := func(id string, stored []string, shown string) error {
-		return f.repository.List(ctx, id, stored, func(e restic.Entry) {
-			if top, found := find(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) }); found && e.Path == path.Clean(e.Path) {
-				file := File{e, id, e.Path}
-				file.Path = path.Join("/", shown, e.Path[len(top):])
-				f.Entries = append(f.Entries, file)
-			}
-		})
+// add lists the entries below some paths of a snapshot under the path shown. If kept is not nil, it has those to list.
+func (f *Files) add(ctx context.Context, id string, stored []string, shown string, kept map[string]bool) error {
+	return f.repository.List(ctx, id, stored, func(e restic.Entry) {
+		top, found := find(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) })
+		if found && e.Path == path.Clean(e.Path) && (kept == nil || kept[e.Path]) {
+			file := File{e, id, e.Path}
+			file.Path = path.Join("/", shown, e.Path[len(top):])
+			f.Entries = append(f.Entries, file)
+		}
+	})
+}
+
+// addPart adds the later entries first, because the first entry with a path counts.
+func (f *Files) addPart(ctx context.Context, p volumes.Part) error {
+	shown := f.Backup.PathOf(p)
+	if p.Later != "" {
+		if err := f.add(ctx, p.Later, p.LaterPaths(), shown, nil); err != nil {
+			return err
+		}
 	}
-	var err error
+	kept, err := p.ReadKept(ctx, f.repository)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Collect(maps.Keys(kept)) {
+		kept[restic.Printed(name)] = true
+	}
+	return f.add(ctx, p.Snapshot, p.Paths(), shown, kept)
+}
+
+func (f *Files) list(ctx context.Context) (err error) {
 	if f.Backup.Dump != "" {
-		err = add(f.Backup.Dump, []string{restic.DumpFile}, restic.DumpFile)
+		err = f.add(ctx, f.Backup.Dump, []string{restic.DumpFile}, restic.DumpFile, nil)
 	}
 	// An inner mount comes first, because it hides what the outer one has at the same path.
 	for _, p := range slices.SortedFunc(slices.Values(f.Backup.Parts), func(a, b volumes.Part) int { return len(b.Target) - len(a.Target) }) {
 		if err == nil && p.HasFiles() {
-			err = add(p.Snapshot, p.Paths(), f.Backup.PathOf(p))
+			err = f.addPart(ctx, p)
 		}
 	}
 	slices.SortStableFunc(f.Entries, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -33,14 +34,17 @@ func TestFailedPauseIsNotRepeated(t *testing.T) {
 	}
 }
 
-// keepWriting changes a file until the test ends, also during a pause.
-func (w *world) keepWriting(path string) {
+// keepWriting changes a file until stop is called or the test ends, also during a pause.
+func (w *world) keepWriting(path string) (stop func()) {
+	ctx, cancel := context.WithCancel(w.Context())
 	done := make(chan struct{})
-	w.Cleanup(func() { <-done })
 	go func() {
 		defer close(done)
-		for ; w.Context().Err() == nil; time.Sleep(20 * time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 			_ = os.WriteFile(path, []byte(time.Now().Format(time.StampNano)), 0o600) // a restore may have moved its directory
 		}
 	}()
+	stop = func() { cancel(); <-done }
+	w.Cleanup(stop)
+	return stop
 }

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,7 @@ import (
 func TestPolicy(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
-		"states": testStates, "exclusions": testExclusions, "only databases pause": testOnlyDatabasesPause, "too large": testTooLarge,
+		"states": testStates, "exclusions": testExclusions, "all files pause": testAllFilesPause, "too large": testTooLarge,
 		"nested database": testNestedDatabase, "task binds": testTaskBinds, "images": testImages, "outside": testOutside, "lost policy": testLostPolicy,
 		"anonymous volume": testAnonymousVolume,
 	} {
@@ -147,14 +148,19 @@ func testAnonymousVolume(w *world) {
 	w.wantStatus("cache=protected shop=protected")
 }
 
-// testOnlyDatabasesPause changes all files when the pause ends.
-func testOnlyDatabasesPause(w *world) {
+// testAllFilesPause changes all files when the pause ends.
+func testAllFilesPause(w *world) {
 	w.setPolicy(workload.AllData, PolicyChange{})
 	w.deploy("git", nil, volumeAt("git", "/data"))
 	dir := w.nodes["n1"].VolumeDir("git")
 	w.write(dir, files{"state/main": sqlite, "state/main-wal": "paused", "state/main-shm": "paused", "state/other": "paused", "Thumbs.db": "paused"})
 	require.NoError(w, os.Chown(dir+"/state", 1001, 1002))
+	stop := w.keepWriting(dir + "/lock")
 	w.nodes["n1"].OnEvent = func(event string) {
+		if strings.HasPrefix(event, "pause") {
+			stop()
+			require.NoError(w, os.Remove(dir+"/lock"))
+		}
 		if strings.HasPrefix(event, "unpause") {
 			w.write(dir, files{"state/main": "later", "state/main-wal": "later", "state/main-journal": "later", "state/other": "later", "Thumbs.db": "later"})
 		}
@@ -164,26 +170,30 @@ func testOnlyDatabasesPause(w *world) {
 	}
 	require.NoError(w, w.drill())
 	w.mustRestore("git", RestoreOptions{KeepOld: true})
-	w.want(dir, files{"state/main": sqlite, "state/main-wal": "paused", "state/other": "later", "Thumbs.db": "later"})
+	w.want(dir, files{"state/main": sqlite, "state/main-wal": "paused", "state/main-shm": "paused", "state/other": "paused", "Thumbs.db": "paused"})
 	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o755 {
 		w.Errorf("the volume has %v: %v", info.Mode(), err)
 	}
 }
 
 func testTooLarge(w *world) {
-	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"*:pause.max=1ms"}})
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"*:pause.max=50ms"}})
 	w.deploy("mongo", nil, volumeAt("mongo", "/data"))
 	w.write(w.nodes["n1"].VolumeDir("mongo"), files{"WiredTiger": "1"})
+	w.keepWriting(w.nodes["n1"].VolumeDir("mongo") + "/collection")
 	w.nodes["n1"].OnEvent = func(event string) {
 		if strings.HasPrefix(event, "pause") {
 			time.Sleep(100 * time.Millisecond) // a slow dockerd
 		}
 	}
 	w.backUp("--set mongo:pause.max=1m")
-	if w.countSteps("the pause has reached its limit") != 1 || len(w.backups("mongo")) > 0 {
+	if w.countSteps("took longer than") != 1 || len(w.backups("mongo")) > 0 {
 		w.Errorf("want a pause that ends, and no live copy: %q", w.steps)
 	}
-	w.write(w.nodes["n1"].VolumeDir("mongo"), files{"collection": strings.Repeat("x", 1<<20)})
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"*:pause.max=1ms"}})
+	for i := range 30 {
+		w.keepWriting(fmt.Sprint(w.nodes["n1"].VolumeDir("mongo"), "/index-", i))
+	}
 	w.backUp("MongoDB")
 	if w.countSteps("paused") > 0 {
 		w.Errorf("a pause was tried in vain: %q", w.steps)

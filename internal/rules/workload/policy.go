@@ -56,6 +56,8 @@ type Runs struct {
 	WithoutData []string `json:"without_data,omitempty"`
 	// Outside describes the containers outside the swarm.
 	Outside []string `json:"outside,omitempty"`
+	// Pause is not empty while a backup may pause a task.
+	Pause string `json:"pause,omitempty"`
 }
 
 // Failure is a failed backup.

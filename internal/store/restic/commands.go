@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 )
@@ -35,6 +36,9 @@ type Files struct {
 	Paths, Exclude []string
 	// Reread means that restic does not trust the times of the files.
 	Reread bool
+	// Parent is the snapshot from which restic takes the files whose times are unchanged. The default is the newest one
+	// with the same paths.
+	Parent string
 }
 
 // Literal returns a pattern that matches only this path.
@@ -43,6 +47,9 @@ func Literal(path string) string { return regexp.MustCompile(`[\\*?\[]`).Replace
 // Backup stores files and directories. Files may be removed meanwhile, but every other file must be readable.
 func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Snapshot, err error) {
 	args := []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", files.Reread)}
+	if files.Parent != "" {
+		args = append(args, "--parent", files.Parent)
+	}
 	for _, pattern := range files.Exclude {
 		args = append(args, "--exclude", pattern)
 	}
@@ -176,6 +183,15 @@ type Entry struct {
 	UID      int         `json:"uid"`
 	GID      int         `json:"gid"`
 	Modified time.Time   `json:"mtime"`
+	Changed  time.Time   `json:"ctime"`
+}
+
+// Printed returns a path as List reports it, with U+FFFD for each byte that is not UTF-8.
+func Printed(path string) string {
+	if utf8.ValidString(path) {
+		return path
+	}
+	return string([]rune(path))
 }
 
 // List reports the entries in and below some paths of a snapshot, each directory before its contents. It may also
@@ -196,7 +212,12 @@ func (r *Repository) Probe(ctx context.Context) error {
 
 // Dump writes the stream in a snapshot.
 func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
-	return r.run(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, DumpFile}, out: w, reportsWritten: true})
+	return r.Read(ctx, id, DumpFile, w)
+}
+
+// Read writes one file of a snapshot.
+func (r *Repository) Read(ctx context.Context, id, path string, w io.Writer) error {
+	return r.run(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
 }
 
 // Forget removes snapshots and, with prune, the data that no other snapshot needs.

@@ -80,12 +80,26 @@ func (x *Inventory) longerPauseCommands(s *Service) (commands []string) {
 	return commands
 }
 
+// LongerPause returns the commands that allow a longer pause for the databases of a service.
+func (x *Inventory) LongerPause(s *Service) string {
+	return strings.Join(x.longerPauseCommands(s), " and ")
+}
+
 // liveDatabaseRemedy is for a service whose settings have caused a live copy of a database. It has no final period.
 func (x *Inventory) liveDatabaseRemedy(s *Service) string {
 	if s.Policy.Method == workload.Dump {
 		return fmt.Sprintf("If its dump covers that mount, name the mount in the label %s. Otherwise remove the labels of the dump, so that the files are copied during a pause", workload.DumpMountsLabel)
 	}
-	return fmt.Sprintf("To allow a pause, run %s, and then `swarmdr volume backup %s`", strings.Join(x.longerPauseCommands(s), " and "), s.Name)
+	return fmt.Sprintf("To allow a pause, run %s, and then `swarmdr volume backup %s`", x.LongerPause(s), s.Name)
+}
+
+// instantRemedy is for a backup with NotInstant. It has no final period.
+func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
+	longer := x.LongerPause(s)
+	if b.Method == workload.Live { // pause.max applies only to a recognized database
+		longer = policyCommand("--set", s.Name+":"+settingName(workload.PauseLabel)+"=1m")
+	}
+	return fmt.Sprintf("If its files must match each other, allow a longer pause with %s, and then run `swarmdr volume backup %s`", longer, s.Name)
 }
 
 // lostPolicyRemedy states again what a removed policy had for a service. A record does not reveal its commands.

@@ -10,6 +10,7 @@ package volumes
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -36,6 +38,8 @@ const (
 	recordHeader = "swarmdr volume backup 1\n"
 	// strictHeader hides a record from the readers of format 1, which would restore it wrongly.
 	strictHeader = "swarmdr volume backup 2\n"
+	// layeredHeader hides a record with a Part.Later from the readers of format 2, which would restore only its live copy.
+	layeredHeader = "swarmdr volume backup 3\n"
 )
 
 // Backup is the data of one service on one node at one time.
@@ -106,6 +110,10 @@ type Contents struct {
 	// Bytes is the size of the dump and of the files that a restore writes, and DumpBytes is the size of the dump.
 	DumpBytes int64 `json:"dump_bytes,omitempty"`
 	Bytes     int64 `json:"bytes"`
+	// Instant means that the files are as they all were at one time, apart from the logs of a service without a database.
+	// NotInstant explains why an attempt at that has left a live copy.
+	Instant    bool   `json:"instant,omitempty"`
+	NotInstant string `json:"not_instant,omitempty"`
 	// Warnings explain why the copy may be inconsistent, and what it cannot contain.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -120,9 +128,13 @@ type Part struct {
 	// if only the dump has its data.
 	Snapshot string `json:"snapshot,omitempty"`
 	Path     string `json:"path,omitempty"`
-	// Paused is a second path in that snapshot, if only the databases were copied during a pause. Its files belong
-	// into Path, which lacks them.
+	// Later is a second restic snapshot, with what has changed since Snapshot was begun. It may have files at Path.
+	Later string `json:"later_snapshot,omitempty"`
+	// Paused is a path in Later, or else in Snapshot, whose files belong on top of those in Path.
 	Paused string `json:"paused,omitempty"`
+	// Kept is a file in Later. It lists the paths that a restore keeps of Snapshot, each ended by a zero byte. Without
+	// it, a restore keeps all.
+	Kept string `json:"kept,omitempty"`
 	// Database names a database in the mount. LiveDatabase means that one was copied live.
 	Database     string `json:"database,omitempty"`
 	LiveDatabase bool   `json:"live_database,omitempty"`
@@ -179,9 +191,35 @@ type Owner struct {
 // HasFiles reports whether a restore writes files into the mount.
 func (p Part) HasFiles() bool { return p.Snapshot != "" && p.Dumped != WholeMount }
 
-// Paths returns where its files are in its snapshot.
+// Paths returns where its files are in Snapshot.
 func (p Part) Paths() []string {
+	if p.Paused == "" || p.Later != "" {
+		return []string{p.Path}
+	}
+	return []string{p.Path, p.Paused}
+}
+
+// LaterPaths returns where its files may be in Later, in the order in which a restore adds them.
+func (p Part) LaterPaths() []string {
 	return slices.DeleteFunc([]string{p.Path, p.Paused}, func(name string) bool { return name == "" })
+}
+
+// ReadKept returns the paths in Kept that belong to the part, or nil if it has no such list.
+func (p Part) ReadKept(ctx context.Context, r *restic.Repository) (map[string]bool, error) {
+	if p.Kept == "" {
+		return nil, nil
+	}
+	var list strings.Builder
+	if err := r.Read(ctx, p.Later, p.Kept, &list); err != nil {
+		return nil, err
+	}
+	kept := map[string]bool{}
+	for name := range strings.SplitSeq(list.String(), "\x00") {
+		if IsWithin(name, p.Path) {
+			kept[name] = true
+		}
+	}
+	return kept, nil
 }
 
 // IsLoadedInto reports whether the load of a dump may write to d. That applies to each part, unless
@@ -206,6 +244,9 @@ func (c *Contents) snapshotFields() (ids []*string) {
 	for i := range c.Parts {
 		if c.Dump == "" || c.Parts[i].Snapshot != "" {
 			ids = append(ids, &c.Parts[i].Snapshot)
+		}
+		if c.Parts[i].Later != "" {
+			ids = append(ids, &c.Parts[i].Later)
 		}
 	}
 	return ids
@@ -271,6 +312,9 @@ func (b *Backup) Name() string {
 // String describes the backup, such as "the dump of volume pgdata from 2026-11-21 14:02:30 UTC (3 hours old, 1.5 GB)".
 func (b *Backup) String() string {
 	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump"}[b.Method]
+	if b.Instant && b.Method == workload.Live {
+		kind = "copy"
+	}
 	if b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
 		kind = "dump and the files"
 	}
@@ -278,6 +322,14 @@ func (b *Backup) String() string {
 		kind = "backup"
 	}
 	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Started), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
+}
+
+// DescribeMethod returns the method, or "instant" for a live copy that is exact or was completed during a pause.
+func (b *Backup) DescribeMethod() string {
+	if b.Instant && b.Method == workload.Live {
+		return "instant"
+	}
+	return string(b.Method)
 }
 
 // Cautions returns the sentences that a user must read before relying on the backup.
@@ -296,6 +348,9 @@ func (b *Backup) Cautions() (all []string) {
 	}
 	for _, o := range b.Omitted {
 		all = append(all, "The backup is incomplete: "+o.String()+".")
+	}
+	if b.NotInstant != "" {
+		all = append(all, "The files are not those of one instant, because "+b.NotInstant+".")
 	}
 	return append(all, b.Warnings...)
 }
@@ -350,6 +405,9 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 	if len(b.Suspect) > 0 || b.Method == workload.Save || slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Paused != "" || b.Dump != "" && p.HasFiles() }) {
 		header = strictHeader
 	}
+	if slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Later != "" }) {
+		header = layeredHeader
+	}
 	return note.Sign(&note.Note{Text: header + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)
 }
 
@@ -364,10 +422,8 @@ var (
 // parse verifies the signature with the key that the record names. It does not check that this key
 // is trusted.
 func parse(signed []byte) (*Backup, error) {
-	rest, ok := bytes.CutPrefix(signed, []byte(recordHeader))
-	if !ok {
-		rest, ok = bytes.CutPrefix(signed, []byte(strictHeader))
-	}
+	header, rest, _ := bytes.Cut(signed, []byte("\n"))
+	ok := slices.Contains([]string{recordHeader, strictHeader, layeredHeader}, string(header)+"\n")
 	b, decoder := &Backup{signed: signed}, json.NewDecoder(bytes.NewReader(rest))
 	if !ok || decoder.Decode(b) != nil {
 		return nil, errMalformed

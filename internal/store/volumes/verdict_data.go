@@ -76,7 +76,12 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 		text := fmt.Sprintf("service %s needs a new backup, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
 		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text}}
 	}
-	return Need{State: Protected, Usable: true}
+	n := Need{State: Protected, Usable: true}
+	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
+		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s. %s", s.Name, b.NotInstant, x.instantRemedy(s, b))
+		n.Finding = Problem{Code: quorum.CodeLiveDatabase, Text: text, IsAdvice: true}
+	}
+	return n
 }
 
 func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {

@@ -81,7 +81,13 @@ func (n *Node) Send(ctx context.Context, request []byte, onStep func(string)) (r
 func (n *Node) Do(r node.Request) (node.Result, error) {
 	request, err := json.Marshal(r)
 	require.NoError(n.t, err)
-	result, err := n.Send(n.t.Context(), request, func(step string) { n.event(step) })
+	result, err := n.Send(n.t.Context(), request, func(step string) {
+		if step == node.StepAwaitsTurn {
+			_, err := n.Do(node.Request{Op: node.Grant, Turn: r.Turn})
+			require.NoError(n.t, err)
+		}
+		n.event(step)
+	})
 	require.NoError(n.t, err)
 	return node.ParseResult(result)
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -26,11 +25,10 @@ type source struct {
 	workload.Data
 	location
 	isFile bool
-	// from is where restic reads the files: at path, or in a staged copy.
-	from string
-	// databases are absolute paths. paused is a staged copy that has only those, if from does not.
-	databases []string
-	paused    string
+	// These are set in a root. databases has absolute paths. patterns are those of Request.ExcludeFiles that apply,
+	// and shielded are the databases in which they could match.
+	databases          map[string]bool
+	patterns, shielded []string
 	// own are the places inside path that have swarmdr's own files.
 	own []string
 }
@@ -113,9 +111,6 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 		if err == nil && s.isFile && w.Method == workload.Dump {
 			err = errors.New("a dump cannot replace a single file")
 		}
-		for _, name := range m.Databases {
-			s.databases = append(s.databases, filepath.Join(s.path, filepath.Clean("/"+name)))
-		}
 		if err != nil {
 			skipped = append(skipped, fmt.Errorf("%s is not backed up: %w", m.Data, err))
 		} else {
@@ -157,7 +152,7 @@ func (w *worker) findSource(ctx context.Context, d workload.Data, containers []e
 	if err != nil {
 		return s, err
 	}
-	s.Data, s.from, s.isFile = d, s.path, !info.IsDir()
+	s.Data, s.isFile = d, !info.IsDir()
 	s.own, err = w.ownInside(s.path)
 	return s, err
 }
@@ -171,6 +166,13 @@ type backup struct {
 	warnings     []string
 	// failed has the errors of single stores.
 	failed []error
+	// stagedRecord is the file in stagedDir that lists the local copies.
+	stagedRecord string
+	// rereads means that restic must not trust the times of the files.
+	rereads bool
+	// isRelaxed means that an exact copy does not fit into the pause. The pause then skips the logs of a service without a
+	// database, and trusts the times of any file outside of the databases.
+	isRelaxed bool
 }
 
 func (b *backup) run(ctx context.Context) (err error) {
@@ -182,8 +184,10 @@ func (b *backup) run(ctx context.Context) (err error) {
 		b.toEachStore(ctx, b.saveImage)
 		return nil
 	case workload.Pause:
-		return b.copyPaused(ctx)
+		b.prepareRoots()
+		return b.copyInstant(ctx)
 	case workload.Live:
+		b.prepareRoots()
 		begin := time.Now()
 		b.toEachStore(ctx, b.copy)
 		return b.measure(begin)
@@ -191,89 +195,53 @@ func (b *backup) run(ctx context.Context) (err error) {
 	return fmt.Errorf("unknown method %q", b.Method)
 }
 
+// eachStore goes on without the stores for which work fails.
+func (b *backup) eachStore(work func(*repository) error) {
+	b.repositories = slices.DeleteFunc(slices.Clone(b.repositories), func(r *repository) bool {
+		err := work(r)
+		if err != nil {
+			b.failed = append(b.failed, fmt.Errorf("store %s: %w", r.store.URL(), err))
+		}
+		return err != nil
+	})
+}
+
+// toEachStore adds a copy for each store for which write succeeds.
 func (b *backup) toEachStore(ctx context.Context, write func(context.Context, *repository, *volumes.Contents) error) {
-	for _, r := range b.repositories {
+	b.eachStore(func(r *repository) error {
 		c := Copy{Location: r.location()}
 		for _, s := range b.sources {
 			c.Parts = append(c.Parts, volumes.Part{Data: s.Data, File: s.isFile})
 		}
-		if err := write(ctx, r, &c.Contents); err != nil {
-			b.failed = append(b.failed, fmt.Errorf("store %s: %w", r.store.URL(), err))
-		} else {
+		err := write(ctx, r, &c.Contents)
+		if err == nil {
 			b.copies = append(b.copies, c)
 		}
-	}
-}
-
-// filesOf returns what restic reads for a root. It reads every file of a paused copy, because a write through mmap
-// need not change a file's times. A staged copy of the databases alone has new times anyway.
-func (b *backup) filesOf(root source) restic.Files {
-	files := restic.Files{Paths: []string{root.from}, Reread: b.Method == workload.Pause && root.paused == ""}
-	for _, pattern := range b.ExcludeFiles {
-		hidesMount := func(s source) bool {
-			return len(s.path) > len(root.path) && volumes.IsWithin(s.path, root.path) && workload.MatchesFile([]string{pattern}, s.path[len(root.path)+1:])
-		}
-		if slices.ContainsFunc(b.sources, hidesMount) {
-			continue
-		}
-		if !filepath.IsAbs(pattern) {
-			pattern = "/**/" + pattern
-		}
-		files.Exclude = append(files.Exclude, restic.Literal(root.from)+strings.TrimSuffix(pattern, "/"))
-	}
-	for _, path := range b.databasesIn(root) {
-		if root.paused == "" {
-			if len(b.ExcludeFiles) > 0 {
-				files.Exclude = append(files.Exclude, "!"+restic.Literal(root.from+path[len(root.path):]))
-			}
-			continue
-		}
-		for _, suffix := range append([]string{"-shm"}, journalSuffixes...) { // SQLite rebuilds the shared memory
-			files.Exclude = append(files.Exclude, restic.Literal(path+suffix))
-		}
-	}
-	for _, pattern := range root.ownPatterns() { // the last match counts
-		files.Exclude = append(files.Exclude, strings.TrimSuffix(restic.Literal(root.from), "/")+pattern)
-	}
-	if root.paused != "" {
-		files.Paths = append(files.Paths, root.paused)
-	}
-	return files
-}
-
-// journalSuffixes lead from the path of a database to its files.
-var journalSuffixes = []string{"", "-wal", "-journal"}
-
-// databasesIn returns the outermost databases of all sources inside a root.
-func (b *backup) databasesIn(root source) (paths []string) {
-	var all []string
-	for _, s := range b.sources {
-		all = append(all, s.databases...)
-	}
-	for _, path := range slices.Sorted(slices.Values(all)) {
-		if root.contains(path) && !isWithinAny(path, paths) {
-			paths = append(paths, path)
-		}
-	}
-	return paths
+		return err
+	})
 }
 
 func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) error {
 	for _, root := range outermost(b.sources) {
 		b.reportProgress(r.Repository, "copying "+root.Data.String())
-		stored, err := r.Backup(ctx, b.filesOf(root), "swarmdr")
+		stored, err := r.Backup(ctx, root.files(), "swarmdr")
 		if err != nil {
 			return fmt.Errorf("copy %s: %w", root.Data, err)
 		}
-		c.Bytes += stored.Bytes
-		for i, s := range b.sources {
-			if root.contains(s.path) {
-				p := &c.Parts[i]
-				p.Snapshot, p.Path, p.Paused, p.Nested = stored.ID, s.from, s.paused, s.path != root.path
-			}
-		}
+		b.addParts(c, root, stored)
 	}
 	return nil
+}
+
+// addParts lets the parts in a root refer to its restic snapshot.
+func (b *backup) addParts(c *volumes.Contents, root source, stored restic.Snapshot) {
+	c.Bytes += stored.Bytes
+	for i, s := range b.sources {
+		if root.contains(s.path) {
+			p := &c.Parts[i]
+			p.Snapshot, p.Path, p.Nested = stored.ID, s.path, s.path != root.path
+		}
+	}
 }
 
 // measure completes the copies. If live is not zero, it is when a live copy began.
@@ -283,7 +251,7 @@ func (b *backup) measure(live time.Time) error {
 		return err
 	}
 	for i, s := range b.sources {
-		t, err := tally(s.from, live, append(s.ownPatterns(), b.ExcludeFiles...)...)
+		t, err := tally(s.path, live, append(s.ownPatterns(), b.ExcludeFiles...)...)
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
@@ -292,7 +260,7 @@ func (b *backup) measure(live time.Time) error {
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
 		}
 		if b.ExcludedBefore != nil {
-			if t, err = tally(s.from, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
+			if t, err = tally(s.path, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
+	"unicode/utf8"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -192,20 +192,26 @@ func readDir(path string, limit int) ([]os.DirEntry, error) {
 	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !data.IsData(e.Name()) }), err
 }
 
-// The speeds of a local copy on a fast disk. A slower one exceeds the limit of the pause, which then ends.
-const (
-	copiedBytesPerSecond = 400e6
-	copiedFilesPerSecond = 20e3
-)
+// maxReported limits the databases in the result of a survey.
+const maxReported = 100
 
-// MayFitPause reports whether a local copy of the databases may finish within a limit.
-func MayFitPause(all []Database, limit time.Duration) bool {
-	var seconds float64
-	for _, d := range all {
-		seconds += float64(d.Files) / copiedFilesPerSecond
-		if !d.Reflinks {
-			seconds += float64(d.Size) / copiedBytesPerSecond
+// summarize replaces the databases beyond maxReported by one for the whole mount, apart from servers. It also keeps a dump
+// from replacing a directory whose name JSON would change.
+func (f *Found) summarize() {
+	var reported []Database
+	rest := Database{Path: "."}
+	for _, d := range f.Databases {
+		d.Server = d.Server && utf8.ValidString(d.Path)
+		if len(reported) < maxReported || (d.Server && len(reported) < 2*maxReported) {
+			reported = append(reported, d)
+			continue
 		}
+		rest.Name = d.Name
+		rest.Size += d.Size
+		rest.Files += d.Files
 	}
-	return seconds <= limit.Seconds()
+	if rest.Name != "" {
+		reported = append(reported, rest)
+	}
+	f.Databases = reported
 }

@@ -236,9 +236,18 @@ func TestPauseWithoutPrivatePlace(t *testing.T) {
 	c.Parts[0].Data = volume("restored")
 	r.must(r.restoreOf(c))
 	r.want(r.VolumeDir("restored"), files{"table": "bbbb"})
-	if left, _ := filepath.Glob(filepath.Join(r.stores[0], c.Repository, "snapshots", "*")); len(left) != 1 {
-		t.Errorf("restic has %d snapshots, want 1", len(left))
+	if left, _ := filepath.Glob(filepath.Join(r.stores[0], c.Repository, "snapshots", "*")); len(left) != 2 {
+		t.Errorf("restic has %d snapshots, want the live one and the paused one", len(left))
 	}
+	r.must(node.Request{Op: node.Forget, Snapshots: []string{fullID(r, c)}})
+	if left, _ := filepath.Glob(filepath.Join(r.stores[0], c.Repository, "snapshots", "*")); len(left) != 0 {
+		t.Errorf("the prune has left %d snapshots without a record", len(left))
+	}
+}
+
+func fullID(r *rig, c node.Copy) string {
+	names, _ := filepath.Glob(filepath.Join(r.stores[0], c.Repository, "snapshots", c.Parts[0].Snapshot+"*"))
+	return filepath.Base(names[0])
 }
 
 func TestFailedPauseResumes(t *testing.T) {

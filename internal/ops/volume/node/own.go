@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -84,26 +83,4 @@ func outermostPaths(all []string) (outer []string) {
 		}
 	}
 	return outer
-}
-
-// without returns the files and directories that make up path apart from some places inside it.
-func without(path string, except []string) (parts []string, err error) {
-	if slices.Contains(except, path) {
-		return nil, nil
-	}
-	if !containsAny(path, except) || !isDir(path) {
-		return []string{path}, nil
-	}
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range entries {
-		inner, err := without(filepath.Join(path, e.Name()), except)
-		if err != nil {
-			return nil, err
-		}
-		parts = append(parts, inner...)
-	}
-	return parts, nil
 }

@@ -48,18 +48,18 @@ func (w *worker) writers(ctx context.Context, sources []source) ([]engine.Contai
 
 // whilePaused runs work while the writers of the sources are paused. If this process is killed, its
 // guard resumes them. If that is killed too, the agent or the next backup does.
-func (w *worker) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (paused time.Duration, err error) {
+func (w *worker) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (err error) {
 	lock, err := durable.LockFile(ctx, statePath(w.Host, pauseLock))
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer lock.Close()
 	if err := w.resumeLocked(ctx); err != nil {
-		return 0, err
+		return err
 	}
 	writers, err := w.writers(ctx, sources)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	var ids []string
 	for _, c := range writers {
@@ -68,7 +68,7 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 		}
 	}
 	if err := durable.WriteJSON(statePath(w.Host, pausedFile), ids); err != nil {
-		return 0, err
+		return err
 	}
 	var begin time.Time
 	resume := sync.OnceValue(func() time.Duration { // before resumeLocked, which writes to a disk that the copy keeps busy
@@ -78,35 +78,47 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 		return time.Since(begin)
 	})
 	defer func() {
-		paused = resume()
+		if paused := resume(); !begin.IsZero() {
+			w.step("the tasks have resumed after %s", units.Milliseconds(paused))
+		}
 		err = errors.Join(err, w.resumeLocked(context.WithoutCancel(ctx)))
 	}()
 	if err := w.StartGuard(); err != nil {
-		return 0, fmt.Errorf("start the guard of the pause: %w", err)
+		return fmt.Errorf("start the guard of the pause: %w", err)
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, w.Timeout,
-		remoteError{fmt.Sprintf("the copy took longer than the %s that the label %s allows", units.DescribeDuration(w.Timeout), workload.PauseLabel), ErrPauseTooLong})
+		w.pauseTooLong())
 	defer cancel()
 	begin = time.Now()
 	for _, id := range ids {
 		if err := w.Engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
-			return 0, err
+			return err
 		}
 	}
 	w.step("the tasks are paused")
 	stop := context.AfterFunc(limited, func() { resume() }) // a program may be slow to exit
 	if err := work(limited); !stop() || err != nil {
-		return 0, cmp.Or(err, context.Cause(limited))
+		return cmp.Or(err, context.Cause(limited))
 	}
-	return 0, w.checkNoWriter(ctx, sources)
+	return w.checkNoWriter(ctx, sources)
 }
+
+func (w *worker) pauseTooLong() error {
+	limit := units.DescribeDuration(w.Timeout)
+	if w.Automatic {
+		return remoteError{"the copy of the changed files took longer than the " + limit + " that the pause may last", ErrPauseTooLong}
+	}
+	return remoteError{fmt.Sprintf("the copy took longer than the %s that the label %s allows", limit, workload.PauseLabel), ErrPauseTooLong}
+}
+
+var errWriterStarted = errors.New("the copy may be inconsistent")
 
 // checkNoWriter notices a task that the swarm has started during the copy.
 func (w *worker) checkNoWriter(ctx context.Context, sources []source) error {
 	writers, err := w.writers(ctx, sources)
 	for _, c := range writers {
 		if !c.Paused {
-			return fmt.Errorf("container %s was running during the copy, so the copy may be inconsistent", c.Name)
+			return fmt.Errorf("container %s was running during the copy, so %w", c.Name, errWriterStarted)
 		}
 	}
 	return err

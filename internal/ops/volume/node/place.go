@@ -110,8 +110,10 @@ func mountPointError(path string) error {
 
 // staged returns where restic has put a path of the snapshot. It refuses a symbolic link on the way, with which
 // the snapshot of a compromised node could lead to any directory of this host.
-func (t target) staged(name string) (string, error) {
-	path := filepath.Join(t.stagingDir(), filepath.Clean("/"+name))
+func (t target) staged(name string) (string, error) { return inSnapshot(t.stagingDir(), name) }
+
+func inSnapshot(dir, name string) (string, error) {
+	path := filepath.Join(dir, filepath.Clean("/"+name))
 	resolved, err := filepath.EvalSymlinks(path)
 	if err == nil && resolved != path {
 		err = fmt.Errorf("%s in the backup is a symbolic link", name)

@@ -41,6 +41,8 @@ const (
 	// Backup copies the mounts, or a dump, into each store of this host. A mount that is inside another
 	// one is not copied again.
 	Backup Op = "backup"
+	// Grant lets the backup with the same Turn pause.
+	Grant Op = "grant"
 	// Verify checks this host's repositories, and marks those that are damaged.
 	Verify Op = "verify"
 	// Clean removes what a killed backup has left.
@@ -81,7 +83,13 @@ type Request struct {
 	ExcludeFiles []string `json:"exclude_files,omitempty"`
 	// ExcludedBefore, if set, are the patterns for volumes.Measurement.AsBefore.
 	ExcludedBefore *[]string `json:"excluded_before,omitempty"`
-	// OnlyDatabases makes a pause last only for the copy of the databases. The other files are copied live.
+	// Turn is a random name with which a backup awaits the permission for its pause. See StepAwaitsTurn.
+	Turn string `json:"turn,omitempty"`
+	// Automatic means that swarmdr has chosen the pause, so that one which is unlikely to fit is not tried.
+	// MayStayLive makes the live copy the backup in that case, and needs no pause for changes of logs.
+	Automatic   bool `json:"automatic,omitempty"`
+	MayStayLive bool `json:"may_stay_live,omitempty"`
+	// OnlyDatabases comes from the managers of commit ad237dbe, and is ignored.
 	OnlyDatabases bool `json:"only_databases,omitempty"`
 	// Images are the references that Survey and Check look for, by service ID.
 	Images map[string]string `json:"images,omitempty"`
@@ -116,10 +124,10 @@ type Request struct {
 	DataRoot string `json:"data_root,omitempty"`
 }
 
-// Mount is a volume or a bind mount. A backup needs only its Data and its Databases.
+// Mount is a volume or a bind mount. A backup needs only its Data.
 type Mount struct {
 	volumes.Part
-	// Databases are values of Database.Path.
+	// Databases comes from the managers of commit ad237dbe, and is ignored.
 	Databases []string `json:"databases,omitempty"`
 	// Options are those with which a missing volume is created.
 	Options map[string]string `json:"options,omitempty"`

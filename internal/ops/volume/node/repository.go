@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -169,19 +170,25 @@ func (w *worker) forget(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(w.inEachStore(ctx, func(r *repository) error {
-		var ids []string
+		var ids, unrecorded []string
+		abandoned := w.abandoned(r)
 		for o, err := range r.store.List(ctx, r.Path+"/snapshots/") {
 			if err != nil {
 				return err
 			}
 			if id := filepath.Base(o.Name); slices.Contains(w.Snapshots, id) {
 				ids = append(ids, id)
+			} else if slices.ContainsFunc(abandoned, func(prefix string) bool { return strings.HasPrefix(id, prefix) }) {
+				unrecorded = append(unrecorded, id)
 			}
 		}
 		if len(ids) == 0 {
 			return nil
 		}
 		w.step("removing expired data from %s", r.store.URL())
-		return r.Forget(ctx, ids, true)
+		if err := r.Forget(ctx, append(ids, unrecorded...), true); err != nil {
+			return err
+		}
+		return durable.Remove(w.abandonedDir(r))
 	})...)
 }

@@ -94,7 +94,7 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		}
 	}
 	dir, err := t.staged(t.Path)
-	if err == nil && t.Paused != "" {
+	if err == nil && t.Paused != "" && t.Later == "" {
 		err = t.addPaused(dir)
 	}
 	for _, name := range t.emptied {
@@ -162,10 +162,15 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	if t.Nested {
 		only = t.Paths()
 	}
-	if err := syncDuring(dir, func() error { return r.Restore(ctx, t.Snapshot, only, dir, false) }); err != nil {
-		return remoteError{err.Error(), ErrUnreadable}
-	}
-	return nil
+	return syncDuring(dir, func() error {
+		if err := r.Restore(ctx, t.Snapshot, only, dir, false); err != nil {
+			return remoteError{err.Error(), ErrUnreadable}
+		}
+		if t.Later == "" {
+			return nil
+		}
+		return addLater(ctx, r, t.Part, dir)
+	})
 }
 
 // syncDuring makes what write creates below dir durable. It also syncs while write runs, so that the disk

@@ -99,6 +99,7 @@ func (w *worker) survey(ctx context.Context) error {
 				has, _ := hasData(s.path, s.own...) // the copy reports an error
 				f.Path, f.File, f.Empty = s.path, s.isFile, !has
 				f.search(s.own, w.ExcludeFiles)
+				f.summarize()
 			}
 			w.result.Found = append(w.result.Found, f)
 		}

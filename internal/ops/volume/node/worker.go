@@ -75,6 +75,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 	switch w.Op {
 	case Survey:
 		return w.survey(ctx)
+	case Grant:
+		return w.grant()
 	case Clean:
 		return w.clean(ctx)
 	case Inspect:

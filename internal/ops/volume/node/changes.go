@@ -1,0 +1,89 @@
+package node
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// changes are what a live copy needs to equal a later listing.
+type changes struct {
+	now listing
+	// paths are sorted, so each directory precedes its contents.
+	paths []string
+	// bytes is the disk space of their copy.
+	bytes int64
+}
+
+// changesOf returns all of now if the root was not uploaded.
+func (b *backup) changesOf(c *liveCopy, now listing) changes {
+	found := changes{now: now}
+	linked := map[fileID]bool{}
+	isCurrent := func(path string, e entry) bool {
+		switch old, wasListed := c.before.entries[path]; {
+		case len(c.uploads) == 0, !wasListed:
+			return false
+		case b.isRelaxed && b.MayStayLive && c.isLog(path) && e.isRegular() && old.id == e.id && !c.absent[path]:
+			return true
+		case e.doubtful && (!b.isRelaxed || c.isInDatabase(path)):
+			return false
+		default:
+			return old == e && !c.inexact[path]
+		}
+	}
+	for path, e := range now.entries {
+		if !isCurrent(path, e) {
+			found.paths = append(found.paths, path)
+			linked[e.id] = e.hasLinks
+			if !e.isDir() {
+				found.bytes += e.allocated
+			}
+		}
+	}
+	for path, e := range now.entries { // the names of one file must be restored together to stay linked
+		if linked[e.id] && isCurrent(path, e) {
+			found.paths = append(found.paths, path)
+		}
+	}
+	slices.Sort(found.paths)
+	return found
+}
+
+var isLogName = regexp.MustCompile(`\.log([.-][\w.-]*)?$|(^|/)logs?(/|$)`).MatchString
+
+func (s source) isLog(path string) bool {
+	return isLogName(filepath.Join(filepath.Base(s.path), path[len(s.path):])) && !s.isInDatabase(path)
+}
+
+// onlyLogs reports whether all changes are those of log files, or of a directory that has got or lost one.
+func (c *liveCopy) onlyLogs(found changes) bool {
+	rotatedIn := map[string]bool{}
+	for _, pair := range [][2]listing{{c.before, found.now}, {found.now, c.before}} {
+		for path, e := range pair[0].entries {
+			if pair[1].entries[path].id == e.id {
+				continue
+			}
+			if !c.isLog(path) {
+				return false
+			}
+			rotatedIn[filepath.Dir(path)] = true
+		}
+	}
+	return !slices.ContainsFunc(found.paths, func(path string) bool { return !c.isLog(path) && !rotatedIn[path] })
+}
+
+// The speeds of a local copy on a fast disk. A slower one exceeds the limit of the pause, which then ends.
+const (
+	copiedBytesPerSecond = 400e6
+	copiedFilesPerSecond = 20e3
+)
+
+// duration estimates the local copy, without the listing that precedes it.
+func (c changes) duration(hasReflinks bool) time.Duration {
+	seconds := float64(len(c.paths)) / copiedFilesPerSecond
+	if !hasReflinks {
+		seconds += float64(c.bytes) / copiedBytesPerSecond
+	}
+	return time.Duration(seconds * float64(time.Second))
+}

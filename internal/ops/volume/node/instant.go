@@ -1,0 +1,245 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// instant copies all mounts of a request as they were at one time. It uploads them live, and pauses their writers
+// only to copy locally what has changed meanwhile. The pause so depends on the number of files and on the changed bytes.
+type instant struct {
+	*backup
+	roots []*liveCopy
+	begin time.Time
+}
+
+// secondPassAfter is the duration of an upload after which another one is likely to leave fewer changes.
+const secondPassAfter = 10 * time.Second
+
+func (b *backup) copyInstant(ctx context.Context) (err error) {
+	in := &instant{backup: b, begin: time.Now()}
+	for _, root := range outermost(b.sources) {
+		in.roots = append(in.roots, &liveCopy{source: root})
+	}
+	defer func() { err = cmp.Or(err, in.finish()) }()
+	writers, err := b.writers(ctx, b.sources)
+	if err != nil {
+		return err
+	}
+	if len(writers) == 0 {
+		return in.copyIdle(ctx)
+	}
+	err = in.copyInUse(ctx)
+	if b.MayStayLive && (errors.Is(err, ErrPauseTooLong) || errors.Is(err, errCannotStage) || errors.Is(err, errWriterStarted)) {
+		return in.stayLive(ctx, err)
+	}
+	return err
+}
+
+// finish keeps the uploads for the next backup, and abandons them if this one has no use for them.
+func (in *instant) finish() (failed error) {
+	for _, c := range in.roots {
+		failed = errors.Join(failed, in.remember(c))
+		for r, u := range c.uploads {
+			isUsed := func(one Copy) bool { return one.Location == r.location() && slices.Contains(one.SnapshotIDs(), u.ID) }
+			if !slices.ContainsFunc(in.copies, isUsed) {
+				in.abandon(r, u.ID)
+			}
+		}
+	}
+	return failed
+}
+
+func (in *instant) listAll() (err error) {
+	for _, c := range in.roots {
+		if c.before, err = c.list(); err != nil {
+			return err
+		}
+		c.after = c.before
+	}
+	return nil
+}
+
+// uploadAll lists all roots before the first upload, and again after the last, so that the listings enclose one instant.
+func (in *instant) uploadAll(ctx context.Context, skip func(*liveCopy) bool) (err error) {
+	if err := in.listAll(); err != nil {
+		return err
+	}
+	return in.uploadListed(ctx, skip)
+}
+
+func (in *instant) uploadListed(ctx context.Context, skip func(*liveCopy) bool) (err error) {
+	uploaded := slices.DeleteFunc(slices.Clone(in.roots), skip)
+	for _, c := range uploaded {
+		if err := in.uploadLive(ctx, c); err != nil {
+			return err
+		}
+	}
+	for _, c := range uploaded[:max(len(uploaded)-1, 0)] {
+		if c.after, err = c.list(); err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func skipNone(*liveCopy) bool { return false }
+
+func (c *liveCopy) isDoubtful() bool { return c.before.entries[c.path].doubtful }
+
+// copyIdle needs no pause, because no container can write. Only a process on the host can.
+func (in *instant) copyIdle(ctx context.Context) error {
+	if err := in.listAll(); err != nil {
+		return err
+	}
+	isDoubtful := in.hasDoubtful()
+	in.rereads = isDoubtful && !in.MayStayLive
+	if err := in.uploadListed(ctx, skipNone); err != nil {
+		return err
+	}
+	if isDoubtful || in.Turn == "" { // the times cannot show what a new writer has done
+		if err := in.checkNoWriter(ctx, in.sources); err != nil && !in.MayStayLive {
+			return err
+		}
+	}
+	switch {
+	case in.isUnchanged(true), in.Turn == "":
+		return in.recordUploads(volumes.Contents{Instant: in.rereads || !isDoubtful}, time.Time{})
+	case in.MayStayLive:
+		return in.stayLive(ctx, errors.New("they have changed, although no container could write to them when the backup began"))
+	}
+	return in.pause(ctx)
+}
+
+func (in *instant) copyInUse(ctx context.Context) error {
+	if err := in.listAll(); err != nil {
+		return err
+	}
+	if in.Turn == "" { // an earlier manager can record only a copy of all files
+		return in.pause(ctx)
+	}
+	// What a file system cannot show to be unchanged must be copied during the pause anyway.
+	skip := (*liveCopy).isDoubtful
+	if !in.mayFit(slices.DeleteFunc(slices.Clone(in.roots), func(c *liveCopy) bool { return !skip(c) })) {
+		skip = skipNone
+	}
+	if err := in.uploadListed(ctx, skip); err != nil || len(in.repositories) == 0 {
+		return err
+	}
+	if in.isUnchanged(false) {
+		return in.recordUploads(volumes.Contents{Instant: true}, time.Time{})
+	}
+	if !in.mayFit(in.roots) && time.Since(in.begin) > secondPassAfter {
+		if err := in.uploadAll(ctx, skip); err != nil {
+			return err
+		}
+	}
+	in.isRelaxed = !in.mayFit(in.roots)
+	if in.isRelaxed && in.MayStayLive && in.hasDoubtful() {
+		return remoteError{hiddenChanges, ErrPauseTooLong}
+	}
+	if !in.mayFit(in.roots) {
+		return in.tooMuch()
+	}
+	return in.pause(ctx)
+}
+
+const hiddenChanges = "its file system does not show every change, and a copy of all files would not fit into the pause"
+
+func (in *instant) hasDoubtful() bool {
+	for _, c := range in.roots {
+		for _, e := range c.after.entries {
+			if e.doubtful {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isUnchanged reports whether the uploads need no pause. trustsTimes ignores that a file system may hide a change.
+func (in *instant) isUnchanged(trustsTimes bool) bool {
+	return !slices.ContainsFunc(in.roots, func(c *liveCopy) bool {
+		if trustsTimes && maps.Equal(c.before.entries, c.after.entries) {
+			return false
+		}
+		found := in.changesOf(c, c.after)
+		isTolerated := in.MayStayLive && len(c.uploads) > 0 && c.onlyLogs(found)
+		return len(found.paths) > 0 && !isTolerated
+	})
+}
+
+// mayFit estimates the pause for some roots. A pause that a label has requested is always tried.
+func (in *instant) mayFit(roots []*liveCopy) bool {
+	var estimate time.Duration
+	for _, c := range roots {
+		estimate += min(c.before.took, c.after.took)/2 + in.changesOf(c, c.after).duration(mayHaveReflinks(c.path))
+	}
+	return !in.Automatic || estimate <= in.Timeout
+}
+
+func (in *instant) tooMuch() error {
+	var files, changed int
+	var bytes int64
+	for _, c := range in.roots {
+		found := in.changesOf(c, c.after)
+		files += len(c.after.entries)
+		changed += len(found.paths)
+		bytes += found.bytes
+	}
+	text := fmt.Sprintf("%d of its %d files and directories, with %s, would have to be copied within a pause of %s", changed, files, units.Size(bytes), units.DescribeDuration(in.Timeout))
+	return remoteError{text, ErrPauseTooLong}
+}
+
+// pause completes the uploads with the state of the files during a pause.
+func (in *instant) pause(ctx context.Context) error {
+	err := in.pauseForLocalCopy(ctx)
+	if !errors.Is(err, errCannotStage) || in.MayStayLive {
+		return err
+	}
+	in.warnings = []string{fmt.Sprintf("The tasks stayed paused during the upload, because %v.", err)}
+	return in.pauseForUpload(ctx)
+}
+
+// pauseForUpload first uploads the live data, so that the pause covers reading, but little uploading.
+func (in *instant) pauseForUpload(ctx context.Context) error {
+	if err := in.uploadListed(ctx, func(c *liveCopy) bool { return len(c.uploads) > 0 }); err != nil {
+		return err
+	}
+	in.rereads = in.hasDoubtful()
+	err := in.inTurn(ctx, func() error {
+		return in.whilePaused(ctx, in.sources, func(ctx context.Context) error { return in.uploadAll(ctx, skipNone) })
+	})
+	if err != nil {
+		return err
+	}
+	return in.recordUploads(volumes.Contents{Instant: true}, time.Time{})
+}
+
+// stayLive makes the live copies the backup.
+func (in *instant) stayLive(ctx context.Context, cause error) error {
+	if err := in.uploadListed(ctx, func(c *liveCopy) bool { return len(c.uploads) > 0 }); err != nil {
+		return err
+	}
+	return in.recordUploads(volumes.Contents{NotInstant: cause.Error()}, in.begin)
+}
+
+// recordUploads sets the copies. Of the template, it uses Instant and NotInstant. live is as for measure.
+func (in *instant) recordUploads(template volumes.Contents, live time.Time) error {
+	in.toEachStore(context.Background(), func(_ context.Context, r *repository, contents *volumes.Contents) error {
+		contents.Instant, contents.NotInstant = template.Instant, template.NotInstant
+		for _, c := range in.roots {
+			in.addParts(contents, c.source, c.uploads[r].Snapshot)
+		}
+		return nil
+	})
+	return in.measure(live)
+}

@@ -1,0 +1,102 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// addLater completes the files of a part, which restic has restored below dir, with its later snapshot. That gets a
+// directory of its own, so that no link in the first snapshot can redirect restic.
+func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir string) error {
+	later := filepath.Join(dir, ".swarmdr-later")
+	if err := errors.Join(durable.Remove(later), durable.MkdirAll(later)); err != nil {
+		return err
+	}
+	if err := r.Restore(ctx, p.Later, p.LaterPaths(), later, false); err != nil {
+		return remoteError{err.Error(), ErrUnreadable}
+	}
+	to, err := inSnapshot(dir, p.Path)
+	if errors.Is(err, fs.ErrNotExist) && p.Nested { // its directory was away during the live copy
+		err = mkdirInside(dir, p.Path)
+	}
+	if err != nil {
+		return err
+	}
+	kept, err := p.ReadKept(ctx, r)
+	if err != nil {
+		return remoteError{err.Error(), ErrUnreadable}
+	}
+	if kept != nil {
+		if err := keepOnly(to, p.Path, kept); err != nil {
+			return err
+		}
+	}
+	for _, name := range p.LaterPaths() {
+		if err := layOver(later, name, to); err != nil && (name == p.Paused || !errors.Is(err, errNotInSnapshot)) {
+			return err
+		}
+	}
+	for name := range kept {
+		isRestored := !slices.ContainsFunc(strings.Split(name[len(p.Path):], "/"), func(part string) bool { return !data.IsData(part) })
+		if isRestored && !pathExists(to+name[len(p.Path):]) {
+			return fmt.Errorf("%w: its snapshots lack a file that the backup lists", ErrUnreadable)
+		}
+	}
+	return durable.Remove(later)
+}
+
+func mkdirInside(dir, name string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // the file system is synced later
+	return root.MkdirAll("."+name, 0o700)
+}
+
+// keepOnly removes what is not listed from dir, which has the files of the path top.
+func keepOnly(dir, top string, kept map[string]bool) error {
+	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || path == dir || kept[top+path[len(dir):]] {
+			return err
+		}
+		parent, err := os.Lstat(filepath.Dir(path))
+		if err == nil {
+			err = errors.Join(os.RemoveAll(path), os.Chtimes(filepath.Dir(path), time.Time{}, parent.ModTime()))
+		}
+		if err == nil && e.IsDir() {
+			return fs.SkipDir
+		}
+		return err
+	})
+}
+
+var errNotInSnapshot = errors.New("it is not in the snapshot")
+
+// layOver moves a directory of a snapshot that is restored below dir into another directory.
+func layOver(dir, name, to string) error {
+	from, err := inSnapshot(dir, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s: %w", name, errNotInSnapshot)
+	}
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(from)
+	if err != nil {
+		return err
+	}
+	return errors.Join(merge(from, to), os.Chtimes(to, time.Time{}, info.ModTime()))
+}

@@ -1,0 +1,241 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// liveCopy is the upload of a root while its writers run, with the evidence of which files it has exactly.
+type liveCopy struct {
+	source
+	// before precedes the upload, and after follows it.
+	before, after listing
+	// uploads is empty until the root was uploaded.
+	uploads map[*repository]upload
+	// inexact are the paths of before that an upload lacks, or has in another state. absent are those that it lacks.
+	inexact, absent map[string]bool
+}
+
+// upload is a restic snapshot of a root. The last one for each root and repository is kept in parentsDir.
+type upload struct {
+	restic.Snapshot
+	// Torn has the ctimes of the files that changed while restic read them, by their printed paths. A write through
+	// mmap may have followed without another change of the ctime, so no later upload may take them from this one.
+	Torn map[string]int64 `json:"torn,omitempty"`
+	// unchecked means that Torn is not known.
+	unchecked bool
+}
+
+const (
+	parentsDir = "volume-parents"
+	// maxTorn keeps restic's command line short. With more, restic reads all files again.
+	maxTorn = 1000
+)
+
+func (b *backup) parentFile(r *repository, root source) string {
+	return statePath(b.Host, parentsDir+"/"+digest(fmt.Sprint(r.location(), root.path))+".json")
+}
+
+// uploadLive needs c.before. If it returns without an error, some stores may have failed.
+func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
+	if err := await.Sleep(ctx, time.Until(c.before.settledAt())); err != nil {
+		return err
+	}
+	for _, path := range c.before.trusted {
+		if !isDir(path) {
+			path = filepath.Dir(path)
+		}
+		if err := durable.SyncFileSystem(path); err != nil {
+			return err
+		}
+	}
+	earlier := c.uploads
+	c.uploads = map[*repository]upload{}
+	c.inexact, c.absent = map[string]bool{}, map[string]bool{}
+	b.eachStore(func(r *repository) error {
+		parent, wasUploaded := earlier[r]
+		if wasUploaded {
+			b.abandon(r, parent.ID)
+		} else {
+			parent = b.lastUpload(ctx, r, c.source)
+		}
+		stored, err := b.uploadSince(ctx, r, c, parent)
+		if err == nil {
+			c.uploads[r] = upload{Snapshot: stored, unchecked: true}
+		}
+		return err
+	})
+	if c.after, err = c.list(); err != nil {
+		return err
+	}
+	isUnchanged := maps.Equal(c.before.entries, c.after.entries)
+	b.eachStore(func(r *repository) error {
+		if isUnchanged {
+			c.uploads[r] = upload{Snapshot: c.uploads[r].Snapshot}
+			return nil
+		}
+		return c.compare(ctx, r)
+	})
+	return nil
+}
+
+// lastUpload returns the zero value if there is none that restic may rely on.
+func (b *backup) lastUpload(ctx context.Context, r *repository, root source) upload {
+	last, err := durable.ReadJSON[upload](b.parentFile(r, root), "the last upload")
+	if last == nil || err != nil {
+		return upload{}
+	}
+	if _, err := volumes.FindSnapshot(ctx, r.store, r.Path, last.ID); err != nil {
+		return upload{}
+	}
+	return *last
+}
+
+// uploadSince makes restic read the files that have changed since parent, and those that are torn in it. For the latter,
+// it first makes a parent without them.
+func (b *backup) uploadSince(ctx context.Context, r *repository, c *liveCopy, parent upload) (stored restic.Snapshot, err error) {
+	b.reportProgress(r.Repository, "copying "+c.Data.String())
+	files := c.files()
+	files.Parent = parent.ID
+	withoutTorn, torn := files, 0
+	withoutTorn.Exclude = append([]string{}, files.Exclude...)
+	for path, e := range c.before.entries {
+		if ctime, isTorn := parent.Torn[restic.Printed(path)]; isTorn && ctime == e.ctime {
+			withoutTorn.Exclude = append(withoutTorn.Exclude, restic.Literal(path))
+			torn++
+		}
+	}
+	switch {
+	case parent.ID == "", parent.unchecked, torn > maxTorn, torn > 0 && c.isFile, b.rereads:
+		files.Parent, files.Reread = "", true
+	case torn > 0:
+		if stored, err = r.Backup(ctx, withoutTorn, "swarmdr"); err != nil {
+			return stored, fmt.Errorf("copy %s: %w", c.Data, err)
+		}
+		files.Parent = stored.ID
+		b.abandon(r, stored.ID)
+	}
+	if stored, err = r.Backup(ctx, files, "swarmdr"); err != nil {
+		return stored, fmt.Errorf("copy %s: %w", c.Data, err)
+	}
+	return stored, nil
+}
+
+// identity is what restic 0.14 shows of an entry. It lacks the inode.
+type identity struct {
+	path        string
+	ctime, size int64
+}
+
+func (e entry) identity(path string) identity {
+	if !e.isRegular() {
+		return identity{restic.Printed(path), e.ctime, 0}
+	}
+	return identity{restic.Printed(path), e.ctime, e.size}
+}
+
+// compare finds out what an upload really has. A file that never changed is missing if its directory was away.
+func (c *liveCopy) compare(ctx context.Context, r *repository) error {
+	missing := make(map[identity]int, len(c.before.entries))
+	for path, e := range c.before.entries {
+		missing[e.identity(path)]++
+	}
+	u := upload{Snapshot: c.uploads[r].Snapshot, Torn: map[string]int64{}}
+	err := r.List(ctx, u.ID, []string{c.path}, func(e restic.Entry) {
+		id := identity{e.Path, e.Changed.UnixNano(), e.Size}
+		if missing[id] > 0 {
+			missing[id]--
+		} else if e.Type == "file" {
+			u.Torn[e.Path] = id.ctime
+		}
+	})
+	if err != nil {
+		return err
+	}
+	twins := c.twins()
+	for path, e := range c.before.entries {
+		if missing[e.identity(path)] > 0 {
+			_, hasOtherState := u.Torn[restic.Printed(path)]
+			c.inexact[path] = true
+			c.absent[path] = c.absent[path] || !hasOtherState
+		} else if twins[path] {
+			c.inexact[path] = true
+			u.Torn[restic.Printed(path)] = e.ctime
+		}
+	}
+	c.uploads[r] = u
+	return nil
+}
+
+// twins returns the files that restic may have confused, because their directories may have changed places, and
+// they differ only in their inodes.
+func (c *liveCopy) twins() map[string]bool {
+	hasChanged := func(dir string) bool { return c.before.entries[dir] != c.after.entries[dir] }
+	mayHaveMoved := func(path string) bool {
+		for dir := filepath.Dir(path); len(dir) > len(c.path); dir = filepath.Dir(dir) {
+			if hasChanged(dir) && hasChanged(filepath.Dir(dir)) {
+				return true
+			}
+		}
+		return false
+	}
+	alike := map[identity][]string{}
+	for path, e := range c.before.entries {
+		if !e.isDir() && mayHaveMoved(path) {
+			id := e.identity(filepath.Base(path))
+			alike[id] = append(alike[id], path)
+		}
+	}
+	twins := map[string]bool{}
+	for _, paths := range alike {
+		if len(paths) == 1 {
+			continue
+		}
+		for _, path := range paths {
+			twins[path] = true
+		}
+	}
+	return twins
+}
+
+// remember makes the uploads the parents of the next ones.
+func (b *backup) remember(c *liveCopy) (failed error) {
+	for _, r := range b.repositories {
+		if u, exists := c.uploads[r]; exists && !u.unchecked {
+			file := b.parentFile(r, c.source)
+			failed = errors.Join(failed, durable.MkdirAll(filepath.Dir(file)), durable.WriteJSON(file, u))
+		}
+	}
+	return failed
+}
+
+func (w *worker) abandonedDir(r *repository) string {
+	return statePath(w.Host, "volume-abandoned/"+digest(fmt.Sprint(r.location())))
+}
+
+// abandon notes that no record will name a restic snapshot, so that the next prune removes it. It only takes space
+// if that fails.
+func (w *worker) abandon(r *repository, id string) {
+	if id != "" && durable.MkdirAll(w.abandonedDir(r)) == nil {
+		_ = durable.WriteFile(filepath.Join(w.abandonedDir(r), id), nil, 0o600)
+	}
+}
+
+// abandoned returns the beginnings of the IDs.
+func (w *worker) abandoned(r *repository) (ids []string) {
+	entries, _ := os.ReadDir(w.abandonedDir(r)) // there may be none
+	for _, e := range entries {
+		ids = append(ids, e.Name())
+	}
+	return ids
+}

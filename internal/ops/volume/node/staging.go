@@ -1,0 +1,167 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// Each file in stagedDir lists the directories of a staged copy. The backup holds the lock beside that
+// file while they exist, so whoever gets the lock and finds the file must remove them.
+const (
+	stagedDir     = "volume-staged"
+	stagedRecords = stagedDir + "/*.json"
+	// reservedSpace is the number of bytes that a staged copy leaves free for the services.
+	reservedSpace = 256 << 20
+)
+
+// errCannotStage means that the tasks must stay paused during the upload.
+var errCannotStage = errors.New("no local copy is possible")
+
+// createStagingDirs returns an empty directory for each root, and a function that removes them, also with an error.
+func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []string, remove func() error, err error) {
+	id := digest(fmt.Sprint(b.Mounts))
+	b.stagedRecord = stagedDir + "/" + id + ".json"
+	remove = func() error { return nil }
+	if err := b.hold(ctx, lockOf(b.stagedRecord), durable.LockFile); err != nil {
+		return nil, remove, err
+	}
+	remove = func() error { return b.removeStaged(b.stagedRecord) }
+	if dirs, err = b.chooseStagingDirs(ctx, roots, id); err != nil {
+		return nil, remove, err
+	}
+	if err := cmp.Or(remove(), durable.WriteJSON(statePath(b.Host, b.stagedRecord), dirs)); err != nil {
+		return nil, remove, err
+	}
+	for _, dir := range dirs {
+		if err := os.Mkdir(dir, 0o700); err != nil {
+			return nil, remove, fmt.Errorf("%w: %v", errCannotStage, err)
+		}
+	}
+	return dirs, remove, nil
+}
+
+// chooseStagingDirs returns a directory for each root. It is on the same file system, so that the copy
+// is encrypted if the data is and can use reflinks, and it is out of the reach of the services.
+func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id string) (dirs []string, err error) {
+	containers, err := b.Engine.Containers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	isExposed := func(dir string) bool {
+		return slices.ContainsFunc(roots, func(root source) bool { return volumes.IsWithin(dir, root.path) }) ||
+			slices.ContainsFunc(containers, func(c engine.Container) bool {
+				return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
+					path, err := resolve(m.Path)
+					return err == nil && volumes.IsWithin(dir, path) && !workload.IsSystemPath(m.Path)
+				})
+			})
+	}
+	for n, root := range roots {
+		places := []string{root.volumeDir, statePath(b.Host, stagedDir), topOf(root.path)}
+		i := slices.IndexFunc(places, func(dir string) bool { return device(dir) == device(root.path) && !isExposed(dir) })
+		if i < 0 {
+			return nil, fmt.Errorf("%w: the file system of %s has no directory that the containers cannot reach", errCannotStage, root.Data)
+		}
+		place, err := resolve(places[i])
+		if err != nil {
+			return nil, err
+		}
+		dirs = append(dirs, filepath.Join(place, fmt.Sprintf(".swarmdr-staged-%s-%d", id, n)))
+	}
+	return dirs, nil
+}
+
+// awaitSpace waits for the local copies of other backups to be uploaded, if this one does not fit beside them.
+func (b *backup) awaitSpace(ctx context.Context, all []*localCopy) error {
+	const interval = 200 * time.Millisecond
+	hasWaited := false
+	return await.Until(ctx, interval, func() (bool, error) {
+		_ = b.removeAbandoned() // they count as others if this fails
+		hasOthers := slices.ContainsFunc(b.stateFiles(stagedRecords), func(record string) bool { return record != b.stagedRecord })
+		err := checkStagingSpace(all)
+		if !errors.Is(err, errCannotStage) || !hasOthers || b.Turn == "" {
+			return true, err
+		}
+		if !hasWaited {
+			b.step("waiting for the disk space of another local copy")
+		}
+		hasWaited = true
+		return false, nil
+	})
+}
+
+// checkStagingSpace runs again during the pause. A node has one pause at a time, so no other copy grows meanwhile.
+func checkStagingSpace(all []*localCopy) error {
+	needed := map[uint64]int64{}
+	for _, l := range all {
+		if !l.hasReflinks {
+			needed[device(l.dir)] += l.bytes
+		}
+		free, err := durable.Free(l.dir)
+		if need := needed[device(l.dir)] + reservedSpace; err == nil && int64(free) < need {
+			err = fmt.Errorf("%w: it needs %s in %s, but %s are free", errCannotStage, units.Size(need), filepath.Dir(l.dir), units.Size(int64(free)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func hasReflinks(dir string) bool {
+	from, fromErr := durable.Scratch(dir)
+	to, toErr := durable.Scratch(dir)
+	defer from.Close()
+	defer to.Close()
+	return fromErr == nil && toErr == nil && unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil
+}
+
+func lockOf(record string) string { return strings.TrimSuffix(record, ".json") + ".lock" }
+
+// removeStaged needs the lock of the record.
+func (n Node) removeStaged(record string) error {
+	dirs, err := durable.ReadJSON[[]string](statePath(n.Host, record), "staged copies")
+	if dirs == nil || err != nil {
+		return err
+	}
+	for _, dir := range *dirs {
+		if err := durable.Remove(dir); err != nil {
+			return fmt.Errorf("remove the staged copy: %w", err)
+		}
+	}
+	return durable.RemoveFile(statePath(n.Host, record))
+}
+
+// eachAbandoned calls work for the record of each staged copy whose backup was killed.
+func (n Node) eachAbandoned(work func(record string) error) (failed error) {
+	for _, record := range n.stateFiles(stagedRecords) {
+		if lock, err := tryLock(statePath(n.Host, lockOf(record)), durable.LockFile); err == nil {
+			failed = errors.Join(failed, work(record), lock.Close())
+		}
+	}
+	return failed
+}
+
+func (n Node) removeAbandoned() error { return n.eachAbandoned(n.removeStaged) }
+
+// HasAbandonedCopy reports whether a killed backup has left files that the operation Clean removes.
+func (n Node) HasAbandonedCopy() (found bool) {
+	_ = n.eachAbandoned(func(string) error { found = true; return nil })
+	return found
+}
