@@ -72,6 +72,7 @@ for what in "$@"; do
 		need dbus-daemon dbus
 		need age age
 		need restic restic
+		need jq jq
 		need strace strace
 		need zstd zstd
 		need promtool prometheus

@@ -43,9 +43,10 @@ own data with restic, into its own repository in each store, and checks that
 repository. The other nodes need a running agent. Afterwards, the retention policy
 removes old backups.
 
-The files decide the method. A database is copied during a pause of at most 5 s, and
-other files while the service runs. A PostgreSQL, MySQL or MariaDB server that is too
-large for that is dumped. For any other, the backup fails. These labels override that:
+The files are uploaded live, and the service is paused only to copy what has changed
+meanwhile: for at most 5 s if it has a database, and otherwise for 1 s under the policy
+for all data. PostgreSQL, MySQL and MariaDB have another method if that does not fit.
+For any other database, the backup fails. These labels override that:
 
   swarmdr.backup               true or false
   swarmdr.backup.mounts        the mounts to back up, separated by commas (default: all)
@@ -55,7 +56,7 @@ large for that is dumped. For any other, the backup fails. These labels override
   swarmdr.backup.restore       a command there that reads the dump
   swarmdr.backup.dump.mounts   the mounts that the dump replaces; the others are copied
   swarmdr.backup.dump.timeout  how long the dump may take (default: 4h)
-  swarmdr.backup.pause         true or a limit, to pause for all files; false never pauses
+  swarmdr.backup.pause         true or a limit, to require one instant; false never pauses
   swarmdr.backup.compare       false for data that normally varies, such as a queue
 
 If the data has shrunk to less than half, or is on another volume, node or file

@@ -61,3 +61,32 @@ func TestRestoreVolumeByHand(t *testing.T) {
 		}
 	}
 }
+
+// TestRestoreInstantByHand has a live copy with an outdated file and a deleted one.
+func TestRestoreInstantByHand(t *testing.T) {
+	program, err := restic.Find(t.Context(), "")
+	if err != nil {
+		tier.Missing(t, "apt-get install restic")
+	}
+	tier.NeedCommands(t, "jq")
+	m, volume, staged := newManager(t, t.TempDir()), t.TempDir(), t.TempDir()
+	r := restic.Repository{Program: program, Backend: restic.Backend{URL: m.dir}, Path: RepositoryPath("c", "w1", password), Password: password}
+	require.NoError(t, r.Init(t.Context()))
+	for _, name := range []string{"caf\xe9 \n", "changed", "gone/file"} {
+		require.WriteFile(t, filepath.Join(volume, name), "live ")
+	}
+	require.WriteFile(t, filepath.Join(staged, "data/changed"), "paused")
+	require.WriteFile(t, filepath.Join(staged, "kept"), volume+"\x00"+volume+"/caf\xe9 \n\x00")
+	live, err := r.Backup(t.Context(), restic.Files{Paths: []string{volume}}, "test")
+	require.NoError(t, err)
+	later, err := r.Backup(t.Context(), restic.Files{Paths: []string{staged}}, "test")
+	require.NoError(t, err)
+	part := Part{Data: pg, Snapshot: live.ID, Path: volume, Later: later.ID, Paused: staged + "/data", Kept: staged + "/kept"}
+	b := m.backup(day, workload.Pause, Contents{Parts: []Part{part}})
+	require.NoError(t, Put(t.Context(), file.New(m.dir), b, m.signer))
+	dir, out, err := m.byHand(b, m.verifier)
+	got, catErr := exec.Command("sh", "-c", `cat "$0"/*`, filepath.Join(dir, "files", volume)).CombinedOutput()
+	if err != nil || catErr != nil || string(got) != "live paused" {
+		t.Errorf("the files have %q: %v\n%s", got, err, out)
+	}
+}

@@ -198,7 +198,9 @@ func (l *localCopy) writeKept() error {
 	}
 	var list bytes.Buffer
 	for _, path := range slices.Sorted(maps.Keys(l.now.entries)) {
-		if _, isCopied := slices.BinarySearch(l.paths, path); !isCopied || l.now.entries[path].isDir() {
+		_, isCopied := slices.BinarySearch(l.paths, path)
+		staysDir := l.now.entries[path].isDir() && l.before.entries[path].isDir()
+		if !isCopied || staysDir {
 			list.WriteString(path + "\x00")
 		}
 	}
