@@ -17,10 +17,7 @@ func OnlineMethod(name string) (o Online, exists bool) {
 			volumes.Commands{Dump: postgresLogin + postgresDump, Restore: postgresLogin + postgresRestore},
 			"The dump has all roles and databases, but not your changes to postgresql.conf and pg_hba.conf in the data directory.",
 		},
-		MySQL: {
-			volumes.Commands{Dump: mysqlLogin + mysqlDump, Restore: mysqlLogin + mysqlRestore},
-			"The dump has all users and databases, but only InnoDB tables are dumped at the same instant.",
-		},
+		MySQL: mysqlOnline,
 	}[name]
 	return o, exists
 }
@@ -54,23 +51,4 @@ export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 LC_ALL=C sed -e '/^\\connect /,$b' -e '/^DROP ROLE /d' \
 	-e 's/^CREATE ROLE .*;$/DO $swarmdr$BEGIN & EXCEPTION WHEN duplicate_object THEN END$swarmdr$;/' |
 	psql --no-password --no-psqlrc --quiet --set ON_ERROR_STOP=1 --dbname postgres >/dev/null`
-)
-
-const (
-	// MariaDB's images have only the new names of its programs since version 11.
-	mysqlLogin = shellFunctions + `MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD)
-export MYSQL_PWD
-program() { command -v "$1" || echo "$2"; }
-`
-	mysqlDump = `exec "$(program mariadb-dump mysqldump)" --user=root --all-databases --single-transaction --routines --events \
-	--hex-blob --flush-privileges --max-allowed-packet=1G`
-	// MariaDB's image has given its health check a new password, which the dump replaces.
-	mysqlRestore = `await "$(program mariadb-admin mysqladmin)" --host=127.0.0.1 --user=root ping
-check=$(sed -n 's/^password=//p' /var/lib/mysql/.my-healthcheck.cnf 2>/dev/null | sed "s/[\\\\']/&&/g")
-{
-	cat
-	[ -z "$check" ] || for host in 127.0.0.1 ::1 localhost; do
-		printf "CREATE USER IF NOT EXISTS healthcheck@'%s'; SET PASSWORD FOR healthcheck@'%s' = PASSWORD('%s');\n" $host $host "$check"
-	done
-} | "$(program mariadb mysql)" --user=root --max-allowed-packet=1G`
 )
