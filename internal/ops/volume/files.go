@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -120,14 +119,16 @@ func otherNodes(all []*volumes.Backup, b *volumes.Backup) []string {
 
 // add lists the entries below some paths of a snapshot under the path shown. If kept is not nil, it has those to list.
 func (f *Files) add(ctx context.Context, id string, stored []string, shown string, kept map[string]bool) error {
-	return f.repository.List(ctx, id, stored, func(e restic.Entry) {
+	entries, err := f.repository.ListExactly(ctx, id, stored)
+	for _, e := range entries {
 		top, found := find(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) })
 		if found && e.Path == path.Clean(e.Path) && (kept == nil || kept[e.Path]) {
 			file := File{e, id, e.Path}
 			file.Path = path.Join("/", shown, e.Path[len(top):])
 			f.Entries = append(f.Entries, file)
 		}
-	})
+	}
+	return err
 }
 
 // addPart adds the later entries first, because the first entry with a path counts.
@@ -141,9 +142,6 @@ func (f *Files) addPart(ctx context.Context, p volumes.Part) error {
 	kept, err := p.ReadKept(ctx, f.repository)
 	if err != nil {
 		return err
-	}
-	for _, name := range slices.Collect(maps.Keys(kept)) {
-		kept[restic.Printed(name)] = true
 	}
 	return f.add(ctx, p.Snapshot, p.Paths(), shown, kept)
 }

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -203,6 +204,31 @@ func (r *Repository) List(ctx context.Context, id string, paths []string, each f
 			each(e)
 		}
 	}}})
+}
+
+// ListExactly returns what List reports, with the real bytes of the paths that are not UTF-8. Only restic's plain
+// output has those, and only its JSON shows where a path with a newline ends.
+func (r *Repository) ListExactly(ctx context.Context, id string, paths []string) (all []Entry, err error) {
+	err = r.List(ctx, id, paths, func(e Entry) { all = append(all, e) })
+	if err != nil || !slices.ContainsFunc(all, func(e Entry) bool { return strings.ContainsRune(e.Path, utf8.RuneError) }) {
+		return all, err
+	}
+	var plain bytes.Buffer
+	if err := r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--quiet", "--recursive", "--", id}, paths...), out: &plain}); err != nil {
+		return nil, err
+	}
+	for i, e := range all {
+		var path string
+		for range strings.Count(e.Path, "\n") + 1 {
+			line, _ := plain.ReadString('\n') // an early end fails the comparison
+			path += line
+		}
+		if Printed(path) != e.Path+"\n" {
+			return nil, errors.New("list the names that are not UTF-8: restic's two listings differ")
+		}
+		all[i].Path = strings.TrimSuffix(path, "\n")
+	}
+	return all, nil
 }
 
 // Probe checks that restic can read and decrypt the repository.
