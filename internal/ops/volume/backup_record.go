@@ -96,6 +96,9 @@ func (t *transfer) isConsistentIn(location node.Location) bool {
 
 // noteLive records what was copied of a part while it could be written to.
 func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsistent bool) {
+	if p.Changed > 0 || p.Shared { // no pause reaches the writers on other nodes
+		b.Instant = false
+	}
 	if p.Changed > 0 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
 			p.Data, words.Count(p.Changed, "file or directory", "files or directories")))
