@@ -41,11 +41,13 @@ func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []
 	if err := b.hold(ctx, lockOf(b.stagedRecord), durable.LockFile); err != nil {
 		return nil, remove, err
 	}
-	remove = func() error { return b.removeStaged(b.stagedRecord) }
+	// Another backup of these mounts may wait for the lock in its turn, so a second pause must not be awaited with it.
+	lock := b.locks[len(b.locks)-1]
+	remove = func() error { return errors.Join(b.removeStaged(b.stagedRecord), lock.Close()) }
 	if dirs, err = b.chooseStagingDirs(ctx, roots, id); err != nil {
 		return nil, remove, err
 	}
-	if err := cmp.Or(remove(), durable.WriteJSON(statePath(b.Host, b.stagedRecord), dirs)); err != nil {
+	if err := cmp.Or(b.removeStaged(b.stagedRecord), durable.WriteJSON(statePath(b.Host, b.stagedRecord), dirs)); err != nil {
 		return nil, remove, err
 	}
 	for _, dir := range dirs {
