@@ -213,7 +213,12 @@ func (e *ReleaseError) Unwrap() error { return ErrServicesDown }
 // The label goes last, so that an interrupted release is still shown, and so that the spec of
 // `docker service rollback` never has the constraint. The third update takes the label out of it.
 func unhold(ctx context.Context, d ServiceEditor, id string) error {
-	if err := d.EditService(ctx, id, func(s *workload.Service) { s.Unpin(); s.Isolated = false }); err != nil {
+	restoreSpec := func(s *workload.Service) {
+		s.Unpin()
+		s.Isolated = false
+		s.Unchecked = false
+	}
+	if err := d.EditService(ctx, id, restoreSpec); err != nil {
 		return err
 	}
 	if err := d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }); err != nil {

@@ -109,7 +109,30 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	if err := setIsolated(raw.Spec, task, labels, s.Isolated); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.IsolatedLabel, err)
 	}
+	if err := setUnchecked(task, labels, s.Unchecked); err != nil {
+		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.UncheckedLabel, err)
+	}
 	return json.Marshal(raw.Spec)
+}
+
+// setUnchecked moves the health check of a spec into a label, or back. It also disables the health check of the image.
+func setUnchecked(task map[string]any, labels map[string]string, unchecked bool) error {
+	container, isContainer := task["ContainerSpec"].(map[string]any)
+	switch text := labels[workload.UncheckedLabel]; {
+	case !isContainer, unchecked == (text != ""):
+	case unchecked:
+		value, _ := json.Marshal(container["Healthcheck"]) // it came from JSON
+		labels[workload.UncheckedLabel] = string(value)
+		container["Healthcheck"] = map[string]any{"Test": []string{"NONE"}}
+	default:
+		var kept json.RawMessage
+		if err := json.Unmarshal([]byte(text), &kept); err != nil {
+			return err
+		}
+		container["Healthcheck"] = kept
+		delete(labels, workload.UncheckedLabel)
+	}
+	return nil
 }
 
 // setIsolated moves the networks and the published ports of a spec into a label, or back.

@@ -107,6 +107,7 @@ func workloadService(s swarm.Service) workload.Service {
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
 	}
 	w.Restarts, w.Isolated = task.ForceUpdate, s.Spec.Labels[workload.IsolatedLabel] != ""
+	w.Unchecked = s.Spec.Labels[workload.UncheckedLabel] != ""
 	w.Exposed = len(task.Networks)+len(s.Endpoint.VirtualIPs)+len(cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports) > 0
 	if old := s.PreviousSpec; old != nil && old.TaskTemplate.Placement != nil {
 		w.NoteEndedHold(workload.Service{Labels: old.Labels, Constraints: old.TaskTemplate.Placement.Constraints})

@@ -18,6 +18,8 @@ const (
 	HeldLabel = "swarmdr.held"
 	// IsolatedLabel keeps the networks and the ports of a service for which Service.Isolated is set.
 	IsolatedLabel = "swarmdr.isolated"
+	// UncheckedLabel keeps the health check of a service for which Service.Unchecked is set.
+	UncheckedLabel = "swarmdr.unchecked"
 	// DataLabelPrefix begins the Hold.NodeLabel of each held service.
 	DataLabelPrefix = "swarmdr.data."
 	// DataLabelValue is the value of a Hold.NodeLabel.

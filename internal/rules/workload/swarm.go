@@ -92,6 +92,8 @@ type Service struct {
 	Created           time.Time
 	Restarts          uint64
 	Exposed, Isolated bool
+	// Unchecked means that its health check is disabled, and is kept in UncheckedLabel. Only the Docker API supplies it.
+	Unchecked bool
 	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
 	// Docker API supplies it.
 	EndedHold *Hold

@@ -1,0 +1,29 @@
+package engine_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+func TestHealthCheckReturnsAsItWas(t *testing.T) {
+	edit := func(spec string, change func(*workload.Service)) string {
+		d, updates := serveService(t, spec)
+		require.NoError(t, d.EditService(t.Context(), "db", change))
+		_, edited, _ := strings.Cut(updates()[0], " ")
+		return edited
+	}
+	keep := func(*workload.Service) {}
+	for _, check := range []string{`null`, `{"Interval":9007199254740993,"Newer":true,"Test":["CMD","check"]}`} {
+		original := edit(`{"TaskTemplate":{"ContainerSpec":{"Healthcheck":`+check+`}}}`, keep)
+		unchecked := edit(edit(original, func(s *workload.Service) { s.Unchecked = true }), keep)
+		if !strings.Contains(unchecked, `"Healthcheck":{"Test":["NONE"]}`) {
+			t.Errorf("the health check is not disabled: %s", unchecked)
+		}
+		if got := edit(unchecked, func(s *workload.Service) { s.Unchecked = false }); got != original {
+			t.Errorf("got %s, want %s", got, original)
+		}
+	}
+}
