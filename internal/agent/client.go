@@ -54,6 +54,11 @@ func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) 
 	return r
 }
 
+// KnownDrills returns what this host's agent knows of the drills on all managers, or nil.
+func KnownDrills(ctx context.Context, cfg config.Config) *health.Drill {
+	return recentReport(ctx, cfg.Agent.Socket, ReportTimeout).Drill
+}
+
 func requestReport(ctx context.Context, path string) (health.Report, error) {
 	socket := rpc.OpenSocket(path)
 	defer socket.Close()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
@@ -174,6 +175,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	r, failed := drill.FromStore(c.Context(), h, drill.Request{
 		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at.PointInTime}, Keys: o.kit(s),
 		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Volumes: o.volumes, Scratch: o.scratch, Services: services, Progress: s.Progress(),
+		Earlier: agent.KnownDrills(c.Context(), h.Config),
 	})
 	if r == nil {
 		return failed

@@ -6,6 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -96,8 +99,12 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 			return err
 		}
 		data := dataPlan{forecasts: t.Forecasts(), at: how.DataPoint(&p.Evidence)}
-		if data.atRisk, err = t.AtRisk(ctx, p); err != nil {
+		verdicts, err := t.Verdicts(ctx, p)
+		if err != nil {
 			return err
+		}
+		if h := t.Host(); len(verdicts) > 0 {
+			data.atRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
 		}
 		if o.json() {
 			return terminal.WriteJSON(s.Out, struct {

@@ -75,6 +75,9 @@ func mergeServices(all, more []ServiceDrill) []ServiceDrill {
 		if s.PassedAt.After(all[i].PassedAt) {
 			all[i].PassedAt = s.PassedAt
 		}
+		if s.DumpLoadedAt.After(all[i].DumpLoadedAt) {
+			all[i].DumpLoadedAt = s.DumpLoadedAt
+		}
 	}
 	return all
 }

@@ -69,6 +69,11 @@ func (r *Report) Problems() []quorum.Finding {
 		for _, f := range quorum.FindData(r.Data.requested(r.Schedules, true)) {
 			add(f.Status, f.Code, f.Subject, "%s", f.Text)
 		}
+		for _, v := range r.Data.Protection {
+			if r.Drill.of(v.Service).leavesUntested(v) {
+				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, volumes.UntestedDump, v.DumpRemedy)
+			}
+		}
 	}
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
@@ -112,12 +117,10 @@ func (r *Report) Protection() []Protection {
 	if r.Data == nil {
 		return nil
 	}
-	all, drills := slices.Clone(r.Data.Protection), r.ServiceDrills()
+	all := slices.Clone(r.Data.Protection)
 	for i, v := range all {
 		all[i].Add(r.Data.recencyNeed(v, r.Schedules))
-		if slices.ContainsFunc(drills, func(s ServiceDrill) bool { return s.Service == v.Service && s.Result == Failed }) {
-			all[i].Add(volumes.Need{State: Unprotected, Reason: "it has failed its last drill"})
-		}
+		all[i].Add(r.Drill.of(v.Service).needs(v)...)
 		if all[i].State != Excluded {
 			all[i].Add(r.snapshotNeed(v.Created))
 		}

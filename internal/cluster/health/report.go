@@ -309,6 +309,8 @@ type ServiceDrill struct {
 	At      time.Time `json:"at"`
 	// PassedAt is zero if it has never passed.
 	PassedAt time.Time `json:"passed_at,omitzero"`
+	// DumpLoadedAt is when it has last passed on a built-in dump.
+	DumpLoadedAt time.Time `json:"dump_loaded_at,omitzero"`
 }
 
 // DrillPhase is a part of a rehearsed recovery.

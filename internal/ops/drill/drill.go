@@ -113,7 +113,7 @@ func (d *driller) run(ctx context.Context) error {
 	}
 	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() error {
 		verified, err := d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.services)
-		d.report.Volumes, d.report.AtRisk = verified.Backups, verified.AtRisk
+		d.report.Volumes, d.report.verdicts = verified.Backups, verified.Verdicts
 		return err
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
@@ -37,6 +38,8 @@ type Request struct {
 	Scratch string
 	// Services, if set, also starts services on their restored data.
 	Services *ServiceOptions
+	// Earlier is what the local agent knows of the drills on all managers. It may be nil.
+	Earlier *health.Drill
 	// See Options for the rest.
 	Dockerd  string
 	Wait     time.Duration
@@ -92,7 +95,7 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	if r.OK {
 		r.noteInputs(local, h.Kit(), source)
 	}
-	r.carryForward(local, h)
+	r.carryForward(local, h, req.Earlier)
 	if h != nil && h.Kit() != nil && ctx.Err() == nil {
 		publish(ctx, h, *r)
 	}

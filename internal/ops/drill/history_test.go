@@ -24,7 +24,7 @@ func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
 		{[]ServiceResult{{Service: "db", Result: health.Passed}}, health.Passed, "5s"},
 	} {
 		r := &Report{Format: FormatVersion, Begun: begin, Ended: begin.Add(time.Duration(i) * time.Second), Phases: []Phase{}, OK: true, Started: step.started}
-		r.carryForward(local, nil)
+		r.carryForward(local, nil, nil)
 		require.NoError(t, SaveLast(local.Config.StateDir, r, ""))
 		last, err := Last(local.Config.StateDir)
 		require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // LastPath returns the file with the last report in a state directory. Its
@@ -118,25 +119,41 @@ func forHealth(r *Report) *health.Drill {
 	return d
 }
 
-// carryForward sets History, so that a drill of other services, or of none, does not erase a result. h may be nil.
-func (r *Report) carryForward(local, h *host.Host) {
+// carryForward sets History, so that a drill of other services, or of none, does not erase a result. It then sets
+// AtRisk. The arguments are those of Known.
+func (r *Report) carryForward(local, h *host.Host, agent *health.Drill) {
 	own := &health.Drill{}
 	for _, s := range r.Started {
 		one := health.ServiceDrill{Service: s.Service, Result: s.Result, At: r.Ended}
 		if s.Result == health.Passed {
 			one.PassedAt = r.Ended
 		}
+		if s.Result == health.Passed && s.BuiltInDump {
+			one.DumpLoadedAt = r.Ended
+		}
 		if s.Result != health.NotTested || s.Reason == optedOut { // only the operator can withdraw a failure
 			own.Services = append(own.Services, one)
 		}
 	}
-	all := []*health.Drill{own}
-	if last, _ := ReadLast(local.Config.StateDir); last != nil && (last.Snapshot == "" || r.Snapshot == "" || last.Snapshot.Cluster() == r.Snapshot.Cluster()) {
+	all := health.LastDrill(own, Known(local, h, r.Snapshot.Cluster(), agent))
+	r.History = all.Services
+	r.AtRisk = health.AtRisk(r.verdicts, all)
+}
+
+// Known returns what is known of the drills of a swarm, or nil: from the state directory of local, from the kit of h, and
+// from the local agent. h and agent may be nil. An empty cluster stands for any swarm.
+func Known(local, h *host.Host, cluster string, agent *health.Drill) *health.Drill {
+	isSame := func(other string) bool { return cluster == "" || other == "" || other == cluster }
+	var all []*health.Drill
+	if last, _ := ReadLast(local.Config.StateDir); last != nil && isSame(last.Snapshot.Cluster()) {
 		all = append(all, forHealth(last))
 	}
-	if h != nil && h.Kit() != nil && (r.Snapshot == "" || r.Snapshot.Cluster() == h.Kit().Cluster) {
+	if h != nil && h.Kit() != nil && isSame(h.Kit().Cluster) {
 		ledger := h.Kit().Ledger
 		all = append(all, LastStored(slices.DeleteFunc(ledger.Find(kit.Drill), func(r *kit.Record) bool { return r.Signer != ledger.Anchor })))
 	}
-	r.History = health.LastDrill(all...).Services
+	if agent != nil && isSame(snapshot.Name(agent.Snapshot).Cluster()) {
+		all = append(all, agent)
+	}
+	return health.LastDrill(all...)
 }

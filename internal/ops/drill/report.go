@@ -79,6 +79,9 @@ type Report struct {
 	AtRisk []volumes.Verdict `json:"at_risk,omitempty"`
 	// NotCovered describes what a successful drill has not tested.
 	NotCovered []string `json:"not_covered,omitempty"`
+
+	// verdicts become AtRisk once History is known.
+	verdicts []volumes.Verdict
 }
 
 // Phase is a part of a drill.

@@ -57,6 +57,8 @@ type ServiceResult struct {
 	Hostname  string    `json:"hostname,omitempty"`
 	DataAt    time.Time `json:"data_at,omitzero"`
 	DataAgeMS int64     `json:"data_age_ms,omitempty"`
+	// BuiltInDump means that the backup has a dump that swarmdr has chosen.
+	BuiltInDump bool `json:"built_in_dump,omitempty"`
 	// MS is the time from the beginning of the restore to the result. The services share that time.
 	MS int64 `json:"ms"`
 	// Checked means that it has a check command.
@@ -120,7 +122,7 @@ func (d *driller) tryServices(ctx context.Context) (err error) {
 	if err := r.open(ctx); err != nil {
 		return err
 	}
-	d.report.AtRisk = r.trial.AtRisk()
+	d.report.verdicts = r.trial.Verdicts()
 	for _, s := range subjects {
 		r.admit(ctx, s)
 	}
@@ -302,6 +304,7 @@ func (r *rehearsal) conclude(subjects []*subject) error {
 		}
 		if b := s.Backup; b != nil && s.id != "" {
 			s.result.Backup, s.result.Hostname, s.result.DataAt, s.result.Cautions = b.Name(), b.Hostname, b.Started, s.Cautions
+			s.result.BuiltInDump = b.HasBuiltInDump()
 			s.result.DataAgeMS = r.report.Begun.Sub(b.Started).Milliseconds()
 		}
 		for _, other := range subjects {

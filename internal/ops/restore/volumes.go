@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -34,7 +35,10 @@ func (t *Target) newData(o Options) *volume.Recovery {
 // Forecasts returns what the result of Plan does with the backups of volumes.
 func (t *Target) Forecasts() []volume.Forecast { return t.forecasts }
 
-// AtRisk returns the services that the result of Plan needs backups for, but that those do not protect.
-func (t *Target) AtRisk(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
-	return t.data.AtRisk(ctx, p)
+// Verdicts returns what the backups show for the services that the result of Plan needs backups for.
+func (t *Target) Verdicts(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+	return t.data.Verdicts(ctx, p)
 }
+
+// Host returns the host that Open was called with.
+func (t *Target) Host() *host.Host { return t.host }

@@ -9,9 +9,9 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// AtRisk returns the verdicts of the services that the plan from the last call of Choose needs backups for, but that
-// are neither protected nor excluded. Unless all hosts are lost, those are the services that lack data.
-func (r *Recovery) AtRisk(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+// Verdicts returns what the backups show for the services that the plan from the last call of Choose needs backups for.
+// Unless all hosts are lost, those are the services that lack data. It lacks what depends on the drills.
+func (r *Recovery) Verdicts(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
 	if r.index == nil || p.Services == nil || p.Services.Model == nil {
 		return nil, nil
 	}
@@ -23,5 +23,5 @@ func (r *Recovery) AtRisk(ctx context.Context, p *recovery.Plan) ([]volumes.Verd
 		lacksData := func(g workload.Guard) bool { return g.Service == v.Service && len(g.Missing) > 0 }
 		return p.Evidence.Snapshot == nil && !slices.ContainsFunc(p.Services.Guards, lacksData)
 	}
-	return slices.DeleteFunc(atRisk(volumes.NewInventory(p.Services.Model, newest), r.index), keepsItsData), nil
+	return slices.DeleteFunc(volumes.NewInventory(p.Services.Model, newest).Judge(evidenceOf(r.index)), keepsItsData), nil
 }

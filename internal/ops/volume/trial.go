@@ -47,8 +47,8 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 	return t, s.refresh(ctx)
 }
 
-// AtRisk returns the verdicts of the services that are neither protected nor excluded.
-func (t *Trial) AtRisk() []volumes.Verdict { return atRisk(t.recorded, t.index) }
+// Verdicts returns what the backups show for each service. It lacks what depends on the drills.
+func (t *Trial) Verdicts() []volumes.Verdict { return t.recorded.Judge(evidenceOf(t.index)) }
 
 // Sample is what a trial has for a service. It covers one node of a service that has data on several.
 type Sample struct {

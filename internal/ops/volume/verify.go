@@ -47,8 +47,8 @@ type Verified struct {
 // Verification is the result of Verify.
 type Verification struct {
 	Backups []Verified
-	// AtRisk has the verdicts of the services that are neither protected nor excluded.
-	AtRisk []volumes.Verdict
+	// Verdicts has what the backups show for each service. It lacks what depends on the drills.
+	Verdicts []volumes.Verdict
 }
 
 // VerifyOptions define a run of Verify.
@@ -72,7 +72,7 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 	if err != nil {
 		return result, err
 	}
-	result.AtRisk = atRisk(inventory, index)
+	result.Verdicts = inventory.Judge(evidenceOf(index))
 	try := func(v Verified, b *volumes.Backup, err error) {
 		begin := time.Now()
 		if err == nil {
@@ -118,10 +118,6 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 // evidenceOf is for a swarm that was read from a log, so that no node can be asked.
 func evidenceOf(index *volumes.Index) volumes.Evidence {
 	return volumes.Evidence{StoreFailed: len(index.Warnings) > 0}
-}
-
-func atRisk(inventory *volumes.Inventory, index *volumes.Index) []volumes.Verdict {
-	return slices.DeleteFunc(inventory.Judge(evidenceOf(index)), func(v volumes.Verdict) bool { return !v.IsAtRisk() })
 }
 
 // errorOfNeed returns an error if backups of the data are requested, but a drill has none that it could test.

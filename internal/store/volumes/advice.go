@@ -102,6 +102,15 @@ func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
 	return fmt.Sprintf("If its files must match each other, allow a longer pause with %s, and then run `swarmdr volume backup %s`", longer, s.Name)
 }
 
+// dumpRemedy is for a built-in dump that no drill has loaded. It has no final period.
+func (x *Inventory) dumpRemedy(s *Service) string {
+	drill := fmt.Sprintf("Run `swarmdr drill --service %s --kit FILE`", s.Name)
+	if s.Policy == nil || !s.Policy.Automatic { // its settings have changed since
+		return drill
+	}
+	return fmt.Sprintf("%s. To copy its files instead, allow a longer pause with %s, and then run `swarmdr volume backup %s`", drill, x.LongerPause(s), s.Name)
+}
+
 // lostPolicyRemedy states again what a removed policy had for a service. A record does not reveal its commands.
 func (x *Inventory) lostPolicyRemedy(s *Service) string {
 	var commands, args []string

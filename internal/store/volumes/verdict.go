@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,8 +30,13 @@ type Verdict struct {
 	InUseAt time.Time `json:"in_use_at,omitzero"`
 	// Created is when the service was created.
 	Created time.Time `json:"created,omitzero"`
-	Needs   []Need    `json:"-"`
+	// DumpRemedy is set if its data is in a dump that swarmdr has chosen. It has the ways out of UntestedDump.
+	DumpRemedy string `json:"dump_remedy,omitempty"`
+	Needs      []Need `json:"-"`
 }
+
+// UntestedDump is the reason of a verdict with a DumpRemedy, until a drill has loaded such a dump.
+const UntestedDump = "its backup is a built-in dump, and no drill is known to have loaded one"
 
 // Need is one thing that the recovery of a service needs, with the evidence that it would be there.
 type Need struct {
@@ -46,6 +52,8 @@ type Need struct {
 	Due bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
+	// dumpRemedy is for Verdict.DumpRemedy.
+	dumpRemedy string
 }
 
 // Problem is a finding about one service. The text ends with the remedy.
@@ -79,7 +87,7 @@ type NodeReport struct {
 
 // Judge returns a verdict for each service, ordered by name, and then for the included data. It is the only place
 // that calls something protected, and does so only if each need has a good backup or an exclusion. The caller adds the
-// needs that it alone can know: a snapshot of the swarm, and a backup that is recent enough.
+// needs that it alone can know: a snapshot of the swarm, a backup that is recent enough, and the drills.
 func (x *Inventory) Judge(e Evidence) (all []Verdict) {
 	images := x.imageNeeds(e)
 	for _, s := range x.Model.Services() {
@@ -122,6 +130,7 @@ func (v *Verdict) Add(needs ...Need) {
 			v.At = earliest(v.At, c.At, c.SharedAt)
 			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
 		}
+		v.DumpRemedy = cmp.Or(v.DumpRemedy, n.dumpRemedy)
 		v.Needs = append(slices.Clip(v.Needs), n)
 	}
 }

@@ -77,6 +77,9 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text}}
 	}
 	n := Need{State: Protected, Usable: true}
+	if b.HasBuiltInDump() {
+		n.dumpRemedy = x.dumpRemedy(s)
+	}
 	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
 		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s. %s", s.Name, b.NotInstant, x.instantRemedy(s, b))
 		n.Finding = Problem{Code: quorum.CodeLiveDatabase, Text: text, IsAdvice: true}
@@ -190,3 +193,6 @@ func ListData(data []workload.Data) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// HasBuiltInDump reports whether swarmdr has chosen a logical dump by itself.
+func (b *Backup) HasBuiltInDump() bool { return b.Online != "" && b.Dump != "" }

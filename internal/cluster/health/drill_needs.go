@@ -1,0 +1,43 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// AtRisk returns the verdicts that are neither protected nor excluded, given the drills. drill may be nil.
+func AtRisk(all []Protection, drill *Drill) (atRisk []Protection) {
+	for _, v := range all {
+		v.Add(drill.of(v.Service).needs(v)...)
+		if v.IsAtRisk() {
+			atRisk = append(atRisk, v)
+		}
+	}
+	return atRisk
+}
+
+// of returns the zero value for a service that no drill has started. d may be nil.
+func (d *Drill) of(service string) ServiceDrill {
+	if d != nil {
+		if i := slices.IndexFunc(d.Services, func(s ServiceDrill) bool { return s.Service == service }); i >= 0 {
+			return d.Services[i]
+		}
+	}
+	return ServiceDrill{}
+}
+
+// needs returns what the drills of a service add to its verdict.
+func (s ServiceDrill) needs(v Protection) (all []volumes.Need) {
+	if s.Result == Failed {
+		all = append(all, volumes.Need{State: Unprotected, Reason: "it has failed its last drill"})
+	}
+	if s.leavesUntested(v) {
+		all = append(all, volumes.Need{State: NotKnown, Reason: volumes.UntestedDump})
+	}
+	return all
+}
+
+func (s ServiceDrill) leavesUntested(v Protection) bool {
+	return v.DumpRemedy != "" && s.DumpLoadedAt.IsZero()
+}
