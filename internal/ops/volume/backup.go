@@ -132,6 +132,9 @@ func (r *backupRun) runOnNodes(ctx context.Context, jobs []*job) []error {
 		}
 	}
 	_ = g.Wait() // each job has its own error
+	for _, j := range jobs {
+		j.explainRefusedDump()
+	}
 	return damage
 }
 

@@ -16,7 +16,7 @@ import (
 // The swarm keeps a failure in an object of its raft log, so the notes are limited.
 const (
 	maxNotes     = 200
-	maxNoteBytes = 600
+	maxNoteBytes = 1200
 )
 
 // noteRun records in the swarm what no record shows, for the findings of all managers.
@@ -27,7 +27,8 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	failures := map[string]workload.Failure{}
 	for _, j := range jobs {
 		// A backup of the other mounts must not hide a pause that has failed, or the agent would repeat that pause.
-		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong)
+		failedAfterPause := j.template.Online != "" && j.Backup == nil
+		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong) || failedAfterPause
 		if j.err != nil && (j.Backup == nil || isLasting) && j.service.Policy != nil {
 			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")
 			if j.Hostname != "" {

@@ -56,6 +56,9 @@ type Step struct {
 	names  map[workload.Data]workload.Data
 	report func(text string)
 	err    error
+	// unchecked means that the service has no health check while its dump is loaded. A built-in command waits for its
+	// server by itself, and a check may need what only the dump has.
+	unchecked bool
 	// untouched means that the step has failed before it changed the data of a running service. canceled means that
 	// the service may run on that data again.
 	untouched, canceled bool

@@ -73,6 +73,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 	}
 	if request := &step.fills[0].request; b.Dump != "" {
 		step.Isolates = (s.Exposed || s.Isolated) && (s.Policy == nil || !s.Policy.Connected)
+		step.unchecked = b.HasBuiltInDump()
 		request.Isolated = step.Isolates
 		request.Command, err = restoreCommand(s, step, request.Password)
 	}

@@ -133,7 +133,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
 	}
 	disruptive := slices.ContainsFunc(steps, func(s *Step) bool {
-		return s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID) || s.Stops || s.Isolates && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
+		return s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID) || s.Stops || s.replacesTask() && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
 	})
 	if len(r.Workers) == 0 && (disruptive || r.Token != "") {
 		var actions []string

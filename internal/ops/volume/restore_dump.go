@@ -14,25 +14,34 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// loadDumps loads the dumps of one service. An isolated task is then replaced by one with the networks and the
-// ports of the service.
+// replacesTask reports whether the task that loads the dump differs from those of the service.
+func (s *Step) replacesTask() bool { return s.Isolates || s.unchecked }
+
+// loadDumps loads the dumps of one service. An isolated or unchecked task is then replaced by one with the networks, the
+// ports and the health check of the service.
 func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
-	s, isolated := steps[0].service, steps[0].Isolates
+	s := steps[0].service
+	replacesTasks := slices.ContainsFunc(steps, (*Step).replacesTask)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		step := onNode[0]
-		if step.err = r.loadFromAnyStore(ctx, step); step.err != nil && isolated {
+		switch step.err = r.loadFromAnyStore(ctx, step); {
+		case lacksRootPassword(step.Backup, step.err):
+			step.err = fmt.Errorf("%w. Supply the one that root had at the backup with %s", errNoRootPassword, rootPasswordCommands(s.Name))
+		case step.err != nil && step.Isolates && !step.Backup.HasBuiltInDump():
 			step.err = fmt.Errorf("%w. If the restore command needs a network, set the label %s=false", step.err, workload.IsolateLabel)
 		}
-		if step.err != nil || isolated { // a half-loaded database must not serve
+		if step.err != nil || replacesTasks { // a half-loaded database must not serve
 			step.err = errors.Join(step.err, data.Forbid(context.WithoutCancel(ctx), r.editor, step.node.ID, step.label))
 		}
-		if step.err == nil && isolated { // an update may start the new task before it stops the old one
+		if step.err == nil && step.Isolates {
 			step.report("connecting the service to its networks")
+		}
+		if step.err == nil && replacesTasks { // an update may start the new task before it stops the old one
 			_, step.err = r.ask(ctx, step, step.fills[0], node.AwaitExit)
 		}
 	})
-	if isolated {
-		fail(steps, r.renewTasks(ctx, s, false))
+	if replacesTasks {
+		fail(steps, r.renewTasks(ctx, s, false, false))
 		r.awaitRenewal(ctx, s)
 	}
 	for _, step := range pending(steps) {
@@ -76,12 +85,13 @@ func (r *restorer) load(ctx context.Context, step *Step) error {
 
 // renewTasks gives a service new tasks even if its restart policy allows none, unless that would disturb other
 // replicas without need.
-func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated bool) error {
+func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated, unchecked bool) error {
 	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-		if isolated != s.Isolated || s.Replicas == 1 {
+		if isolated != s.Isolated || unchecked != s.Unchecked || s.Replicas == 1 {
 			s.Restarts++
 		}
 		s.Isolated = isolated
+		s.Unchecked = unchecked
 	})
 }
 

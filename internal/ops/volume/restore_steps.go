@@ -157,7 +157,7 @@ func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
 		}
 	}
 	if i := slices.IndexFunc(steps, (*Step).isDump); i >= 0 {
-		return r.renewTasks(ctx, steps[i].service, steps[i].Isolates)
+		return r.renewTasks(ctx, steps[i].service, steps[i].Isolates, steps[i].unchecked)
 	}
 	return nil
 }
@@ -300,6 +300,7 @@ func (r *restorer) cancel(ctx context.Context, step *Step) error {
 	err := errors.Join(r.editSharers(ctx, step, (*workload.Service).CancelRestore), r.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
 		s.CancelRestore(step.restoring)
 		s.Isolated = false
+		s.Unchecked = false
 	}))
 	if err == nil {
 		err = data.Allow(ctx, r.editor, step.home.NodeID, step.label)

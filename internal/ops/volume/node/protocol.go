@@ -165,6 +165,8 @@ type Result struct {
 	Untouched bool `json:"untouched,omitempty"`
 	// CommandOutput is the engine.ExitError.Output of a dump or a restore command. It must be neither stored nor logged.
 	CommandOutput string `json:"command_output,omitempty"`
+	// CommandCode is the exit code of that command.
+	CommandCode int `json:"command_code,omitempty"`
 
 	Failure
 }
@@ -254,8 +256,8 @@ func ParseResult(data []byte) (r Result, err error) {
 		return r, fmt.Errorf("read the result: %w", err)
 	}
 	r.CommandOutput = cmp.Or(r.CommandOutput, earlier)
-	if r.Err() != nil && r.CommandOutput != "" {
-		return r, commandError{r.Err(), engine.ExitError{Output: r.CommandOutput}}
+	if r.Err() != nil && (r.CommandOutput != "" || r.CommandCode != 0) {
+		return r, commandError{r.Err(), engine.ExitError{Code: r.CommandCode, Output: r.CommandOutput}}
 	}
 	return r, r.Err()
 }

@@ -205,8 +205,9 @@ func (w *worker) reportProgress(r *restic.Repository, what string) {
 // exec runs a command in a container, and keeps its error output apart from the error.
 func (w *worker) exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
 	err := w.Engine.Exec(ctx, id, argv, in, out)
-	if output := engine.CommandOutput(err); output != "" {
-		w.result.CommandOutput = output
+	if exit, hasExited := errors.AsType[engine.ExitError](err); hasExited {
+		w.result.CommandCode = exit.Code
+		w.result.CommandOutput = exit.Output
 	}
 	return err
 }

@@ -1,0 +1,213 @@
+package data_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// mysqlRig is one manager, whose services start with testdata/mysql-entrypoint.sh.
+type mysqlRig struct {
+	*e2e.VolumeRig
+	kit string
+}
+
+const (
+	// otherServer leads a client to the service "other" on the host's network, which has the same password.
+	otherServer = `--network host --config source=client,target=/etc/my.cnf ` +
+		`--env MYSQL_HOST=127.0.0.1 --env MARIADB_HOST=127.0.0.1 --env MYSQL_TCP_PORT=3306 --env MYSQL_UNIX_PORT=/none`
+	// ownSettings prints what a load changes.
+	ownSettings = `SELECT @@max_allowed_packet, @@log_bin_trust_function_creators`
+)
+
+// TestMySQLDumps loads the built-in dumps of servers with unusual settings, and follows the advice about such dumps.
+func TestMySQLDumps(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	tier.NeedCommands(t, "micromamba")
+	r := newMySQLRig(t)
+	const password, random = "--env MYSQL_ROOT_PASSWORD=rootpass ", "--env MYSQL_RANDOM_ROOT_PASSWORD=1 "
+	r.create("other", password+"--network host --label swarmdr.backup=false "+databaseImage, "")
+	r.create("mariadb", password+otherServer+" --label swarmdr.backup.restore.isolate=false "+databaseImage, "--port 3307 --socket /tmp/own.sock --log-bin=log")
+	r.create("mysql", password+"--config source=server,target=/etc/my.cnf swarmdr/mysql:1", "")
+	r.create("paused", random+databaseImage, "")
+	r.create("supplied", random+databaseImage, "")
+	rowBytes := map[string]int{"mariadb": 9 << 20, "mysql": 33 << 20} // twice that exceeds the server's limit
+	settings := map[string]string{}
+	for name, size := range rowBytes {
+		settings[name] = r.sql(name, ownSettings)
+		r.sql(name, fmt.Sprintf(`SET GLOBAL log_bin_trust_function_creators = ON; CREATE FUNCTION f(x int) RETURNS int RETURN x + 1;
+			CREATE TABLE t (b longblob); INSERT INTO t VALUES (repeat('x', %d)); CREATE USER clerk@localhost; GRANT ALL ON wordpress.* TO clerk@localhost`, size))
+	}
+	r.sql("other", "CREATE TABLE untouched (n int)")
+	const check = `mariadb --defaults-file=/var/lib/mysql/.my-healthcheck.cnf -h localhost -S /tmp/own.sock --protocol socket -e "SELECT 1" && ` +
+		`mariadb --no-defaults -h localhost -S /tmp/own.sock --protocol socket -u clerk -e "SELECT count(*) FROM wordpress.t"`
+	r.Succeed("m1", "docker service update --quiet --health-interval 1s --health-start-period 20s --health-cmd '"+check+"' mariadb")
+	for _, name := range []string{"mariadb", "paused", "supplied"} {
+		r.sql(name, "SELECT 1")
+	}
+	specs := r.containerSpecs()
+
+	r.Must("volume", "policy", "--exclude", "image:swarmdr/databases", "--exclude", "image:swarmdr/mysql", "--set", "*:pause.max=1ms")
+	if out := r.Fails("root's password", "volume", "backup"); strings.Contains(out, "denied") {
+		t.Errorf("the failure quotes the command:\n%s", out)
+	}
+	r.Must("backup", "--mode", "hot")
+
+	for name, size := range rowBytes {
+		r.Must(r.confirmed(name)...)
+		if got := r.sql(name, "SELECT f(length(b)) FROM t"); got != fmt.Sprintln(size+1) {
+			t.Errorf("%s has a row of %q bytes", name, got)
+		}
+		if got := r.sql(name, ownSettings); got != settings[name] {
+			t.Errorf("%s has the settings %q after the load, want %q", name, got, settings[name])
+		}
+	}
+	r.WaitFor("the health check to pass", func() bool { return len(r.RunningOn("mariadb")) == 1 })
+	if got := r.containerSpecs(); got != specs {
+		t.Errorf("the services have\n%s\nwant\n%s", got, specs)
+	}
+	if got := r.sql("other", "SHOW TABLES"); got != "untouched\n" {
+		t.Errorf("the other server has the tables %q", got)
+	}
+
+	r.follow("paused", "root's password", "swarmdr volume policy", "swarmdr volume backup")
+	r.wantProtected("paused")
+	r.follow("supplied", "root's password", "docker secret create", "docker service update", "swarmdr volume backup")
+	r.Must(r.confirmed("supplied")...)
+	r.sql("supplied", "SELECT 1")
+	r.follow("supplied", volumes.UntestedDump, "swarmdr volume policy", "swarmdr volume backup")
+	r.wantProtected("supplied")
+
+	r.wantAtRisk("drill --volumes", "mariadb", "mysql")
+	r.follow("mariadb", volumes.UntestedDump, "swarmdr drill")
+	r.wantProtected("mariadb")
+	r.wantAtRisk("drill --volumes", "mysql")
+	r.wantProtected("mariadb")
+
+	r.Succeed("m1", "docker swarm leave --force")
+	r.WaitFor("the volumes to be removed", func() bool {
+		_, code := r.Shell("m1", "docker ps --all --quiet | xargs -r docker rm --force; docker volume ls --quiet | xargs -r docker volume rm")
+		return code == 0
+	})
+	r.LoseWithSettings(r.Configs)
+	r.wantAtRisk("recover plan", "mysql")
+}
+
+func newMySQLRig(t *testing.T) *mysqlRig {
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v.Configs = v.BareConfigs()
+	r := &mysqlRig{v, filepath.Join(v.Dir, "kit.txt")}
+	r.ImportImage(databaseImage, "databases")
+	script := exec.Command(e2e.Root + "/testfixtures/mysql-image.sh")
+	script.Stderr = os.Stderr
+	archive, err := script.Output()
+	r.Check(err)
+	r.Succeed("m1", "docker import "+strings.TrimSpace(string(archive))+" swarmdr/mysql:1")
+	r.Succeed("m1", "docker config create start "+e2e.Root+"/internal/dev/e2e/data/testdata/mysql-entrypoint.sh")
+	r.Succeed("m1", `printf '[client]\nhost=127.0.0.1\nport=3306\nprotocol=tcp\n' | docker config create client -`)
+	r.Succeed("m1", `printf '[mysqld]\nport=3308\nsocket=/tmp/own.sock\nmysqlx=OFF\ninnodb_redo_log_capacity=32M\n' | docker config create server -`)
+	r.Write(r.Dir+"/PASSWORDFILE", "generated\n")
+	r.SetUp("m1", "--store", r.Store(), "--new-kit", r.kit, "--volumes", "all")
+	return r
+}
+
+// create takes flags that end with the image.
+func (r *mysqlRig) create(name, flags, arguments string) {
+	socket := "/run/mysqld/mysqld.sock"
+	if strings.Contains(flags, "/etc/my.cnf") {
+		socket = "/tmp/own.sock"
+	}
+	r.Succeed("m1", fmt.Sprintf("docker service create --detach --no-resolve-image --stop-signal KILL --restart-delay 1s --name %s "+
+		"--mount src=%[1]s,dst=/var/lib/mysql --config start --env SOCKET=%s %s bash /start %s", name, socket, flags, arguments))
+}
+
+// sql waits for the final server.
+func (r *mysqlRig) sql(service, statements string) string {
+	r.Helper()
+	const client = `MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-generated} $(command -v mariadb || command -v mysql) --no-defaults -h localhost --protocol socket -S $SOCKET -u root -N wordpress -e `
+	r.AwaitInTask(service, "grep -q ^m /proc/1/comm && "+client+`"SELECT 1"`)
+	out, code := r.InTask(service, "", client+`"`+statements+`"`)
+	if code != 0 {
+		r.Fatalf("in %s: %s", service, out)
+	}
+	return out
+}
+
+func (r *mysqlRig) containerSpecs() string {
+	return r.Succeed("m1", "docker service inspect --format '{{json .Spec.Labels}} {{json .Spec.TaskTemplate.ContainerSpec.Healthcheck}}' mariadb mysql")
+}
+
+func (r *mysqlRig) confirmed(service string) []string {
+	args := []string{"volume", "restore", service, "--kit", r.kit, "--keep-old"}
+	_, rest, _ := strings.Cut(r.Fails("needs a confirmation", args...), " --confirm ")
+	token, _, _ := strings.Cut(rest, " ")
+	return append(args, "--confirm", token)
+}
+
+func (r *mysqlRig) status() (s status.Summary) {
+	out, _, _ := r.Try("m1", "status", "-o", "json")
+	r.Decode(out, &s)
+	return s
+}
+
+// finding returns the text about a service that has these words, or "".
+func (r *mysqlRig) finding(service, words string) string {
+	for _, f := range r.status().Problems {
+		if f.Subject == service && strings.Contains(f.Text, words) {
+			return f.Text
+		}
+	}
+	return ""
+}
+
+// follow runs those commands of a finding that begin with the prefixes. They must end the finding.
+func (r *mysqlRig) follow(service, words string, prefixes ...string) {
+	r.Helper()
+	text := r.finding(service, words)
+	for _, prefix := range prefixes {
+		printed := regexp.MustCompile("`(" + prefix + " .*?)`").FindStringSubmatch(text)
+		if printed == nil {
+			r.Fatalf("the finding about %s has no command %q: %q", service, prefix, text)
+		}
+		r.Succeed("m1", strings.Replace(printed[1], " FILE", " "+r.kit, 1))
+		if prefix == "docker service update" {
+			r.AwaitInTask(service, "test -e /run/secrets/*")
+			r.sql(service, "SELECT 1")
+		}
+	}
+	if left := r.finding(service, words); left != "" {
+		r.Errorf("the finding has not ended: %s", left)
+	}
+}
+
+func (r *mysqlRig) wantProtected(service string) {
+	r.Helper()
+	if all := r.status().Protection; !slices.Contains(health.ServicesIn(all, health.Protected), service) {
+		r.Errorf("service %s is not protected: %v", service, all)
+	}
+}
+
+func (r *mysqlRig) wantAtRisk(command string, want ...string) {
+	r.Helper()
+	var report struct {
+		AtRisk []health.Protection `json:"at_risk"`
+	}
+	out, stderr, _ := r.Try("m1", append(strings.Fields(command), "--kit", r.kit, "-o", "json")...)
+	r.Log(stderr)
+	r.Decode(out, &report)
+	if !slices.Equal(health.ServicesIn(report.AtRisk, health.NotKnown), want) || len(report.AtRisk) != len(want) {
+		r.Errorf("%s has %v at risk, want %q", command, report.AtRisk, want)
+	}
+}
