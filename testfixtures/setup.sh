@@ -5,7 +5,7 @@
 #            SMTP server, readers of archives, man pages and completions
 #   race     a C compiler, for the race detector
 #   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
-#            browser, rclone, rpm
+#            browser, rclone, rpm, databases
 #   guest    for make guest: QEMU
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -59,6 +59,13 @@ rclone_server() { # VERSION
 	server rclone github.com/rclone/rclone "v$1"
 }
 
+# Debian lacks these databases. Without micromamba, their tests report them as missing.
+database() { # NAME PACKAGE...
+	if [ ! -d "$servers/$1/bin" ] && command -v micromamba >/dev/null; then
+		micromamba create -q -y -p "$servers/$1" -c conda-forge "${@:2}" >&2
+	fi
+}
+
 for what in "$@"; do
 	case $what in
 	engine)
@@ -91,6 +98,8 @@ for what in "$@"; do
 		need chromium chromium
 		need rpm rpm
 		need mkfs.xfs xfsprogs
+		need git git
+		need sqlite3 sqlite3
 		need gcc gcc
 		need pkg-config pkg-config
 		[ -e /usr/include/seccomp.h ] || missing+=(libseccomp-dev libc6-dev)
@@ -118,6 +127,9 @@ for what in "$@"; do
 		./engines.sh "${SWARMDR_ENGINES:-/var/cache/swarmdr/engines}" >&2
 		server minio github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
 		rclone_server 1.73.3
+		database etcd etcd=3.4.16
+		database mongodb mongodb=5.3.2 # later versions have no client
+		database mysql mysql-server=9.6 mysql-client=9.6
 		server toxiproxy-server github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
 		;;
 	esac
