@@ -131,7 +131,7 @@ func codeSections() []codeSection {
 			{CodeDrill, graded, overdueBy("drill")},
 		}},
 		{"Service data (in `swarmdr quorum` only for services with labels)", []codeRow{
-			{CodeNoDataBackup, warning, "The policy or a service's labels request a backup of a mount that is in no backup, or only in part."},
+			{CodeNoDataBackup, warning, "The policy or a service's labels request a backup of a mount that is in no backup, or only in part, or in an untested built-in dump."},
 			{CodeDataStale, warning, f("The newest backup of a service's data is older than %d intervals.", staleWarn)},
 			{CodeDataLabels, warning, "A service's backup labels are invalid, have no effect, or were dropped by a deployment, or the policy is gone."},
 			{CodeDataSuspect, warning, "The newest backup of a service's data has shrunk sharply, or is of another volume, node or file system."},
