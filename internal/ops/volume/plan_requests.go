@@ -185,15 +185,16 @@ func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
 	return dropped
 }
 
-// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. A database
-// stays with its own service while that gets backups.
+// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. A database,
+// or a part of an instant of several mounts, stays with its own service while that gets backups.
 func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
 	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
 		return false
 	}
 	own, _ := inner.Backup.Part(d)
 	p, _ := s.Backup.Part(outer)
-	if own.Database != "" && (inner.service.Requested() || p.LiveDatabase) {
+	mustMatch := own.Database != "" || (inner.Backup.Instant && len(inner.Backup.Parts) > 1)
+	if mustMatch && (inner.service.Requested() || p.LiveDatabase) {
 		return false
 	}
 	return s.Backup.HasWhole(p, d)
