@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the root directory of a MySQL image, as an archive for `docker import`, and prints its path. Made once, then
-# taken from the cache. MySQL comes from conda-forge, because Debian has none, and the shell from postgres-image.sh.
+# taken from the cache. MySQL is the one that setup.sh installs, and the shell comes from postgres-image.sh.
 set -euo pipefail
 
 archive=${XDG_CACHE_HOME:-/var/cache}/swarmdr/mysql-image-$(cksum <"$0" | cut -d' ' -f1).tar
@@ -14,16 +14,15 @@ fi
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-micromamba create -q -y -p "$work/usr" -c conda-forge mysql-server=9.6 mysql-client=9.6 >&2
 mkdir "$work/image"
 tar -C "$work/image" -xf "$base" --exclude './usr/bin/*' --exclude ./usr/sbin --exclude '*/postgresql' --exclude ./usr/share/mysql
 
-cd "$work"
-programs=(usr/bin/{mysqld,mysql,mysqldump} usr/lib/plugin/component_reference_cache.so)
-cp -Lr --parents "${programs[@]}" usr/share/mysql/{english,charsets} image
+cd -P "${SWARMDR_SERVERS:-/var/cache/swarmdr/servers}/mysql"
+programs=(bin/{mysqld,mysql,mysqldump} lib/plugin/component_reference_cache.so)
+cp -Lr --parents "${programs[@]}" share/mysql/{english,charsets} "$work/image/usr"
 for library in $(ldd "${programs[@]}" | grep -o '/[^ :]* (' | tr -d ' (' | xargs realpath -s | sort -u); do
-	install -D "$library" "image${library#"$work"}"
+	install -D "$library" "$work/image${library/#"$PWD"//usr}"
 done
-tar -C image -cf "$archive.part" .
+tar -C "$work/image" -cf "$archive.part" .
 mv "$archive.part" "$archive"
 echo "$archive"

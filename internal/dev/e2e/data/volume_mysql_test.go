@@ -1,6 +1,7 @@
 package data_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -35,7 +36,9 @@ const (
 // TestMySQLDumps loads the built-in dumps of servers with unusual settings, and follows the advice about such dumps.
 func TestMySQLDumps(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	tier.NeedCommands(t, "micromamba")
+	if _, err := os.Stat(cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers") + "/mysql"); err != nil {
+		tier.Missing(t, "MySQL")
+	}
 	r := newMySQLRig(t)
 	const password, random = "--env MYSQL_ROOT_PASSWORD=rootpass ", "--env MYSQL_RANDOM_ROOT_PASSWORD=1 "
 	r.create("other", password+"--network host --label swarmdr.backup=false "+databaseImage, "")
