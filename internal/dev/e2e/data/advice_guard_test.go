@@ -33,6 +33,10 @@ var adviceSources = map[string]string{
 
 // followedElsewhere has the signatures of the commands that another end-to-end test runs in their situation.
 var followedElsewhere = map[string]string{
+	"docker secret create": "TestMySQLDumps",
+	"docker service update --detach --env-add --env-rm --secret-add": "TestMySQLDumps",
+	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
+
 	"docker service update --force":        "TestImageThatCannotBeSaved",
 	"swarmdr recover plan --kit --worker":  "TestRunbook",
 	"swarmdr services release":             "TestHeldService",

@@ -34,6 +34,7 @@ const (
 	restoreKeeping = "swarmdr volume restore --keep-old --kit"
 	exclude        = "swarmdr volume policy --exclude"
 	include        = "swarmdr volume policy --include"
+	setRule        = "swarmdr volume policy --set"
 	setUpForAll    = "swarmdr setup --volumes all"
 )
 
@@ -81,9 +82,13 @@ var adviceRounds = []struct {
 		{name: "job-included", prepare: createJob, code: quorum.CodeUnprotected, follow: []string{include, backUp}, check: wantProtected},
 		{name: "container-included", prepare: runContainer, code: quorum.CodeOutside, follow: []string{include, backUp}},
 	}},
+	{"short pauses", []advice{
+		{name: "too-large", prepare: createBusy("WiredTiger"), code: quorum.CodeDataFailed, follow: []string{setRule, backUp}, check: wantProtected},
+		{name: "not-instant", prepare: createBusy("jobs"), code: quorum.CodeLiveDatabase, follow: []string{setRule, backUp}, check: wantProtected},
+	}},
 	{"lost policy", []advice{
 		{name: workload.PolicyConfig, provoke: damagePolicy, code: quorum.CodeDataLabels, follow: []string{"docker config rm"}, check: wantBackupsWithoutPolicy},
-		{name: "tuned", prepare: createTuned, code: quorum.CodeDataLabels, follow: []string{setUpForAll, "swarmdr volume policy --set"}, check: wantPaused},
+		{name: "tuned", prepare: createTuned, code: quorum.CodeDataLabels, follow: []string{setUpForAll, setRule}, check: wantPaused},
 		{name: "_archive", prepare: includeVolume, code: quorum.CodeDataLabels, follow: []string{include}, check: wantProtected},
 	}},
 	{"damaged store", []advice{
@@ -149,6 +154,16 @@ func createLive(flags string, hasRule bool) func(*adviceRig, string) {
 		if hasRule {
 			r.Must("volume", "policy", "--set", name+":pause=false")
 		}
+	}
+}
+
+// createBusy returns a function that creates a service with this file, whose changes do not fit into its pause.
+func createBusy(file string) func(*adviceRig, string) {
+	return func(r *adviceRig, name string) {
+		createFilled(r, name)
+		r.Write(r.VolumeDir("m1", name)+"/"+file, "rows")
+		r.InTask(name, "--detach", "while sleep 0.02; do echo row >>/data/"+file+"; done")
+		r.Must("volume", "policy", "--set", name+":pause.max=1ms")
 	}
 }
 
