@@ -118,15 +118,26 @@ func (r *backupRun) considerInstant(j *job) {
 // wasTooLarge avoids a pause that the last backup has tried in vain, unless the data has shrunk.
 func (j *job) wasTooLarge() bool {
 	last := j.item.Backup
-	return last != nil && last.Online != "" && last.ShortPause == j.template.ShortPause && slices.ContainsFunc(j.found, func(f node.Found) bool {
+	if last == nil || last.ShortPause != j.template.ShortPause {
+		return false
+	}
+	if last.Method == volumes.BaseBackup {
+		return !j.hasPostgresShrunk(last)
+	}
+	return last.Online != "" && slices.ContainsFunc(j.found, func(f node.Found) bool {
 		p, _ := last.Part(f.Data)
 		return p.Dumped != "" && f.Size >= p.Size*3/4
 	})
 }
 
-// avoidPause replaces the pause by a built-in dump. Without one, it leaves out the mounts with databases.
+// avoidPause replaces the pause by a base backup or a built-in dump. Without one, it leaves out the mounts with databases.
 func (j *job) avoidPause() error {
-	if j.planOnline() {
+	if j.planBaseBackup() || j.planOnline() {
+		return nil
+	}
+	if j.template.Method == volumes.BaseBackup { // another database has not fitted either
+		j.pauses = false
+		j.omitDatabases()
 		return nil
 	}
 	j.template.Method, j.template.Online, j.pauses = workload.Live, "", false
@@ -134,6 +145,16 @@ func (j *job) avoidPause() error {
 		j.template.ShortPause = 0 // an earlier version has begun these backups, and a finding reports them as unsafe
 		return nil
 	}
+	j.files, j.dumped = slices.Clone(j.found), map[workload.Data]string{}
+	j.omitDatabases()
+	if len(j.found) == 0 {
+		return j.gaps
+	}
+	return nil
+}
+
+func (j *job) omitDatabases() {
+	j.files = slices.DeleteFunc(j.files, func(f node.Found) bool { return len(j.databases[f.Data]) > 0 })
 	j.found = slices.DeleteFunc(j.found, func(f node.Found) bool {
 		if all := j.databases[f.Data]; len(all) > 0 {
 			j.omit(f.Data, fmt.Errorf("%w, which is %s (%s, %s). Set a dump command, or allow a longer pause with %s",
@@ -141,11 +162,6 @@ func (j *job) avoidPause() error {
 		}
 		return len(j.databases[f.Data]) > 0
 	})
-	j.files, j.dumped = slices.Clone(j.found), map[workload.Data]string{}
-	if len(j.found) == 0 {
-		return j.gaps
-	}
-	return nil
 }
 
 func sizeOfAll(all []node.Database) (size int64) {
@@ -159,11 +175,11 @@ func sizeOfAll(all []node.Database) (size int64) {
 func (j *job) planOnline() bool {
 	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
 	others := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return d.Server })
-	if len(mains) != 1 || j.running != 1 || j.template.Online != "" {
+	if len(mains) != 1 || j.running != 1 || j.template.Method != workload.Pause {
 		return false
 	}
 	online, exists := node.OnlineMethod(mains[0].Name)
-	if _, isKnown := j.findServers(); !exists || !isKnown {
+	if _, isKnown := j.findServers(); !exists || online.Dump == "" || !isKnown {
 		return false
 	}
 	j.planDump()

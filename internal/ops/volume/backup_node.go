@@ -106,7 +106,7 @@ func nextBatch(copied <-chan *job, left int) []*job {
 
 func (r *backupRun) startTransfers(ctx context.Context, wg *sync.WaitGroup, n workload.Node, all []*transfer) {
 	var turn sync.Mutex
-	for _, method := range []workload.Method{workload.Dump, workload.Pause, workload.Live, workload.Save} {
+	for _, method := range []workload.Method{workload.Dump, volumes.BaseBackup, workload.Pause, workload.Live, workload.Save} {
 		slots := make(chan struct{}, maxTransfers)
 		wg.Go(func() {
 			for _, t := range all {
@@ -161,7 +161,7 @@ func checkResult(request node.Request, result node.Result) error {
 func (r *backupRun) awaitTransfers(ctx context.Context, j *job, transfers []*transfer) (failed error) {
 	for _, t := range transfers {
 		<-t.done
-		failed = errors.Join(failed, t.err)
+		failed = errors.Join(failed, j.explainFailure(t))
 	}
 	if failed != nil || j.service.IsIncluded() {
 		return failed

@@ -61,6 +61,9 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		if t == transfers[0] && j.wantsInstant() {                                // it has all that the job wants from one instant
 			b.Instant, b.NotInstant = c.Instant, c.NotInstant
 		}
+		if t.request.Method == volumes.BaseBackup {
+			b.NotInstant = cmp.Or(b.NotInstant, c.NotInstant)
+		}
 		if t.started.Before(b.Started) {
 			b.Started = t.started
 		}
@@ -77,7 +80,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		}
 		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Shared != ""
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
-		if p.HasFiles() && !slices.ContainsFunc(j.files, isOuter) {
+		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.served()), isOuter) {
 			b.Bytes += p.Size
 		}
 		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
@@ -91,7 +94,8 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 // isConsistentIn reports whether the copy in a repository has each database as it was at one instant.
 func (t *transfer) isConsistentIn(location node.Location) bool {
 	c, _ := find(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
-	return t.request.Method == workload.Pause && (c.Instant || !t.request.MayStayLive)
+	hasInstant := t.request.Method == workload.Pause && (c.Instant || !t.request.MayStayLive)
+	return hasInstant || t.request.Method == volumes.BaseBackup
 }
 
 // noteLive records what was copied of a part while it could be written to.

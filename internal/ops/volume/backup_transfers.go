@@ -192,7 +192,7 @@ func (j *job) instantOf(instants []*transfer, jobs []*job) *transfer {
 	return t
 }
 
-// stream returns the transfer of the job's dump or image, or nil. It may be one of planned.
+// stream returns the transfer of the job's dump, base backup or image, or nil. It may be one of planned.
 func (j *job) stream(planned []*transfer) *transfer {
 	if j.imageID != "" {
 		t, found := find(planned, func(t *transfer) bool { return t.request.Image == j.imageID })
@@ -202,6 +202,11 @@ func (j *job) stream(planned []*transfer) *transfer {
 			t.request.Image = j.imageID
 			t.request.Fingerprint = j.template.Image.Fingerprint
 		}
+		return t
+	}
+	if j.template.Method == volumes.BaseBackup {
+		t := newTransfer(j, volumes.BaseBackup, 0, j.served()...)
+		t.request.ServiceID = j.service.ID
 		return t
 	}
 	if j.template.Method != workload.Dump {

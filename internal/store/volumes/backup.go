@@ -42,6 +42,10 @@ const (
 	layeredHeader = "swarmdr volume backup 3\n"
 )
 
+// BaseBackup is the method for a PostgreSQL that does not fit into the pause: a live copy of its files, with the WAL
+// that repairs it. No label requests it.
+const BaseBackup workload.Method = "base-backup"
+
 // Backup is the data of one service on one node at one time.
 type Backup struct {
 	Cluster  string `json:"cluster"`
@@ -161,6 +165,8 @@ type Measurement struct {
 	// Files counts all but directories, and Size is the sum of their sizes in bytes.
 	Files int64 `json:"files,omitempty"`
 	Size  int64 `json:"size,omitempty"`
+	// WAL is the part of them that is the WAL of PostgreSQL. A base backup has only what it needs of that.
+	WAL Amount `json:"wal,omitzero"`
 	// AsBefore is what they would be with the ExcludedFiles of the last good backup, if those were different.
 	AsBefore *Amount `json:"as_before,omitempty"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.
@@ -311,7 +317,7 @@ func (b *Backup) Name() string {
 
 // String describes the backup, such as "the dump of volume pgdata from 2026-11-21 14:02:30 UTC (3 hours old, 1.5 GB)".
 func (b *Backup) String() string {
-	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump"}[b.Method]
+	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump", BaseBackup: "base backup"}[b.Method]
 	if b.Instant && b.Method == workload.Live {
 		kind = "copy"
 	}

@@ -157,6 +157,13 @@ func shrunk(base, b *Backup, p Part) string {
 		p.Files, p.Size = p.AsBefore.Files, p.AsBefore.Size
 		total = b.bytesAsBefore()
 	}
+	hasOnlyWAL := p.WAL.Files > 0 && p.Size-p.WAL.Size < minComparedBytes
+	if p.WAL.Files > 0 && old.WAL.Files > 0 { // the WAL grows and shrinks with the load
+		old.Measurement = old.withoutWAL()
+		p.Measurement = p.withoutWAL()
+	} else if hasOnlyWAL && (base.Dump == "" || b.Dump == "") { // an earlier version has not measured it apart
+		return ""
+	}
 	what, before, now := p.Data.String(), old.Size, p.Size
 	switch {
 	case !found:
@@ -174,6 +181,12 @@ func shrunk(base, b *Backup, p Part) string {
 		return fmt.Sprintf("%s has shrunk from %s to %s", what, units.Size(before), units.Size(now))
 	}
 	return ""
+}
+
+func (m Measurement) withoutWAL() Measurement {
+	m.Files -= m.WAL.Files
+	m.Size -= m.WAL.Size
+	return m
 }
 
 func (b *Backup) bytesAsBefore() int64 {

@@ -31,6 +31,8 @@ type source struct {
 	patterns, shielded []string
 	// own are the places inside path that have swarmdr's own files.
 	own []string
+	// withheld are absolute patterns of the files that a base backup leaves out of its live upload.
+	withheld []string
 }
 
 // contains reports whether the copy of s has a path.
@@ -186,6 +188,9 @@ func (b *backup) run(ctx context.Context) (err error) {
 	case workload.Pause:
 		b.prepareRoots()
 		return b.copyInstant(ctx)
+	case volumes.BaseBackup:
+		b.prepareRoots()
+		return b.copyPostgres(ctx)
 	case workload.Live:
 		b.prepareRoots()
 		begin := time.Now()
@@ -257,7 +262,7 @@ func (b *backup) measure(live time.Time) error {
 		}
 		m := volumes.Measurement{
 			Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Owner: ownerOf(s.path),
-			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
+			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path], WAL: t.wal,
 		}
 		if b.ExcludedBefore != nil {
 			if t, err = tally(s.path, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {

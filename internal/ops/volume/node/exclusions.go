@@ -23,7 +23,7 @@ func (b *backup) prepareRoots() {
 		root.databases = map[string]bool{}
 		root.patterns = slices.DeleteFunc(slices.Clone(b.ExcludeFiles), func(pattern string) bool { return b.hidesMount(root, pattern) })
 		for _, s := range b.sources {
-			if root.contains(s.path) && (len(root.patterns) > 0 || b.Method == workload.Pause) {
+			if root.contains(s.path) && (len(root.patterns) > 0 || b.Method != workload.Live) {
 				root.addDatabases(s)
 			}
 		}
@@ -75,11 +75,18 @@ func (s source) isInDatabase(path string) bool {
 // list returns the entries of a root that files selects.
 func (s source) list() (listing, error) {
 	return list(s.path, func(path string) bool {
-		return slices.Contains(s.own, path) || (s.matches(path) && !s.isInDatabase(path))
+		return slices.Contains(s.own, path) || s.withholds(path) || (s.matches(path) && !s.isInDatabase(path))
 	})
 }
 
-// files returns what restic reads for a s. Of its patterns, the last match counts.
+func (s source) withholds(path string) bool {
+	return slices.ContainsFunc(s.withheld, func(pattern string) bool {
+		matches, _ := filepath.Match(pattern, path) // the patterns are valid
+		return matches
+	})
+}
+
+// files returns what restic reads for a root. Of its patterns, the last match counts.
 func (s source) files() restic.Files {
 	files := restic.Files{Paths: []string{s.path}}
 	for _, pattern := range s.patterns {
@@ -94,5 +101,6 @@ func (s source) files() restic.Files {
 	for _, path := range s.own {
 		files.Exclude = append(files.Exclude, restic.Literal(path))
 	}
+	files.Exclude = append(files.Exclude, s.withheld...)
 	return files
 }

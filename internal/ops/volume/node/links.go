@@ -12,13 +12,19 @@ import (
 )
 
 // linksOn returns the symbolic links through which an absolute path leads. Their own paths have none.
-func linksOn(path string) (links []string) {
+func linksOn(path string) []string {
+	_, links := followLinks("/", path)
+	return links
+}
+
+// followLinks resolves an absolute path as a process with another root directory does. The results are such paths too.
+func followLinks(root, path string) (resolved string, links []string) {
 	const maxLinks = 255
 	dir := "/"
 	for rest := strings.Split(path, "/"); len(rest) > 0 && len(links) < maxLinks; {
 		next := filepath.Join(dir, rest[0])
 		rest = rest[1:]
-		target, err := os.Readlink(next)
+		target, err := os.Readlink(filepath.Join(root, next))
 		if err != nil {
 			dir = next
 			continue
@@ -29,7 +35,7 @@ func linksOn(path string) (links []string) {
 			dir = "/"
 		}
 	}
-	return links
+	return dir, links
 }
 
 // hasMounted reports whether a mount of a container is the file or the directory at path. It is false if it cannot tell.

@@ -20,6 +20,8 @@ type totals struct {
 	files, size, allocated int64
 	// changed counts the files and directories that have changed since a time.
 	changed int64
+	// wal is the part of files and size that is the WAL of PostgreSQL.
+	wal volumes.Amount
 }
 
 // tally skips what is removed meanwhile, and what the patterns exclude. If since is zero, nothing counts as changed.
@@ -44,6 +46,10 @@ func tally(path string, since time.Time, exclude ...string) (t totals, err error
 		t.allocated += st.Blocks * 512
 		if !info.IsDir() {
 			t.files, t.size = t.files+1, t.size+info.Size()
+		}
+		if !info.IsDir() && isWAL(name) {
+			t.wal.Files++
+			t.wal.Size += info.Size()
 		}
 		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
 			t.changed++

@@ -13,11 +13,8 @@ type Online struct {
 // OnlineMethod takes a Database.Name.
 func OnlineMethod(name string) (o Online, exists bool) {
 	o, exists = map[string]Online{
-		PostgreSQL: {
-			volumes.Commands{Dump: postgresLogin + postgresDump, Restore: postgresLogin + postgresRestore},
-			"The dump has all roles and databases, but not your changes to postgresql.conf and pg_hba.conf in the data directory.",
-		},
-		MySQL: mysqlOnline,
+		PostgreSQL: {Commands: volumes.Commands{Restore: postgresLogin + postgresRestore}}, // for the dumps of earlier versions
+		MySQL:      mysqlOnline,
 	}[name]
 	return o, exists
 }
@@ -45,7 +42,6 @@ const (
 PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
 export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 `
-	postgresDump = `exec pg_dumpall --no-password --clean --if-exists`
 	// The new server has the superuser already, which can be neither dropped nor created.
 	postgresRestore = `await pg_isready -h 127.0.0.1 -d postgres
 LC_ALL=C sed -e '/^\\connect /,$b' -e '/^DROP ROLE /d' \

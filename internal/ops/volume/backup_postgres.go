@@ -1,0 +1,63 @@
+package volume
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+func isPostgres(d node.Database) bool { return d.Name == node.PostgreSQL }
+
+// planBaseBackup needs one task, and no other database in the mounts of its PostgreSQL. The other mounts keep their instant.
+func (j *job) planBaseBackup() bool {
+	isServed := func(f node.Found) bool { return slices.ContainsFunc(j.databases[f.Data], isPostgres) }
+	hasOther := slices.ContainsFunc(j.found, func(f node.Found) bool {
+		return isServed(f) && slices.ContainsFunc(f.Databases, func(d node.Database) bool { return !isPostgres(d) })
+	})
+	if !slices.ContainsFunc(j.found, isServed) || hasOther || j.running != 1 || j.template.Method != workload.Pause {
+		return false
+	}
+	j.template.Method = volumes.BaseBackup
+	j.files = slices.DeleteFunc(j.files, isServed)
+	for _, f := range j.served() {
+		delete(j.databases, f.Data)
+	}
+	j.pauses = len(j.allDatabases()) > 0
+	j.triesInstant = !j.pauses
+	return true
+}
+
+// served returns the mounts that a base backup copies. They are not in j.files.
+func (j *job) served() []node.Found {
+	if j.template.Method != volumes.BaseBackup {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(j.found), func(f node.Found) bool {
+		return slices.ContainsFunc(j.files, func(other node.Found) bool { return other.Data == f.Data })
+	})
+}
+
+// hasPostgresShrunk ignores the WAL of the last backup, so that its swings cause no pause.
+func (j *job) hasPostgresShrunk(last *volumes.Backup) bool {
+	var before, now int64
+	for _, f := range j.found {
+		if p, _ := last.Part(f.Data); p.Database == node.PostgreSQL && !f.Larger {
+			before += p.Size - p.WAL.Size
+			now += f.Size
+		}
+	}
+	return now < before*3/4
+}
+
+// explainFailure returns the error of a transfer. That of a base backup lasts, because a retry would begin with a pause.
+func (j *job) explainFailure(t *transfer) error {
+	if t.err == nil || t.request.Method != volumes.BaseBackup {
+		return t.err
+	}
+	return fmt.Errorf("%w, which is %s, and the base backup of PostgreSQL has failed: %w. You can also set a dump command, or allow a longer pause with %s",
+		ErrTooLargeToPause, units.DescribeDuration(j.template.ShortPause), t.err, j.longerPause)
+}
