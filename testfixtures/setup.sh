@@ -130,6 +130,7 @@ for what in "$@"; do
 		database etcd etcd=3.4.16
 		database mongodb mongodb=5.3.2 # later versions have no client
 		database mysql mysql-server=9.6 mysql-client=9.6
+		for version in 13 14 15 16 17 18; do database "postgresql-$version" "postgresql=$version"; done
 		server toxiproxy-server github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
 		;;
 	esac

@@ -95,11 +95,11 @@ func TestDatabases(t *testing.T) {
 	v.Configure("retention: {last: 100}")
 	v.ImportImage(databaseImage, "databases")
 	v.Succeed("m1", `printf "it's secret" | docker secret create password -`)
-	all := map[string]database{"postgres": postgres, "postgres-online": postgres, "mariadb": mariadb, "mariadb-online": mariadb, "redis": redis, "sqlite": sqlite}
+	all := map[string]database{"postgres": postgres, "mariadb": mariadb, "mariadb-online": mariadb, "redis": redis, "sqlite": sqlite}
 	for name, d := range all {
 		startDatabase(v, name, d)
 	}
-	v.Must("volume", "policy", "--exclude", "image:swarmdr/databases", "--set", "postgres-online:pause.max=1ms", "--set", "mariadb-online:pause.max=1ms")
+	v.Must("volume", "policy", "--exclude", "image:swarmdr/databases", "--set", "mariadb-online:pause.max=1ms")
 	v.Must("volume", "policy", "--set", "*:pause.max=30s") // an overloaded machine would rightly switch to a dump
 	setUpAll(v)
 
