@@ -45,7 +45,7 @@ type postgresEngine struct {
 }
 
 func (e postgresEngine) ContainerState(context.Context, string) (engine.ContainerState, error) {
-	return engine.ContainerState{Root: "/"}, nil
+	return engine.ContainerState{Root: "/proc/self/root"}, nil
 }
 
 func (e postgresEngine) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {

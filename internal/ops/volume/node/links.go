@@ -13,7 +13,7 @@ import (
 
 // linksOn returns the symbolic links through which an absolute path leads. Their own paths have none.
 func linksOn(path string) []string {
-	_, links := followLinks("/", path)
+	_, links := followLinks("", path)
 	return links
 }
 
@@ -24,7 +24,7 @@ func followLinks(root, path string) (resolved string, links []string) {
 	for rest := strings.Split(path, "/"); len(rest) > 0 && len(links) < maxLinks; {
 		next := filepath.Join(dir, rest[0])
 		rest = rest[1:]
-		target, err := os.Readlink(filepath.Join(root, next))
+		target, err := os.Readlink(root + next) // a root in /proc is a link itself, unless a slash follows it
 		if err != nil {
 			dir = next
 			continue
