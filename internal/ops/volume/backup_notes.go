@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // The swarm keeps a failure in an object of its raft log, so the notes are limited.
@@ -27,7 +28,8 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	failures := map[string]workload.Failure{}
 	for _, j := range jobs {
 		// A backup of the other mounts must not hide a pause that has failed, or the agent would repeat that pause.
-		failedAfterPause := j.template.Online != "" && j.Backup == nil
+		hasReplacedPause := j.template.Online != "" || j.template.Method == volumes.BaseBackup
+		failedAfterPause := hasReplacedPause && j.Backup == nil
 		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong) || failedAfterPause
 		if j.err != nil && (j.Backup == nil || isLasting) && j.service.Policy != nil {
 			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -60,6 +62,10 @@ func testBaseBackup(w *postgresWorld) {
 	s.wantNoSession()
 	w.wantStatus("db=protected")
 	require.NoError(w, w.drill())
+	listed, err := ReadFiles(w.Context(), w.host, "db", []string{"backup_label", "pg_control"}, w.restoreOptions(RestoreOptions{Cluster: w.cluster}))
+	if err != nil || len(listed.Entries) != 2 {
+		w.Errorf("volume ls has %+v: %v", listed, err)
+	}
 	s.restore(acknowledged)
 	if got := s.sql("SELECT count(*), pg_read_file('server.key') FROM late"); got != "20000|key" {
 		w.Errorf("the restore has %s", got)
@@ -159,6 +165,34 @@ func TestBaseBackupRefuses(t *testing.T) {
 		s.wantNoSession()
 	})
 	refuses(node.ErrNoSpace.Error())
+}
+
+// TestBaseBackupBesideOtherDatabase plans a service whose SQLite does not fit into the pause either.
+func TestBaseBackupBesideOtherDatabase(t *testing.T) {
+	postgres, other := node.Database{Name: node.PostgreSQL, Server: true}, node.Database{Name: "SQLite"}
+	newJob := func(mounts ...[]node.Database) *job {
+		j := &job{running: 1, pauses: true, databases: map[workload.Data][]node.Database{}, service: &volumes.Service{}, item: &volumes.Item{}}
+		j.template.Method = workload.Pause
+		for i, all := range mounts {
+			f := node.Found{Data: workload.Data{Kind: workload.Volume, Source: fmt.Sprint(i)}, Databases: all}
+			j.found = append(j.found, f)
+			j.files = append(j.files, f)
+			j.databases[f.Data] = all
+		}
+		return j
+	}
+	j := newJob([]node.Database{postgres}, []node.Database{other})
+	require.NoError(t, j.avoidPause())
+	if len(j.served()) != 1 || len(j.files) != 1 || !j.pauses {
+		t.Errorf("the other mount has lost its pause: %+v", j)
+	}
+	require.NoError(t, j.avoidPause())
+	if len(j.served()) != 1 || len(j.files) != 0 || len(j.template.Omitted) != 1 {
+		t.Errorf("want a base backup, and the other mount omitted: %+v", j)
+	}
+	if err := newJob([]node.Database{postgres, other}).avoidPause(); !errors.Is(err, ErrTooLargeToPause) {
+		t.Errorf("a database in the same mount would be copied live: %v", err)
+	}
 }
 
 // TestDumpStaysInItsContainer runs the restore command for the dumps of ad237dbe, while the variables name another server.

@@ -81,7 +81,7 @@ func killBaseBackups(v *e2e.VolumeRig, name string) {
 		return len(found) > 0
 	}
 	for _, who := range []e2e.Victim{e2e.TheCommand, e2e.Everything} {
-		v.KillWhen("waiting for a checkpoint", hasSlot, who, "volume", "backup")
+		v.KillAt("waiting for a checkpoint", who, "volume", "backup") // that step follows the creation of the slot
 		v.WaitFor("the slot to be removed", func() bool { return !hasSlot() })
 		v.AwaitInTask(name, asOwner+`psql -Atc "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'swarmdr'" app | grep -x 0`)
 	}
