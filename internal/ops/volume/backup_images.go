@@ -91,10 +91,10 @@ func (r *backupRun) planImage(ctx context.Context, it volumes.ImageItem, planned
 
 func (r *backupRun) newImageJob(s workload.Service, home workload.Home, image *volumes.Image) *job {
 	name := workload.ImageOf(s.Name).String()
-	saveImage := workload.Decision{Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
+	saveImage := workload.DataService{Service: s, Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
 	return &job{
 		Outcome: Outcome{Service: name, Hostname: home.Hostname},
-		service: &volumes.Service{DataService: workload.DataService{Service: s, Decision: saveImage}},
+		service: &volumes.Service{DataService: saveImage},
 		item:    &volumes.Item{Home: home},
 		template: volumes.Backup{
 			Cluster: r.self.ClusterID, Service: name, NodeID: home.NodeID, Hostname: home.Hostname,

@@ -38,7 +38,7 @@ type job struct {
 	// running counts the tasks on the node.
 	running int
 	// dump has the commands of the dump. It is nil if only the last backup has them, or if the method is another.
-	dump *workload.Decision
+	dump *workload.DataService
 	// imageID is set in the backup of an image, which has no found data.
 	imageID string
 }
@@ -175,12 +175,12 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 
 // dumpSettings returns the value of job.dump. A service whose other settings are invalid keeps its own commands, because
 // only the node of its last backup could decrypt the remembered ones.
-func (r *backupRun) dumpSettings(s *volumes.Service) *workload.Decision {
+func (r *backupRun) dumpSettings(s *volumes.Service) *workload.DataService {
 	if s.Policy.Method != workload.Dump {
 		return nil
 	}
 	if !s.Remembered {
-		return &s.Decision
+		return &s.DataService
 	}
 	policy := r.inventory.Model.Policy()
 	policy.Volumes = workload.AllData // it skips the invalid settings

@@ -175,7 +175,9 @@ func (t *Trial) Restore(ctx context.Context, samples []*Sample, dir string) erro
 		if err != nil {
 			return err
 		}
-		s.Decision = m.service.Decision
+		original := m.service.DataService
+		original.Service, original.Homes = s.Service, s.Homes
+		s.DataService = original
 		names := map[workload.Data]workload.Data{}
 		for _, mount := range m.service.Mounts {
 			if d, _ := m.dataOf(mount); m.Covers(mount) {

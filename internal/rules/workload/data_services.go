@@ -7,32 +7,28 @@ import (
 	"time"
 )
 
-// DataService is a service that has local data or requests a backup. It contains secrets.
-type DataService struct {
-	Service
-	Decision
-	// Homes are the nodes to which its tasks belong.
-	Homes []Home
-}
-
 // DataServices returns the services that have local data or request a backup, ordered by name, and then those
 // that stand for included data.
 func (m *Model) DataServices() (all []DataService) {
 	for _, s := range slices.Concat(m.services, m.included) {
 		if d := m.Decide(s.Service); len(s.data) > 0 || d.Err != nil {
-			all = append(all, DataService{s.Service, d, m.homes(s)})
+			d.Homes = m.homes(s)
+			all = append(all, d)
 		}
 	}
 	return all
 }
 
 // Decide resolves the settings of any service.
-func (m *Model) Decide(s Service) Decision {
+func (m *Model) Decide(s Service) DataService {
 	if len(s.LocalData()) == 0 { // there is nothing to continue
 		return Resolve(s, m.policy, nil)
 	}
 	return Resolve(s, m.policy, m.recorded[s.Name])
 }
+
+// Exclusion returns DataService.Exclusion for any service.
+func (m *Model) Exclusion(s Service) string { return m.Decide(s).Exclusion }
 
 // WithRecorded returns a model whose decisions can fall back to the newest backups, which it takes by
 // Subject.String. It also has the included data of a policy that was removed.

@@ -22,8 +22,11 @@ const (
 	Invalid
 )
 
-// Decision is the result of Resolve. It contains secrets.
-type Decision struct {
+// DataService is a service with the decision of Resolve about its data. It contains secrets.
+type DataService struct {
+	Service
+	// Homes are the nodes to which its tasks belong. Only Model.DataServices sets them.
+	Homes  []Home
 	Action Action
 	// Policy is set if and only if Action is BackUp. Settings are the labels that state it, for the record.
 	Policy   *BackupPolicy
@@ -38,18 +41,18 @@ type Decision struct {
 }
 
 // Requested reports whether the policy, the labels or earlier backups ask for backups.
-func (d Decision) Requested() bool { return d.Action == BackUp || d.Action == Invalid }
+func (d DataService) Requested() bool { return d.Action == BackUp || d.Action == Invalid }
 
 // IsPolicyLost reports whether the backups continue for a policy that was removed from the swarm.
-func (d Decision) IsPolicyLost() bool { return d.ByPolicy && errors.Is(d.Err, ErrSettingsGone) }
+func (d DataService) IsPolicyLost() bool { return d.ByPolicy && errors.Is(d.Err, ErrSettingsGone) }
 
-// ErrSettingsGone is the Decision.Err of data whose labels or whose policy have disappeared since its last backup.
+// ErrSettingsGone is the DataService.Err of data whose labels or whose policy have disappeared since its last backup.
 var ErrSettingsGone = errors.New("it has backups, but no longer has their settings")
 
 // Recorded is how the newest backup of a subject was made.
 type Recorded struct {
 	Started time.Time
-	// Settings, ByPolicy and PolicyLost come from its Decision.
+	// Settings, ByPolicy and PolicyLost come from its DataService.
 	Settings             map[string]string
 	ByPolicy, PolicyLost bool
 	ExcludeFiles         []string
@@ -59,10 +62,16 @@ type Recorded struct {
 
 // Resolve merges the defaults, the policy and the labels. Only an exclusion or another policy ends backups: if a
 // setting is invalid or gone, Resolve reports that, and falls back to the last backup. last may be nil.
-func Resolve(s Service, p Policy, last *Recorded) Decision {
+func Resolve(s Service, p Policy, last *Recorded) DataService {
+	d := p.decide(s, last)
+	d.Service = s
+	return d
+}
+
+func (p Policy) decide(s Service, last *Recorded) DataService {
 	byPolicy := len(s.BackupLabels()) == 0
 	if reason := p.exclusionOf(s, byPolicy); reason != "" {
-		return Decision{Action: Exclude, Exclusion: reason, ByPolicy: byPolicy}
+		return DataService{Action: Exclude, Exclusion: reason, ByPolicy: byPolicy}
 	}
 	settings := p.settingsOf(s)
 	d := p.evaluate(s, settings, byPolicy)
@@ -124,10 +133,10 @@ func (p Policy) settingsOf(s Service) map[string]string {
 }
 
 // evaluate returns the action BackUp, or else NotRequested with any error in the settings.
-func (p Policy) evaluate(s Service, settings map[string]string, byPolicy bool) Decision {
+func (p Policy) evaluate(s Service, settings map[string]string, byPolicy bool) DataService {
 	b, err := s.WithBackupLabels(settings).BackupPolicy()
 	if b == nil {
-		return Decision{ByPolicy: byPolicy, Err: err}
+		return DataService{ByPolicy: byPolicy, Err: err}
 	}
 	b.mounts = slices.DeleteFunc(b.mounts, func(m Mount) bool { return p.excludesMount(s, m, byPolicy) })
 	if _, isSet := settings[ExcludeLabel]; !isSet {
@@ -136,18 +145,18 @@ func (p Policy) evaluate(s Service, settings map[string]string, byPolicy bool) D
 	if _, isSet := settings[MaxPauseLabel]; !isSet {
 		b.ShortPause = p.ShortPause()
 	}
-	return Decision{Action: BackUp, Policy: b, Settings: settings, ByPolicy: byPolicy}
+	return DataService{Action: BackUp, Policy: b, Settings: settings, ByPolicy: byPolicy}
 }
 
 // firstValid backs up with the first settings that are valid, and reports the problem of the real ones.
-func (p Policy) firstValid(s Service, byPolicy bool, problem error, candidates ...map[string]string) Decision {
+func (p Policy) firstValid(s Service, byPolicy bool, problem error, candidates ...map[string]string) DataService {
 	for _, settings := range candidates {
 		if d := p.evaluate(s, settings, byPolicy); d.Action == BackUp {
 			d.Err = problem
 			return d
 		}
 	}
-	return Decision{Action: Invalid, ByPolicy: byPolicy, Err: problem}
+	return DataService{Action: Invalid, ByPolicy: byPolicy, Err: problem}
 }
 
 // validSettings leaves out each label that is invalid by itself.
@@ -159,7 +168,7 @@ func validSettings(settings map[string]string) map[string]string {
 }
 
 // remember continues with the settings of the last backup. If the mounts have changed since, it backs up all of them.
-func (p Policy) remember(s Service, last *Recorded, problem error) Decision {
+func (p Policy) remember(s Service, last *Recorded, problem error) DataService {
 	allMounts := maps.Clone(last.Settings)
 	delete(allMounts, MountsLabel)
 	delete(allMounts, DumpMountsLabel)
@@ -177,7 +186,7 @@ func (p Policy) remember(s Service, last *Recorded, problem error) Decision {
 
 // lacksSettingsOf reports whether a service without labels has lost the settings of its last backup by accident. d is
 // what the policy decides now.
-func (p Policy) lacksSettingsOf(s Service, last *Recorded, d Decision) bool {
+func (p Policy) lacksSettingsOf(s Service, last *Recorded, d DataService) bool {
 	switch {
 	case s.IsIncluded() && !p.includes(s):
 		return true // see Model.WithRecorded
