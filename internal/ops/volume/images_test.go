@@ -136,6 +136,9 @@ func testRegistries(w *world) {
 		w.setPolicy(policy, PolicyChange{Remove: rule[1:]})
 	}
 	w.wantSaves(2)
+	if v := w.verdictOf(w.report(), "a"); !strings.Contains(v.Note, "by a digest") {
+		w.Errorf("the verdict does not say that a pinned image needs a command: %+v", v)
+	}
 
 	w.deployImage("d", "registry.internal:5000/built:1", "n1")
 	if got := fmt.Sprint(w.report().Problems()); strings.Contains(got, "registry:") {

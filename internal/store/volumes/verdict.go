@@ -110,7 +110,7 @@ func (x *Inventory) judge(spec workload.Service, e Evidence, images ...Need) Ver
 	v.Add(images...)
 	v.Add(x.unsupportedNeeds(spec, e)...)
 	if v.State == Protected {
-		v.Note = x.emptyNote(spec, s)
+		v.Note = cmp.Or(x.emptyNote(spec, s), pinnedNote(spec, images))
 	}
 	return v
 }

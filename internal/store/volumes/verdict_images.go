@@ -31,6 +31,14 @@ func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
 	return all
 }
 
+// pinnedNote returns Verdict.Note for a service that names a saved image by its digest.
+func pinnedNote(spec workload.Service, images []Need) string {
+	if len(images) == 0 || !IsPinned(spec.Image) {
+		return ""
+	}
+	return "it names its image by a digest, so without its registry it starts only after a command that `swarmdr recover plan` prints"
+}
+
 func (p *Problem) adviseRegistry(image string) {
 	advice := fmt.Sprintf(". If the registry %s is outside the swarm, and would survive its loss, run %s",
 		workload.RegistryOf(image), policyCommand("--exclude", workload.RegistryRule(image)))
