@@ -1,12 +1,24 @@
 package data_test
 
 import (
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
+
+// newRigOnExt4 puts the lab on a file system that shows every change, so that a pause needs only the changed files.
+func newRigOnExt4(t *testing.T, o lab.Options) *e2e.VolumeRig {
+	disk := labtest.Dir(t)
+	nodetest.MountDiskOfSize(t, "ext4", disk, "6G")
+	o.Dir = filepath.Join(disk, "l")
+	return e2e.NewVolumeRig(t, o)
+}
 
 // part runs a subtest, and then removes its services.
 func part(v *e2e.VolumeRig, name string, test func(*e2e.VolumeRig)) {
