@@ -140,7 +140,7 @@ func testHungDump(v *e2e.VolumeRig) {
 func testHealthAfterPause(v *e2e.VolumeRig) {
 	v.CreateService("sick", "--label swarmdr.backup.pause=true --health-cmd '[ ! -e /data/sick ]' --health-interval 1s --health-retries 2 "+e2e.ShellImage)
 	container := strings.TrimSpace(v.Succeed("m1", "echo "+e2e.ContainerOf("sick")))
-	slowDownPause(v)
+	slowDownPause(v, "sick")
 	output, err := v.RunWatching("m1", []string{"volume", "backup"}, func(line string, _ *os.Process) {
 		if strings.Contains(line, "the tasks are paused") {
 			v.Write(v.VolumeDir("m1", "sick")+"/sick", "")

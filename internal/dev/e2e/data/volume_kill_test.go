@@ -17,7 +17,7 @@ import (
 // TestVolumeBackupKilled interrupts backups of each method. None may leave a record or a paused task.
 func TestVolumeBackupKilled(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newRigOnExt4(t, lab.Options{Managers: 1})
 	v.Configure("")
 	v.ImportShellImage()
 	part(v, "pause", testPauseKilled)
@@ -69,8 +69,10 @@ func testCreationInterrupted(v *e2e.VolumeRig) {
 	wantBackups(v, "first", 3)
 }
 
-// slowDownPause makes the local copy of each pause take two seconds longer.
-func slowDownPause(v *e2e.VolumeRig) {
+// slowDownPause makes each backup of a service need a pause, and the local copy take two seconds longer.
+func slowDownPause(v *e2e.VolumeRig, service string) {
+	v.InTask(service, "--detach", "while sleep 0.05; do echo >>/data/busy; done")
+	v.AwaitInTask(service, "[ -e /data/busy ]")
 	dir := v.TempDir()
 	v.Succeed("m1", `printf '#!/bin/sh\n/bin/cp "$@" && exec sleep 2\n' >`+dir+"/cp && chmod +x "+dir+"/cp")
 	v.Env = append(slices.Clone(v.Env), "PATH="+dir+":"+os.Getenv("PATH"))
@@ -79,7 +81,7 @@ func slowDownPause(v *e2e.VolumeRig) {
 func testPauseKilled(v *e2e.VolumeRig) {
 	v.CreateService("app", "--label swarmdr.backup.pause=true --health-cmd : --health-interval 300ms --health-timeout 20s --health-retries 1 "+e2e.ShellImage)
 	v.Fill(v.VolumeDir("m1", "app"))
-	slowDownPause(v)
+	slowDownPause(v, "app")
 	isStaged := func() bool {
 		found, _ := filepath.Glob(v.VolumeDir("m1", "app") + "/../.swarmdr-staged*/data")
 		return len(found) > 0
@@ -104,6 +106,7 @@ func testPauseKilled(v *e2e.VolumeRig) {
 	}{
 		{"creating the repository", e2e.TheNode}, {"copying volume app", e2e.TheCommand}, {"copying volume app", e2e.TheNode},
 		{"the tasks are paused", e2e.TheCommand}, {"the tasks are paused", e2e.TheNode},
+		{"uploading the changes of volume app", e2e.TheNode}, {"uploading the changes of volume app", e2e.TheCommand},
 	} {
 		v.KillAt(kill.step, kill.who, "volume", "backup")
 		wantResumed()
