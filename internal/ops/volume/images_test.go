@@ -48,10 +48,10 @@ func (w *world) deployImage(service, image, nodeID string, constraints ...string
 	w.nodes[nodeID].RunImage(service, image)
 }
 
-func (w *world) updateImage(service, image, nodeID string) {
-	w.edit(service, func(s *workload.Service) { s.Image = image })
-	w.restart(service, nodeID)
-	w.nodes[nodeID].RunImage(service, image)
+func (w *world) updateWebImage(image, nodeID string) {
+	w.edit("web", func(s *workload.Service) { s.Image = image })
+	w.restart("web", nodeID)
+	w.nodes[nodeID].RunImage("web", image)
 }
 
 // wantImageID takes "" for no image.
@@ -200,13 +200,13 @@ func testRebuiltImage(w *world) {
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
 
-	w.updateImage("web", "app:1", "n1")
+	w.updateWebImage("app:1", "n1")
 	w.buildImage("n1", "app:1", "third")
 	n.RemoveImage("second")
 	w.wantStatus("web=unprotected no-image-backup")
 	w.backUp("`docker service update --force web` and then `swarmdr volume backup web`")
 	w.wantStateInSnapshot(volumes.NotKnown)
-	w.updateImage("web", "app:1", "n1")
+	w.updateWebImage("app:1", "n1")
 	w.backUp("", "web")
 	w.wantStatus("web=protected")
 	w.recoverImages()
@@ -256,7 +256,7 @@ func testUncheckedImage(w *world) {
 
 func (w *world) releaseImage(version string) {
 	w.buildImage("n1", "app:"+version, version)
-	w.updateImage("web", "app:"+version, "n1")
+	w.updateWebImage("app:"+version, "n1")
 	w.backUp("")
 }
 
@@ -280,7 +280,7 @@ func testImageRetention(w *world) {
 	w.releaseImage("1")
 	w.releaseImage("2")
 	w.nodes["n1"].RemoveImage("1")
-	w.updateImage("web", "app:1", "n1")
+	w.updateWebImage("app:1", "n1")
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
 	w.editImageRecords("web", makeOld)
@@ -330,16 +330,16 @@ func testImageWithoutPolicy(w *world) {
 	w.wantSaves(1)
 	w.setPolicy("", PolicyChange{})
 	w.buildImage("n1", "app:2", "second")
-	w.updateImage("web", "app:2", "n1")
+	w.updateWebImage("app:2", "n1")
 	w.wantSaves(1)
 	w.buildImage("n1", "app:3", "third")
-	w.updateImage("web", "app:3", "n1")
+	w.updateWebImage("app:3", "n1")
 	w.backUp("", "web")
 	w.wantStatus("web=protected")
 
 	w.setPolicy(workload.LabelledData, PolicyChange{})
 	w.buildImage("n1", "app:4", "fourth")
-	w.updateImage("web", "app:4", "n1")
+	w.updateWebImage("app:4", "n1")
 	w.wantSaves(0)
 }
 

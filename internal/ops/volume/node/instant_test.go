@@ -50,11 +50,11 @@ func (r *rig) restoreElsewhere(c node.Copy) string {
 	return c.Parts[0].Source
 }
 
-func (r *rig) count(event string) (n int) {
+func (r *rig) pauses() (n int) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for _, e := range r.events {
-		if strings.HasPrefix(e, event) {
+		if strings.HasPrefix(e, "pause app") {
 			n++
 		}
 	}
@@ -83,7 +83,7 @@ func testInstantUnderWrites(r *rig, fileSystem string, seed uint64) {
 	r.hooks["pause app"] = func() { w.Lock(); want = describeTree(r.T, dir) }
 	r.hooks["unpause app"] = w.Unlock
 	for round := range 5 {
-		isResting, pauses := round%3 == 2, r.count("pause app")
+		isResting, pauses := round%3 == 2, r.pauses()
 		stop := func() { want = describeTree(r.T, dir) }
 		if !isResting {
 			stop = w.run()
@@ -95,7 +95,7 @@ func testInstantUnderWrites(r *rig, fileSystem string, seed uint64) {
 		if diff := cmp.Diff(want, describeTree(r.T, r.restoreElsewhere(c))); diff != "" || !c.Instant {
 			r.Fatalf("backup %d differs from the files at its pause:\n%s", round, diff)
 		}
-		hasPaused, isLayered := r.count("pause app") > pauses, c.Parts[0].Later != ""
+		hasPaused, isLayered := r.pauses() > pauses, c.Parts[0].Later != ""
 		if fileSystem != "tmpfs" && (hasPaused == isResting || isLayered == isResting) {
 			r.Errorf("backup %d: the writer rested: %v, was paused: %v, and has a second snapshot: %v", round, isResting, hasPaused, isLayered)
 		}
@@ -116,7 +116,7 @@ func TestInstantHasWhatTheUploadMissed(t *testing.T) {
 	for _, c := range r.must(instantOf(bind(dir))).Copies {
 		r.want(r.restoreElsewhere(c), want)
 	}
-	if r.count("pause app") != 1 {
+	if r.pauses() != 1 {
 		t.Errorf("got the events %q", r.events)
 	}
 }
@@ -126,10 +126,10 @@ func TestOptionalInstant(t *testing.T) {
 	dir := r.startOn("ext4")
 	r.write(dir, files{"state": "0", "app.log": "0", "logs/today": "0"})
 	backUp := func(limit time.Duration, during func()) (c node.Copy, pauses int) {
-		request, before := instantOf(bind(dir)), r.count("pause app")
+		request, before := instantOf(bind(dir)), r.pauses()
 		request.MayStayLive, request.Timeout = true, limit
 		r.hooks["copying path "+dir] = during
-		return r.must(request).Copies[0], r.count("pause app") - before
+		return r.must(request).Copies[0], r.pauses() - before
 	}
 
 	c, pauses := backUp(time.Minute, func() {
