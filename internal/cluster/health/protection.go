@@ -82,6 +82,14 @@ func (a *assessment) findNode(n NodeReport) {
 	}
 }
 
+var problemCodes = map[volumes.ProblemKind]string{
+	volumes.UncoveredData:   quorum.CodeUnprotected,
+	volumes.NoDataBackup:    quorum.CodeNoDataBackup,
+	volumes.NoImageBackup:   quorum.CodeNoImageBackup,
+	volumes.LiveCopy:        quorum.CodeLiveDatabase,
+	volumes.AnonymousVolume: quorum.CodeAnonymous,
+}
+
 // findNeeds reports the needs of the verdicts that nothing covers.
 func (a *assessment) findNeeds() {
 	summaries := map[volumes.Problem][]string{}
@@ -94,14 +102,14 @@ func (a *assessment) findNeeds() {
 			case f.Summary != "":
 				summaries[f] = append(summaries[f], v.Service)
 			case f.IsAdvice:
-				a.Findings.Add(quorum.StatusOK, f.Code, v.Service, "%s", f.Text)
-			case f.Code != "":
-				a.addOnce(f.Code, v.Service, "%s", f.Text)
+				a.Findings.Add(quorum.StatusOK, problemCodes[f.Kind], v.Service, "%s", f.Text)
+			case f.Kind != 0:
+				a.addOnce(problemCodes[f.Kind], v.Service, "%s", f.Text)
 			}
 		}
 	}
 	for _, f := range slices.SortedFunc(maps.Keys(summaries), func(a, b volumes.Problem) int { return cmp.Compare(a.Summary, b.Summary) }) {
-		a.Findings.Add(quorum.StatusWarning, f.Code, "", f.Summary, listServices(slices.Compact(summaries[f])))
+		a.Findings.Add(quorum.StatusWarning, problemCodes[f.Kind], "", f.Summary, listServices(slices.Compact(summaries[f])))
 	}
 }
 

@@ -56,9 +56,22 @@ type Need struct {
 	dumpRemedy string
 }
 
+// ProblemKind classifies a Problem. The zero value stands for no problem.
+type ProblemKind int
+
+// The kinds of problems.
+const (
+	UncoveredData ProblemKind = iota + 1
+	NoDataBackup
+	NoImageBackup
+	LiveCopy
+	AnonymousVolume
+)
+
 // Problem is a finding about one service. The text ends with the remedy.
 type Problem struct {
-	Code, Text string
+	Kind ProblemKind
+	Text string
 	// IsAdvice means that it is no warning.
 	IsAdvice bool
 	// Summary, if set, replaces Text in one finding for all services with that summary. Its %s stands for them.

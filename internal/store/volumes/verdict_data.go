@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -66,15 +65,15 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
 	case len(c.Unsafe) > 0:
 		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s))
-		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Code: quorum.CodeLiveDatabase, Text: text}}
+		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Kind: LiveCopy, Text: text}}
 	case b.Method == workload.Dump && !s.Global && s.Replicas == 0:
 		const reason = "it is stopped, and its newest backup is a dump, which only a task can load"
 		text := fmt.Sprintf("service %s needs a backup of its files, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text, IsAdvice: true}}
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, IsAdvice: true}}
 	case b.Dump != "" && !b.DumpComplete:
 		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
 		text := fmt.Sprintf("service %s needs a new backup, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Code: quorum.CodeNoDataBackup, Text: text}}
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text}}
 	}
 	n := Need{State: Protected, Usable: true}
 	if b.HasBuiltInDump() {
@@ -82,7 +81,7 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 	}
 	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
 		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s. %s", s.Name, b.NotInstant, x.instantRemedy(s, b))
-		n.Finding = Problem{Code: quorum.CodeLiveDatabase, Text: text, IsAdvice: true}
+		n.Finding = Problem{Kind: LiveCopy, Text: text, IsAdvice: true}
 	}
 	return n
 }
@@ -91,7 +90,7 @@ func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 	if !s.Job {
 		return Need{
 			Reason:  "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested",
-			Finding: Problem{Code: quorum.CodeUnprotected, Summary: "the data of %s has no backup. " + x.requestAllRemedy()},
+			Finding: Problem{Kind: UncoveredData, Summary: "the data of %s has no backup. " + x.requestAllRemedy()},
 		}
 	}
 	remedy := "If it needs none, run " + policyCommand("--exclude", "service:"+s.Name)
@@ -99,7 +98,7 @@ func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 		remedy = "Run " + IncludeCommand(data) + ", and then `swarmdr volume backup`. " + remedy
 	}
 	text := fmt.Sprintf("the job %s has data that no backup contains: %s. %s", s.Name, ListData(s.LocalData()), remedy)
-	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Code: quorum.CodeUnprotected, Text: text}}
+	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Kind: UncoveredData, Text: text}}
 }
 
 // unsupportedNeeds covers the files that no backup can contain: those in anonymous and in remote volumes.
@@ -125,7 +124,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 	if mounts := slices.DeleteFunc(anonymous, isExcluded); len(mounts) > 0 {
 		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. "+
 			"Copy them into a named volume, and mount it there. If they need no backup, run %s", s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
-		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: Problem{Code: quorum.CodeAnonymous, Text: text}})
+		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: Problem{Kind: AnonymousVolume, Text: text}})
 	}
 	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
 		all = append(all, Need{State: NotKnown, Reason: name + " has not reported whether its tasks have files in anonymous volumes"})
@@ -134,7 +133,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
 			s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
 		reason := "no backup contains its remote volume at " + listTargets(mounts)
-		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Code: quorum.CodeUnprotected, Text: text, IsAdvice: true}})
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, IsAdvice: true}})
 	}
 	return all
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -23,7 +22,7 @@ func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
 		n.Subject = workload.ImageOf(s.Name)
 		n.Usable = it.Backup != nil && !it.Backup.Damaged
 		lacksEvidence := slices.ContainsFunc(items, func(other ImageItem) bool { return other.Service.ID == s.ID && !other.FromRegistry })
-		if n.Finding.Code == quorum.CodeNoImageBackup && !lacksEvidence && x.mayBeOutside(s.Image) {
+		if n.Finding.Kind == NoImageBackup && !lacksEvidence && x.mayBeOutside(s.Image) {
 			n.Finding.adviseRegistry(s.Image)
 		}
 		all[s.Name] = append(all[s.Name], n)
@@ -62,7 +61,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 		return Need{State: NotKnown, Reason: storeFailed}
 	}
 	n := doubt
-	n.Finding.Code = quorum.CodeNoImageBackup
+	n.Finding.Kind = NoImageBackup
 	problem := fmt.Sprintf("service %s is not known to be protected, because %s", s.Name, n.Reason)
 	if n.State == Unprotected {
 		problem = fmt.Sprintf("service %s is not protected, because %s", s.Name, n.Reason)
