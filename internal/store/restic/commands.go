@@ -196,14 +196,23 @@ func Printed(path string) string {
 }
 
 // List reports the entries in and below some paths of a snapshot, each directory before its contents. It may also
-// report the directories above them.
+// report the directories above them. A missing snapshot is an error, although restic only warns of it.
 func (r *Repository) List(ctx context.Context, id string, paths []string, each func(Entry)) error {
-	return r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
+	exists := false
+	err := r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
 		var e Entry
-		if json.Unmarshal(line, &e) == nil && e.Type != "" { // the first line describes the snapshot
+		if json.Unmarshal(line, &e) != nil {
+			return
+		}
+		exists = true
+		if e.Type != "" { // the first line describes the snapshot
 			each(e)
 		}
 	}}})
+	if err == nil && !exists {
+		return fmt.Errorf("the repository %s lacks the restic snapshot %s, or cannot read it", r, id)
+	}
+	return err
 }
 
 // ListExactly returns what List reports, with the real bytes of the paths that are not UTF-8. Only restic's plain

@@ -96,6 +96,17 @@ func TestFilesWithTheOperatorsVariables(t *testing.T) {
 	}
 }
 
+func TestListOfMissingSnapshot(t *testing.T) {
+	r, from := newRepository(t), t.TempDir()
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{from}}, "test")
+	require.NoError(t, err)
+	require.NoError(t, r.List(t.Context(), s.ID, []string{"/other"}, func(restic.Entry) {}))
+	require.NoError(t, r.Forget(t.Context(), []string{s.ID}, false))
+	if err := r.List(t.Context(), s.ID, []string{from}, func(restic.Entry) {}); err == nil {
+		t.Error("a missing snapshot is listed as empty")
+	}
+}
+
 func TestStreams(t *testing.T) {
 	r, errDump := newRepository(t), errors.New("the dump has failed")
 	_, err := r.BackupStream(t.Context(), "test", func(ctx context.Context, w io.Writer) error { return errors.Join(writeMuch(ctx, w), errDump) })
