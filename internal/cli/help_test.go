@@ -154,6 +154,7 @@ var flagVariants = map[string][][]string{
 	"remove":              {{"volume policy"}},
 	"service":             {{"drill"}},
 	"stack":               {{"drill"}},
+	"timeline":            {{"volume ls", "volume restore"}, {"volume remove"}},
 	"timeout":             {{"lab stop"}},
 	"to":                  {{"log rewind"}, {"log show"}, {"snapshot copy"}},
 	"unlock-key-file":     {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
