@@ -24,7 +24,7 @@ func TestImageBackups(t *testing.T) {
 		"registries": testRegistries, "incomplete": testIncompleteImage, "platforms": testImagePlatforms, "rebuilt": testRebuiltImage,
 		"update": testImageDuringUpdate, "pruned": testPrunedImage, "earlier release": testUncheckedImage, "older snapshot": testImageOfOlderSnapshot,
 		"retention": testImageRetention, "suppliers": testImageSuppliers, "lost policy": testImageWithoutPolicy,
-		"damage": testImageInDamagedRepository,
+		"damage": testImageInDamagedRepository, "pruned with data": testPrunedImageWithData,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
@@ -146,6 +146,17 @@ func testRegistries(w *world) {
 	}
 	w.setPolicy(workload.AllData, PolicyChange{Exclude: []string{"registry:registry.internal:5000"}})
 	w.wantSaves(1)
+}
+
+// The advice replaces the task, which must not move away from its volume.
+func testPrunedImageWithData(w *world) {
+	w.buildImage("n1", "app:1", "first")
+	w.deployImage("web", "app:1", "n1")
+	w.edit("web", func(s *workload.Service) { s.Mounts = []workload.Mount{volumeAt("files", "/data")} })
+	w.write(w.nodes["n1"].VolumeDir("files"), files{"page": "text"})
+	w.buildImage("n1", "app:1", "second")
+	w.nodes["n1"].RemoveImage("first")
+	w.backUp("Pin it with `docker service update --constraint-add node.hostname==")
 }
 
 func testIncompleteImage(w *world) {

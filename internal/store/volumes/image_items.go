@@ -38,6 +38,8 @@ type ImageItem struct {
 	// GoneOn names a node that no longer has the image of its running task, of which there is no backup. Found and
 	// Backup then belong to the image that has taken its name.
 	GoneOn string
+	// pinning is set with GoneOn if a new task could start without its data. It is the remedy for that.
+	pinning string
 	// FromRegistry means that the registry in the image's name is known to have had it.
 	FromRegistry bool
 }
@@ -152,6 +154,17 @@ func (x *Inventory) platformsOf(s workload.Service, reports []report) (all []str
 	return slices.Compact(all)
 }
 
+func (x *Inventory) pinningOf(s workload.Service) string {
+	for _, need := range x.Model.Needs() {
+		for _, risk := range need.Risks {
+			if need.ID == s.ID && risk.Code == workload.DataNotPinned {
+				return risk.Remedy
+			}
+		}
+	}
+	return ""
+}
+
 func (x *Inventory) imageItem(s workload.Service, platform string, reports []report) ImageItem {
 	it := ImageItem{Service: s, Platform: platform, Backup: x.ImageBackup(s, platform)}
 	var best, gone *report
@@ -170,6 +183,7 @@ func (x *Inventory) imageItem(s workload.Service, platform string, reports []rep
 			best = nil
 		} else {
 			it.GoneOn = gone.node.Name()
+			it.pinning = x.pinningOf(s)
 		}
 	}
 	it.FromRegistry = IsPinned(s.Image)

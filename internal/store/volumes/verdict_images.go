@@ -134,6 +134,9 @@ func (it ImageItem) DescribeGone() string {
 	if it.Found != nil {
 		remedy = "Check the image that has this name now"
 	}
+	if it.pinning != "" {
+		remedy = "A new task could start on a node without its data, so first keep it on its node. " + it.pinning + " " + remedy
+	}
 	return fmt.Sprintf("its task on %s runs an image that was rebuilt or removed as %s, and that Docker cannot save. %s, and run %s and then %s",
 		it.GoneOn, it.Service.Image, remedy, command("docker service update", "--force", it.Service.Name), command("swarmdr volume backup", it.Service.Name))
 }
