@@ -96,9 +96,12 @@ func TestServiceEditorAndMissingObjects(t *testing.T) {
 func TestWorkloadsShowAnUpdate(t *testing.T) {
 	for state, want := range map[string]bool{"updating": true, "rollback_started": true, "paused": false, "completed": false} {
 		c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasSuffix(r.URL.Path, "/services") {
+			switch {
+			case strings.HasSuffix(r.URL.Path, "/services"):
 				fmt.Fprintf(w, `[{"ID":"s1","UpdateStatus":{"State":%q}}]`, state)
-			} else {
+			case strings.HasSuffix(r.URL.Path, "/swarm"):
+				fmt.Fprint(w, "{}")
+			default:
 				fmt.Fprint(w, "[]")
 			}
 		})
