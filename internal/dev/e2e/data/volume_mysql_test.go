@@ -86,18 +86,18 @@ func TestMySQLDumps(t *testing.T) {
 	}
 
 	r.follow("paused", "root's password", "swarmdr volume policy", "swarmdr volume backup")
-	r.wantProtected("paused")
+	r.wantDataProtected("paused")
 	r.follow("supplied", "root's password", "docker secret create", "docker service update", "swarmdr volume backup")
 	r.Must(r.confirmed("supplied")...)
 	r.sql("supplied", "SELECT 1")
 	r.follow("supplied", volumes.UntestedDump, "swarmdr volume policy", "swarmdr volume backup")
-	r.wantProtected("supplied")
+	r.wantDataProtected("supplied")
 
 	r.wantAtRisk("drill --volumes", "mariadb", "mysql")
 	r.follow("mariadb", volumes.UntestedDump, "swarmdr drill")
-	r.wantProtected("mariadb")
+	r.wantDataProtected("mariadb")
 	r.wantAtRisk("drill --volumes", "mysql")
-	r.wantProtected("mariadb")
+	r.wantDataProtected("mariadb")
 
 	r.Succeed("m1", "docker swarm leave --force")
 	r.WaitFor("the volumes to be removed", func() bool {
@@ -196,10 +196,14 @@ func (r *mysqlRig) follow(service, words string, prefixes ...string) {
 	}
 }
 
-func (r *mysqlRig) wantProtected(service string) {
+// wantDataProtected relies on the verdict naming its worst need, which must be the image that the test has excluded.
+func (r *mysqlRig) wantDataProtected(service string) {
 	r.Helper()
-	if all := r.status().Protection; !slices.Contains(health.ServicesIn(all, health.Protected), service) {
-		r.Errorf("service %s is not protected: %v", service, all)
+	all := r.status().Protection
+	if !slices.ContainsFunc(all, func(p health.Protection) bool {
+		return p.Service == service && p.State == volumes.Excluded && strings.HasPrefix(p.Reason, "its image")
+	}) {
+		r.Errorf("the data of service %s is not protected: %v", service, all)
 	}
 }
 
