@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -59,6 +60,8 @@ type Outcome struct {
 type backupRun struct {
 	BackupOptions
 	*swarm
+	// id is the value of volumes.Backup.Run.
+	id         string
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
@@ -85,7 +88,7 @@ func BackUp(ctx context.Context, h *host.Host, o BackupOptions) ([]*Outcome, err
 
 func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error) {
 	defer s.reportWarnings()
-	r := &backupRun{BackupOptions: o, swarm: s}
+	r := &backupRun{BackupOptions: o, swarm: s, id: rand.Text()}
 	services, err := r.chooseServices(ctx)
 	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)

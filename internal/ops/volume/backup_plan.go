@@ -122,7 +122,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	j.template = volumes.Backup{
 		Cluster: r.self.ClusterID, Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname,
 		Method: s.Policy.Method, Labels: s.RecordedLabels(), ExcludedFiles: s.Policy.ExcludeFiles,
-		ByPolicy: s.ByPolicy, PolicyLost: s.IsPolicyLost(),
+		ByPolicy: s.ByPolicy, PolicyLost: s.IsPolicyLost(), Run: r.id,
 	}
 	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}

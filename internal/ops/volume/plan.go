@@ -40,6 +40,8 @@ type Step struct {
 	Copies bool `json:"copies,omitempty"`
 	// ImageCautions explain that the service may start another image than it should.
 	ImageCautions []string `json:"image_cautions,omitempty"`
+	// Superseded has a sentence for each path that comes from another backup, and so from a later time than the others.
+	Superseded []string `json:"superseded,omitempty"`
 	// Origin describes a backup that another service or another swarm has made.
 	Origin string `json:"origin,omitempty"`
 	// Done means that the data is restored. OldPaths are where the earlier data is kept.
@@ -85,7 +87,7 @@ func (s *Step) String() string {
 	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
 	}
-	return strings.Join(slices.Concat([]string{text}, Cautions(s.Backup, s.Skipped), s.ImageCautions), " ")
+	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions), " ")
 }
 
 // Cautions returns the sentences that a user must read before b is restored in place of skipped, which

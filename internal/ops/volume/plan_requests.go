@@ -176,6 +176,7 @@ func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
 	for _, d := range slices.SortedFunc(maps.Keys(owners), func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) }) {
 		nearest, isInside := find(outer, func(above workload.Data) bool { return contains(above, d) })
 		if isInside && owners[nearest].supersedes(nearest, owners[d], d) {
+			owners[d].noteSuperseded(d, owners[nearest])
 			delete(owners, d)
 			dropped = append(dropped, d)
 		} else {
@@ -185,19 +186,26 @@ func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
 	return dropped
 }
 
-// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. A database,
-// or a part of an instant of several mounts, stays with its own service while that gets backups.
+// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. The mounts
+// of a database stay together while their service gets backups. So do those of another instant, unless s is from a later run.
 func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
 	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
 		return false
 	}
-	own, _ := inner.Backup.Part(d)
 	p, _ := s.Backup.Part(outer)
-	mustMatch := own.Database != "" || (inner.Backup.Instant && len(inner.Backup.Parts) > 1)
+	hasDatabase := slices.ContainsFunc(inner.Backup.Parts, func(own volumes.Part) bool { return own.Database != "" })
+	mustMatch := hasDatabase || (inner.Backup.Instant && s.Backup.Run == inner.Backup.Run)
 	if mustMatch && (inner.service.Requested() || p.LiveDatabase) {
 		return false
 	}
 	return s.Backup.HasWhole(p, d)
+}
+
+func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
+	text := fmt.Sprintf("The %s comes from the newer backup of %s.", d, describeTarget(newer.service))
+	if !slices.Contains(s.Superseded, text) {
+		s.Superseded = append(s.Superseded, text)
+	}
 }
 
 func (s *Step) loads(d workload.Data) bool {

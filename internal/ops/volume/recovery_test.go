@@ -25,7 +25,7 @@ func TestRestores(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"recovery": testRecovery, "nested": testNested, "slots": testSlots, "failed dump": testFailedDump,
 		"earlier time": testEarlierTime, "failed download": testFailedDownload, "fresh disk": testFreshDisk, "by hand": testRestoreByHand,
-		"inspection": testInspection, "mount point": testMountPoint,
+		"inspection": testInspection, "newer outer path": testNewerOuterPath, "mount point": testMountPoint,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -129,6 +129,21 @@ func testNested(w *world) {
 	w.want(dir, all)
 	if running := w.inventory().Model.Running(); len(slices.DeleteFunc(slices.Clone(w.state.Tasks), func(t workload.Task) bool { return t.State != "running" })) != 4 {
 		w.Errorf("these services run: %v", running)
+	}
+}
+
+func testNewerOuterPath(w *world) {
+	dir := w.nodes["n1"].Binds + "/app"
+	w.write(dir, files{"settings": "1", "uploads/picture": "old"})
+	w.deploy("inner", labels("=true"), bindAt(dir+"/uploads", "/uploads"))
+	w.deploy("outer", labels("=true"), bindAt(dir, "/all"))
+	w.backUp("")
+	w.write(dir, files{"uploads/picture": "new"})
+	w.backUp("", "outer")
+	w.mustRecover(w.loseAll(renamed))
+	w.want(dir, files{"settings": "1", "uploads/picture": "new"})
+	if w.countSteps("comes from the newer backup of service outer") != 1 {
+		w.Errorf("the recovery does not say where the inner path is from: %q", w.steps)
 	}
 }
 

@@ -54,6 +54,8 @@ type Backup struct {
 	Hostname string `json:"hostname"`
 	// Lineage ends with the timeline in which the backup was made. It is empty in the records of earlier versions.
 	Lineage workload.Lineage `json:"timelines,omitempty"`
+	// Run is the same in the backups of data that one command has made. It is empty in the records of earlier versions.
+	Run string `json:"run,omitempty"`
 	// Started and Finished follow the clock of the manager.
 	Started  time.Time       `json:"started"`
 	Finished time.Time       `json:"finished"`
