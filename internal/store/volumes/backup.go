@@ -317,6 +317,12 @@ func (b *Backup) Name() string {
 	return b.Service + "/" + b.NodeID + "/" + b.Started.UTC().Format(timeLayout)
 }
 
+// startedOf returns the time in the name of a record's object, or zero.
+func startedOf(object string) time.Time {
+	started, _ := time.Parse(timeLayout, strings.TrimSuffix(path.Base(object), recordSuffix)) // the name may be anything
+	return started
+}
+
 // String describes the backup, such as "the dump of volume pgdata from 2026-11-21 14:02:30 UTC (3 hours old, 1.5 GB)".
 func (b *Backup) String() string {
 	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump", BaseBackup: "base backup"}[b.Method]

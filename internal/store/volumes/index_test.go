@@ -116,7 +116,7 @@ func TestBadRecordHidesNoGoodOne(t *testing.T) {
 		"empty":             {"", errMalformed.Error()},
 		"cut in the JSON":   {text[:100], errMalformed.Error()},
 		"without signature": {text[:strings.LastIndex(text, "\n\n")+1], errBadSignature.Error()},
-		"newer format":      {strings.Replace(text, "backup 1", "backup 3", 1), errMalformed.Error()},
+		"newer format":      {strings.Replace(text, "backup 1", "backup 4", 1), errMalformed.Error()},
 		"other path":        {strings.Replace(text, "/data", "/etc", 1), errBadSignature.Error()},
 		"other key":         {strings.Replace(text, m.key, forger.key, 1), errBadSignature.Error()},
 		"moved":             {read(good), errOtherBackup.Error()},

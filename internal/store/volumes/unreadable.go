@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
@@ -56,7 +55,7 @@ func (x *Index) Unreadable() (all []Unreadable) {
 
 func (e *entry) unreadable() Unreadable {
 	dir := path.Dir(e.object)
-	started, _ := time.Parse(timeLayout, strings.TrimSuffix(path.Base(e.object), recordSuffix)) // the name may be anything
+	started := startedOf(e.object)
 	return Unreadable{Store: e.store, Object: e.object, Service: path.Base(path.Dir(dir)), NodeID: path.Base(dir), Started: started, Cause: e.ignored, untrusted: e.untrusted}
 }
 
