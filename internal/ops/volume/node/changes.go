@@ -29,7 +29,7 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 		case e.doubtful && (!b.isRelaxed || c.isInDatabase(path)):
 			return false
 		default:
-			return old == e && !c.inexact[path]
+			return old.isSame(e) && !c.inexact[path]
 		}
 	}
 	for path, e := range now.entries {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -168,7 +167,7 @@ func (in *instant) hasDoubtful() bool {
 // isUnchanged reports whether the uploads need no pause. trustsTimes ignores that a file system may hide a change.
 func (in *instant) isUnchanged(trustsTimes bool) bool {
 	return !slices.ContainsFunc(in.roots, func(c *liveCopy) bool {
-		if trustsTimes && maps.Equal(c.before.entries, c.after.entries) {
+		if trustsTimes && c.before.isSame(c.after) {
 			return false
 		}
 		found := in.changesOf(c, c.after)

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,12 +30,22 @@ type fileID struct{ device, inode uint64 }
 func (e entry) isDir() bool     { return e.mode&unix.S_IFMT == unix.S_IFDIR }
 func (e entry) isRegular() bool { return e.mode&unix.S_IFMT == unix.S_IFREG }
 
+// isSame ignores the allocated space, which XFS changes when it writes a file's pages to the disk.
+func (e entry) isSame(other entry) bool {
+	e.allocated = other.allocated
+	return e == other
+}
+
 // listing has the entries of a mount by their absolute paths.
 type listing struct {
 	entries map[string]entry
 	// trusted has a path on each file system whose times show every change.
 	trusted []string
 	took    time.Duration
+}
+
+func (l listing) isSame(other listing) bool {
+	return maps.EqualFunc(l.entries, other.entries, entry.isSame)
 }
 
 // showsEveryChange is true for the file systems on which TestInstantUnderWrites shows that. tmpfs hides writes

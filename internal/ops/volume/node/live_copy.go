@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -78,7 +77,7 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 	if c.after, err = c.list(); err != nil {
 		return err
 	}
-	isUnchanged := maps.Equal(c.before.entries, c.after.entries)
+	isUnchanged := c.before.isSame(c.after)
 	b.eachStore(func(r *repository) error {
 		if isUnchanged {
 			c.uploads[r] = upload{Snapshot: c.uploads[r].Snapshot}
@@ -180,7 +179,7 @@ func (c *liveCopy) compare(ctx context.Context, r *repository) error {
 // twins returns the files that restic may have confused, because their directories may have changed places, and
 // they differ only in their inodes.
 func (c *liveCopy) twins() map[string]bool {
-	hasChanged := func(dir string) bool { return c.before.entries[dir] != c.after.entries[dir] }
+	hasChanged := func(dir string) bool { return !c.before.entries[dir].isSame(c.after.entries[dir]) }
 	mayHaveMoved := func(path string) bool {
 		for dir := filepath.Dir(path); len(dir) > len(c.path); dir = filepath.Dir(dir) {
 			if hasChanged(dir) && hasChanged(filepath.Dir(dir)) {
