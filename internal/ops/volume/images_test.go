@@ -48,10 +48,10 @@ func (w *world) deployImage(service, image, nodeID string, constraints ...string
 	w.nodes[nodeID].RunImage(service, image)
 }
 
-func (w *world) updateWebImage(image, nodeID string) {
+func (w *world) updateWebImage(image string) {
 	w.edit("web", func(s *workload.Service) { s.Image = image })
-	w.restart("web", nodeID)
-	w.nodes[nodeID].RunImage("web", image)
+	w.restart("web", "n1")
+	w.nodes["n1"].RunImage("web", image)
 }
 
 // wantImageID takes "" for no image.
@@ -211,13 +211,13 @@ func testRebuiltImage(w *world) {
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
 
-	w.updateWebImage("app:1", "n1")
+	w.updateWebImage("app:1")
 	w.buildImage("n1", "app:1", "third")
 	n.RemoveImage("second")
 	w.wantStatus("web=unprotected no-image-backup")
 	w.backUp("`docker service update --force web` and then `swarmdr volume backup web`")
 	w.wantStateInSnapshot(volumes.NotKnown)
-	w.updateWebImage("app:1", "n1")
+	w.updateWebImage("app:1")
 	w.backUp("", "web")
 	w.wantStatus("web=protected")
 	w.recoverImages()
@@ -267,7 +267,7 @@ func testUncheckedImage(w *world) {
 
 func (w *world) releaseImage(version string) {
 	w.buildImage("n1", "app:"+version, version)
-	w.updateWebImage("app:"+version, "n1")
+	w.updateWebImage("app:"+version)
 	w.backUp("")
 }
 
@@ -291,7 +291,7 @@ func testImageRetention(w *world) {
 	w.releaseImage("1")
 	w.releaseImage("2")
 	w.nodes["n1"].RemoveImage("1")
-	w.updateWebImage("app:1", "n1")
+	w.updateWebImage("app:1")
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
 	w.editImageRecords("web", makeOld)
@@ -341,16 +341,16 @@ func testImageWithoutPolicy(w *world) {
 	w.wantSaves(1)
 	w.setPolicy("", PolicyChange{})
 	w.buildImage("n1", "app:2", "second")
-	w.updateWebImage("app:2", "n1")
+	w.updateWebImage("app:2")
 	w.wantSaves(1)
 	w.buildImage("n1", "app:3", "third")
-	w.updateWebImage("app:3", "n1")
+	w.updateWebImage("app:3")
 	w.backUp("", "web")
 	w.wantStatus("web=protected")
 
 	w.setPolicy(workload.LabelledData, PolicyChange{})
 	w.buildImage("n1", "app:4", "fourth")
-	w.updateWebImage("app:4", "n1")
+	w.updateWebImage("app:4")
 	w.wantSaves(0)
 }
 

@@ -102,7 +102,7 @@ func (p program) importImage(v *e2e.VolumeRig, node, name string) {
 // checkFiles runs the bare program on the files of a backup, and returns the output of its check.
 func (p program) checkFiles(v *e2e.VolumeRig, b volumes.Backup) (string, int) {
 	dir := v.TempDir()
-	defer os.RemoveAll(dir) //nolint:errcheck // the end of the test tries again
+	defer os.RemoveAll(dir)
 	v.Must("volume", "restore", b.Service, "--identity", v.Identity(), "--at", b.Finished.Format(time.RFC3339Nano), "--target", dir)
 	return v.Shell("m1", p.bareCheck(v.T, dir))
 }
