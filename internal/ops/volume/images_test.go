@@ -267,7 +267,7 @@ func testUncheckedImage(w *world) {
 
 func (w *world) releaseImage(version string) {
 	w.buildImage("n1", "app:"+version, version)
-	w.updateWebImage("app:"+version)
+	w.updateWebImage("app:" + version)
 	w.backUp("")
 }
 
