@@ -80,6 +80,7 @@ for what in "$@"; do
 		need age age
 		need restic restic
 		need jq jq
+		need mkfs.ext4 e2fsprogs
 		need strace strace
 		need zstd zstd
 		need promtool prometheus
