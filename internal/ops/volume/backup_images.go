@@ -49,7 +49,9 @@ func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*s
 	if err != nil {
 		return nil, err
 	}
-	r.inventory, r.index, r.newest = inventory, index, newest
+	r.inventory = inventory
+	r.index = index
+	r.newest = newest
 	return slices.DeleteFunc(r.planImages(ctx, surveys), func(j *job) bool {
 		return slices.ContainsFunc(done, func(earlier *job) bool { return earlier.Service == j.Service && earlier.err != nil })
 	}), nil

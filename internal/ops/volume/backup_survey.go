@@ -45,7 +45,9 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 	g.SetLimit(maxNodes)
 	surveys := map[string]*survey{}
 	for _, n := range r.nodes {
-		request, timeout, v := node.Request{Op: node.Survey, ExcludeFiles: patterns}, otherSurveyTimeout, &survey{}
+		request := node.Request{Op: node.Survey, ExcludeFiles: patterns}
+		timeout := otherSurveyTimeout
+		v := &survey{}
 		for _, s := range services {
 			if !r.inventory.MaySupply(s, n) {
 				continue

@@ -244,7 +244,9 @@ func (b *backup) addParts(c *volumes.Contents, root source, stored restic.Snapsh
 	for i, s := range b.sources {
 		if root.contains(s.path) {
 			p := &c.Parts[i]
-			p.Snapshot, p.Path, p.Nested = stored.ID, s.path, s.path != root.path
+			p.Snapshot = stored.ID
+			p.Path = s.path
+			p.Nested = s.path != root.path
 		}
 	}
 }
