@@ -58,10 +58,12 @@ func (in *instant) pauseForLocalCopy(ctx context.Context) (err error) {
 		}
 		for _, l := range all {
 			if l.hasReflinks { // a reflink waits until the file's pages are written
-				err = cmp.Or(err, durable.SyncFileSystem(l.dir))
+				if err := durable.SyncFileSystem(l.dir); err != nil {
+					return err
+				}
 			}
 		}
-		return cmp.Or(err, in.whilePaused(ctx, in.sources, func(ctx context.Context) error { return in.stageAll(ctx, all) }))
+		return in.whilePaused(ctx, in.sources, func(ctx context.Context) error { return in.stageAll(ctx, all) })
 	})
 	if err != nil {
 		return err
@@ -228,9 +230,13 @@ func (in *instant) uploadLocal(ctx context.Context, r *repository, l *localCopy,
 		switch p := &c.Parts[i]; {
 		case !l.contains(s.path):
 		case l.isWhole(s):
-			p.Snapshot, p.Path, p.Nested = stored.ID, l.at(s.path), s.path != l.path
+			p.Snapshot = stored.ID
+			p.Path = l.at(s.path)
+			p.Nested = s.path != l.path
 		case !s.isFile:
-			p.Later, p.Paused, p.Kept = stored.ID, l.at(s.path), l.keptFile()
+			p.Later = stored.ID
+			p.Paused = l.at(s.path)
+			p.Kept = l.keptFile()
 		}
 		if _, exists := l.now.entries[s.path]; l.contains(s.path) && !exists {
 			return fmt.Errorf("copy %s: %w", s.Data, ErrAbsent)
