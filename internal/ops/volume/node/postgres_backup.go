@@ -256,7 +256,7 @@ func (b *baseBackup) uploadWAL(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.removeStaged(record)) }()
-	if err := cmp.Or(b.removeStaged(record), durable.WriteJSON(statePath(b.Host, record), []string{dir})); err != nil {
+	if err := b.replaceStaged(record, []string{dir}); err != nil {
 		return err
 	}
 	if err := b.stage(dir); err != nil {
@@ -375,7 +375,7 @@ func (b *baseBackup) noteChangesBeside() {
 	for i, s := range b.sources {
 		root := b.roots[rootOf(outermost(b.sources), s)]
 		for path, e := range root.after.entries {
-			hasChanged := !e.isDir() && e != root.before.entries[path]
+			hasChanged := !e.isDir() && !e.isSame(root.before.entries[path])
 			if !hasChanged || !s.contains(path) || root.isInDatabase(path) || root.isLog(path) {
 				continue
 			}

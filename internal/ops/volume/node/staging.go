@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +46,7 @@ func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []
 	if dirs, err = b.chooseStagingDirs(ctx, roots, id); err != nil {
 		return nil, remove, err
 	}
-	if err := cmp.Or(b.removeStaged(b.stagedRecord), durable.WriteJSON(statePath(b.Host, b.stagedRecord), dirs)); err != nil {
+	if err := b.replaceStaged(b.stagedRecord, dirs); err != nil {
 		return nil, remove, err
 	}
 	for _, dir := range dirs {
@@ -148,6 +147,14 @@ func (n Node) removeStaged(record string) error {
 		}
 	}
 	return durable.RemoveFile(statePath(n.Host, record))
+}
+
+// replaceStaged keeps the old record while its directories exist, so that a later run can still remove them.
+func (n Node) replaceStaged(record string, dirs []string) error {
+	if err := n.removeStaged(record); err != nil {
+		return err
+	}
+	return durable.WriteJSON(statePath(n.Host, record), dirs)
 }
 
 // eachAbandoned calls work for the record of each staged copy whose backup was killed.
