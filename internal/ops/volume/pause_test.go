@@ -2,11 +2,14 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -31,6 +34,36 @@ func TestFailedPauseIsNotRepeated(t *testing.T) {
 	w.state.Policy.Runs.Failures["mongo"] = failure
 	if pending := w.report().Data.Pending; len(pending) > 0 {
 		t.Errorf("the agent would pause %v again before the next scheduled run", pending)
+	}
+}
+
+// flakyManager stands for a swarm that loses its quorum between two times.
+type flakyManager struct {
+	manager
+	policy      workload.Policy
+	from, until time.Time
+}
+
+func (m *flakyManager) EditPolicy(_ context.Context, edit func(*workload.Policy) error) (bool, error) {
+	if now := time.Now(); now.After(m.from) && now.Before(m.until) {
+		return false, errors.New("no leader")
+	}
+	return true, edit(&m.policy)
+}
+
+func TestPauseEndsWithItsTurn(t *testing.T) {
+	for outage, wantsError := range map[time.Duration]bool{15 * time.Second: false, time.Hour: true} {
+		synctest.Test(t, func(t *testing.T) {
+			begin := time.Now()
+			held := turn{manager: &flakyManager{from: begin, until: begin.Add(outage)}, name: "run"}
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+			defer cancel()
+			require.NoError(t, held.take(ctx))
+			err := held.keep(ctx, begin)
+			if took := time.Since(begin); (err != nil) != wantsError || (took < turnTimeout) != wantsError {
+				t.Errorf("with an outage of %s, the turn has ended after %s with %v", outage, took, err)
+			}
+		})
 	}
 }
 

@@ -62,7 +62,8 @@ func (r *backupRun) grant(ctx context.Context, n workload.Node, name string) err
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if err != nil { // a damaged policy must end no backup
+	isCoordinated := err == nil
+	if !isCoordinated { // a damaged policy must end no backup
 		r.Progress(fmt.Sprintf("warning: the pause on %s is not coordinated with other runs of `volume backup`: %v", n.Name(), err))
 	}
 	begin := time.Now()
@@ -72,8 +73,10 @@ func (r *backupRun) grant(ctx context.Context, n workload.Node, name string) err
 	if _, err := r.call(granting, n, node.Request{Op: node.Grant, Turn: name}, func(string) {}); err != nil {
 		return err
 	}
-	for await.Sleep(ctx, turnRenewal) == nil {
-		_, _ = t.replace(ctx, "") // the next renewal tries again
+	if !isCoordinated {
+		<-ctx.Done()
+	} else if err := t.keep(ctx, begin); err != nil {
+		return err
 	}
 	time.Sleep(min(time.Since(begin), maxRest))
 	return nil
@@ -120,6 +123,25 @@ func (t *turn) take(ctx context.Context) error {
 		}
 		return true, err
 	})
+}
+
+// keep renews a turn until ctx is done. It fails early enough for the pause to end before another run takes over.
+func (t *turn) keep(ctx context.Context, renewed time.Time) error {
+	const timeToResume = 5 * time.Second
+	for await.Sleep(ctx, turnRenewal) == nil {
+		var failure error
+		limited, cancel := context.WithDeadline(ctx, renewed.Add(turnTimeout-timeToResume))
+		_ = await.Until(limited, turnInterval, func() (bool, error) { // failure has the result
+			renewed = time.Now()
+			_, failure = t.replace(limited, "")
+			return failure == nil || errors.Is(failure, errOthersTurn), nil
+		})
+		cancel()
+		if failure != nil && ctx.Err() == nil {
+			return fmt.Errorf("renew the turn in the swarm: %w", failure)
+		}
+	}
+	return nil
 }
 
 // release leaves the value to time out if it fails.
