@@ -86,6 +86,12 @@ func TestLaterLinkIsNotFollowed(t *testing.T) {
 	}
 }
 
+func TestLinkDuringTheBackup(t *testing.T) {
+	r := newLinkRig(t)
+	r.hooks["copying path "+r.uploads] = func() { r.replace("a") }
+	r.fails("has become a symbolic link", r.backup())
+}
+
 func TestMountedLinkIsFollowed(t *testing.T) {
 	r := newLinkRig(t)
 	r.replace("a")

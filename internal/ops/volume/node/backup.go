@@ -84,7 +84,7 @@ func (w *worker) backUp(ctx context.Context) error {
 		return err
 	})
 	if len(b.repositories) > 0 {
-		err = b.run(ctx)
+		err = cmp.Or(b.run(ctx), b.checkPaths())
 	}
 	if err != nil || len(b.copies) == 0 {
 		return errors.Join(append(b.failed, err)...)
@@ -198,6 +198,16 @@ func (b *backup) run(ctx context.Context) (err error) {
 		return b.measure(begin)
 	}
 	return fmt.Errorf("unknown method %q", b.Method)
+}
+
+// checkPaths notices a symbolic link that has replaced a directory since its path was allowed.
+func (b *backup) checkPaths() error {
+	for _, s := range b.sources {
+		if s.onHost && len(linksOn(s.path)) > 0 {
+			return fmt.Errorf("%s has become a symbolic link during the backup. Check who has made it", s.Data)
+		}
+	}
+	return nil
 }
 
 // eachStore goes on without the stores for which work fails.
