@@ -130,7 +130,7 @@ func (r *backupRun) transfer(ctx context.Context, n workload.Node, t *transfer) 
 	t.request.Cluster, t.request.Hostname, t.request.Recipients = r.self.ClusterID, n.Name(), r.recipients
 	t.started = time.Now().UTC()
 	call := r.call
-	if t.request.Method == workload.Pause {
+	if t.request.Method == workload.Pause || t.request.Method == volumes.BaseBackup {
 		call = r.callInTurns
 	}
 	if t.err = context.Cause(ctx); t.err == nil {

@@ -12,13 +12,10 @@ import (
 
 func isPostgres(d node.Database) bool { return d.Name == node.PostgreSQL }
 
-// planBaseBackup needs one task, and no other database in the mounts of its PostgreSQL. The other mounts keep their instant.
+// planBaseBackup needs one task. The mounts without PostgreSQL keep their instant.
 func (j *job) planBaseBackup() bool {
 	isServed := func(f node.Found) bool { return slices.ContainsFunc(j.databases[f.Data], isPostgres) }
-	hasOther := slices.ContainsFunc(j.found, func(f node.Found) bool {
-		return isServed(f) && slices.ContainsFunc(f.Databases, func(d node.Database) bool { return !isPostgres(d) })
-	})
-	if !slices.ContainsFunc(j.found, isServed) || hasOther || j.running != 1 || j.template.Method != workload.Pause {
+	if !slices.ContainsFunc(j.found, isServed) || j.running != 1 || j.template.Method != workload.Pause {
 		return false
 	}
 	j.template.Method = volumes.BaseBackup
@@ -29,6 +26,19 @@ func (j *job) planBaseBackup() bool {
 	j.pauses = len(j.allDatabases()) > 0
 	j.triesInstant = !j.pauses
 	return true
+}
+
+// baseBackup returns the transfer for the mounts of PostgreSQL. It may pause only if they have another database too.
+func (j *job) baseBackup() *transfer {
+	t := newTransfer(j, volumes.BaseBackup, 0, j.served()...)
+	t.request.ServiceID = j.service.ID
+	for _, f := range j.served() {
+		if slices.ContainsFunc(f.Databases, func(d node.Database) bool { return !isPostgres(d) }) {
+			t.request.Timeout = j.template.ShortPause
+			t.request.Automatic = true
+		}
+	}
+	return t
 }
 
 // served returns the mounts that a base backup copies. They are not in j.files.

@@ -205,9 +205,7 @@ func (j *job) stream(planned []*transfer) *transfer {
 		return t
 	}
 	if j.template.Method == volumes.BaseBackup {
-		t := newTransfer(j, volumes.BaseBackup, 0, j.served()...)
-		t.request.ServiceID = j.service.ID
-		return t
+		return j.baseBackup()
 	}
 	if j.template.Method != workload.Dump {
 		return nil

@@ -29,7 +29,7 @@ const (
 	postgresPassword = "SECRET it's"
 )
 
-// postgresWorld has real servers without containers. They listen only on Unix sockets.
+// postgresWorld has real servers without containers. They listen on Unix sockets or on loopback.
 type postgresWorld struct {
 	*world
 	node *nodetest.Node
@@ -134,6 +134,8 @@ func writeProgram(t *testing.T, script string) string {
 type postgresServer struct {
 	w           *postgresWorld
 	dir, socket string
+	// host replaces the socket for its clients.
+	host string
 	// stop ends the server as a crash does.
 	stop func()
 }
@@ -149,7 +151,7 @@ func (w *postgresWorld) serverIn(dir string) *postgresServer {
 func (s *postgresServer) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(s.w.bin, program), args...)
 	cmd.Dir = "/"
-	cmd.Env = []string{"PGHOST=" + s.socket, "PGPORT=6543", "PGUSER=owner", "PGDATABASE=postgres", "PGPASSWORD=" + postgresPassword}
+	cmd.Env = []string{"PGHOST=" + cmp.Or(s.host, s.socket), "PGPORT=6543", "PGUSER=owner", "PGDATABASE=postgres", "PGPASSWORD=" + postgresPassword}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: postgresUser, Gid: postgresUser}}
 	return cmd
 }

@@ -1,9 +1,9 @@
 package volume
 
 import (
-	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -190,9 +190,61 @@ func TestBaseBackupBesideOtherDatabase(t *testing.T) {
 	if len(j.served()) != 1 || len(j.files) != 0 || len(j.template.Omitted) != 1 {
 		t.Errorf("want a base backup, and the other mount omitted: %+v", j)
 	}
-	if err := newJob([]node.Database{postgres, other}).avoidPause(); !errors.Is(err, ErrTooLargeToPause) {
-		t.Errorf("a database in the same mount would be copied live: %v", err)
+}
+
+// TestBaseBackupWithOtherDatabaseInItsMount has a server whose changes would not fit into the pause.
+func TestBaseBackupWithOtherDatabaseInItsMount(t *testing.T) {
+	t.Parallel()
+	w := newPostgresWorld(t, 18)
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"db:pause.max=1s"}})
+	all := w.dir("all")
+	s := w.newServer(w.dir("all/postgres"))
+	s.sql("CREATE EXTENSION amcheck", createTable)
+	w.write(all, files{"cache/WiredTiger": "1", "cache/old": "1", "notes": "1"})
+	w.deployOn(all)
+	s.write()
+	w.during(all, func() { // a file of the server that is too large for the pause
+		require.NoError(t, exec.Command("fallocate", "--length", "420M", s.dir+"/ballast").Run())
+	})
+	w.during(liveUpload, func() {
+		require.NoError(t, os.RemoveAll(s.dir+"/ballast"))
+		s.sql("CREATE TABLE late AS SELECT generate_series(1, 20000)", "CHECKPOINT", "VACUUM FULL late")
+		w.write(all, files{"cache/WiredTiger": "2"})
+	})
+	w.node.OnEvent = func(event string) {
+		if strings.HasPrefix(event, "pause") {
+			w.write(all, files{"cache/WiredTiger": "paused", "notes": "paused"})
+			require.NoError(t, os.RemoveAll(all+"/cache/old"))
+		}
 	}
+	acknowledged := s.rows()
+	if b := w.baseBackup(); b.NotInstant != "" {
+		t.Errorf("got the backup %+v", b)
+	}
+	s.restore(acknowledged)
+	w.want(all+"/cache", files{"WiredTiger": "paused"})
+	if got := s.sql("SELECT count(*), pg_read_file('" + all + "/notes') FROM late"); got != "20000|paused" {
+		t.Errorf("the restore has %s", got)
+	}
+}
+
+// TestBaseBackupOverTCP also has a file beside the server that changes during the backup.
+func TestBaseBackupOverTCP(t *testing.T) {
+	t.Parallel()
+	w := newPostgresWorld(t, 18)
+	s := w.newServer(w.dir("all/postgres"))
+	s.sql("CREATE EXTENSION amcheck", createTable, "INSERT INTO t VALUES (1)")
+	s.stop()
+	s.host = "127.0.65.43"
+	s.start("-k", "", "-h", s.host)
+	w.deployOn(w.dir("all"))
+	s.write()
+	w.keepWriting(w.dir("all") + "/notes")
+	if b := w.baseBackup(); !strings.Contains(b.NotInstant, "other files") {
+		t.Errorf("the backup does not name the file that has changed: %+v", b)
+	}
+	s.host = ""
+	s.restore(1)
 }
 
 // TestDumpStaysInItsContainer runs the restore command for the dumps of ad237dbe, while the variables name another server.

@@ -1,8 +1,8 @@
 package node
 
 import (
+	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 )
@@ -18,18 +18,22 @@ type changes struct {
 
 // changesOf returns all of now if the root was not uploaded.
 func (b *backup) changesOf(c *liveCopy, now listing) changes {
+	now = c.withRepairedAsUploaded(now)
 	found := changes{now: now}
 	linked := map[fileID]bool{}
 	isCurrent := func(path string, e entry) bool {
 		switch old, wasListed := c.before.entries[path]; {
 		case len(c.uploads) == 0, !wasListed:
 			return false
-		case b.isRelaxed && b.MayStayLive && c.isLog(path) && e.isRegular() && old.id == e.id && !c.absent[path]:
+		case isWithinAny(path, c.repaired):
 			return true
 		case e.doubtful && (!b.isRelaxed || c.isInDatabase(path)):
 			return false
+		case old.isSame(e) && !c.inexact[path]:
+			return true
 		default:
-			return old.isSame(e) && !c.inexact[path]
+			isUploaded := e.isRegular() && old.id == e.id && !c.absent[path]
+			return b.isRelaxed && b.MayStayLive && isUploaded && c.isLog(path)
 		}
 	}
 	for path, e := range now.entries {
@@ -42,7 +46,7 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 		}
 	}
 	for path, e := range now.entries { // the names of one file must be restored together to stay linked
-		if linked[e.id] && isCurrent(path, e) {
+		if linked[e.id] && e.hasLinks && isCurrent(path, e) {
 			found.paths = append(found.paths, path)
 		}
 	}
@@ -50,10 +54,20 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 	return found
 }
 
-var isLogName = regexp.MustCompile(`\.log([.-][\w.-]*)?$|(^|/)logs?(/|$)`).MatchString
-
-func (s source) isLog(path string) bool {
-	return isLogName(filepath.Join(filepath.Base(s.path), path[len(s.path):])) && !s.isInDatabase(path)
+// withRepairedAsUploaded returns a listing in which the repaired directories have what the upload has of c.before.
+func (c *liveCopy) withRepairedAsUploaded(now listing) listing {
+	if len(c.repaired) == 0 {
+		return now
+	}
+	now.entries = maps.Clone(now.entries)
+	maps.DeleteFunc(now.entries, func(path string, _ entry) bool { return isWithinAny(path, c.repaired) })
+	for path, e := range c.before.entries {
+		if isWithinAny(path, c.repaired) && !c.absent[path] {
+			e.hasLinks = false
+			now.entries[path] = e
+		}
+	}
+	return now
 }
 
 // onlyLogs reports whether all changes are those of log files, or of a directory that has got or lost one.

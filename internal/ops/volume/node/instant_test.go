@@ -134,10 +134,15 @@ func TestOptionalInstant(t *testing.T) {
 
 	c, pauses := backUp(time.Minute, func() {
 		require.NoError(t, os.Rename(dir+"/app.log", dir+"/app.log.1"))
-		r.write(dir, files{"app.log": "1", "logs/today": "1"})
+		r.write(dir, files{"app.log": "1", "logs/today": "1", "app.log.2.gz": "\x1f\x8b\x08\x00"})
 	})
 	if pauses != 0 || !c.Instant {
 		t.Errorf("changes of logs have caused %d pauses: %+v", pauses, c)
+	}
+	for _, name := range []string{"00000001.log", "logs/segment"} {
+		if _, pauses = backUp(time.Minute, func() { r.write(dir, files{name: "\x00\x01record"}) }); pauses != 1 {
+			t.Errorf("the binary file %s has caused %d pauses", name, pauses)
+		}
 	}
 	r.hooks["pause app"] = func() { r.write(dir, files{"state": "paused"}) }
 	c, pauses = backUp(time.Minute, func() { r.write(dir, files{"state": "2"}) })

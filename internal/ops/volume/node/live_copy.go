@@ -23,6 +23,8 @@ type liveCopy struct {
 	uploads map[*repository]upload
 	// inexact are the paths of before that an upload lacks, or has in another state. absent are those that it lacks.
 	inexact, absent map[string]bool
+	// repaired are the directories whose upload needs no pause, because the WAL of a base backup repairs it.
+	repaired []string
 }
 
 // upload is a restic snapshot of a root. The last one for each root and repository is kept in parentsDir.

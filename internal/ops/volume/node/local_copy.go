@@ -41,7 +41,26 @@ func (l *localCopy) isWhole(s source) bool {
 }
 
 // pauseForLocalCopy may return errCannotStage.
-func (in *instant) pauseForLocalCopy(ctx context.Context) (err error) {
+func (in *instant) pauseForLocalCopy(ctx context.Context) error {
+	return in.withLocalCopies(ctx, func(all []*localCopy) error {
+		in.toEachStore(ctx, func(ctx context.Context, r *repository, c *volumes.Contents) error {
+			c.Instant = !in.isRelaxed || !in.hasDoubtful()
+			if !c.Instant {
+				c.NotInstant = hiddenChanges
+			}
+			for _, l := range all {
+				if err := in.uploadLocal(ctx, r, l, c); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		return in.measure(time.Time{})
+	})
+}
+
+// withLocalCopies pauses the writers for a copy of the changes of each root, and removes the copies after upload.
+func (in *instant) withLocalCopies(ctx context.Context, upload func([]*localCopy) error) (err error) {
 	var all []*localCopy
 	removeCopies := func() error { return nil }
 	defer func() { err = cmp.Or(removeCopies(), err) }()
@@ -73,19 +92,7 @@ func (in *instant) pauseForLocalCopy(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	in.toEachStore(ctx, func(ctx context.Context, r *repository, c *volumes.Contents) error {
-		c.Instant = !in.isRelaxed || !in.hasDoubtful()
-		if !c.Instant {
-			c.NotInstant = hiddenChanges
-		}
-		for _, l := range all {
-			if err := in.uploadLocal(ctx, r, l, c); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return in.measure(time.Time{})
+	return upload(all)
 }
 
 // stageAll runs during the pause, when no container can put a symbolic link in the way of cp.
@@ -226,6 +233,11 @@ func (in *instant) uploadLocal(ctx context.Context, r *repository, l *localCopy,
 	if len(l.uploads) == 0 {
 		c.Bytes += stored.Bytes
 	}
+	return in.addLocal(c, l, stored)
+}
+
+// addLocal lets the parts in a root refer to the restic snapshot that has its local copy.
+func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Snapshot) error {
 	for i, s := range in.sources {
 		switch p := &c.Parts[i]; {
 		case !l.contains(s.path):

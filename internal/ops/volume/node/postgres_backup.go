@@ -22,6 +22,7 @@ import (
 
 // baseBackup copies a running PostgreSQL as its manual describes in "Making a Base Backup Using the Low Level API".
 // The first snapshot of each root is its live upload. The later one has the WAL, and the files that start the recovery.
+// With a Request.Timeout, it also has the changes of all other files, as they were during a pause.
 type baseBackup struct {
 	instant
 	task    engine.Container
@@ -60,7 +61,9 @@ func (b *backup) copyPostgres(ctx context.Context) (err error) {
 	if err := b.measure(time.Time{}); err != nil {
 		return err
 	}
-	base.noteChangesBeside()
+	if b.Timeout == 0 {
+		base.noteChangesBeside()
+	}
 	return nil
 }
 
@@ -178,10 +181,40 @@ func (b *baseBackup) copyAll(ctx context.Context) error {
 	if !b.layout.hasSameTablespaces(now) {
 		return errors.New("a tablespace was created or dropped during the backup. Try again")
 	}
-	if err := b.uploadWAL(ctx); err != nil {
+	if b.Timeout > 0 && b.hasChangesBeside() {
+		err = b.uploadWALAndChanges(ctx)
+	} else {
+		err = b.uploadWAL(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	return b.checkSlot()
+}
+
+func (b *baseBackup) hasChangesBeside() bool {
+	repaired := []string{b.server.dir}
+	for name, path := range b.layout {
+		if filepath.Dir(name) != "pg_tblspc" { // a tablespace may share its directory with other files
+			repaired = append(repaired, path)
+		}
+	}
+	for _, c := range b.roots {
+		c.repaired = outermostPaths(repaired)
+	}
+	return !b.isUnchanged(false)
+}
+
+// uploadWALAndChanges sets the copies.
+func (b *baseBackup) uploadWALAndChanges(ctx context.Context) error {
+	err := b.withLocalCopies(ctx, func(all []*localCopy) error {
+		server := all[slices.IndexFunc(all, func(l *localCopy) bool { return l.path == b.server.root.path })]
+		return b.stageAndUpload(ctx, server.at(server.path), all)
+	})
+	if errors.Is(err, ErrPauseTooLong) { // without its kind, because no other method is left to try
+		return fmt.Errorf("pause for the other files in its mounts: %v", err)
+	}
+	return err
 }
 
 func (b *baseBackup) start() error {
@@ -259,11 +292,16 @@ func (b *baseBackup) uploadWAL(ctx context.Context) (err error) {
 	if err := b.replaceStaged(record, []string{dir}); err != nil {
 		return err
 	}
+	return b.stageAndUpload(ctx, dir, nil)
+}
+
+// stageAndUpload takes a directory for stage. If there are local copies, it is part of one.
+func (b *baseBackup) stageAndUpload(ctx context.Context, dir string, locals []*localCopy) error {
 	if err := b.stage(dir); err != nil {
 		return err
 	}
 	b.toEachStore(ctx, func(ctx context.Context, r *repository, c *volumes.Contents) error {
-		return b.uploadLater(ctx, r, dir, c)
+		return b.uploadLater(ctx, r, dir, locals, c)
 	})
 	return nil
 }
@@ -294,12 +332,19 @@ func copyOwner(from, to string) error {
 	return cmp.Or(os.Chown(to, int(owner.UID), int(owner.GID)), os.Chmod(to, os.FileMode(owner.Mode&0o660)))
 }
 
-func (b *baseBackup) uploadLater(ctx context.Context, r *repository, staged string, c *volumes.Contents) error {
+func (b *baseBackup) uploadLater(ctx context.Context, r *repository, staged string, locals []*localCopy, c *volumes.Contents) error {
 	wal := b.layout.wal()
 	root := b.roots[slices.IndexFunc(b.roots, func(root *liveCopy) bool { return root.contains(wal) })].path
 	b.reportProgress(r.Repository, "copying the WAL")
-	files := restic.Files{Paths: []string{root, staged}, Reread: true}
-	files.Exclude = append(b.wal.patterns(root, wal), "!"+restic.Literal(staged)) // the root may contain the state directory
+	dirs := []string{staged}
+	for _, l := range locals {
+		dirs = append(dirs, l.dir)
+	}
+	files := restic.Files{Paths: []string{root}, Exclude: b.wal.patterns(root, wal), Reread: true}
+	for _, dir := range outermostPaths(dirs) {
+		files.Paths = append(files.Paths, dir)
+		files.Exclude = append(files.Exclude, "!"+restic.Literal(dir)) // the root may contain the state directory
+	}
 	later, err := r.Backup(ctx, files, "swarmdr")
 	if err == nil {
 		err = b.checkLater(ctx, r, later.ID, staged)
@@ -319,6 +364,11 @@ func (b *baseBackup) uploadLater(ctx context.Context, r *repository, staged stri
 		if s.contains(b.server.dir) {
 			c.Parts[i].Later = later.ID
 			c.Parts[i].Paused = staged + s.path[len(b.server.root.path):]
+		}
+	}
+	for _, l := range locals {
+		if err := b.addLocal(c, l, later); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"syscall"
+)
+
+var (
+	isLogName        = regexp.MustCompile(`\.log([.-][\w.-]*)?$|(^|/)logs?(/|$)`).MatchString
+	isCompressedName = regexp.MustCompile(`\.(gz|bz2|xz|zst|zip)$`).MatchString
+)
+
+// isLog reports whether a file only describes what a program has done. The name is not enough, because Kafka and
+// other programs keep their data in binary files with such names.
+func (s source) isLog(path string) bool {
+	if !isLogName(filepath.Join(filepath.Base(s.path), path[len(s.path):])) || s.isInDatabase(path) {
+		return false
+	}
+	return isCompressedName(path) || !isBinary(path)
+}
+
+// isBinary looks for a zero byte at the beginning of a regular file, as git and grep do.
+func isBinary(path string) bool {
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	const examinedBytes = 8000
+	beginning, _ := io.ReadAll(io.LimitReader(f, examinedBytes)) // what was read decides
+	return bytes.IndexByte(beginning, 0) >= 0
+}
