@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -48,7 +49,7 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 			add("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {
-			add("Its labels or the policy exclude %s from the backup.", health.ListData(b.Excluded))
+			add("Its labels or the policy exclude %s from the backup.", volumes.ListData(b.Excluded))
 		}
 		for _, text := range b.Warnings {
 			add("On %s: %s", b.Hostname, text)

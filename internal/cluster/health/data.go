@@ -73,9 +73,6 @@ func (b DataBackup) Describe(now time.Time) string {
 	return units.Age(now.Sub(b.At)) + " ago (" + string(b.Method) + ")"
 }
 
-// ListData names volumes and bind mounts.
-func ListData(data []workload.Data) string { return volumes.ListData(data) }
-
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
 func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
@@ -94,7 +91,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
 	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
-		if newest, err = newestDataBackups(ctx, h, cluster, model.Lineage()); err != nil {
+		if newest, err = newestDataBackups(ctx, h, cluster, model, d.At); err != nil {
 			d.Error = err.Error()
 		}
 	}
@@ -120,7 +117,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 }
 
 // newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
-func newestDataBackups(ctx context.Context, h *host.Host, cluster string, lineage workload.Lineage) ([]*volumes.Backup, error) {
+func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, read time.Time) ([]*volumes.Backup, error) {
 	stores, trusted, err := openStores(h)
 	switch {
 	case err != nil:
@@ -135,7 +132,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, lineag
 		if err != nil {
 			return nil, err
 		}
-		index.Follow(lineage)
+		index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, read)
 		newest, err := index.Newest(ctx, "", time.Time{})
 		for _, text := range index.Warnings {
 			slog.Warn(text)
@@ -186,7 +183,7 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
-		Missing: ListData(b.Missing),
+		Missing: volumes.ListData(b.Missing),
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 	}
 	if len(b.Omitted) > 0 {

@@ -182,7 +182,7 @@ func (a *assessment) findOutside() {
 				continue
 			}
 			a.Findings.Add(quorum.StatusWarning, quorum.CodeOutside, n.Name(), text+", and no backup has its %s. Run %s, and then `swarmdr volume backup`. If it needs no backup, run `swarmdr volume policy --exclude container:%[1]s`",
-				name, n.Name(), ListData(lost), volumes.IncludeCommand(lost))
+				name, n.Name(), volumes.ListData(lost), volumes.IncludeCommand(lost))
 		}
 	}
 }

@@ -60,8 +60,9 @@ type Outcome struct {
 type backupRun struct {
 	BackupOptions
 	*swarm
-	// id is the value of volumes.Backup.Run.
+	// id and runLog are the values of volumes.Backup.Run and RunLog.
 	id         string
+	runLog     workload.RunLog
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
@@ -98,6 +99,9 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	}
 	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
+	if len(jobs) > 0 {
+		r.logRun(ctx)
+	}
 	damage := r.runOnNodes(ctx, jobs)
 	if errors.Join(damage...) != nil {
 		images, err := r.planDamagedImages(ctx, surveys, jobs)

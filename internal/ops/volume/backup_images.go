@@ -45,7 +45,7 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 // planDamagedImages returns jobs for the images that were stored already, but in a repository that the run has found
 // damaged. It does not repeat a job that has failed.
 func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*survey, done []*job) ([]*job, error) {
-	inventory, index, newest, err := readInventory(ctx, r.host, r.self.ClusterID, r.inventory.Model, time.Time{})
+	inventory, index, newest, err := readInventory(ctx, r.host, r.self.ClusterID, r.inventory.Model, time.Time{}, r.limitToOwn)
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +139,7 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 		b := *c
 		b.Service, b.Image, b.Started, b.Finished, b.Settings, b.OldestDamaged = j.Service, j.template.Image, now, now, "", ""
 		b.Lineage = r.inventory.Model.Lineage()
+		b.RunLog = r.runLog
 		if err := volumes.Put(ctx, c.Store, &b, r.signingKey); err != nil {
 			failed = errors.Join(failed, err)
 		} else {

@@ -33,6 +33,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 		if b, ok := j.assemble(transfers, location); ok {
 			b.OldestDamaged, b.Commands, b.Settings = oldestDamaged, verified.Commands[j.Service], verified.Settings
 			b.Lineage = r.inventory.Model.Lineage()
+			b.RunLog = r.runLog
 			r.compare(ctx, j, &b)
 			copies = append(copies, b)
 		}

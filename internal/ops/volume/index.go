@@ -34,10 +34,18 @@ func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Inde
 	return volumes.Read(ctx, stores, cluster, trusted)
 }
 
-// readInventory follows the timeline of the model. It returns an inventory without backups after an error.
-func readInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+// readSnapshotInventory is readInventory for the swarm in a snapshot or a log.
+func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*volumes.Inventory, *volumes.Index, error) {
+	inventory, index, _, err := readInventory(ctx, h, cluster, model, by, func(index *volumes.Index) {
+		index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, time.Time{})
+	})
+	return inventory, index, err
+}
+
+// readInventory returns an inventory without backups after an error. follow limits the index to one swarm.
+func readInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time, follow func(*volumes.Index)) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
 	if index, err = ReadIndex(ctx, h, cluster); err == nil {
-		index.Follow(model.Lineage())
+		follow(index)
 		newest, err = index.Newest(ctx, "", by)
 	}
 	if err == nil {

@@ -52,7 +52,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		return l, err
 	}
 	if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
-		index.Follow(s.inventory.Model.Lineage())
+		s.limitToOwn(index)
 		own := slices.DeleteFunc(slices.Clone(l.Backups), func(b *volumes.Backup) bool { return !index.Includes(b) })
 		l.Timeline = index.Lineage().Own().ID
 		l.Foreign = countBackups(l.Backups) - countBackups(own)

@@ -63,7 +63,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	if err != nil || !mayHaveData || !readsStores {
 		return nil, err
 	}
-	inventory, index, _, err := readInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
+	inventory, index, err := readSnapshotInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 		return "", err
 	}
 	if cluster == r.self.ClusterID && r.Timeline == "" {
-		r.index.Follow(r.inventory.Model.Lineage())
+		r.limitToOwn(r.index)
 	} else if err := followChosen(ctx, r.host, r.index, r.origin, r.Timeline, r.At); err != nil {
 		return "", err
 	}

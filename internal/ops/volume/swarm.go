@@ -53,7 +53,10 @@ type swarm struct {
 	// included, if set, replaces the included data of the policy.
 	included []string
 
-	nodes []workload.Node
+	// refreshed is when nodes, runs and inventory were read.
+	refreshed time.Time
+	nodes     []workload.Node
+	runs      workload.RunLog
 	// inventory knows no backups until readBackups has set index and newest.
 	inventory *volumes.Inventory
 	index     *volumes.Index
@@ -94,7 +97,9 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 }
 
 func (s *swarm) refresh(ctx context.Context) error {
+	s.refreshed = time.Now()
 	w, err := s.editor.Workloads(ctx)
+	s.runs = w.Policy.Runs.Log
 	if s.included != nil {
 		w.Policy = workload.Policy{Include: s.included}
 	}
@@ -104,7 +109,7 @@ func (s *swarm) refresh(ctx context.Context) error {
 
 // readBackups adds the newest backups that had finished by a time to the inventory.
 func (s *swarm) readBackups(ctx context.Context, by time.Time) (err error) {
-	s.inventory, s.index, s.newest, err = readInventory(ctx, s.host, s.self.ClusterID, s.inventory.Model, by)
+	s.inventory, s.index, s.newest, err = readInventory(ctx, s.host, s.self.ClusterID, s.inventory.Model, by, s.limitToOwn)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -40,9 +41,28 @@ func readHistory(ctx context.Context, h *host.Host, cluster string, period time.
 func (s *swarm) readOwnIndex(ctx context.Context) (*volumes.Index, error) {
 	index, err := ReadIndex(ctx, s.host, s.self.ClusterID)
 	if err == nil {
-		index.Follow(s.inventory.Model.Lineage())
+		s.limitToOwn(index)
 	}
 	return index, err
+}
+
+// limitToOwn makes an index follow this swarm.
+func (s *swarm) limitToOwn(index *volumes.Index) {
+	index.FollowSwarm(s.inventory.Model.Lineage(), s.runs, s.refreshed)
+}
+
+// logRun adds a run to the swarm's log. If that fails, its backups belong to every copy of the swarm.
+func (r *backupRun) logRun(ctx context.Context) {
+	var log workload.RunLog
+	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		log = p.Runs.Log.With(r.inventory.Model.Lineage().Own().ID, r.id, time.Now())
+		p.Runs.Log = log
+		return nil
+	})
+	if err == nil { // noteRun reports a policy that cannot be changed
+		r.runs = log
+		r.runLog = log
+	}
 }
 
 // followChosen makes an index follow the timeline id. The default is the swarm that this host manages, if that has the
@@ -50,7 +70,7 @@ func (s *swarm) readOwnIndex(ctx context.Context) (*volumes.Index, error) {
 func followChosen(ctx context.Context, h *host.Host, index *volumes.Index, service, id string, at time.Time) error {
 	if id == "" {
 		if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
-			index.Follow(s.inventory.Model.Lineage())
+			s.limitToOwn(index)
 			return nil
 		}
 	}
@@ -84,7 +104,7 @@ func managedSwarm(ctx context.Context, h *host.Host, cluster string) *swarm {
 }
 
 // readClaims returns the backups of all timelines, and the claims of other swarms on them. Each removal needs both, so it
-// fails if anything cannot be read. gone is as for volumes.NewClaims.
+// fails if anything cannot be read. gone is as for volumes.Index.Claims.
 func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []string) ([]*volumes.Backup, *volumes.Claims, error) {
 	all, err := index.Everything(ctx, "")
 	if err = cmp.Or(index.CheckComplete(), err); err != nil {
@@ -100,7 +120,7 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 	if err != nil {
 		return nil, nil, fmt.Errorf("no backup of a volume is removed: %w", err)
 	}
-	claims, err := volumes.NewClaims(index.Lineage(), all, history, gone, s.now())
+	claims, err := index.Claims(all, history, gone, s.now())
 	return all, claims, err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -20,6 +21,7 @@ func TestTimelines(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"copy": testCopyOfSwarm, "same repository": testCopyWithSameRepository, "recovery": testRecoveryContinues, "removal": testCopyRemoves,
+		"manual copy": testManualCopy, "manual copy before any backup": testEarlyManualCopy, "removed policy": testRunsAfterRemovedPolicy,
 		"untrusted copy": testUntrustedCopy, "unreadable record": testUnreadableRecord, "unreadable store": testUnreadableStore,
 	} {
 		tests[name] = func(t *testing.T) {
@@ -91,6 +93,61 @@ func testCopyOfSwarm(w *world) {
 	if !errors.Is(err, delta.ErrSeveralTimelines) {
 		w.Errorf("without a swarm, got the error %v", err)
 	}
+}
+
+// cloneVMs copies a swarm without a recovery, so that both have one timeline.
+func (w *world) cloneVMs() *world {
+	c := w.clone()
+	c.restart("app", "n1")
+	c.write(c.uploads(), photos)
+	return c
+}
+
+func testManualCopy(w *world) {
+	w.host.Config.Retention = config.Retention{Last: 3}
+	w.deployApp()
+	c := w.cloneVMs()
+	w.backUpAs("monday")
+	c.host.Config.Retention = config.Retention{Last: 1}
+	c.backUpAs("copy 1")
+	c.backUpAs("copy 2")
+	w.wantRecords(3) // the common backup, and the newest of each
+	w.wantRestored("monday", RestoreOptions{})
+	if got, want := w.report().Data.Services[0].At, w.backups("app")[1].Started; !got.Equal(want) {
+		w.Errorf("status shows the backup of %v, want %v", got, want)
+	}
+	w.wantRestored("copy 2", RestoreOptions{Timeline: snapshot.InitialTimeline})
+
+	w.backUpAs("tuesday")
+	c.wantRestored("copy 2", RestoreOptions{})
+	c.backUpAs("copy 3")
+	recovered := w.copySwarm()
+	recovered.want(recovered.uploads(), files{"photo": photos["photo"], "name": "tuesday"})
+
+	w.confirmRemoval(RemoveOptions{Gone: []string{snapshot.InitialTimeline}}, 1)
+	w.wantRecords(3)
+	w.wantRestored("tuesday", RestoreOptions{Timeline: snapshot.InitialTimeline})
+}
+
+func testEarlyManualCopy(w *world) {
+	w.deployApp()
+	w.state.Policy.Runs = workload.Runs{}
+	c := w.cloneVMs()
+	w.backUpAs("monday")
+	c.backUpAs("copy")
+	w.backUpAs("tuesday")
+	c.wantRestored("copy", RestoreOptions{})
+	c.backUpAs("copy")
+	w.wantRestored("tuesday", RestoreOptions{})
+}
+
+func testRunsAfterRemovedPolicy(w *world) {
+	w.deployApp()
+	w.backUpAs("monday")
+	w.state.Policy = workload.Policy{}
+	w.wantRestored("monday", RestoreOptions{})
+	w.backUpAs("tuesday")
+	w.wantRecords(1)
 }
 
 func testCopyWithSameRepository(w *world) {

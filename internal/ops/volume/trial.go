@@ -40,7 +40,7 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 		return nil, err
 	}
 	s.addLogin(s.self.NodeID, in.Client)
-	if t.recorded, s.index, _, err = readInventory(ctx, h, o.Cluster, model, o.At); err != nil {
+	if t.recorded, s.index, err = readSnapshotInventory(ctx, h, o.Cluster, model, o.At); err != nil {
 		return nil, err
 	}
 	s.reportWarnings()

@@ -68,7 +68,7 @@ var ErrNotRestorable = errors.New("the data of a service cannot be restored")
 // Verify restores the newest backup of each service that requests one into scratch space, has restic
 // compare the files with their hashes, and removes them. It runs no restore command.
 func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOptions) (result Verification, failed error) {
-	inventory, index, _, err := readInventory(ctx, h, o.Cluster, model, o.At)
+	inventory, index, err := readSnapshotInventory(ctx, h, o.Cluster, model, o.At)
 	if err != nil {
 		return result, err
 	}

@@ -58,6 +58,7 @@ type Runs struct {
 	Outside []string `json:"outside,omitempty"`
 	// Pause is not empty while a backup may pause a task.
 	Pause string `json:"pause,omitempty"`
+	Log   RunLog `json:"log,omitzero"`
 }
 
 // Failure is a failed backup.

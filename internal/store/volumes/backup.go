@@ -56,6 +56,8 @@ type Backup struct {
 	Lineage workload.Lineage `json:"timelines,omitempty"`
 	// Run is the same in the backups of data that one command has made. It is empty in the records of earlier versions.
 	Run string `json:"run,omitempty"`
+	// RunLog ends with that run. It is zero if the swarm could not note the run.
+	RunLog workload.RunLog `json:"run_log,omitzero"`
 	// Started and Finished follow the clock of the manager.
 	Started  time.Time       `json:"started"`
 	Finished time.Time       `json:"finished"`

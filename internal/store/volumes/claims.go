@@ -27,11 +27,14 @@ type Claims struct {
 	// forkParent is the timeline that was left, while it may be running.
 	forked     time.Time
 	forkParent string
+	// rivals are the recent backups of manual copies.
+	rivals []*Backup
 }
 
-// NewClaims takes the backups of all timelines. gone are timelines whose swarms are known to have ended. It
+// Claims takes the backups of all timelines. gone are timelines whose other swarms are known to have ended. It
 // may return ErrTimelineUnknown and delta.ErrNoTimeline.
-func NewClaims(own workload.Lineage, all []*Backup, history *delta.History, gone []string, now time.Time) (*Claims, error) {
+func (x *Index) Claims(all []*Backup, history *delta.History, gone []string, now time.Time) (*Claims, error) {
+	own := x.lineage
 	c := &Claims{own: own, newest: map[string]string{}}
 	found := findTimelines(own, all, history)
 	for _, id := range gone {
@@ -52,6 +55,11 @@ func NewClaims(own workload.Lineage, all []*Backup, history *delta.History, gone
 		c.forked = alike[0].Started
 		if isRecent(c.forked) && !slices.Contains(gone, alike[0].Parent) {
 			c.forkParent = alike[0].Parent
+		}
+	}
+	for _, b := range all {
+		if x.isFromManualCopy(b) && isRecent(b.Started) && !slices.Contains(gone, x.TimelineOf(b)) {
+			c.rivals = append(c.rivals, b)
 		}
 	}
 	for _, t := range found {
@@ -97,6 +105,12 @@ func (c *Claims) Of(b *Backup) string {
 	}
 	if c.forkParent != "" && b.isPartOf(c.own) && c.IsInherited(b) {
 		return c.forkParent
+	}
+	for _, rival := range c.rivals {
+		isShared := b.Started.Before(rival.Started) && !rival.RunLog.Diverges(b.RunLog)
+		if isShared {
+			return rival.RunLog.Timeline
+		}
 	}
 	return c.newest[b.Name()]
 }

@@ -35,6 +35,8 @@ type Index struct {
 	Notes []string
 
 	lineage        workload.Lineage // see Follow
+	runs           workload.RunLog  // see FollowSwarm
+	runsRead       time.Time
 	failedListings []error
 	cluster        string
 	trusted        []string

@@ -14,13 +14,38 @@ import (
 
 // Follow limits Newest and All to the backups of one swarm: those of its own timeline, and those that each ancestor
 // had made before the swarm left it.
-func (x *Index) Follow(l workload.Lineage) { x.lineage = l.OrInitial() }
+func (x *Index) Follow(l workload.Lineage) { x.FollowSwarm(l, workload.RunLog{}, time.Time{}) }
+
+// FollowSwarm is like Follow, but also leaves out the backups that a manual copy of the swarm has made in the same
+// timeline. read is when the running swarm had this log. It is zero for a snapshot, after which the swarm went on.
+func (x *Index) FollowSwarm(l workload.Lineage, runs workload.RunLog, read time.Time) {
+	x.lineage = l.OrInitial()
+	x.runs = runs
+	x.runsRead = read
+}
+
+// isFromManualCopy reports whether a run has made a backup that is not in the swarm's log, and that should be.
+func (x *Index) isFromManualCopy(b *Backup) bool {
+	if x.runs.Diverges(b.RunLog) {
+		return true
+	}
+	timeline := x.lineage.Own().ID
+	if x.runs.Timeline != timeline || b.RunLog.Timeline != timeline || !b.Started.Before(x.runsRead) {
+		return false
+	}
+	if x.runs.IsSame(b.RunLog) {
+		return b.RunLog.Count > x.runs.Count
+	}
+	return b.Started.After(x.runs.Begun)
+}
 
 // Lineage returns what the index follows, or nil.
 func (x *Index) Lineage() workload.Lineage { return x.lineage }
 
 // Includes reports whether a backup belongs to the swarm that the index follows.
-func (x *Index) Includes(b *Backup) bool { return x.lineage == nil || b.isPartOf(x.lineage) }
+func (x *Index) Includes(b *Backup) bool {
+	return x.lineage == nil || (b.isPartOf(x.lineage) && !x.isFromManualCopy(b))
+}
 
 // IsInherited reports whether a backup is not from the present timeline of the swarm that the index follows.
 func (x *Index) IsInherited(b *Backup) bool { return x.TimelineOf(b) != x.lineage.Own().ID }
@@ -56,6 +81,10 @@ func (x *Index) noteNewer(found, leftOut []*Backup) {
 			continue
 		}
 		text := fmt.Sprintf("timeline %s has newer backups of volumes, but they belong to another copy of this swarm and are not used. `swarmdr volume list` shows them", x.TimelineOf(b))
+		if x.isFromManualCopy(b) {
+			text = "this swarm has not made the newest backups of volumes, so they are not used. Either a copy of the swarm runs, or its managers " +
+				"were reset to an earlier state. In that case, restore them with --timeline " + x.TimelineOf(b)
+		}
 		if !slices.Contains(x.Notes, text) {
 			x.Notes = append(x.Notes, text)
 		}

@@ -72,7 +72,9 @@ func TestClaims(t *testing.T) {
 		"the label of the swarm is junk": {workload.ParseLineage(map[string]string{snapshot.TimelineLabel: "{"}), nil, nil, 13, unknown},
 	} {
 		got := unknown
-		if claims, err := NewClaims(c.own, append(c.others, old), &delta.History{Timelines: c.history}, nil, hour(c.now)); !errors.Is(err, ErrTimelineUnknown) {
+		x := &Index{}
+		x.Follow(c.own)
+		if claims, err := x.Claims(append(c.others, old), &delta.History{Timelines: c.history}, nil, hour(c.now)); !errors.Is(err, ErrTimelineUnknown) {
 			require.NoError(t, err)
 			got = claims.Of(old)
 		}

@@ -2,6 +2,7 @@ package data_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -82,12 +83,38 @@ func TestVolumeTimelines(t *testing.T) {
 	wantBackups(v, "shop", 2)
 }
 
-// antedate moves the recoveries and the backups of volumes into the past, because the clock of a lab cannot be set.
-func antedate(v *e2e.VolumeRig, by time.Duration) {
-	inspected, err := v.Client("m1").SwarmInspect(v.Context(), client.SwarmInspectOptions{})
-	v.Check(err)
-	swarm := inspected.Swarm
-	index, err := volumes.Read(v.Context(), []snapshot.Store{file.New(v.StoreDir())}, swarm.ID, nil)
+// TestManualCopy starts a copy of the manager's directories in another lab, as a cloned VM would.
+func TestManualCopy(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	clone := e2e.VolumeRigOf(e2e.NewLoneFixture(t, lab.Options{Managers: 1}))
+	v.Configure("retention: {last: 1}")
+	clone.Write(clone.Node("m1").ConfigFile(), fmt.Sprintf("%sstores: [%s]\nrecipients: [%s]\nretention: {last: 1}\n", clone.Configs["m1"], v.Store(), v.Recipient))
+	v.CreateService("shop", lab.TaskImage)
+	backUp := func(on *e2e.VolumeRig, text string) {
+		on.Write(filepath.Join(on.VolumeDir("m1", "shop"), "orders"), text)
+		on.Must("volume", "backup")
+	}
+	backUp(v, "monday")
+	clone.Kill("m1")
+	v.Succeed("m1", fmt.Sprintf("rm -r %[2]s/swarm && cp -a %[1]s/swarm %[2]s", v.Node("m1").DataRoot(), clone.Node("m1").DataRoot()))
+	backUp(v, "tuesday")
+	clone.Start("m1")
+	clone.WaitFor("a task in the copy", func() bool { return clone.Tasks("m1") > 0 })
+	clone.Write(filepath.Join(clone.VolumeDir("m1", "shop"), "orders"), "copy")
+	clone.Must("volume", "backup")
+	backUp(clone, "copy")
+
+	_, said, _ := v.Try("m1", "volume", "restore", "shop", "--into-volume", "check", "--identity", v.Identity())
+	if got := v.Read(filepath.Join(v.VolumeDir("m1", "check"), "orders")); got != "tuesday" || !strings.Contains(said, "has not made the newest backups") {
+		t.Errorf("the real swarm has restored %q:\n%s", got, said)
+	}
+}
+
+// antedateBackups moves the backups of volumes into the past, because the clock of a lab cannot be set.
+func antedateBackups(v *e2e.VolumeRig, by time.Duration) []*volumes.Backup {
+	cluster := strings.TrimSpace(v.Succeed("m1", "docker info --format '{{.Swarm.Cluster.ID}}'"))
+	index, err := volumes.Read(v.Context(), []snapshot.Store{file.New(v.StoreDir())}, cluster, nil)
 	v.Check(err)
 	all, err := index.All(v.Context(), "")
 	v.Check(err)
@@ -100,6 +127,15 @@ func antedate(v *e2e.VolumeRig, by time.Duration) {
 		}
 		v.Check(volumes.Put(v.Context(), b.Store, b, signer))
 	}
+	return all
+}
+
+// antedate also moves the recoveries.
+func antedate(v *e2e.VolumeRig, by time.Duration) {
+	inspected, err := v.Client("m1").SwarmInspect(v.Context(), client.SwarmInspectOptions{})
+	v.Check(err)
+	swarm := inspected.Swarm
+	all := antedateBackups(v, by)
 	lineage := volumes.NewestFirst(all)[0].Lineage
 	var label map[string]any
 	v.Decode(swarm.Spec.Labels[snapshot.TimelineLabel], &label)
