@@ -37,18 +37,14 @@ var followedElsewhere = map[string]string{
 	"docker service update --detach --env-add --env-rm --secret-add": "TestMySQLDumps",
 	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
 
+	"docker node rm": "TestAdviceOnTwoNodes",
+	"docker service update --image --no-resolve-image": "TestImageFromLostRegistry",
+	"swarmdr setup":                        "TestAdviceToSetUp",
 	"docker service update --force":        "TestImageThatCannotBeSaved",
 	"swarmdr recover plan --kit --worker":  "TestRunbook",
 	"swarmdr services release":             "TestHeldService",
 	"swarmdr services release --force":     "TestDeploymentEndsHold",
 	"swarmdr volume backup --allow-shrink": "TestVolumeStores",
-}
-
-// notFollowed has the signatures of the remedies that no test runs in their situation yet, with what such a test needs.
-var notFollowed = map[string]string{
-	"docker node rm": "a lost node with backups",
-	"docker service update --image --no-resolve-image": "an image that was deployed by its digest, from a registry that is lost",
-	"swarmdr setup": "systemd, to start the agent with its schedules",
 }
 
 // onlyNamed has the signatures of the commands that a text names, but that are no remedy, or that repeat the
@@ -57,7 +53,7 @@ var onlyNamed = []string{"docker stack deploy", "swarmdr setup --volumes", "swar
 
 // TestAllAdviceIsFollowed fails if the source prints a command about data that no test runs.
 func TestAllAdviceIsFollowed(t *testing.T) {
-	covered := slices.Concat(onlyNamed, slices.Collect(maps.Keys(followedElsewhere)), slices.Collect(maps.Keys(notFollowed)))
+	covered := slices.Concat(onlyNamed, slices.Collect(maps.Keys(followedElsewhere)))
 	for _, line := range printedViews {
 		covered = append(covered, signatureOf(line))
 	}

@@ -112,13 +112,8 @@ func (r *adviceRig) follow(a advice) {
 	if a.trigger == "" {
 		text = found.Text
 	}
-	printed := printedCommands(text)
-	for _, want := range a.follow {
-		i := slices.IndexFunc(printed, func(line string) bool { return signatureOf(line) == want })
-		if i < 0 {
-			r.Fatalf("the text has no command %q:\n%s", want, text)
-		}
-		r.runPrinted(printed[i], a.name, a.exit)
+	for _, signature := range a.follow {
+		r.runPrinted(printedCommand(r.VolumeRig, text, signature), a.name, a.exit)
 	}
 
 	after := r.readStatus()
@@ -134,6 +129,17 @@ func (r *adviceRig) follow(a advice) {
 	case a.trigger != "":
 		r.Succeed("m1", r.fillIn(a.trigger, a.name))
 	}
+}
+
+// printedCommand returns the first command with a signature that a text has in backquotes.
+func printedCommand(v *e2e.VolumeRig, text, signature string) string {
+	v.Helper()
+	printed := printedCommands(text)
+	i := slices.IndexFunc(printed, func(line string) bool { return signatureOf(line) == signature })
+	if i < 0 {
+		v.Fatalf("the text has no command %q:\n%s", signature, text)
+	}
+	return printed[i]
 }
 
 // fillIn replaces the placeholders of a printed command.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -82,6 +83,10 @@ var adviceRounds = []struct {
 		{name: "job-included", prepare: createJob, code: quorum.CodeUnprotected, follow: []string{include, backUp}, check: wantProtected},
 		{name: "container-included", prepare: runContainer, code: quorum.CodeOutside, follow: []string{include, backUp}},
 	}},
+	{"old and linked data", []advice{
+		{name: "stale", prepare: createFilled, provoke: ageBackups, code: quorum.CodeDataStale, follow: []string{backUp}},
+		{name: "linked", prepare: bindInnerPath, provoke: replaceByLink, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr setup --bind-path"}},
+	}},
 	{"short pauses", []advice{
 		{name: "too-large", prepare: createBusy("WiredTiger"), code: quorum.CodeDataFailed, follow: []string{setRule, backUp}, check: wantProtected},
 		{name: "not-instant", prepare: createBusy("jobs"), code: quorum.CodeLiveDatabase, follow: []string{setRule, backUp}, check: wantProtected},
@@ -144,6 +149,21 @@ func createFromRegistry(r *adviceRig, name string) {
 
 func bindOtherPath(r *adviceRig, name string) {
 	r.createWithVolume(name, "--label swarmdr.backup=true --mount type=bind,dst=/other,src="+r.HostDir())
+}
+
+func ageBackups(r *adviceRig, _ string) { antedateBackups(r.VolumeRig, 72*time.Hour) }
+
+func bindInnerPath(r *adviceRig, name string) {
+	dir := filepath.Join(r.hostDir, name)
+	r.Succeed("m1", fmt.Sprintf("mkdir %s && echo photo >%[1]s/photo", dir))
+	r.create(name, fmt.Sprintf("--label swarmdr.backup=true --label swarmdr.backup.compare=false --mount type=bind,src=%s,dst=/data %s", dir, e2e.ShellImage))
+	r.awaitTask(name)
+}
+
+func replaceByLink(r *adviceRig, name string) {
+	r.Succeed("m1", "docker service scale --detach "+name+"=0")
+	r.WaitFor("the task to stop", func() bool { return r.Succeed("m1", "docker ps --all --quiet --filter name="+name) == "" })
+	r.Succeed("m1", fmt.Sprintf("mv %s %s/moved && ln -s %[2]s/moved %[1]s", filepath.Join(r.hostDir, name), r.HostDir()))
 }
 
 // createLive returns a function that creates a database whose pause is forbidden by its flags, or by a rule.

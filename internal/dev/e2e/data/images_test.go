@@ -104,3 +104,41 @@ func TestImageThatCannotBeSaved(t *testing.T) {
 		}
 	})
 }
+
+// TestImageFromLostRegistry deploys an image by its digest from a registry on the swarm's own host, and loses both.
+func TestImageFromLostRegistry(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+		const image = "127.0.0.1:5000/app:1"
+		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
+		configs, kit := v.BareConfigs(), v.Dir+"/kit.txt"
+		v.ImportShellImage()
+		v.ImportImage("swarmdr/postgres:1")
+		buildApp(v, image, "pushed")
+		v.Write(v.Dir+"/registry.yaml", "{version: 0.1, storage: {inmemory: {}}, http: {addr: '127.0.0.1:5000'}}")
+		v.Succeed("m1", "docker run -d --network host --stop-signal KILL -v $PWD/registry.yaml:/r.yaml swarmdr/postgres:1 docker-registry serve /r.yaml")
+		v.WaitFor("the push", func() bool { _, code := v.Shell("m1", "docker push -q "+image); return code == 0 })
+		v.Succeed("m1", "docker service create --detach --no-healthcheck --update-monitor 1ms --stop-signal KILL --name web "+image+" sleep infinity")
+		v.AwaitInTask("web", "cat /version")
+		v.Succeed("m1", "docker service inspect web | grep app:1@sha256")
+		v.SetUp("m1", "--store", v.Store(), "--new-kit", kit, "--volumes", "all")
+		v.Must("volume", "backup")
+		v.Must("backup", "--mode", "hot")
+
+		v.Succeed("m1", "docker swarm leave --force")
+		v.WaitFor("the images to be removed", func() bool {
+			out, _ := v.Shell("m1", "docker ps -aq | xargs -r docker rm -f >/dev/null; docker image prune -af >/dev/null; docker images -aq")
+			return out == ""
+		})
+		v.LoseWithSettings(configs)
+		flags := []string{"--kit", kit, "--wait", "15s"}
+		plan := strings.Join(strings.Fields(v.Must(e2e.RecoverPlan(flags)...)), " ")
+		out, said, code := v.Try("m1", e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
+		t.Logf("the run exits with %d:\n%s%s", code, said, out)
+		remedy := printedCommand(v, plan, "docker service update --image --no-resolve-image")
+		v.Succeed("m1", remedy)
+		if got := v.AwaitInTask("web", "cat /version"); got != "pushed\n" {
+			t.Errorf("the service has the image %q", got)
+		}
+	})
+}

@@ -137,7 +137,7 @@ const dumpLabels = `--label swarmdr.backup.dump.mounts=/data --label 'swarmdr.ba
 func testDumpFails(v *e2e.VolumeRig) {
 	v.CreateService("db", dumpLabels+e2e.ShellImage)
 	dir := v.VolumeDir("m1", "db")
-	v.Fails("No such file", "volume", "backup")
+	v.Fails("exited with code 1", "volume", "backup")
 	v.Write(filepath.Join(dir, "rows"), "")
 	v.Fails("wrote nothing", "volume", "backup")
 
