@@ -79,22 +79,27 @@ func compareLogs(e *recovery.Evidence, o recovery.Position) string {
 	return "behind the survivor by " + words.Count(c.Term-o.Term, "term", "terms")
 }
 
-func describeFence(f recovery.Fence) string {
+func describeFence(f recovery.Fence, p *recovery.Plan) string {
+	switch {
+	case slices.Contains(p.Fenced, f.NodeID) && f.By == recovery.FencedConfirmed:
+		return "fenced, as you confirmed with --fenced"
+	case f.By == recovery.FencedConfirmed:
+		return "taken on trust: you have named another host for it"
+	case f.OnTrust && f.By == recovery.FencedReplaced:
+		return "taken on trust: another voter has its address"
+	case f.OnTrust:
+		return "taken on trust: the host that you have named has no quorum, but may be a new one"
+	}
 	switch f.By {
-	case recovery.FencedLeft:
-		return "fenced: its dockerd is in no swarm"
-	case recovery.FencedReplaced:
-		return "fenced: another voter has its address"
 	case recovery.FencedReached:
 		return "fenced: its dockerd is reachable and has no leader"
 	case recovery.FencedStopped:
 		return "fenced: its host reports that dockerd is stopped"
 	case recovery.FencedAgent:
 		return "fenced by its agent, which stops dockerd first"
-	case recovery.FencedConfirmed:
-		return "fenced, as you confirmed with --fenced"
+	default:
+		return "NOT FENCED"
 	}
-	return "NOT FENCED"
 }
 
 // printFences writes how each unreachable manager is fenced, and what happens if it
@@ -104,12 +109,12 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 		return
 	}
 	if old := p.Evidence.OldHost(); old != nil {
-		printOldHost(b, *old, p.Fences[0])
+		printOldHost(b, *old, p)
 		return
 	}
 	fmt.Fprintln(b, "\nUNREACHABLE MANAGERS: they may still be running behind a network partition")
 	for _, f := range p.Fences {
-		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, describeFence(f))
+		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, describeFence(f, p))
 		fmt.Fprintf(b, "      if it returns: %s\n", f.Return)
 		if f.Lost != "" {
 			fmt.Fprintf(b, "      LOST: %s\n", f.Lost)
@@ -118,8 +123,9 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 }
 
 // printOldHost reports the probe of the only manager's old address.
-func printOldHost(b *strings.Builder, old recovery.Peer, f recovery.Fence) {
-	fmt.Fprintf(b, "\nOLD ADDRESS  %s: %s\n", old.Addr, describeFence(f))
+func printOldHost(b *strings.Builder, old recovery.Peer, p *recovery.Plan) {
+	f := p.Fences[0]
+	fmt.Fprintf(b, "\nOLD ADDRESS  %s: %s\n", old.Addr, describeFence(f, p))
 	switch {
 	case old.Agent != nil:
 		fmt.Fprintf(b, "  Its agent %s.\n", sanitize.Text(describeAgent(old.Agent)))
@@ -170,7 +176,7 @@ func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
 		return
 	}
 	fmt.Fprintf(b, "\nTo restore the other managers too, install Docker on their hosts and plan again with:\n %s\n", sanitize.Text(flags))
-	fmt.Fprintln(b, "These are the old names and addresses. Keep a name even if the new host has another one.\nA manager needs no --fenced if the host that you name for it is in no swarm.")
+	fmt.Fprintln(b, "These are the old names and addresses. Keep a name even if the new host has another one.\nNaming a new host confirms that the old one stays off.")
 }
 
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {

@@ -27,6 +27,10 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 	line("action", summarizeAction(p))
 	line("hosts", summarizeMapping(p)...)
 	line("data loss", append(summarizeLoss(p), data.summarizeLoss(p)...)...)
+	if names := p.OnTrust(); len(names) > 0 {
+		line("on trust", fmt.Sprintf("swarmdr has not examined the old %s, which must stay off. Old managers that run "+
+			"can form a second swarm (split brain), whose writes never reach this one.", words.List(names)))
+	}
 	if n := len(p.Warnings); n > 0 {
 		line("caution", fmt.Sprintf("Read the %s marked with ! below first.", words.Count(n, "note", "notes")))
 	}
@@ -69,7 +73,7 @@ func runCommand(p *recovery.Plan, flags string) string {
 func fencedNames(p *recovery.Plan) string {
 	names := p.Unfenced()
 	for _, f := range p.Fences {
-		if f.By == recovery.FencedConfirmed {
+		if slices.Contains(p.Fenced, f.NodeID) {
 			names = append(names, f.Name)
 		}
 	}

@@ -145,7 +145,8 @@ type Manager struct {
 	// Addrs are the addresses of its host's interfaces; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
 
-	hangs bool // dockerd runs and does not answer: it may have no leader
+	hangs bool   // dockerd runs and does not answer: it may have no leader
+	logOf string // the node whose log its host has
 }
 
 // revivable means that unlocking or waiting may bring the manager back with its log: its dockerd runs

@@ -63,6 +63,7 @@ func (m *Manager) queryPosition(ctx context.Context, d NamedDaemon) *Position {
 		return nil
 	}
 	m.Stopped, m.Addrs = m.Stopped || p.Stopped, p.Addrs
+	m.logOf = p.NodeID
 	return p
 }
 

@@ -160,10 +160,7 @@ func (e *Evidence) describeUnknownPosition(name string) string {
 
 // describeLostLog describes what is lost with the log of an unreachable manager that comes back
 // without it. It is empty if nothing is lost.
-func (e *Evidence) describeLostLog(p Peer, by FencedBy) string {
-	if by == FencedLeft || by == FencedReplaced {
-		return ""
-	}
+func (e *Evidence) describeLostLog(p Peer) string {
 	log, known := e.logOf(p)
 	if !known {
 		return "any writes that only this manager has (its log position is unknown)"

@@ -2,7 +2,10 @@ package recover
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
+
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
 // Fence records why an unreachable manager will not act on its old log any more. By is empty if there
@@ -13,7 +16,10 @@ type Fence struct {
 	Name   string   `json:"name"`
 	NodeID string   `json:"node_id"`
 	By     FencedBy `json:"by,omitempty"`
-	Return string   `json:"return"`
+	// OnTrust means that nothing is known about the old host itself. The operator has confirmed the fence, or the
+	// evidence is about a host that may be a new one.
+	OnTrust bool   `json:"on_trust,omitempty"`
+	Return  string `json:"return"`
 	// Lost describes what may be lost with its log, empty if nothing is.
 	Lost string `json:"lost,omitempty"`
 }
@@ -23,7 +29,7 @@ type FencedBy string
 
 // The reasons, the safest first.
 const (
-	// FencedLeft: its dockerd answers and is in no swarm.
+	// FencedLeft: a dockerd with its host name or its address answers, and is in no swarm.
 	FencedLeft FencedBy = "left"
 	// FencedReplaced: another voter of the log answers at its address, because its host
 	// was reinstalled and joined again.
@@ -35,7 +41,7 @@ const (
 	FencedReached FencedBy = "reached"
 	// FencedStopped: its own host reports that no process listens on dockerd's socket.
 	FencedStopped FencedBy = "stopped"
-	// FencedConfirmed: the operator confirms it in PlanOptions.Fenced.
+	// FencedConfirmed: the operator confirms it in PlanOptions.Fenced, or has named another host in its place.
 	FencedConfirmed FencedBy = "word"
 )
 
@@ -63,12 +69,13 @@ func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 			continue
 		}
 		f := Fence{Name: e.nameOf(*peer), NodeID: peer.NodeID, By: e.fencedBy(*peer, o)}
-		f.Return = describeReturn(f.By, e.isNamed(peer.NodeID))
+		f.OnTrust = f.By != "" && f.By != FencedAgent && !e.hasExamined(*peer)
+		f.Return = e.describeReturn(f, false)
 		if peer.NodeID == e.Contents.NodeID {
 			f.Return = describeDuplicateReturn(f.By)
 		}
 		if p.Situation == QuorumLost {
-			f.Lost = e.describeLostLog(*peer, f.By)
+			f.Lost = e.describeLostLog(*peer)
 		}
 		p.Fences = append(p.Fences, f)
 		if f.By == FencedAgent && p.Situation != Rewound {
@@ -80,65 +87,111 @@ func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 }
 
 func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
-	confirmed := slices.Contains(o.Fenced, p.Hostname) || slices.Contains(o.Fenced, p.NodeID)
-	i := slices.IndexFunc(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	m, isNamed := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	answers := isNamed && m.Error == ""
+	isEmpty := answers && m.Status.State == StateInactive
+	mayBeOldHost := e.hasExamined(p) || m.resembles(p)
 	switch {
-	case i >= 0 && e.Managers[i].Error == "" && e.Managers[i].Status.State == StateInactive:
+	case isEmpty && mayBeOldHost:
 		return FencedLeft
 	case p.Replaced():
 		return FencedReplaced
-	case confirmed:
+	case isEmpty, slices.ContainsFunc(o.Fenced, p.hasName):
 		return FencedConfirmed
 	case p.holdable(e.Contents.NodeID):
 		return FencedAgent
-	case i >= 0 && e.Managers[i].Error == "":
+	case !answers && !m.Stopped:
+		return ""
+	case !mayBeOldHost:
+		return FencedConfirmed
+	case answers:
 		return FencedReached
-	case i >= 0 && e.Managers[i].Stopped:
-		return FencedStopped
 	}
-	return ""
+	return FencedStopped
+}
+
+// hasExamined reports whether the host that is named for a manager has its node ID. A host name and an address show
+// nothing, because a new host often gets both while the old one runs behind a partition.
+func (e *Evidence) hasExamined(p Peer) bool {
+	m, _ := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	return m.Status.NodeID == p.NodeID || m.logOf == p.NodeID
+}
+
+// resembles reports whether a named host has the host name or the address of a manager.
+func (m Manager) resembles(p Peer) bool {
+	addr, _ := hostport.Split(p.Addr)
+	u, err := url.Parse(m.Host)
+	hasAddress := (err == nil && u.Hostname() == addr) || m.Status.Addr == addr || (len(m.Addrs) > 0 && isHere(p.Addr, m.Addrs))
+	return hasAddress || m.Status.Hostname == p.Hostname
+}
+
+// OnTrust returns the names of the old managers that must stay off, because nothing shows that they are.
+func (p *Plan) OnTrust() (names []string) {
+	for _, f := range p.Fences {
+		if f.OnTrust {
+			names = append(names, f.Name)
+		}
+	}
+	e := &p.Evidence
+	if s := e.Snapshot; s != nil && s.Here && !hasCertificateOf(e.Dir, e.Contents.NodeID) {
+		names = append(names, e.Hostname)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // What happens to managers that come back after their node objects were removed. Tested
 // on Docker 20.10.24 with a majority of two behind a partition that healed, and with one
 // of them alone.
 const (
-	returnsToNothing = "it has no log, so it cannot affect the swarm"
-	returnsAsJoiner  = "it leaves the old swarm and joins as a new member"
-	returnsNamed     = "the recovered swarm rejects it until the recovery makes it leave the old swarm and rejoin"
-	returnsHeld      = "its agent keeps it stopped until the recovery makes it leave the old swarm and rejoin"
-	returnsReleased  = "its agent keeps it stopped until you run `swarmdr recover unfence` on that host. After that, "
-	returnsRejected  = "the recovered swarm rejects it, and alone it finds no leader. If a majority of the old managers returns," +
+	returnsWithoutLog = "it has discarded its log"
+	returnsAsJoiner   = "it leaves the old swarm and joins as a new member"
+	returnsNamed      = "the recovered swarm rejects it until the recovery makes it leave the old swarm and rejoin"
+	returnsHeld       = "its agent keeps it stopped until the recovery makes it leave the old swarm and rejoin"
+	returnsReleased   = "its agent keeps it stopped until you run `swarmdr recover unfence` on that host. After that, "
+	returnsRejected   = "the recovered swarm rejects it, and alone it finds no leader. If a majority of the old managers returns," +
 		" they form a second swarm (split brain) whose writes never reach this one. A worker that reconnects" +
 		" may end up in either swarm, which replaces its containers." +
 		" Keep the old manager switched off, or run `docker swarm leave --force` on it."
+	returnsBesideSuccessor = "it has the same node ID as the host that replaces it, and a majority of the old managers" +
+		" forms a second swarm (split brain). Keep the old manager switched off, or run `docker swarm leave --force` on it."
 	returnsDuplicate     = "it has the same node ID as the recovered manager. Never start it with its old swarm directory."
 	returnsDuplicateHeld = "its agent keeps it stopped, because it has the same node ID as the recovered manager." +
 		" Rename its old swarm directory before you run `swarmdr recover unfence` on that host."
 )
 
-func describeReturn(by FencedBy, named bool) string {
-	switch {
-	case by == FencedLeft:
-		return returnsToNothing
-	case by == FencedReached:
-		return returnsAsJoiner
-	case by == FencedAgent && named:
-		return returnsHeld
-	case by == FencedAgent:
-		return returnsReleased + returnsRejected
-	case named:
-		return returnsNamed
+// describeReturn takes whether the manager's node object stays.
+func (e *Evidence) describeReturn(f Fence, keepsID bool) string {
+	m, isNamed := find(e.Managers, func(m Manager) bool { return m.NodeID == f.NodeID })
+	unexamined := returnsRejected
+	if keepsID {
+		unexamined = returnsBesideSuccessor
 	}
-	return returnsRejected
+	switch {
+	case !isNamed && f.By == FencedAgent:
+		return returnsReleased + returnsRejected
+	case !isNamed, f.By == FencedConfirmed && m.Status.State == StateInactive:
+		return unexamined
+	case f.OnTrust:
+		return fmt.Sprintf("if %s is the old host, %s. Otherwise %s", m.Host, describeNamedReturn(f.By, keepsID), unexamined)
+	}
+	return describeNamedReturn(f.By, keepsID)
 }
 
-// describeKeptReturn describes the return of a manager whose node object stays.
-func describeKeptReturn(by FencedBy) string {
-	if by == FencedAgent {
+func describeNamedReturn(by FencedBy, keepsID bool) string {
+	switch {
+	case by == FencedLeft:
+		return returnsWithoutLog
+	case keepsID && by == FencedAgent:
 		return "its agent keeps it stopped until the recovery starts it. It then discards its log and rejoins under its old node ID."
+	case keepsID:
+		return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before its step in this plan"
+	case by == FencedReached:
+		return returnsAsJoiner
+	case by == FencedAgent:
+		return returnsHeld
 	}
-	return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before its step in this plan"
+	return returnsNamed
 }
 
 // describeDuplicateReturn describes the return of the manager that a snapshot was taken from, if

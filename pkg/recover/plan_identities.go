@@ -44,8 +44,8 @@ func (p *Plan) planIdentities(o PlanOptions) {
 		p.addIdentity(id, m.Addr, o)
 	}
 	for i, f := range p.Fences {
-		if p.keeps(f.NodeID) && f.By != FencedLeft {
-			p.Fences[i].Return = describeKeptReturn(f.By)
+		if p.keeps(f.NodeID) {
+			p.Fences[i].Return = e.describeReturn(f, true)
 		}
 	}
 }
