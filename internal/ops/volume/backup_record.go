@@ -127,7 +127,7 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	if j.service.Remembered && j.dump == nil && j.item.Backup != nil {
 		b.Commands = j.item.Backup.Commands
 	}
-	j.item.NoteUsage(b)
+	j.item.NoteUsage(b, r.refreshed)
 	if r.Accept || j.service.Policy.Varies {
 		return
 	}

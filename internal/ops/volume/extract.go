@@ -43,6 +43,7 @@ type extraction struct {
 	entries    []File
 	repository *restic.Repository
 	root       *os.Root
+	placed     []string
 }
 
 // Extract writes the entries below dir, which it creates if necessary. It places nothing before all is downloaded.
@@ -71,7 +72,19 @@ func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) 
 	if err = x.download(ctx); err == nil {
 		err = x.place()
 	}
+	if err != nil {
+		err = errors.Join(err, x.removePlaced())
+	}
 	return x.Extracted, errors.Join(err, x.removeStaging(), durable.SyncFileSystem(dir))
+}
+
+// removePlaced lets the same command succeed later, because that overwrites nothing.
+func (x *extraction) removePlaced() (failed error) {
+	for _, name := range x.placed {
+		failed = errors.Join(failed, x.root.RemoveAll(name))
+	}
+	x.Extracted = Extracted{}
+	return failed
 }
 
 func (x *extraction) removeStaging() error {
@@ -181,7 +194,11 @@ func (x *extraction) move(e File) error {
 		return fmt.Errorf("%s %w", filepath.Join(x.root.Name(), to), ErrExists)
 	}
 	x.Files, x.Bytes = x.Files+1, x.Bytes+e.Size
-	return x.root.Rename(from, to)
+	if err := x.root.Rename(from, to); err != nil {
+		return err
+	}
+	x.placed = append(x.placed, to)
+	return nil
 }
 
 // placeLinks checks the links again when all are in place, because one may lead outside through another.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -178,9 +179,16 @@ func (f *Files) keep(patterns []string) error {
 		}
 		return fmt.Errorf("%w %q. It has %s", ErrNoMatch, pattern, words.List(tops))
 	}
-	f.Entries = slices.DeleteFunc(f.Entries, func(e File) bool {
-		return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(e, pattern) })
-	})
+	isWanted := map[string]bool{}
+	for _, e := range f.Entries {
+		if len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(e, pattern) }) {
+			continue
+		}
+		for _, suffix := range node.JournalSuffixes { // a database lacks its newest rows without its journal
+			isWanted[e.Path+suffix] = isWanted[e.Path+suffix] || suffix == "" || e.Type == "file"
+		}
+	}
+	f.Entries = slices.DeleteFunc(f.Entries, func(e File) bool { return !isWanted[e.Path] })
 	return nil
 }
 

@@ -167,7 +167,7 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 	for _, path := range only {
 		args = append(args, "--include", Literal(path))
 	}
-	if r.Program.atLeast("0.15") {
+	if r.Program.RestoresSparse() {
 		args = append(args, "--sparse")
 	}
 	return r.run(ctx, call{args: append(args, "--", id), reportsWritten: true})

@@ -48,6 +48,9 @@ func Find(ctx context.Context, path string) (p Program, err error) {
 	return p, nil
 }
 
+// RestoresSparse reports whether it can restore the holes of sparse files.
+func (p Program) RestoresSparse() bool { return p.atLeast("0.15") }
+
 func (p Program) atLeast(version string) bool { return semver.Compare("v"+p.Version, "v"+version) >= 0 }
 
 // Backend describes how restic reaches a store. It contains secrets, and prints as its URL.

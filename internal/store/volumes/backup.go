@@ -157,7 +157,7 @@ type Part struct {
 	// Target is the path in the container.
 	Target string `json:"target,omitempty"`
 	Measurement
-	// Idle means that no task used the data. UsedSince and UsedUntil are the starts of the first and
+	// Idle means that no task used the data. UsedSince and UsedUntil are the starts of the first run and
 	// the last backup in the latest period in which one did.
 	Idle      bool      `json:"idle,omitempty"`
 	UsedSince time.Time `json:"used_since,omitzero"`

@@ -23,8 +23,9 @@ const (
 // then compared with b.
 func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
 
-// NoteUsage sets the periods of use in a new backup of the item.
-func (it *Item) NoteUsage(b *Backup) {
+// NoteUsage sets the periods of use in a new backup of the item. begun is when its run began, so that data which came
+// into use on two nodes does so at one time.
+func (it *Item) NoteUsage(b *Backup, begun time.Time) {
 	for i, p := range b.Parts {
 		old, found := it.Backup.usage(p.Data)
 		p.Idle, p.UsedSince, p.UsedUntil = !slices.Contains(it.InUse, p.Data), old.UsedSince, old.UsedUntil
@@ -32,7 +33,7 @@ func (it *Item) NoteUsage(b *Backup) {
 			p.UsedUntil = b.Started
 		}
 		if !p.Idle && (!found || old.Idle) {
-			p.UsedSince = b.Started
+			p.UsedSince = begun.UTC()
 		}
 		b.Parts[i] = p
 	}

@@ -40,6 +40,8 @@ type Item struct {
 	Left *Backup
 
 	superseded []workload.Data
+	// isRestored is set by asRestored.
+	isRestored bool
 }
 
 // NewInventory takes the result of Index.Newest, or of several indexes.
@@ -252,10 +254,13 @@ func (b *Backup) usage(d workload.Data) (p Part, found bool) {
 // isSuperseded reports whether d has come into use on another node since it was last used on the node of
 // b, and has a good backup there. The old copy then keeps its backups, but gets no new ones.
 func (x *Inventory) isSuperseded(s *Service, b *Backup, d workload.Data) bool {
-	old, _ := b.usage(d)
+	old, found := b.usage(d)
+	if found && !old.Idle && b.Finished.After(old.UsedUntil) { // two replicas are not backed up at the same instant
+		old.UsedUntil = b.Finished
+	}
 	return !s.Global && slices.ContainsFunc(x.newest[s.Name], func(other *Backup) bool {
 		p, _ := other.usage(d)
-		return other.NodeID != b.NodeID && len(other.Suspect) == 0 && p.UsedSince.After(old.UsedUntil)
+		return other.NodeID != b.NodeID && len(other.Suspect) == 0 && p.UsedSince.After(old.UsedUntil) && (old.Idle || b.Run == "" || b.Run != other.Run)
 	})
 }
 

@@ -11,10 +11,11 @@ import (
 // StagingName is the directory inside a mount into which a restore downloads.
 const StagingName = ".swarmdr-restore"
 
-const lostAndFound = "lost+found"
+// LostAndFound is the directory that a new file system has.
+const LostAndFound = "lost+found"
 
 // IsData is false for the directory entries that a new file system or an interrupted restore has.
-func IsData(name string) bool { return name != StagingName && name != lostAndFound }
+func IsData(name string) bool { return name != StagingName && name != LostAndFound }
 
 // Exists reports whether a path is a file, or has one below it. Directories alone are no data, because
 // provisioning and Docker create them for their mounts. Nor are the paths in except, which must have no
@@ -46,6 +47,6 @@ func Exists(path string, except ...string) (found bool, err error) {
 func ExistsCommand(path string) []string {
 	return []string{
 		"env", "LC_ALL=C", "find", "-H", path, "!", "-type", "d", "-print", "-quit",
-		"-o", "(", "-name", StagingName, "-o", "-name", lostAndFound, ")", "-prune",
+		"-o", "(", "-name", StagingName, "-o", "-name", LostAndFound, ")", "-prune",
 	}
 }

@@ -282,6 +282,9 @@ func (b *backup) measure(live time.Time) error {
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}
 		}
+		if b.fillsHoles(s.path, m) && b.Method != workload.Dump {
+			b.warnings = append(b.warnings, fmt.Sprintf("A restore of %s needs %s in place of %s. %s.", s.Data, units.Size(m.Size), units.Size(m.Allocated), sparseAdvice))
+		}
 		for _, c := range b.copies {
 			c.Parts[i].Measurement = m
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// journalSuffixes lead from the path of a database to its files.
-var journalSuffixes = []string{"", "-wal", "-journal"}
+// JournalSuffixes lead from the path of a database to its files.
+var JournalSuffixes = []string{"", "-wal", "-journal"}
 
 // maxShielded keeps restic's command line short. With more databases to shield, a root is copied without exclusions.
 const maxShielded = 2000
@@ -50,7 +50,7 @@ func (s *source) addDatabases(inner source) {
 		if s.matches(path) {
 			continue
 		}
-		for _, suffix := range journalSuffixes {
+		for _, suffix := range JournalSuffixes {
 			s.databases[path+suffix] = true
 			if len(s.patterns) > 0 && (s.matches(path+suffix) || (suffix == "" && isDir(path))) {
 				s.shielded = append(s.shielded, path+suffix)

@@ -12,9 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const probeTimeout = 30 * time.Second
@@ -35,11 +33,13 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 		}
 		targets = append(targets, t)
 	}
-	note(checkSpace(targets))
 	if w.Backend == nil {
+		note(w.checkSpace(targets))
 		return nil
 	}
-	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err == nil {
+	w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic)
+	note(w.checkSpace(targets))
+	if err == nil {
 		ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errors.New("it did not answer in time"))
 		defer cancel()
 		r := w.newRepository(w.Repository, w.Password)
@@ -50,29 +50,6 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	}
 	note(err)
 	return nil
-}
-
-// checkSpace refuses if a file system has less free space than the targets on it need.
-func checkSpace(targets []target) (failed error) {
-	needed, dirs := map[uint64]int64{}, map[uint64]string{}
-	var devices []uint64
-	for _, t := range outermostTargets(targets) {
-		dir := t.path
-		for !pathExists(dir) {
-			dir = filepath.Dir(dir)
-		}
-		d := device(dir)
-		if dirs[d] == "" {
-			dirs[d], devices = dir, append(devices, d)
-		}
-		needed[d] += min(t.Size, cmp.Or(t.Allocated, t.Size)) // files may be sparse or compressed
-	}
-	for _, d := range devices {
-		if free, err := durable.Free(dirs[d]); err == nil && needed[d] > int64(free) {
-			failed = errors.Join(failed, fmt.Errorf("%w: the file system of %s has %s free, and the data needs %s", ErrNoSpace, dirs[d], units.Size(free), units.Size(needed[d])))
-		}
-	}
-	return failed
 }
 
 // outermostTargets leaves out the volumes that do not exist yet.

@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -49,8 +47,7 @@ func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir str
 		}
 	}
 	for name := range kept {
-		isRestored := !slices.ContainsFunc(strings.Split(name[len(p.Path):], "/"), func(part string) bool { return !data.IsData(part) })
-		if isRestored && !pathExists(to+name[len(p.Path):]) {
+		if filepath.Base(name) != data.LostAndFound && !pathExists(to+name[len(p.Path):]) {
 			return fmt.Errorf("%w: its snapshots lack a file that the backup lists", ErrUnreadable)
 		}
 	}

@@ -55,3 +55,13 @@ func (table mountTable) namesOf(path string) []string {
 	}
 	return names
 }
+
+// inside returns the mount points below a directory.
+func (table mountTable) inside(dir string) (points []string) {
+	for _, m := range table {
+		if m.point != dir && volumes.IsWithin(m.point, dir) {
+			points = append(points, m.point)
+		}
+	}
+	return points
+}

@@ -2,9 +2,9 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -51,18 +51,34 @@ func hasData(path string, except ...string) (bool, error) {
 	return has, err
 }
 
-// dataEntries reads at most limit entries, or all if limit is 0.
-func dataEntries(path string, limit int) ([]string, error) {
+// dataEntries leaves out a lost+found without files, which belongs to its file system.
+func dataEntries(path string) ([]string, error) {
 	dir, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close()
-	names, err := dir.Readdirnames(limit)
-	if errors.Is(err, io.EOF) {
-		err = nil
+	names, err := dir.Readdirnames(0)
+	return slices.DeleteFunc(names, func(name string) bool {
+		if name != data.LostAndFound {
+			return false
+		}
+		inner, _ := os.ReadDir(filepath.Join(path, name)) // isDir decides
+		return len(inner) == 0 && isDir(filepath.Join(path, name))
+	}), err
+}
+
+// checkMovable refuses old data that a rename cannot take out of the target.
+func (t target) checkMovable() error {
+	if isMountPoint(t.path) {
+		return mountPointError(t.path)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !data.IsData(name) }), err
+	for _, point := range readMounts().inside(t.path) {
+		if has, err := hasData(point, t.own...); !isWithinAny(point, t.own) && (has || err != nil) {
+			return cmp.Or(err, mountPointError(point))
+		}
+	}
+	return nil
 }
 
 // moveAside keeps a directory itself in place, because Docker or a mount may refer to it. It also keeps some
@@ -75,7 +91,7 @@ func moveAside(path, old string, kept []string) error {
 	if !info.IsDir() {
 		return durable.Rename(path, old)
 	}
-	names, err := dataEntries(path, 0)
+	names, err := dataEntries(path)
 	if err == nil {
 		err = errors.Join(durable.MkdirAll(old), copyAttributes(path, old))
 	}
@@ -152,16 +168,14 @@ func (t target) moveIntoPlace() error {
 // merge moves the contents of a directory into another one. The directories that are there already stay, because
 // they may be mount points, or have the data of other mounts.
 func merge(from, to string) error {
-	names, err := dataEntries(from, 0)
-	existing, readErr := dataEntries(to, 0)
-	if err = errors.Join(err, readErr, copyAttributes(from, to)); err != nil {
+	names, err := dataEntries(from)
+	if err = cmp.Or(err, copyAttributes(from, to)); err != nil {
 		return err
 	}
-	slices.Sort(existing)
 	var rest []string
 	for _, name := range names {
 		source, target := filepath.Join(from, name), filepath.Join(to, name)
-		if _, exists := slices.BinarySearch(existing, name); !exists || !isDir(source) || !isDir(target) {
+		if exists := pathExists(target); !exists || !isDir(source) || !isDir(target) {
 			if exists { // an empty directory for a file, or an interrupted copy
 				_ = os.Remove(target)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -101,8 +102,8 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	}
 	if t.present, err = hasData(t.path, t.others...); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
 		err = fmt.Errorf("an interrupted restore has left data in %s: %w", t.path, ErrHasData)
-	} else if t.present && w.KeepOld && !m.Uncovered && isMountPoint(t.path) {
-		err = mountPointError(t.path)
+	} else if t.present && w.KeepOld && !m.Uncovered {
+		err = cmp.Or(err, t.checkMovable())
 	}
 	return t, err
 }
@@ -121,8 +122,12 @@ func (w *worker) check(ctx context.Context) error {
 		return err
 	}
 	others = slices.DeleteFunc(others, func(c engine.Container) bool { return c.ServiceID == w.ServiceID })
-	if err := checkUnused(others, slices.DeleteFunc(targets, w.skips)); err != nil {
+	targets = slices.DeleteFunc(targets, w.skips)
+	if err := checkUnused(others, targets); err != nil {
 		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
+	}
+	if err := w.checkSpaceFor(ctx, targets); err != nil {
+		return err
 	}
 	_, err = w.source(ctx)
 	return err
@@ -217,20 +222,26 @@ func nest(targets []target) []target {
 	return targets
 }
 
-// checkUnused also refuses a container that has mounted a path inside a target, which would keep the old directory.
 func checkUnused(containers []engine.Container, targets []target) error {
 	for _, c := range containers {
 		for _, t := range targets {
-			if slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
-				path, _ := resolve(m.Path) // it may be gone
-				isOthers := slices.ContainsFunc(t.others, func(other string) bool { return volumes.IsWithin(path, other) })
-				return m.Volume == t.Source || m.Path == t.Source || volumes.IsWithin(cmp.Or(path, m.Path), t.path) && !isOthers
-			}) {
+			if slices.ContainsFunc(c.Mounts, t.isUsedBy) {
 				return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
 			}
 		}
 	}
 	return nil
+}
+
+// isUsedBy is also true for a mount inside the target, which would keep the old directory, and for one above it that can
+// write to it. A mount of the host's system only watches.
+func (t target) isUsedBy(m engine.ContainerMount) bool {
+	path, _ := resolve(m.Path) // it may be gone
+	path = cmp.Or(path, m.Path)
+	isInside := volumes.IsWithin(path, t.path) && !isWithinAny(path, t.others)
+	isAbove := m.Writable && volumes.IsWithin(t.path, path) && !workload.IsSystemPath(m.Path)
+	isComplete := t.resumed && !t.repeats && !pathExists(t.stagingDir())
+	return m.Volume == t.Source || m.Path == t.Source || isInside || (isAbove && !isComplete)
 }
 
 // awaitContainers waits until obstacle returns nil for the running containers.
@@ -322,5 +333,5 @@ func (w *worker) keepOld(t target, j journal) error {
 		}
 	}
 	w.step("moving the old data to %s", old)
-	return moveAside(t.path, old, t.own)
+	return moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir()}))
 }

@@ -41,7 +41,7 @@ func (w *worker) fetch(ctx context.Context) error {
 		return err
 	}
 	targets = slices.DeleteFunc(targets, func(t target) bool { return w.skips(t) || t.prefetched })
-	if err := checkSpace(targets); err != nil {
+	if err := w.checkSpaceFor(ctx, targets); err != nil {
 		return err
 	}
 	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
@@ -97,6 +97,7 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	if err == nil && t.Paused != "" && t.Later == "" {
 		err = t.addPaused(dir)
 	}
+	err = cmp.Or(err, w.renameReserved(t, dir))
 	for _, name := range t.emptied {
 		err = cmp.Or(err, empty(dir, name))
 	}
@@ -104,6 +105,20 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		err = cmp.Or(err, removeInside(dir, path[len(t.path)+1:]))
 	}
 	return err
+}
+
+// renameReserved gives another name to files in the backup that would collide with the staging directory.
+func (w *worker) renameReserved(t target, dir string) error {
+	reserved := filepath.Join(dir, data.StagingName)
+	if t.File || !pathExists(reserved) {
+		return nil
+	}
+	name := data.StagingName + "-from-backup"
+	for pathExists(filepath.Join(dir, name)) {
+		name += "-2"
+	}
+	w.step("warning: swarmdr needs the name %s in %s, so the files with that name are restored as %s", data.StagingName, t.Data, name)
+	return durable.Rename(reserved, filepath.Join(dir, name))
 }
 
 func (t target) addPaused(dir string) error {
@@ -166,10 +181,12 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		if err := r.Restore(ctx, t.Snapshot, only, dir, false); err != nil {
 			return remoteError{err.Error(), ErrUnreadable}
 		}
-		if t.Later == "" {
-			return nil
+		if t.Later != "" {
+			if err := addLater(ctx, r, t.Part, dir); err != nil {
+				return err
+			}
 		}
-		return addLater(ctx, r, t.Part, dir)
+		return t.checkInnerSpace(dir)
 	})
 }
 

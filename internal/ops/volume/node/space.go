@@ -1,0 +1,105 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// checkSpaceFor is checkSpace for the targets whose files are yet to be downloaded. Their volumes need not exist.
+func (w *worker) checkSpaceFor(ctx context.Context, targets []target) error {
+	targets = slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return t.resumed || t.prefetched })
+	for i, t := range targets {
+		if t.path != "" {
+			continue
+		}
+		st, err := w.Engine.Status(ctx)
+		if err != nil {
+			return err
+		}
+		targets[i].path = filepath.Join(cmp.Or(st.DataRoot, "/var/lib/docker"), "volumes", t.Source)
+	}
+	return w.checkSpace(targets)
+}
+
+// checkSpace refuses if a file system has less free space than the targets on it need.
+func (w *worker) checkSpace(targets []target) (failed error) {
+	type disk struct {
+		dir, advice string
+		needed      int64
+	}
+	var disks []*disk
+	for _, t := range outermostTargets(targets) {
+		dir := t.path
+		for !pathExists(dir) {
+			dir = filepath.Dir(dir)
+		}
+		i := slices.IndexFunc(disks, func(d *disk) bool { return device(d.dir) == device(dir) })
+		if i < 0 {
+			i = len(disks)
+			disks = append(disks, &disk{dir: dir})
+		}
+		needed := min(t.Size, cmp.Or(t.Allocated, t.Size)) // files may be sparse or compressed
+		if w.fillsHoles(dir, t.Measurement) {
+			needed = t.Size
+			disks[i].advice = ". " + sparseAdvice
+		}
+		for _, leftover := range []string{t.stagingDir(), t.prefetchDir()} { // the restore removes these first
+			used, _ := tally(leftover, time.Time{}) // what was counted is a lower bound
+			needed -= used.allocated
+		}
+		disks[i].needed += needed
+	}
+	for _, d := range disks {
+		if err := checkFree(d.dir, d.needed); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%w%s", err, d.advice))
+		}
+	}
+	return failed
+}
+
+func checkFree(dir string, needed int64) error {
+	if free, err := durable.Free(dir); err == nil && needed > int64(free) {
+		return fmt.Errorf("%w: the file system of %s has %s free, and the data needs %s", ErrNoSpace, dir, units.Size(free), units.Size(needed))
+	}
+	return nil
+}
+
+// checkInnerSpace refuses if the files that were downloaded to dir do not fit on a file system inside the target.
+func (t target) checkInnerSpace(dir string) error {
+	for _, point := range readMounts().inside(t.path) {
+		staged, err := tally(filepath.Join(dir, t.Path, point[len(t.path):]), time.Time{})
+		if err == nil && !isWithinAny(point, t.others) {
+			err = checkFree(point, staged.allocated)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const sparseAdvice = "restic 0.14 restores sparse files at their full size, so install restic 0.15 or newer"
+
+// fillsHoles reports whether this host's restic would need much more space for some data than it had. dir is on the file
+// system that gets the data.
+func (w *worker) fillsHoles(dir string, m volumes.Measurement) bool {
+	const (
+		zfsMagic      = 0x2fc12fc1
+		negligibleGap = 16 << 20 // bytes
+	)
+	var st unix.Statfs_t
+	compresses := unix.Statfs(dir, &st) == nil && slices.Contains([]uint32{unix.BTRFS_SUPER_MAGIC, zfsMagic}, uint32(st.Type))
+	isSparse := m.FileSystem != "" && m.Size-m.Allocated > max(negligibleGap, m.Allocated/10)
+	return isSparse && !compresses && w.program.Version != "" && !w.program.RestoresSparse()
+}
