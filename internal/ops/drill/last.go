@@ -113,6 +113,10 @@ func forHealth(r *Report) *health.Drill {
 		At: r.Ended, Snapshot: string(r.Snapshot), Took: r.Took(), OK: r.OK, Error: r.Error, Recovery: r.Recovery(),
 		Services: r.History, NotCovered: sanitize.Text(strings.Join(r.NotCovered, "; ")),
 	}
+	if r.Untested { // the swarm was recovered, and nothing is known against a backup
+		d.OK, d.Error = true, ""
+		d.NotCovered = sanitize.Text(strings.Join(append(slices.Clone(r.NotCovered), r.Error), "; "))
+	}
 	for _, p := range r.Phases {
 		d.Phases = append(d.Phases, health.DrillPhase{Name: p.Name, Took: time.Duration(p.MS) * time.Millisecond})
 	}

@@ -1,6 +1,8 @@
 package drill
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +25,22 @@ func TestLastGood(t *testing.T) {
 			t.Errorf("day %d: %+v, %v", day, last, err)
 		} else if good := last.Good(); good == nil || !good.At.Equal(begin) {
 			t.Errorf("day %d: the last good one is %+v", day, good)
+		}
+	}
+}
+
+// A host that lacks an image says nothing about the backups.
+func TestUntestedDrillIsNoFailure(t *testing.T) {
+	for _, c := range []struct {
+		err  error
+		isOK bool
+	}{{ErrNotTested, true}, {ErrServices, false}, {errors.Join(ErrNotTested, ErrNotIsolated), false}} {
+		r := reported()
+		r.Untested = true
+		r.end(c.err)
+		d := forHealth(r)
+		if r.OK || d.OK != c.isOK || (d.OK && !strings.Contains(d.NotCovered, c.err.Error())) {
+			t.Errorf("after %q, the report has ok=%t, and status gets %+v", c.err, r.OK, d)
 		}
 	}
 }

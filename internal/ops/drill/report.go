@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"errors"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -31,6 +32,9 @@ type Report struct {
 	// OK means that the snapshot was recovered with all its objects, and that no service has failed. Otherwise Error explains why not.
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
+
+	// Untested means that the only error is that services could not be started here, as for lack of an image.
+	Untested bool `json:"untested,omitempty"`
 
 	// Kind is WithKit or WithIdentity. It is empty in the reports of older versions.
 	Kind string `json:"kind,omitempty"`
@@ -129,6 +133,7 @@ func (r *Report) end(err error) {
 	if err != nil {
 		r.Error = err.Error()
 	}
+	r.Untested = r.Untested && errors.Is(err, ErrNotTested) && !errors.Is(err, ErrNotIsolated)
 }
 
 // Took returns how long the whole drill took.

@@ -320,6 +320,7 @@ func (r *rehearsal) conclude(subjects []*subject) error {
 	case len(names[health.Failed]) > 0:
 		return fmt.Errorf("%w: %s failed", ErrServices, words.ListSome(names[health.Failed], 10))
 	case len(names[health.Passed]) == 0 || isNamedMissing:
+		r.report.Untested = true
 		return fmt.Errorf("%w: %s", ErrNotTested, words.ListSome(names[health.NotTested], 10))
 	}
 	return nil
