@@ -90,26 +90,62 @@ func newStoreObserver(a *Agent) *observer {
 	return o
 }
 
-// backUpPending makes the first backup of what the policy covers, so that a new service or node need not wait for the
-// schedule.
-func (a *Agent) backUpPending(ctx context.Context) error {
-	var last time.Time
-	return await.Until(ctx, resumeInterval, func() (bool, error) {
-		r := a.Newest()
-		if r == nil || r.Data == nil || len(r.Data.Pending) == 0 || !r.Data.At.After(last) || !r.IsFirstAgent() ||
-			slices.ContainsFunc(r.Schedules, func(s health.Schedule) bool { return s.Running && strings.HasPrefix(s.Command, "volume backup") }) {
+// runsInterval is how soon an agent notices a backup or a restore that it has not started.
+const runsInterval = 10 * time.Second
+
+// watchRuns reads the stores again when the swarm shows that a backup or a restore of volumes has ended.
+func (a *Agent) watchRuns(ctx context.Context) error {
+	var known *time.Time
+	return await.Until(ctx, runsInterval, func() (bool, error) {
+		if r := a.Newest(); r == nil || r.Data == nil {
 			return false, nil
 		}
-		s, begin := config.Schedule{Name: "first backups", Run: append([]string{"volume", "backup"}, r.Data.Pending...)}, time.Now()
-		result := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
-		last = time.Now()
-		a.recordJob(s, begin, result)
-		if result.exit != 0 { // the error may have left no note in the swarm, and must not repeat at once
-			last = last.Add(time.Minute)
-			return false, nil
+		policy, err := a.client.Policy(ctx)
+		if err != nil {
+			return false, nil //nolint:nilerr // the watcher reports a swarm that does not answer
 		}
-		s, begin = config.Schedule{Name: "first backups", Run: []string{"backup", "--mode", "hot"}}, time.Now()
-		a.recordJob(s, begin, a.program.run(ctx, maxKeptOutput, nil, s.Run...)) // no snapshot may have the new services yet
+		ended := policy.Runs.LastEnd()
+		if known != nil && !ended.Equal(*known) {
+			a.store.wake()
+		}
+		known = &ended
 		return false, nil
 	})
+}
+
+// backUpPending backs up what is new or was restored, so that it need not wait for the schedule.
+func (a *Agent) backUpPending(ctx context.Context) error {
+	var last, restored time.Time
+	return await.Until(ctx, resumeInterval, func() (bool, error) {
+		r := a.Newest()
+		if r == nil || r.Data == nil || !r.Data.At.After(last) || !r.IsFirstAgent() || slices.ContainsFunc(r.Schedules, isBackingUpVolumes) {
+			return false, nil
+		}
+		newest, _ := r.Ages()
+		needsSnapshot := r.Data.Restored.After(newest.At) && r.Data.Restored.After(restored)
+		if len(r.Data.Pending) > 0 {
+			needsSnapshot = a.runUnscheduled(ctx, append([]string{"volume", "backup"}, r.Data.Pending...)) // no snapshot may have the new services yet
+			last = time.Now()
+			if !needsSnapshot { // the error may have left no note in the swarm, and must not repeat at once
+				last = last.Add(time.Minute)
+			}
+		}
+		if needsSnapshot {
+			restored = r.Data.Restored
+			a.runUnscheduled(ctx, []string{"backup", "--mode", "hot"})
+		}
+		return false, nil
+	})
+}
+
+func isBackingUpVolumes(s health.Schedule) bool {
+	return s.Running && strings.HasPrefix(s.Command, "volume backup")
+}
+
+// runUnscheduled reports whether the command has succeeded.
+func (a *Agent) runUnscheduled(ctx context.Context, args []string) bool {
+	begin := time.Now()
+	result := a.program.run(ctx, maxKeptOutput, nil, args...)
+	a.recordJob(config.Schedule{Name: "first backups", Run: args}, begin, result)
+	return result.exit == 0
 }

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,11 +44,11 @@ Its old certificate stays valid too. If its disk was stolen, name it with
 
 The plan warns if a store has a snapshot that is newer than the survivor's log.
 
-If all managers are lost, run the command with --kit on a new host that has the address
-of any old manager. The kit supplies the stores, the identity, the signers and the unlock
-key, and implies --snapshot latest. Name each other host with --manager. The plan prints
-these flags. On a host with another address, it lists the old managers and stops.
---advertise-addr moves the swarm to that address. You must then redirect the workers.
+If all managers are lost, run the command with --kit on a new host. The kit supplies the
+stores, the identity, the signers and the unlock key, and implies --snapshot latest. The
+plan lists the old nodes, and asks for their new hosts or prints the flags that name them.
+Nodes with the same URL share one host. --advertise-addr moves the swarm to a new address.
+You must then redirect the workers that have survived.
 
 The plan maps each old node to a host, which gets that node's labels, constraints, data
 and bind paths. Host names may change. Name the host of each lost worker with --worker,
@@ -91,39 +93,74 @@ while a majority of the managers is running.
 }
 
 func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
+	namesHosts := slices.ContainsFunc([]string{"manager", "worker", "fenced", "advertise-addr"}, c.Flags().Changed)
+	mayAsk := s.IsInteractive() && !o.json() && o.kitFile != "" && !namesHosts
+	_, q, err := printRecoverPlan(c, s, o, mayAsk)
+	if q == nil {
+		return err
+	}
+	dialog := newHostDialog(c, s)
+	if err := dialog.askHosts(q); err != nil {
+		return err
+	}
+	return dialog.planAndRun(o)
+}
+
+// printRecoverPlan prints the plan and the hosts that it lacks. With mayAsk, it returns the question for those instead.
+func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, mayAsk bool) (p *recovery.Plan, ask *restore.Question, err error) {
 	ctx := c.Context()
-	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
-		p, err := t.Plan(ctx, how)
+	err = o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) (err error) {
+		p, err = t.Plan(ctx, how)
 		answered()
-		if err != nil {
-			return err
+		q := t.Question()
+		lacksHosts := err == nil || slices.ContainsFunc(answerable, func(kind error) bool { return errors.Is(err, kind) })
+		if q != nil && lacksHosts && mayAsk {
+			ask = q
+			return nil
 		}
-		data := dataPlan{forecasts: t.Forecasts(), at: how.DataPoint(&p.Evidence)}
-		verdicts, err := t.Verdicts(ctx, p)
-		if err != nil {
-			return err
+		if err == nil {
+			err = writePlan(c, s, o, t, p, how)
 		}
-		if h := t.Host(); len(verdicts) > 0 {
-			data.atRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
+		if q != nil && lacksHosts && !o.json() {
+			err = errors.Join(err, printQuestion(c, s.Out, q))
 		}
-		if o.json() {
-			return terminal.WriteJSON(s.Out, struct {
-				*recovery.Plan
-				Volumes []volume.Forecast `json:"volumes,omitempty"`
-				AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
-			}{p, data.forecasts, data.atRisk})
-		}
-		pinFlag(c, "store", t.Source().URL)
-		pinFlag(c, "timeline", t.Source().Latest.Timeline)
-		flags := repeatFlags(c, newRecoverRunCommand(s))
-		if !o.at.IsZero() { // "90m" will mean a later point in time
-			flags = " --at " + o.at.PointInTime.String() + flags
-		}
-		if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
-			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
-		}
-		return printPlan(s.Out, p, data, flags, isVerbose(c))
+		return err
 	})
+	return p, ask, err
+}
+
+// answerable are the refusals for which the list of the old nodes helps.
+var answerable = []error{
+	recovery.ErrNotHere, recovery.ErrAmbiguousHost, recovery.ErrUnknownWorker, recovery.ErrUnknownManager, restore.ErrHostsNotReady,
+}
+
+func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, p *recovery.Plan, how restore.Options) error {
+	ctx := c.Context()
+	data := dataPlan{forecasts: t.Forecasts(), at: how.DataPoint(&p.Evidence)}
+	verdicts, err := t.Verdicts(ctx, p)
+	if err != nil {
+		return err
+	}
+	if h := t.Host(); len(verdicts) > 0 {
+		data.atRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
+	}
+	if o.json() {
+		return terminal.WriteJSON(s.Out, struct {
+			*recovery.Plan
+			Volumes []volume.Forecast `json:"volumes,omitempty"`
+			AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
+		}{p, data.forecasts, data.atRisk})
+	}
+	pinFlag(c, "store", t.Source().URL)
+	pinFlag(c, "timeline", t.Source().Latest.Timeline)
+	flags := repeatFlags(c, newRecoverRunCommand(s))
+	if !o.at.IsZero() { // "90m" will mean a later point in time
+		flags = " --at " + o.at.PointInTime.String() + flags
+	}
+	if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
+		p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
+	}
+	return printPlan(s.Out, p, data, flags, isVerbose(c))
 }
 
 // isVerbose reports whether the global flag --verbose is set.

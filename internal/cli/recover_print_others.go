@@ -81,7 +81,7 @@ func compareLogs(e *recovery.Evidence, o recovery.Position) string {
 
 func describeFence(f recovery.Fence, p *recovery.Plan) string {
 	switch {
-	case slices.Contains(p.Fenced, f.NodeID) && f.By == recovery.FencedConfirmed:
+	case slices.Contains(p.Fenced, f.NodeID) && f.By == recovery.FencedConfirmed && !p.Evidence.Replaces(f.NodeID):
 		return "fenced, as you confirmed with --fenced"
 	case f.By == recovery.FencedConfirmed:
 		return "taken on trust: you have named another host for it"
@@ -162,25 +162,7 @@ func printIdentities(b *strings.Builder, p *recovery.Plan) {
 	}
 }
 
-// printManagerFlags suggests a --manager for each lost manager that is not named.
-func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
-	e, flags := &p.Evidence, ""
-	for _, f := range p.Fences {
-		i := slices.IndexFunc(e.Peers, func(peer recovery.Peer) bool { return peer.NodeID == f.NodeID && !peer.Replaced() })
-		if i >= 0 && !slices.ContainsFunc(e.Managers, func(m recovery.Manager) bool { return m.NodeID == f.NodeID }) {
-			addr := e.Peers[i].Addr
-			flags += " --manager " + shellQuote(f.Name+"=ssh://root@"+addr[:max(0, strings.LastIndex(addr, ":"))])
-		}
-	}
-	if e.Snapshot == nil || flags == "" || len(e.Managers) >= len(e.Peers) && len(p.Unfenced()) == 0 {
-		return
-	}
-	fmt.Fprintf(b, "\nTo restore the other managers too, install Docker on their hosts and plan again with:\n %s\n", sanitize.Text(flags))
-	fmt.Fprintln(b, "These are the old names and addresses. Keep a name even if the new host has another one.\nNaming a new host confirms that the old one stays off.")
-}
-
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
-	printManagerFlags(b, p)
 	if names := p.Unfenced(); len(names) > 0 && p.Evidence.OldHost() != nil {
 		fmt.Fprintf(b, "\nNo token yet. If the old host still exists, run `swarmdr recover retire --new-addr %s` there.\nThen confirm that no other copy of this manager can start: plan again with --fenced %s\n", p.Address, names[0])
 		return

@@ -49,6 +49,9 @@ func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
 	if len(lacking) > 0 {
 		lines = append(lines, "No backup of their own is restored for these services: "+strings.Join(lacking, ", ")+".")
 	}
+	if names := d.notRestored(p); len(names) > 0 {
+		lines = append(lines, "The plan does not restore the data of "+words.List(names)+". If such a host is lost, name a new one for it.")
+	}
 	var risky []string
 	for _, v := range d.atRisk {
 		risky = append(risky, v.Service)
@@ -59,7 +62,36 @@ func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
 	return lines
 }
 
-func (d dataPlan) print(line func(key, format string, args ...any)) {
+// notRestored names the services whose data stays on nodes that get no host, or stays in its backup for another reason.
+func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
+	if p.Evidence.Snapshot != nil && p.Services.Model != nil {
+		for _, s := range p.Services.Model.DataServices() {
+			for _, home := range s.Homes {
+				if _, hasHost := p.HostOf(home.NodeID); !hasHost {
+					names = append(names, s.Name+" on "+home.Hostname)
+				}
+			}
+		}
+	}
+	for _, f := range d.forecasts {
+		_, hasHost := p.HostOf(f.NodeID)
+		if !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save && (hasHost || p.Evidence.Snapshot != nil) {
+			names = append(names, f.Service+" on "+f.Backup.Hostname)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// flagFor returns the flag that names the new host of a node.
+func flagFor(p *recovery.Plan, nodeID string) string {
+	if slices.ContainsFunc(p.Evidence.Workers, func(w recovery.Worker) bool { return w.NodeID == nodeID }) {
+		return "--worker"
+	}
+	return "--manager"
+}
+
+func (d dataPlan) print(p *recovery.Plan, line func(key, format string, args ...any)) {
 	for _, f := range d.forecasts {
 		switch {
 		case f.Restores:
@@ -75,7 +107,8 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 		case f.Problem != "":
 			line("backup", "service %s on %s cannot get %s: %s", f.Service, f.Hostname, f.Backup, f.Problem)
 		default:
-			line("backup", "service %s has %s. If %s is lost, add --worker %[3]s=ssh://root@ADDRESS, or restore it later with `swarmdr volume restore`.", f.Service, f.Backup, f.Hostname)
+			line("backup", "service %s has %s. If %s is lost, add %s %[3]s=ssh://root@ADDRESS, or restore it later with `swarmdr volume restore`.",
+				f.Service, f.Backup, f.Hostname, flagFor(p, f.NodeID))
 		}
 	}
 	for _, v := range d.atRisk {
@@ -120,7 +153,7 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 			}
 		}
 	}
-	data.print(line)
+	data.print(p, line)
 	for _, r := range p.Services.Renamings {
 		if r.Manual {
 			line("MANUAL", "change %s in service %s yourself, because an update would run it again or move it", r.Changes, r.Service)

@@ -27,6 +27,9 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 	line("action", summarizeAction(p))
 	line("hosts", summarizeMapping(p)...)
 	line("data loss", append(summarizeLoss(p), data.summarizeLoss(p)...)...)
+	if p.Services != nil {
+		line("conflict", p.Services.Sharing.Conflicts...)
+	}
 	if names := p.OnTrust(); len(names) > 0 {
 		line("on trust", fmt.Sprintf("swarmdr has not examined the old %s, which must stay off. Old managers that run "+
 			"can form a second swarm (split brain), whose writes never reach this one.", words.List(names)))
@@ -34,7 +37,14 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 	if n := len(p.Warnings); n > 0 {
 		line("caution", fmt.Sprintf("Read the %s marked with ! below first.", words.Count(n, "note", "notes")))
 	}
-	if names := p.Unfenced(); len(names) > 0 {
+	for _, m := range p.Evidence.Managers {
+		if m.Error != "" && p.Evidence.Snapshot != nil {
+			line("no answer", fmt.Sprintf("dockerd does not answer at %s, the host for %s.", m.Host, m.Name))
+		}
+	}
+	if names := p.Unfenced(); len(names) > 0 && p.Evidence.Snapshot != nil && len(p.Evidence.Managers) == 0 {
+		line("next", "Name the new hosts with the command at the end. To go on without them, add --fenced "+fencedNames(p))
+	} else if len(names) > 0 {
 		line("next", fmt.Sprintf("Make sure that the old %s cannot return. Then plan again with --fenced %s", words.List(names), fencedNames(p)))
 	} else {
 		line("command", runCommand(p, flags))
@@ -46,6 +56,9 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 func summarizeMapping(p *recovery.Plan) (lines []string) {
 	for _, h := range p.Mapping {
 		where := cmp.Or(h.Host, "this host")
+		if h.Shares != nil && h.Shares.Name == "" {
+			where = "this host"
+		}
 		if h.Hostname != "" && h.Hostname != h.Name {
 			where += ", named " + h.Hostname
 		}

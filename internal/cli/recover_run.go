@@ -18,6 +18,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
+const defaultRecoverWait = 10 * time.Minute
+
 func newRecoverRunCommand(s *terminal.Streams) *cobra.Command {
 	o := recoverOptions{}
 	run := restore.RunOptions{}
@@ -52,7 +54,7 @@ rehearsal, add --no-setup, so that the copy writes nothing to the stores.
 	}
 	o.AddFlags(c)
 	c.Flags().StringVar(&run.Token, "confirm", "", "`TOKEN` of the plan")
-	durationVar(c.Flags(), &run.Wait, "wait", 10*time.Minute, "how long to wait for one manager")
+	durationVar(c.Flags(), &run.Wait, "wait", defaultRecoverWait, "how long to wait for one manager")
 	return c
 }
 
@@ -70,8 +72,8 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			fmt.Fprintln(s.Err, sanitize.Text(text))
 		}
 		var setupErr error
-		run.SetUpHere = func(ctx context.Context, node *volumes.NodeSettings) error {
-			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), node)
+		run.SetUpHere = func(ctx context.Context, p *recovery.Plan, node *volumes.NodeSettings) error {
+			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), p, node)
 			return setupErr
 		}
 		j, err := t.Run(ctx, how, run)

@@ -31,13 +31,16 @@ func (o *recoverOptions) lacksKeySource(k *host.Kit) bool {
 }
 
 // setUpAfterRecovery runs `swarmdr setup --kit`. Without systemd it leaves the agent to the operator.
-func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, node *volumes.NodeSettings) error {
+func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, p *recovery.Plan, node *volumes.NodeSettings) error {
 	out := *s
 	if o.json() { // stdout has the journal
 		out.Out = s.Err
 	}
 	so := &setupOptions{hostOptions: o.hostOptions, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
 	so.hasNextSteps = !so.setup.NoAgent && !slices.ContainsFunc(o.Named, func(m string) bool { return !strings.Contains(m, "=ssh://") }) && len(o.Named) > 0
+	if isOnlyManagerByChoice(p) {
+		so.setup.Answers.SingleManager = new(true)
+	}
 	// These were for reading the snapshot. The credentials may allow nothing else.
 	so.Stores, so.KeyFile, so.KeyCommand, so.Bucket = nil, "", "", config.Store{Endpoint: o.Bucket.Endpoint}
 	if k.Settings != nil && k.Settings.KeyProtected {
@@ -60,11 +63,19 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 	return nil
 }
 
+// isOnlyManagerByChoice reports whether the operator has put all old managers on this host.
+func isOnlyManagerByChoice(p *recovery.Plan) bool {
+	e := &p.Evidence
+	isLeft := func(peer recovery.Peer) bool { return !e.Replaces(peer.NodeID) }
+	promotes := slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepPromote })
+	return len(e.Peers) > 0 && len(e.Managers) == 0 && !promotes && !slices.ContainsFunc(e.Peers, isLeft)
+}
+
 // hostsWithoutSetup returns the new hosts that the run could not log in to.
 func hostsWithoutSetup(p *recovery.Plan) (names []string) {
 	for _, h := range p.Mapping {
 		isSetUp := slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepSetUp && s.Target == h.Option })
-		if !isSetUp && !h.IsHere() && !h.Member {
+		if !isSetUp && !h.IsHere() && !h.Member && h.Shares == nil {
 			names = append(names, h.String())
 		}
 	}

@@ -144,6 +144,8 @@ type Manager struct {
 	Zone     string `json:"zone,omitempty"`
 	// Addrs are the addresses of its host's interfaces; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
+	// Shares is as in NamedDaemon.
+	Shares *SharedHost `json:"shares,omitempty"`
 
 	hangs bool   // dockerd runs and does not answer: it may have no leader
 	logOf string // the node whose log its host has

@@ -85,7 +85,8 @@ func (e *Evidence) chooseVoter(o GatherOptions, addrs []netip.Addr) (voter raftl
 	var names []string
 	for _, m := range e.state.Members {
 		p := Peer{NodeID: m.NodeID, Hostname: e.hostname(m.NodeID)}
-		if e.staysManager(m.NodeID) && !namesManager(o.Managers, p) && (o.Snapshot.As == "" || p.hasName(o.Snapshot.As)) {
+		isElsewhere := namesManager(o.Managers, p) || (o.Snapshot.As == "" && namesManager(o.Workers, p))
+		if e.staysManager(m.NodeID) && !isElsewhere && (o.Snapshot.As == "" || p.hasName(o.Snapshot.As)) {
 			unnamed, names = append(unnamed, m), append(names, m.NodeID)
 		}
 	}

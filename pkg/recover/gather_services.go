@@ -65,7 +65,7 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[string][]workload.Requirement) []workload.Requirement {
 	for _, p := range e.Peers {
 		for _, r := range byNode[p.NodeID] {
-			if e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && r.Kind == workload.Image && !slices.Contains(own, r) {
+			if e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && !e.Replaces(p.NodeID) && r.Kind == workload.Image && !slices.Contains(own, r) {
 				own = append(own, r)
 			}
 		}
@@ -129,10 +129,11 @@ func (e *Evidence) hosts(o GatherOptions) (all []inspector) {
 }
 
 func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
-	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !h.IsHere(), isMember: h.Member}
+	isHere := h.IsHere() || h.sharesThisHost()
+	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member}
 	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 	i.dataRoot, i.newDisk = m.Status.DataRoot, m.Error == "" && m.Status.State == StateInactive
-	if h.IsHere() {
+	if isHere {
 		m.Error, m.hangs = e.EngineError, e.hangs
 		i.dataRoot, i.newDisk = filepath.Dir(e.Dir), e.Snapshot != nil && e.Snapshot.Local == nil
 	}

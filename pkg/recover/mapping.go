@@ -25,6 +25,18 @@ type MappedHost struct {
 	Worker   bool   `json:"worker,omitempty"`
 	// Member means that the host is another node of the swarm already.
 	Member bool `json:"member,omitempty"`
+	// Shares is as in NamedDaemon. Worker is then true, whatever the role of the node was.
+	Shares *SharedHost `json:"shares,omitempty"`
+}
+
+func (h MappedHost) sharesThisHost() bool { return h.Shares != nil && h.Shares.Name == "" }
+
+// subject returns the Problem.Node of its steps.
+func (h MappedHost) subject() string {
+	if h.Shares != nil {
+		return h.Name
+	}
+	return h.String()
 }
 
 // IsHere reports whether it is the host that runs the recovery.
@@ -64,7 +76,8 @@ func (e *Evidence) mapping() []MappedHost {
 	}
 	for _, w := range e.NewWorkers {
 		all = append(all, MappedHost{
-			NodeID: w.NodeID, Name: w.Hostname, Option: w.Name, Host: w.Host, Hostname: w.Status.Hostname, Worker: true, Member: w.Status.NodeID != "",
+			NodeID: w.NodeID, Name: w.Hostname, Option: w.Name, Host: w.Host, Hostname: w.Status.Hostname, Worker: true,
+			Member: w.Status.NodeID != "" && w.Shares == nil, Shares: w.Shares,
 		})
 	}
 	return all
@@ -81,8 +94,8 @@ func (e *Evidence) swapsID(id string) bool {
 func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 	named := o.Managers
 	switch {
-	case h.IsHere():
-		return NamedDaemon{Name: h.String(), Daemon: o.Survivor, IsEmptyDir: isEmptyDir}
+	case h.IsHere(), h.sharesThisHost():
+		return NamedDaemon{Name: h.String(), Host: h.Host, Daemon: o.Survivor, IsEmptyDir: isEmptyDir}
 	case h.Worker:
 		named = o.Workers
 	}
@@ -92,12 +105,16 @@ func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 
 // queryWorkers finds the node that each new worker replaces, and asks its dockerd.
 func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
+	named = slices.DeleteFunc(slices.Clone(named), func(d NamedDaemon) bool { // this host needs no name for its own node
+		return d.Shares != nil && d.Shares.Name == "" && e.Snapshot != nil && !e.isOtherHost() && e.Snapshot.Manager.hasName(d.Name)
+	})
 	e.NewWorkers = make([]Manager, len(named))
 	var wg sync.WaitGroup
 	for i, d := range named {
 		w := &e.NewWorkers[i]
 		w.Name, w.Host = d.Name, d.Host
-		if found := e.workersNamed(d.Name); len(found) == 1 {
+		w.Shares = d.Shares
+		if found := e.workersNamed(*w); len(found) == 1 {
 			w.NodeID, w.Hostname = found[0].NodeID, found[0].Hostname
 		}
 		wg.Go(func() {
@@ -111,8 +128,14 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 }
 
 // workersNamed leaves out a ready node if another one with that name is not.
-func (e *Evidence) workersNamed(name string) []Worker {
-	all := slices.DeleteFunc(slices.Clone(e.Workers), func(w Worker) bool { return w.Hostname != name && w.NodeID != name })
+func (e *Evidence) workersNamed(named Manager) []Worker {
+	all := slices.Clone(e.Workers)
+	if named.Shares != nil && e.Snapshot != nil {
+		for _, p := range append(slices.Clone(e.Peers), e.Snapshot.Manager) {
+			all = append(all, Worker{NodeID: p.NodeID, Hostname: p.Hostname})
+		}
+	}
+	all = slices.DeleteFunc(all, func(w Worker) bool { return w.Hostname != named.Name && w.NodeID != named.Name })
 	if lost := slices.DeleteFunc(slices.Clone(all), func(w Worker) bool { return e.isReady(w.NodeID) }); len(lost) > 0 {
 		return lost
 	}
@@ -132,13 +155,15 @@ func (e *Evidence) Replaces(nodeID string) bool {
 func (e *Evidence) refuseWorkers(o PlanOptions) (failed error) {
 	for i, w := range e.NewWorkers {
 		var ids []string
-		for _, old := range e.workersNamed(w.Name) {
+		for _, old := range e.workersNamed(w) {
 			ids = append(ids, old.NodeID)
 		}
 		isTaken := func(other Manager) bool { return other.Host == w.Host }
 		err := refuseAmbiguous(w.Name, ids)
 		switch st := w.Status; {
 		case err != nil:
+		case len(ids) == 0 && len(e.managersNamed(w.Name)) > 0:
+			err = fmt.Errorf("%s was a manager, so name its host as that of a manager: %w", w.Name, ErrUnknownWorker)
 		case len(ids) == 0:
 			err = fmt.Errorf("%s: %w", w.Name, ErrUnknownWorker)
 		case e.isReady(w.NodeID), st.NodeID == w.NodeID:
@@ -147,6 +172,8 @@ func (e *Evidence) refuseWorkers(o PlanOptions) (failed error) {
 			err = fmt.Errorf("worker %s is named twice", w.Name)
 		case slices.ContainsFunc(o.Promote, func(name string) bool { return name == w.Hostname || name == w.NodeID }):
 			err = fmt.Errorf("worker %s cannot be both replaced and promoted", w.Name)
+		case w.Shares != nil:
+			err = e.refuseSharing(w)
 		case st.State == StateInactive && (slices.ContainsFunc(e.Managers, isTaken) || slices.ContainsFunc(e.NewWorkers[:i], isTaken)):
 			err = fmt.Errorf("the host %s is named for two nodes", w.Host)
 		case w.Error == "" && st.State != StateInactive && !e.hasNode(st.NodeID):
@@ -182,7 +209,7 @@ func (p *Plan) planMapping() {
 
 func (h MappedHost) replaceStep() Step {
 	text := "join %s as a worker, give it the place of %s, and remove that node"
-	if h.Member {
+	if h.Member || h.Shares != nil {
 		text = "give %s the place of %s, and remove that node"
 	}
 	return Step{StepReplaceWorker, h.NodeID, fmt.Sprintf(text, h.Host, h.Name)}
@@ -208,20 +235,17 @@ type Renaming struct {
 
 // planRenaming adds a step if constraints name a host whose name changes, or is not known yet.
 func (p *Plan) planRenaming(model *workload.Model) {
-	names := map[string]string{}
-	for _, h := range p.Mapping {
-		names[h.Name] = cmp.Or(h.Hostname, "(its new name)")
-	}
 	pinned := model.PinnedByName()
+	p.Services.Pinned = pinned
+	changes := p.constraintChanges(func(h MappedHost) string { return cmp.Or(h.Hostname, "(its new name)") })
 	for _, s := range model.Services() {
-		if changes := workload.RenameHosts(pinned[s.ID], names); len(changes) > 0 {
-			p.Services.Renamings = append(p.Services.Renamings, Renaming{s.Name, changes, !p.mayRewrite(s)})
+		if len(changes[s.ID]) > 0 {
+			p.Services.Renamings = append(p.Services.Renamings, Renaming{s.Name, changes[s.ID], !p.mayRewrite(s)})
 		} else {
 			delete(pinned, s.ID)
 		}
 	}
-	p.Services.Pinned = pinned
-	if len(pinned) > 0 {
+	if len(p.Services.Renamings) > 0 {
 		p.insertBeforeVerify(Step{Kind: StepRenameHosts, Text: "change the node.hostname constraints to the new host names"})
 	}
 }

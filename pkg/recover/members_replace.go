@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -57,20 +58,54 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 			return err
 		}
 	}
+	return m.followNode(ctx, old.ID, workload.Node{ID: to, Hostname: n.Hostname}, true)
+}
+
+// share is replace for a node that has a place of its own. That node keeps its labels, and becomes active if the old one
+// was. The holds keep waiting for the old node, so that a restore can tell its data from that of the others.
+func (m members) share(ctx context.Context, old Node, to string) error {
+	manager, s, err := m.list(ctx)
+	if err != nil {
+		return err
+	}
+	n, isMember := s.node(to)
+	if !isMember {
+		return errors.New("the host that it shares has not joined the swarm")
+	}
+	labels := maps.Collect(maps.All(old.Labels))
+	maps.DeleteFunc(labels, func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) })
+	maps.Copy(labels, n.Labels)
+	labels[workload.ReplacesLabel(old.ID)] = old.Hostname
+	if old.Availability == workload.Active {
+		n.Availability = workload.Active
+	}
+	if err := manager.DressNode(ctx, to, labels, n.Availability); err != nil {
+		return err
+	}
+	if err := m.followNode(ctx, old.ID, workload.Node{ID: to}, false); err != nil {
+		return err
+	}
+	return m.removeUnlessVoter(ctx, old.ID)
+}
+
+// followNode changes the node.id constraints, and with movesHomes the holds too.
+func (m members) followNode(ctx context.Context, oldID string, to workload.Node, movesHomes bool) error {
 	return m.editServices(ctx, func(s workload.Service) func(*workload.Service) {
 		hold, _ := s.Hold()
-		switch names := s.NamesNode(old.ID); {
+		switch names := s.NamesNode(oldID); {
 		case names && !m.mayRewrite(s):
-			m.progress(fmt.Sprintf("service %s was not updated. Change node ID %s to %s in its constraints", s.Name, old.ID, to))
+			m.progress(fmt.Sprintf("service %s was not updated. Change node ID %s to %s in its constraints", s.Name, oldID, to.ID))
 			return nil
 		case names:
-			m.progress(fmt.Sprintf("changing node ID %s to %s in the constraints of service %s", old.ID, to, s.Name))
-		case !hold.HasHome(old.ID) || hold.IsRestoring(old.ID):
+			m.progress(fmt.Sprintf("changing node ID %s to %s in the constraints of service %s", oldID, to.ID, s.Name))
+		case !movesHomes || !hold.HasHome(oldID) || hold.IsRestoring(oldID):
 			return nil
 		}
 		return func(s *workload.Service) {
-			s.ReplaceNodeID(old.ID, to)
-			s.MoveHomeTo(old.ID, workload.Node{ID: to, Hostname: n.Hostname})
+			s.ReplaceNodeID(oldID, to.ID)
+			if movesHomes {
+				s.MoveHomeTo(oldID, to)
+			}
 		}
 	})
 }
@@ -88,11 +123,10 @@ func (m members) isAwaited(ctx context.Context, nodeID string) (bool, error) {
 	}), err
 }
 
-// renameHosts changes node.hostname constraints. pinned has them by service ID, as they were before any
-// change, and names maps old host names to new ones.
-func (m members) renameHosts(ctx context.Context, pinned map[string][]string, names map[string]string) error {
+// changeConstraints takes the changes by service ID.
+func (m members) changeConstraints(ctx context.Context, all map[string]workload.ConstraintChanges) error {
 	return m.editServices(ctx, func(s workload.Service) func(*workload.Service) {
-		changes := workload.RenameHosts(pinned[s.ID], names)
+		changes := all[s.ID]
 		if !s.NeedsChanges(changes) {
 			return nil
 		}

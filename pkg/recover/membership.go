@@ -102,5 +102,9 @@ func (m Membership) ReplaceWorker(ctx context.Context, id string, w NamedDaemon,
 	if err != nil {
 		return "", err
 	}
-	return n.ID, all.renameHosts(ctx, workload.New(before).PinnedByName(), map[string]string{w.Name: n.Hostname})
+	changes := map[string]workload.ConstraintChanges{}
+	for serviceID, constraints := range workload.New(before).PinnedByName() {
+		changes[serviceID] = workload.RenameHosts(constraints, map[string]string{w.Name: n.Hostname})
+	}
+	return n.ID, all.changeConstraints(ctx, changes)
 }

@@ -18,7 +18,7 @@ var ErrNotHere = errors.New("this host does not have the address of the snapshot
 // planAllLost makes this host a manager of the snapshot and the only voter, and joins the
 // others to it.
 func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
-	o.Fenced = e.fencedElsewhere(o.Fenced)
+	o.Fenced = append(e.fencedElsewhere(o.Fenced), e.sharedManagers()...)
 	if err := errors.Join(e.refuseCertificate(), refuseAllLost(e, o), e.refuseNoSpace()); err != nil {
 		return err
 	}

@@ -31,6 +31,8 @@ type DataBackup struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Image is set if the backup has this image of the service, and not its data. The node may run the service.
 	Image string `json:"image,omitempty"`
+	// Data is what the backup has of the node's own disks. A journal omits it.
+	Data []workload.Data `json:"-"`
 }
 
 var (
@@ -45,7 +47,7 @@ func (p *Plan) planData() {
 	}
 	p.Services.Restores = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
 		h, isMapped := p.HostOf(b.NodeID)
-		if b.Image != "" {
+		if b.Image != "" || p.Services.Sharing.Omits(b.Service, b.NodeID) {
 			return true
 		}
 		if b.Stopped { // only its host can tell whether it has the data

@@ -85,7 +85,7 @@ func (p *Plan) warnManagers(zoneCounts zoneCounts, o PlanOptions) {
 // join again.
 func (p *Plan) warnLabels() {
 	for _, peer := range p.Evidence.Peers {
-		if !peer.Alive && !p.Evidence.isNamed(peer.NodeID) && len(peer.Labels) > 0 {
+		if !peer.Alive && !p.Evidence.isNamed(peer.NodeID) && !p.Evidence.Replaces(peer.NodeID) && len(peer.Labels) > 0 {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the labels of %s are lost when its node is removed: %s. To rejoin it and keep them, add --manager %s=URL. To see their values, run `swarmdr log state --reveal`.",
 				peer.Hostname, strings.Join(peer.Labels, ", "), p.Evidence.nameOf(peer)))
 		}

@@ -30,6 +30,8 @@ type ServicePlan struct {
 	// Renamings are the constraints that follow new host names, and Pinned has them unchanged, by service ID.
 	Renamings []Renaming          `json:"renamings,omitempty"`
 	Pinned    map[string][]string `json:"pinned,omitempty"`
+	// Sharing describes what cannot share a host. It is zero unless a host takes the place of several nodes.
+	Sharing workload.Sharing `json:"sharing,omitzero"`
 	// Homes are the nodes that have the data of each service with labels for backups, by its name. A
 	// journal omits them.
 	Homes map[string][]workload.Home `json:"-"`
@@ -60,6 +62,7 @@ func (p *Plan) planServices() {
 			p.Services.Homes[s.Name] = s.Homes
 		}
 	}
+	p.planSharing(model)
 	p.planRenaming(model)
 	if len(guards) > 0 {
 		if p.serves() { // otherwise the holds are written into the copy of the log

@@ -29,6 +29,8 @@ type RunOptions struct {
 	CheckHosts func(context.Context, *Plan) error
 	// SetUp makes a host that PlanOptions.SetUp selects back itself up. It must be safe to repeat.
 	SetUp func(context.Context, *Journal, MappedHost) error
+	// ConcurrentSetUp lets Run call SetUp for all other hosts at once, after this host.
+	ConcurrentSetUp bool
 	// Begun is when the caller began, for example to fetch the snapshot. The default is the call of Run.
 	Begun time.Time
 	// Wait bounds how long Run waits for one manager.
@@ -44,6 +46,8 @@ type run struct {
 	released []string
 	// late are the IDs of the workers whose replacement has failed in an earlier run.
 	late []string
+	// setUps has the results of setUpTogether, by MappedHost.Option.
+	setUps map[string]error
 	// asked is when the joined managers were last checked for locks, or when the step
 	// began.
 	asked time.Time

@@ -47,6 +47,19 @@ func (r *run) mergeGossip(ctx context.Context) (problems []Problem, ids []string
 	return gossipCheck{r.o.Overlay, r.o.Gather.Survivor, r.signingCluster, r.o.Progress, r.journal.Problems}.merge(ctx)
 }
 
+// verifyGossip is for a swarm without services. A split would otherwise show only with the first overlay network.
+func (r *run) verifyGossip(ctx context.Context) error {
+	if !r.o.Gather.ProtectServices {
+		return nil
+	}
+	split, _, err := r.mergeGossip(ctx)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return strings.HasPrefix(p.Reason, outsideGossip) })
+	return r.saveProblems(ctx, append(others, split...))
+}
+
 // merge introduces the nodes outside the gossip to this manager, and returns a Problem for each
 // one that stays outside, and their IDs.
 func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []string, err error) {

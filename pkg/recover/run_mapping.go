@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -53,7 +54,11 @@ func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
 		r.late = append(r.late, nodeID)
 	}
 	d.Name = h.Name
-	_, err = r.members().replaceWorker(ctx, nodeID, d)
+	if h.Shares != nil {
+		err = r.share(ctx, nodeID, d)
+	} else {
+		_, err = r.members().replaceWorker(ctx, nodeID, d)
+	}
 	return r.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
 }
 
@@ -62,11 +67,24 @@ func (r *run) renameHosts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	names := map[string]string{}
-	for _, h := range hosts {
-		names[h.Name] = h.now.Hostname
+	return r.members().changeConstraints(ctx, r.plan().constraintChanges(func(h MappedHost) string {
+		joined, _ := find(hosts, func(j joinedHost) bool { return j.NodeID == h.NodeID && j.Option == h.Option })
+		return joined.now.Hostname
+	}))
+}
+
+// share gives a host that has joined the place of one more node.
+func (r *run) share(ctx context.Context, oldID string, d NamedDaemon) error {
+	st, err := statusOf(ctx, d.Daemon)
+	if err != nil {
+		return err
 	}
-	return r.members().renameHosts(ctx, r.plan().Services.Pinned, names)
+	old, err := r.oldPlace(ctx, oldID)
+	if err != nil {
+		return err
+	}
+	old.Hostname = cmp.Or(old.Hostname, d.Name)
+	return r.members().share(ctx, old, st.NodeID)
 }
 
 // restoreData records a Problem for each service whose restore fails. That service stays held.
@@ -96,11 +114,32 @@ func (r *run) setUp(ctx context.Context, s Step) error {
 	if r.o.SetUp == nil || r.journal.hasFailed(StepReplaceWorker, h) {
 		return nil
 	}
-	err := r.o.SetUp(ctx, r.journal, h)
 	if h.IsHere() {
-		return err
+		return r.o.SetUp(ctx, r.journal, h)
 	}
-	return r.noteFailure(ctx, StepSetUp, h, "It makes no backups yet", err)
+	if _, hasRun := r.setUps[h.Option]; !hasRun {
+		r.setUpTogether(ctx, h)
+	}
+	return r.noteFailure(ctx, StepSetUp, h, "It makes no backups yet", r.setUps[h.Option])
+}
+
+// setUpTogether sets up a host, and with RunOptions.ConcurrentSetUp all other hosts that are left.
+func (r *run) setUpTogether(ctx context.Context, next MappedHost) {
+	hosts := slices.DeleteFunc(slices.Clone(r.plan().Mapping), func(h MappedHost) bool {
+		i := slices.Index(r.plan().Steps, h.setUpStep())
+		isLeft := i >= 0 && !r.journal.IsDone(i) && !h.IsHere() && !r.journal.hasFailed(StepReplaceWorker, h)
+		return h.Option != next.Option && (!isLeft || !r.o.ConcurrentSetUp)
+	})
+	errs := make([]error, len(hosts))
+	var wg sync.WaitGroup
+	for i, h := range hosts {
+		wg.Go(func() { errs[i] = r.o.SetUp(ctx, r.journal, h) })
+	}
+	wg.Wait()
+	r.setUps = map[string]error{}
+	for i, h := range hosts {
+		r.setUps[h.Option] = errs[i]
+	}
 }
 
 func (h MappedHost) setUpStep() Step {
@@ -117,7 +156,7 @@ func (p *Plan) planSetUp(o PlanOptions, isDone func(step int) bool) {
 		p.Steps = p.Steps[:i]
 	}
 	for _, h := range p.Mapping {
-		if o.SetUp != nil && o.SetUp(h) && !p.hasStep(StepSetUp, h.Option) {
+		if o.SetUp != nil && h.Shares == nil && o.SetUp(h) && !p.hasStep(StepSetUp, h.Option) {
 			p.Steps = append(p.Steps, h.setUpStep())
 		}
 	}
@@ -127,9 +166,9 @@ func (p *Plan) planSetUp(o PlanOptions, isDone func(step int) bool) {
 func (r *run) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what string, err error) error {
 	var problems []Problem
 	if err != nil {
-		problems = []Problem{{Node: h.String(), Reason: fmt.Sprintf("%s: %v.", what, err)}}
+		problems = []Problem{{Node: h.subject(), Reason: fmt.Sprintf("%s: %v.", what, err)}}
 	}
-	return r.replaceProblems(ctx, kind, func(p Problem) bool { return p.Node == h.String() }, problems...)
+	return r.replaceProblems(ctx, kind, func(p Problem) bool { return p.Node == h.subject() }, problems...)
 }
 
 func (r *run) replaceProblems(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
@@ -141,7 +180,7 @@ func (r *run) replaceProblems(ctx context.Context, kind StepKind, isOld func(Pro
 }
 
 func (j *Journal) hasFailed(kind StepKind, h MappedHost) bool {
-	return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == kind && p.Node == h.String() })
+	return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == kind && p.Node == h.subject() })
 }
 
 // reopenFailed makes a repeated run do the first step that has left a Problem again, and the later steps for

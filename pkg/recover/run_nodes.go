@@ -19,6 +19,9 @@ func (r *run) verifyNodes(ctx context.Context) error {
 	if err := r.verifyNotDown(ctx); err != nil {
 		return err
 	}
+	if r.plan().Services == nil { // otherwise checkServices does it
+		return r.verifyGossip(ctx)
+	}
 	return r.verifyOverlays(ctx)
 }
 

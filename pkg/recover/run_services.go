@@ -75,6 +75,9 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 			if home.NodeID != h.NodeID && (h.NodeID != "" || home.Hostname != h.now.Hostname) {
 				continue
 			}
+			if r.plan().Services.Sharing.Omits(g.Service, home.NodeID) { // what the host has under that name is not its data
+				continue
+			}
 			renamed := h.now.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
 				return strings.Contains(d.Source, home.NodeID) // a template now leads to another volume
 			})

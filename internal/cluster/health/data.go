@@ -37,6 +37,8 @@ type DataBackups struct {
 	// can be backed up now.
 	Waiting bool     `json:"waiting,omitempty"`
 	Pending []string `json:"pending,omitempty"`
+	// Restored is when data was last restored, or a worker was replaced. A newer snapshot is then due.
+	Restored time.Time `json:"restored,omitzero"`
 }
 
 // DataBackup is the coverage of one service on one node.
@@ -77,6 +79,7 @@ func (b DataBackup) Describe(now time.Time) string {
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
 func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
 	d, services := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}, model.DataServices()
+	d.Restored = model.Policy().Runs.LastRestored()
 	var nodes []NodeReport
 	var asking sync.WaitGroup
 	if check != nil && len(model.Services())+len(services) > 0 {

@@ -135,7 +135,8 @@ func (a *assessment) addPending(lacking workload.Subject) {
 	model, service := a.inventory.Model, lacking.Owner()
 	failure := a.policy.Runs.Failures[lacking.String()]
 	wouldPauseInVain := a.policy.Runs.Failures[service].Lasting // the backup of an image includes the service's data
-	if a.Error != "" || wouldPauseInVain || a.policy.Volumes != workload.AllData {
+	isRestored := slices.ContainsFunc(a.policy.Runs.Restored, func(r workload.Restored) bool { return r.Service == service })
+	if a.Error != "" || wouldPauseInVain || (a.policy.Volumes != workload.AllData && !isRestored) {
 		return
 	}
 	a.Waiting = true

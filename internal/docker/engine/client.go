@@ -196,7 +196,10 @@ func overSSH(host string, flags []string) ([]client.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return commandconn.New(ctx, "ssh", args...) }
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		program := sshProgram(ctx, host)
+		return commandconn.New(ctx, program[0], slices.Concat(program[1:], args)...)
+	}
 	return []client.Opt{client.WithHost("http://" + client.DummyHost), client.WithDialContext(dial)}, nil
 }
 

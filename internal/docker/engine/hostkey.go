@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // ErrHostKeyChanged is returned for an ssh:// host whose key is not the one that ssh
@@ -37,7 +39,38 @@ func hostKeyError(host, output string) error {
 	if file := find(`Offending \S+ key in ([\w./#-]+):\d`); file != "" {
 		forget += " -f " + file
 	}
-	return fmt.Errorf("%s %w; if you rebuilt it, run: %s && ssh %s true", name, ErrHostKeyChanged, forget, login)
+	return fmt.Errorf("%s %w; if you rebuilt it, run%s: %s && ssh %s true", name, ErrHostKeyChanged, describeCaller(host), forget, login)
+}
+
+func isUnknownHost(output string) bool {
+	return strings.Contains(output, "Host key verification failed") && !strings.Contains(output, "IDENTIFICATION HAS CHANGED")
+}
+
+// loginError returns the command that makes a login work, or nil if the output of ssh shows none.
+func loginError(host, output string) error {
+	u, err := url.Parse(host)
+	if err != nil {
+		return nil //nolint:nilerr // the caller has another error
+	}
+	login := sanitize.ShellWord(strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@"))
+	if u.Port() != "" {
+		login = "-p " + u.Port() + " " + login
+	}
+	switch {
+	case isUnknownHost(output):
+		return fmt.Errorf("ssh does not know its host key. Run `ssh %s true`%s, and compare the fingerprint with the one on its console", login, describeCaller(host))
+	case strings.Contains(output, "Permission denied"):
+		return fmt.Errorf("the login fails, because ssh has no key for it that works without a prompt. Run `ssh-copy-id %s`%s, or load the key with `ssh-add`", login, describeCaller(host))
+	}
+	return nil
+}
+
+// describeCaller returns words with a leading space for the user whose ssh is used, or "" for this process's user.
+func describeCaller(host string) string {
+	if runsAsCaller(host) {
+		return " without sudo"
+	}
+	return ""
 }
 
 // explainSSH replaces err if its cause is a changed host key.

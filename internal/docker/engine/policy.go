@@ -40,3 +40,9 @@ func (c *Client) EditPolicy(ctx context.Context, edit func(*workload.Policy) err
 		}
 	}
 }
+
+// Policy returns the zero value if the swarm has none.
+func (c *Client) Policy(ctx context.Context) (workload.Policy, error) {
+	o, err := c.policyObject(ctx)
+	return workload.ParsePolicy(o.Labels, o.Created), err
+}

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +87,8 @@ func InspectRemote(ctx context.Context, host string) (RemoteHost, error) {
 	out, message, err := remoteOutput(ctx, host, "sh", "-c", inspectScript)
 	h, ok := parseInspection(out)
 	if err != nil || !ok {
-		return h, cmp.Or(hostKeyError(host, message), fmt.Errorf("the login fails: %s", explainFailure(message)))
+		other := fmt.Errorf("the login fails: %s. Check that `ssh` reaches it from this host without a prompt", explainFailure(message))
+		return h, cmp.Or(hostKeyError(host, message), loginError(host, message), other)
 	}
 	return h, nil
 }
@@ -144,7 +146,9 @@ func runRemote(ctx context.Context, host string, run func(*exec.Cmd) error, comm
 	if err != nil {
 		return "", err
 	}
-	cmd, errs := exec.CommandContext(ctx, "ssh", args...), capped{maxBytes: maxRemoteOutput}
+	program := sshProgram(ctx, host)
+	cmd := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], args)...)
+	errs := capped{maxBytes: maxRemoteOutput}
 	cmd.Stderr, cmd.WaitDelay = &errs, time.Second
 	err = run(cmd)
 	return string(errs.text), err

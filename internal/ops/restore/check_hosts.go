@@ -42,8 +42,11 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 	}
 	var checks []*hostCheck
 	for _, h := range p.Mapping {
+		if h.Shares != nil {
+			continue
+		}
 		c := &hostCheck{MappedHost: h, url: t.urlOf(h), version: t.host.Options().Version}
-		c.restores = slices.DeleteFunc(slices.Clone(t.forecasts), func(f volume.Forecast) bool { return !f.Restores || f.NodeID != h.NodeID })
+		c.restores = slices.DeleteFunc(slices.Clone(t.forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
 		c.dockerd, _ = find(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 		if h.IsHere() {
 			c.dockerd.Status.DataRoot = filepath.Dir(p.Evidence.Dir)
@@ -127,7 +130,7 @@ func (c *hostCheck) run(ctx context.Context) {
 		c.notes = append(c.notes, "its data can be restored only if its agent is running. Name it with an ssh:// URL instead.")
 	}
 	if err != nil {
-		c.problemf("%v. Check that `ssh` reaches it from this host without a prompt.", err)
+		c.problemf("%v", err)
 		return
 	}
 	if !login.IsRoot {

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -57,6 +58,9 @@ type Target struct {
 	data      *volume.Recovery
 	forecasts []volume.Forecast
 	snapshot  *host.OpenedSnapshot // nil until the recovery needs it
+	question  *Question
+	// settingsMutex guards data while the hosts are set up.
+	settingsMutex sync.Mutex
 }
 
 // Open finds the swarm directory, unless dir names it, and reads the unlock key. It calls
@@ -135,12 +139,7 @@ func (t *Target) configure(ctx context.Context, o *Options, token string) (err e
 		return err
 	}
 	t.managers, err = o.Managers.Connect()
-	for _, m := range t.managers {
-		g.Managers = append(g.Managers, namedDaemon(m))
-	}
-	for _, w := range t.workers {
-		g.Workers = append(g.Workers, namedDaemon(w))
-	}
+	t.assignHosts(o)
 	t.data = t.newData(*o)
 	g.Data, o.Plan.SetUp = t.data, t.selectSetUp(*o)
 	return err
@@ -168,20 +167,26 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 		return nil, err
 	}
 	t.data.Describe = true
-	e, err := recovery.Gather(ctx, t.gather)
-	if err != nil {
+	e, err := t.gatherEvidence(ctx)
+	if e == nil {
 		return nil, err
+	}
+	t.question = newQuestion(e, o)
+	if err != nil {
+		return nil, errors.Join(err, t.furtherRefusals(ctx, e, o))
 	}
 	p, err := recovery.NewPlan(e, o.Plan)
 	if err != nil && !errors.Is(err, recovery.ErrNotHere) {
 		return nil, classifyRefusal(e, err)
 	}
-	switch own := t.suggestOwnSnapshot(ctx, e, o.Snapshot); {
-	case err != nil && own != "":
-		return nil, fmt.Errorf("%w\n%s", err, own)
-	case err != nil:
-		return nil, err
-	case own != "":
+	own := t.suggestOwnSnapshot(ctx, e, o.Snapshot)
+	if err != nil && own != "" {
+		err = fmt.Errorf("%w\n%s", err, own)
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.furtherRefusals(ctx, e, o))
+	}
+	if own != "" {
 		p.Warnings = append(p.Warnings, own)
 	}
 	if err := errors.Join(p.Preflight(ctx, t.outage), t.checkHosts(ctx, p, o)); err != nil {
@@ -220,7 +225,7 @@ type RunOptions struct {
 	// Progress receives a line for each step. It must not be nil, and may be called concurrently.
 	Progress func(text string)
 	// SetUpHere sets up this host from the kit. The settings of its old node may be nil.
-	SetUpHere func(context.Context, *volumes.NodeSettings) error
+	SetUpHere func(context.Context, *recovery.Plan, *volumes.NodeSettings) error
 	// Begun is when the command began.
 	Begun time.Time
 }
@@ -246,7 +251,7 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	t.data.Wait, t.data.Progress = run.Wait, run.Progress
 	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Begun: run.Begun,
-		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress,
+		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,
 		CheckHosts: func(ctx context.Context, p *recovery.Plan) error { return t.checkHosts(ctx, p, o) },
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
 			return t.setUp(ctx, j, h, o, run)
@@ -255,5 +260,22 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	if j != nil && !j.Recovered().IsZero() && j.Plan.Evidence.Snapshot != nil {
 		err = cmp.Or(t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID), err)
 	}
+	if j != nil && !j.Finished.IsZero() {
+		t.noteReplaced(ctx, j, run.Progress)
+	}
 	return j, err
+}
+
+// noteReplaced makes the agents take a snapshot of a swarm that has a new worker. In other recoveries, setup takes one.
+func (t *Target) noteReplaced(ctx context.Context, j *recovery.Journal, progress func(string)) {
+	if j.Plan.Evidence.Snapshot != nil || len(j.Plan.Evidence.NewWorkers) == 0 {
+		return
+	}
+	_, err := t.outage.Client.EditPolicy(ctx, func(p *workload.Policy) error {
+		p.Runs.NoteRestored("", "", time.Now())
+		return nil
+	})
+	if err != nil {
+		progress(fmt.Sprintf("warning: no snapshot has the new worker until the next scheduled one: %v", err))
+	}
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,7 +37,7 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 	}
 	switch {
 	case h.IsHere():
-		return run.SetUpHere(ctx, settings)
+		return run.SetUpHere(ctx, &j.Plan, settings)
 	case h.Worker && settings == nil:
 		run.Progress(h.Name + " had no backups of data, so its host needs no setup")
 		return nil
@@ -67,7 +68,7 @@ func credentialsAdvice(h recovery.MappedHost) string {
 // settingsFor returns nil if the old node had no backups of data. A worker gets its own old stores, or the managers'
 // stores if they need no credentials or the user has asked for that.
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
-	s, err := t.data.SettingsOf(ctx, p, h.NodeID)
+	s, err := t.oldSettings(ctx, p, h)
 	if err != nil || !h.Worker || !o.ShareCredentials && (s == nil || s.Stores != nil) {
 		return s, err
 	}
@@ -82,6 +83,30 @@ func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.M
 		s.Stores = stores
 	}
 	return s, nil
+}
+
+// oldSettings has the bind paths of all nodes whose places a host takes, and the stores of the first that had any.
+func (t *Target) oldSettings(ctx context.Context, p *recovery.Plan, h recovery.MappedHost) (all *volumes.NodeSettings, err error) {
+	t.settingsMutex.Lock()
+	defer t.settingsMutex.Unlock()
+	for _, id := range p.NodesOn(h) {
+		s, err := t.data.SettingsOf(ctx, p, id)
+		if err != nil {
+			return nil, err
+		}
+		if s == nil {
+			continue
+		}
+		if all == nil {
+			all = &volumes.NodeSettings{}
+		}
+		all.BindPaths = append(all.BindPaths, slices.DeleteFunc(s.BindPaths, func(path string) bool { return slices.Contains(all.BindPaths, path) })...)
+		all.TaskBinds = all.TaskBinds || s.TaskBinds
+		if h.Worker {
+			all.Stores = cmp.Or(all.Stores, s.Stores)
+		}
+	}
+	return all, nil
 }
 
 func (t *Target) managersStores() (*document.Shared, error) {

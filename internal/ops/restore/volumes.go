@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -28,7 +27,7 @@ func (o Options) DataPoint(e *recovery.Evidence) time.Time {
 func (t *Target) newData(o Options) *volume.Recovery {
 	source := volume.Source{Identities: o.Snapshot.Identities, AnySigner: o.Snapshot.AnySigner}
 	return &volume.Recovery{
-		Host: t.host, Point: o.DataPoint, RestoreOptions: volume.RestoreOptions{Source: source, Hosts: slices.Concat(t.managers, t.workers)},
+		Host: t.host, Point: o.DataPoint, RestoreOptions: volume.RestoreOptions{Source: source, Hosts: t.otherHosts()},
 	}
 }
 

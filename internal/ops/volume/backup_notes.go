@@ -53,6 +53,9 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			all[name] = failures[name]
 		}
 		p.Runs.Failures = all
+		if len(jobs) > 0 {
+			p.Runs.Ended = time.Now().UTC()
+		}
 		p.Runs.WithoutData = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.WithoutData, isCovered), r.withoutData...)))
 		if p.Volumes == workload.AllData {
 			p.Runs.Outside = r.outside(p.Runs.Outside, surveys)

@@ -84,6 +84,12 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 // gets the files of all these replicas.
 func (s *Step) data(all []*Step) []workload.Data {
 	needed := slices.Clone(itemOf(s.service, s.home).Data)
+	for _, p := range s.Backup.Parts { // a stopped service may have had data on several nodes that now share a host
+		isReplaced := s.node.HasReplaced(s.Backup.NodeID, s.Backup.Hostname)
+		if len(s.service.Homes) == 0 && isReplaced && s.service.MountOf(p.Data).Source != "" && !slices.Contains(needed, p.Data) {
+			needed = append(needed, p.Data)
+		}
+	}
 	for _, other := range all {
 		for _, d := range other.home.Data {
 			if other.service == s.service && !s.isDump() && s.service.IsReplicaData(d) && !slices.Contains(needed, d) {

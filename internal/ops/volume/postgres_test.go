@@ -203,11 +203,12 @@ func TestBaseBackupWithOtherDatabaseInItsMount(t *testing.T) {
 	w.write(all, files{"cache/WiredTiger": "1", "cache/old": "1", "notes": "1"})
 	w.deployOn(all)
 	s.write()
-	w.during(all, func() { // a file of the server that is too large for the pause
-		require.NoError(t, exec.Command("fallocate", "--length", "420M", s.dir+"/ballast").Run())
-	})
+	for i := range 25000 { // too many changes for the pause
+		require.NoError(t, os.WriteFile(fmt.Sprint(s.dir, "/pg_stat_tmp/", i), nil, 0o644))
+	}
+	w.during(all, func() { require.NoError(t, exec.Command("chmod", "-R", "a+r", s.dir+"/pg_stat_tmp").Run()) })
 	w.during(liveUpload, func() {
-		require.NoError(t, os.RemoveAll(s.dir+"/ballast"))
+		w.empty(s.dir + "/pg_stat_tmp")
 		s.sql("CREATE TABLE late AS SELECT generate_series(1, 20000)", "CHECKPOINT", "VACUUM FULL late")
 		w.write(all, files{"cache/WiredTiger": "2"})
 	})

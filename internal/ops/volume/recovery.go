@@ -102,12 +102,21 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
 			default:
-				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped})
+				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped, Data: localData(f.Backup)})
 			}
 			r.forecasts = append(r.forecasts, f)
 		}
 	}
 	return chosen, nil
+}
+
+func localData(b *volumes.Backup) (all []workload.Data) {
+	for _, p := range b.Parts {
+		if !p.Shared {
+			all = append(all, p.Data)
+		}
+	}
+	return all
 }
 
 // Forecasts returns what the plan from the last call of Choose restores, and the backups that it leaves alone. It
@@ -135,6 +144,11 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 				f.Problem = ""
 				all = append(all, f)
 			}
+			continue
+		}
+		if p.Services.Sharing.Omits(f.Service, f.NodeID) {
+			f.Problem = "it cannot share the host " + h.String()
+			all = append(all, f)
 			continue
 		}
 		guard, _ := find(p.Services.Guards, func(g workload.Guard) bool { return g.Service == f.Service })
@@ -196,6 +210,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	r.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return len(s.service.Homes) == 0 && errors.Is(s.err, node.ErrHasData) })
 	r.carryOut(ctx, steps)
+	r.noteRestored(ctx, steps)
 	for _, step := range steps {
 		if step.err == nil {
 			r.Progress(step.String())
@@ -266,12 +281,16 @@ func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recover
 	if s == nil {
 		return nil
 	}
+	h, _ := p.HostOf(b.NodeID)
 	home, found := homeOn(s, nodeID, b.NodeID)
+	if h.Shares != nil && len(s.Homes) > 0 { // the home on the new node is that of another old node
+		home, found = homeOn(s, b.NodeID)
+	}
 	hold, _ := s.Hold()
 	n, isMember := r.node(nodeID)
 	step := r.newStep(s, home, n, r.index.Find(ctx, b.Name))
 	step.Hostname = cmp.Or(step.Hostname, home.Hostname)
-	switch h, _ := p.HostOf(b.NodeID); {
+	switch {
 	case !found:
 		return nil
 	case len(s.Homes) > 0 && !home.Awaited:

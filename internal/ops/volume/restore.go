@@ -132,10 +132,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 	if steps, err = r.plan(ctx, s); err != nil {
 		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
 	}
-	disruptive := slices.ContainsFunc(steps, func(s *Step) bool {
-		return s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID) || s.Stops || s.replacesTask() && len(s.service.Homes) > 1 || s.Skipped != nil || r.KeepOld && len(s.Present) > 0
-	})
-	if len(r.Workers) == 0 && (disruptive || r.Token != "") {
+	if len(r.Workers) == 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
 		var actions []string
 		for _, step := range steps {
 			actions = append(actions, step.Backup.Name(), step.node.ID)
@@ -158,6 +155,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return steps, err
 	}
 	r.carryOut(ctx, steps)
+	r.noteRestored(ctx, steps)
 	if failed := errorOf(steps); failed != nil {
 		if !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done && !s.canceled }) {
 			failed = errors.Join(failed, r.release(ctx, s))
@@ -171,6 +169,30 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		hold, _ := other.Hold()
 		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return hold.Restored[s.node.ID] == s.Backup.Name() })
 	})
+}
+
+func (r *restorer) needsConfirmation(s *Step) bool {
+	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
+	interrupts := s.Stops || (s.replacesTask() && len(s.service.Homes) > 1)
+	movesData := r.KeepOld && len(s.Present) > 0
+	return isForeign || interrupts || movesData || s.Skipped != nil
+}
+
+// noteRestored records the finished steps in the swarm, so that status knows of them, and an agent backs them up soon.
+func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
+	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done })
+	if len(done) == 0 || r.IntoVolume != "" {
+		return
+	}
+	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		for _, s := range done {
+			p.Runs.NoteRestored(s.Service, s.node.ID, time.Now())
+		}
+		return nil
+	})
+	if err != nil {
+		r.Progress(fmt.Sprintf("warning: `swarmdr status` does not know of this restore until the next backup: %v", err))
+	}
 }
 
 func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {

@@ -250,7 +250,8 @@ func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes
 func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) {
 	for _, step := range pending(steps) {
 		needs := slices.DeleteFunc(slices.Clone(steps), func(other *Step) bool {
-			return other == step || other.node.ID != step.node.ID || !other.overlaps(step.home.Data)
+			isRelated := other.Service == step.Service || other.overlaps(step.home.Data)
+			return other == step || other.node.ID != step.node.ID || !isRelated
 		})
 		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.

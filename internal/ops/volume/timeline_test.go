@@ -100,6 +100,7 @@ func (w *world) cloneVMs() *world {
 	c := w.clone()
 	c.restart("app", "n1")
 	c.write(c.uploads(), photos)
+	c.edit("app", func(s *workload.Service) { s.Labels = labels(".compare=false") }) // its volume has another time of creation
 	return c
 }
 

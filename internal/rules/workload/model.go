@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/constraint"
@@ -57,6 +58,8 @@ type service struct {
 	slots       []slot
 	lastError   string   // of the newest task that has one
 	stoppedOn   []string // IDs of the nodes of a global service's tasks that have run and ended
+	// lastStart has the creation of the newest task that has started on each node, by its ID.
+	lastStart map[string]time.Time
 	// abandoned are the tasks with data that Swarm has given up while they ran, and has not replaced.
 	abandoned []*Task
 }
@@ -109,6 +112,12 @@ func newService(spec Service, tasks []*Task) *service {
 		s.lastError = cmp.Or(s.lastError, t.Error)
 		if len(s.data) > 0 && !s.Global && t.started() && !slices.Contains(ranOn[t.Slot], t.NodeID) {
 			ranOn[t.Slot] = append(ranOn[t.Slot], t.NodeID)
+			if s.lastStart == nil {
+				s.lastStart = map[string]time.Time{}
+			}
+			if s.lastStart[t.NodeID].IsZero() {
+				s.lastStart[t.NodeID] = t.Created
+			}
 		}
 	}
 	for _, t := range tasks {

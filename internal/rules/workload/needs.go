@@ -107,7 +107,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	if len(s.data) > 0 {
 		n.DataNodes = m.nodeNames(homes)
-		maps.DeleteFunc(earlier, func(id string, _ bool) bool { return homes[id] || homes[m.successor(id)] })
+		maps.DeleteFunc(earlier, func(id string, _ bool) bool {
+			return homes[id] || homes[m.successor(id)] || m.wasRestoredSince(s, id, homes)
+		})
 		n.addDataRisks(s, m.nodeNames(earlier))
 	}
 	if !n.Has(IsHeld) {

@@ -59,6 +59,10 @@ type Runs struct {
 	// Pause is not empty while a backup may pause a task.
 	Pause string `json:"pause,omitempty"`
 	Log   RunLog `json:"log,omitzero"`
+	// Ended is when the last run of backups ended.
+	Ended time.Time `json:"ended,omitzero"`
+	// Restored has the oldest note first.
+	Restored []Restored `json:"restored,omitempty"`
 }
 
 // Failure is a failed backup.

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"errors"
 	"path"
 	"slices"
@@ -84,9 +85,24 @@ func (x *Inventory) Assess() (all []Coverage) {
 func (x *Inventory) itemsToAssess(s *Service) []*Item {
 	hasNoData := s.ByPolicy && s.Err == nil && slices.Contains(x.Model.Policy().Runs.WithoutData, s.Name)
 	if len(s.Items) > 0 || hasNoData {
-		return s.Items
+		var all []*Item
+		for _, it := range s.Items {
+			all = append(all, x.asRestored(s, it))
+		}
+		return all
 	}
 	return []*Item{{Home: workload.Home{Data: s.LocalData()}}}
+}
+
+// asRestored returns an item as it is, unless a restore has filled its node since its newest backup. It has then
+// neither moved without its data, nor is that data suspect.
+func (x *Inventory) asRestored(s *Service, it *Item) *Item {
+	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
+	if at.IsZero() || (it.Backup != nil && it.Backup.Started.After(at)) {
+		return it
+	}
+	good := cmp.Or(it.Left, it.Good)
+	return &Item{Home: it.Home, InUse: it.InUse, Backup: good, Good: good, isRestored: true}
 }
 
 // CoverageOf compares an item with its newest backup.

@@ -19,7 +19,7 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 		c := x.CoverageOf(s, it)
 		n := x.dataNeed(s, it, c, e)
 		n.Subject, n.Coverage = workload.ParseSubject(s.Name), &c
-		n.Due = c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == ""
+		n.Due = (c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == "") || (it.isRestored && s.Policy != nil)
 		all = append(all, n)
 	}
 	return all

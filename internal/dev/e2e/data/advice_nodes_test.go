@@ -38,7 +38,16 @@ func TestAdviceOnTwoNodes(t *testing.T) {
 	})
 	r.subtest("moved", func(r *adviceRig) {
 		r.Succeed("m1", "docker service update --constraint-add node.hostname==m1 moved")
-		r.follow(advice{name: "moved", code: quorum.CodeNoDataBackup, follow: []string{restoreKeeping, backUp}, check: wantRestored})
+		r.follow(advice{name: "moved", code: quorum.CodeNoDataBackup, follow: []string{restoreKeeping, backUp}, check: func(r *adviceRig, name string) {
+			r.WantFiles(r.VolumeDir("m1", name), r.files[name])
+			r.WantReleased(name, "m1")
+		}})
+	})
+	r.subtest("restored on another node", func(r *adviceRig) {
+		r.Must(r.Confirmed("retired", "--on", "m1")...)
+		if out := r.logStatus(); strings.Contains(out, "moved") || strings.Contains(out, "--keep-old") {
+			r.Errorf("status does not know of the restore:\n%s", out)
+		}
 	})
 	r.subtest("lost node", func(r *adviceRig) {
 		r.Succeed("m1", "docker service rm retired")

@@ -84,7 +84,7 @@ var adviceRounds = []struct {
 		{name: "container-included", prepare: runContainer, code: quorum.CodeOutside, follow: []string{include, backUp}},
 	}},
 	{"old and linked data", []advice{
-		{name: "stale", prepare: createFilled, provoke: ageBackups, code: quorum.CodeDataStale, follow: []string{backUp}},
+		{name: "stale", prepare: createLabelled, provoke: ageBackups, code: quorum.CodeDataStale, follow: []string{backUp}},
 		{name: "linked", prepare: bindInnerPath, provoke: replaceByLink, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr setup --bind-path"}},
 	}},
 	{"short pauses", []advice{
@@ -149,6 +149,10 @@ func createFromRegistry(r *adviceRig, name string) {
 
 func bindOtherPath(r *adviceRig, name string) {
 	r.createWithVolume(name, "--label swarmdr.backup=true --mount type=bind,dst=/other,src="+r.HostDir())
+}
+
+func createLabelled(r *adviceRig, name string) {
+	r.createWithVolume(name, "--label swarmdr.backup=true")
 }
 
 func ageBackups(r *adviceRig, _ string) { antedateBackups(r.VolumeRig, 72*time.Hour) }

@@ -131,9 +131,9 @@ func TestImageFromLostRegistry(t *testing.T) {
 			return out == ""
 		})
 		v.LoseWithSettings(configs)
-		flags := []string{"--kit", kit, "--wait", "15s"}
+		flags := []string{"--kit", kit}
 		plan := strings.Join(strings.Fields(v.Must(e2e.RecoverPlan(flags)...)), " ")
-		out, said, code := v.Try("m1", e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
+		out, said, code := v.Try("m1", e2e.RecoverRun(v.Plan("m1", flags).Token, append(flags, "--wait", "15s"))...)
 		t.Logf("the run exits with %d:\n%s%s", code, said, out)
 		remedy := printedCommand(v, plan, "docker service update --image --no-resolve-image")
 		v.Succeed("m1", remedy)

@@ -34,5 +34,5 @@ func TestAdviceToSetUp(t *testing.T) {
 		manager.await(t, "the finding ends", "! "+status+c.advice)
 	}
 	manager.follow(t, "swarmdr agent run volumes", "swarmdr agent run hot")
-	manager.await(t, "the service is protected", status+"'1 of 1 service'")
+	wantContains(t, manager.follow(t, "swarmdr status || true"), "1 of 1 service")
 }

@@ -286,8 +286,8 @@ func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 	first.follow(t, "rm "+kitPath, "swarmdr agent run volumes")
 	list := first.follow(t, "swarmdr volume list")
 	for _, service := range []string{"shop_db", "shop_files"} {
-		if n := len(regexp.MustCompile("(?m)^.*"+service).FindAllString(list, -1)); n != 3 {
-			t.Errorf("%s has %d backups, want two from before the loss and a new one", service, n)
+		if n := len(regexp.MustCompile("(?m)^.*"+service).FindAllString(list, -1)); n != 3 && n != 4 {
+			t.Errorf("%s has %d backups, want two from before the loss, a new one, and perhaps the agent's own", service, n)
 		}
 	}
 	for _, h := range s.hosts {

@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+func roleOf(n recovery.OldNode) string {
+	if n.Manager {
+		return "manager"
+	}
+	return "worker"
+}
+
+func printOldNodes(w io.Writer, q *restore.Question) error {
+	t := terminal.NewTable(w, "OLD NODE", "ROLE", "OLD ADDRESS", "HAS DATA OF")
+	for _, n := range q.Nodes {
+		t.Row(n.Name, roleOf(n), cmp.Or(withoutPort(n.Addr), "-"), cmp.Or(words.ListSome(n.Services, 8), "-"))
+	}
+	return t.Flush()
+}
+
+func withoutPort(addr string) string {
+	if host, _, err := net.SplitHostPort(addr); err == nil {
+		return host
+	}
+	return addr
+}
+
+// loginUser is the likeliest user of the other hosts.
+func loginUser() string { return cmp.Or(os.Getenv("SUDO_USER"), "root") }
+
+func placeholderOf(n recovery.OldNode) string {
+	return "ADDRESS_" + regexp.MustCompile(`[^A-Z0-9]+`).ReplaceAllString(strings.ToUpper(n.Name), "_")
+}
+
+// printQuestion writes the old nodes, and the command that gives each of them a host.
+func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
+	var missing string
+	if q.NeedsFence && !c.Flags().Changed("as") {
+		missing += " --as " + shellQuote(q.Self.Name)
+	}
+	if q.NeedsAddress {
+		missing += " --advertise-addr " + placeholderOf(q.Self)
+	}
+	if q.NeedsFence {
+		missing += " --fenced " + shellQuote(q.Self.Name)
+	}
+	for _, n := range q.Open() {
+		missing += " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
+	}
+	fmt.Fprintln(w)
+	if err := printOldNodes(w, q); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(w, "\nThis host takes the place of %s. To give each node a host, fill in the new addresses:\n\n  swarmdr recover plan%s%s\n\n"+
+		"Nodes with the same address share one host, which may be this one. Leave out a worker that still runs.\n"+
+		"Each host needs Docker Engine, swarmdr and restic. The command confirms that the old managers stay off.\n",
+		sanitize.Text(q.Self.Name), sanitize.Text(missing), repeatFlags(c, c))
+	return err
+}
+
+// hostDialog turns the answers to a question into flags of `recover plan`.
+type hostDialog struct {
+	*prompter
+	c *cobra.Command
+	// urls are those of the other hosts.
+	urls []string
+}
+
+func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
+	return &hostDialog{prompter: &prompter{s: s, in: bufio.NewReader(s.In)}, c: c}
+}
+
+func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)) }
+
+func (d *hostDialog) askHosts(q *restore.Question) error {
+	if err := printOldNodes(d.s.Err, q); err != nil {
+		return err
+	}
+	fmt.Fprintln(d.s.Err)
+	self := d.askSelf(q)
+	own := withoutPort(self.Addr)
+	if q.NeedsAddress {
+		own = d.askAddress(q.OwnAddress)
+		d.set("advertise-addr", own)
+	}
+	if q.NeedsFence {
+		d.set("as", self.Name)
+		d.set("fenced", self.Name)
+	}
+	for _, n := range q.Nodes {
+		if n.NodeID != self.NodeID {
+			d.askHost(n, own)
+		}
+	}
+	return d.err
+}
+
+func (d *hostDialog) askSelf(q *restore.Question) recovery.OldNode {
+	for question := "Which manager does this host replace?"; q.IsGuess && d.err == nil; {
+		name := cmp.Or(d.prompt(d.c.Context(), question, "Name ["+sanitize.Text(q.Self.Name)+"]"), q.Self.Name)
+		if i := slices.IndexFunc(q.Nodes, func(n recovery.OldNode) bool { return n.Manager && n.Name == name }); i >= 0 {
+			return q.Nodes[i]
+		}
+		question = "The table has no manager with that name."
+	}
+	return q.Self
+}
+
+func (d *hostDialog) askAddress(guess string) string {
+	label := "IP address"
+	if guess != "" {
+		label += " [" + guess + "]"
+	}
+	for question := "At which address will the other nodes reach this host?"; d.err == nil; question = "That is not an IP address." {
+		if answer := cmp.Or(d.prompt(d.c.Context(), question, label), guess); net.ParseIP(answer) != nil {
+			return answer
+		}
+	}
+	return ""
+}
+
+func (d *hostDialog) askHost(n recovery.OldNode, ownAddress string) {
+	none := "none, it still runs"
+	if n.Manager {
+		none = "none"
+	}
+	question := fmt.Sprintf("Which host replaces the %s %s? Answer with [USER@]ADDRESS, or with \"here\" for this host.", roleOf(n), sanitize.Text(n.Name))
+	answer := d.prompt(d.c.Context(), question, "Host ["+none+"]")
+	if answer == "" || answer == "none" {
+		if n.Manager {
+			d.set("fenced", n.Name)
+		}
+		return
+	}
+	if answer == "here" {
+		answer = ownAddress
+	}
+	url := sshURL(answer)
+	if answer != ownAddress && !slices.Contains(d.urls, url) {
+		d.urls = append(d.urls, url)
+	}
+	d.set(roleOf(n), n.Name+"="+url)
+}
+
+// sshURL completes [USER@]ADDRESS, and leaves a URL as it is.
+func sshURL(answer string) string {
+	if strings.Contains(answer, "://") {
+		return answer
+	}
+	user, addr, hasUser := strings.Cut(answer, "@")
+	if !hasUser {
+		user, addr = loginUser(), answer
+	}
+	if ip := net.ParseIP(addr); ip != nil && ip.To4() == nil {
+		addr = "[" + addr + "]"
+	}
+	return "ssh://" + user + "@" + addr
+}
+
+// planAndRun repeats the plan until the hosts are ready, and runs it if the operator agrees.
+func (d *hostDialog) planAndRun(o *recoverOptions) error {
+	ctx := d.c.Context()
+	for d.err == nil {
+		for _, url := range d.urls {
+			engine.OfferHostKey(ctx, url, terminal.File(d.s.Err))
+		}
+		p, _, err := printRecoverPlan(d.c, d.s, o, false)
+		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) {
+			return err
+		}
+		if err == nil && p.Token != "" {
+			return d.offerRun(o, p)
+		}
+		if err != nil {
+			fmt.Fprintf(d.s.Err, "%v\n", err)
+		}
+		d.prompt(ctx, "Correct these problems on the hosts. Nothing was changed.", "Press Enter to check again, or Ctrl-C to stop")
+	}
+	return d.err
+}
+
+func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
+	ctx := d.c.Context()
+	fmt.Fprintln(d.s.Err)
+	if !strings.EqualFold(d.prompt(ctx, "Run this plan now?", "yes or no [no]"), "yes") {
+		return d.err
+	}
+	run := restore.RunOptions{Token: p.Token, Wait: defaultRecoverWait}
+	return runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
+}

@@ -1,0 +1,148 @@
+package systemd_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestAskOnce recovers the application of four hosts as a user with sudo, who has the kit and types only what swarmdr
+// prints. It first gets four new hosts, and then a single one, which grows to three managers.
+func TestAskOnce(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	r := startRack(t, 3)
+	r.addWorker(t)
+	a := startApplication(t, r, 1, 3, false)
+	a.hosts[0].follow(t, "docker service update --detach --constraint-add node.role==worker shop_db")
+	a.hosts[3].await(t, "the database runs", inDB+"psql -U postgres -c 'TABLE orders' app")
+	a.awaitShop(t)
+	a.orderAndBackUp(t)
+
+	a.recoverAsPrinted(t)
+	a.wantProtected(t)
+	a.recoverOnOneHost(t)
+	a.grow(t)
+}
+
+// loseAllToAdmin leaves the ssh key of the first new host with its user admin alone.
+func (a *application) loseAllToAdmin(t *testing.T) (oldNames []string) {
+	for i := range a.hosts {
+		oldNames = append(oldNames, a.name(i))
+	}
+	a.lose(t, 0, 1, 2, 3)
+	a.hosts[0].follow(t, "mv /root/.ssh/id_ed25519 ~admin/.ssh && rm /root/.ssh/config && chown -R admin ~admin")
+	return oldNames
+}
+
+func asAdmin(line string) string { return fmt.Sprintf("runuser -l admin -c %q", line) }
+
+// printedLine returns the last command with this beginning.
+func printedLine(t *testing.T, output, beginning string) string {
+	t.Helper()
+	found := regexp.MustCompile(beginning+".*").FindAllString(output, -1)
+	if len(found) == 0 {
+		t.Fatalf("no %q was printed", beginning)
+	}
+	return found[len(found)-1]
+}
+
+func (a *application) recoverAsPrinted(t *testing.T) {
+	a.hosts[0].follow(t, "swarmdr backup --mode hot") // so that the first host is asked to replace m1, which has the proxy
+	old := a.loseAllToAdmin(t)
+	first := a.hosts[0]
+	asked := first.follow(t, asAdmin("! sudo swarmdr recover plan --kit "+kitPath))
+	for i, role := range []string{"manager", "manager", "manager", "worker"} {
+		if !regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%s +10\.0\.0\.%d `, old[i], role, i+1)).MatchString(asked) {
+			t.Errorf("the list lacks %s", old[i])
+		}
+	}
+	command := printedLine(t, asked, "swarmdr recover plan --as")
+	for i, name := range old {
+		command = strings.Replace(command, "ADDRESS_"+strings.ToUpper(name), a.address(i), 1)
+	}
+
+	// The user has never logged in to these hosts.
+	wantContains(t, first.follow(t, asAdmin("! sudo "+command)), "Run `ssh admin@"+a.address(3)+" true` without sudo")
+	first.follow(t, "test ! -e /root/.ssh/known_hosts && test ! -e ~admin/.ssh/known_hosts")
+	for i := 1; i < len(a.hosts); i++ {
+		first.follow(t, asAdmin("ssh -o StrictHostKeyChecking=accept-new admin@"+a.address(i)+" true"))
+	}
+
+	a.timeUntilAnswer(t, "four hosts", func() {
+		plan := first.follow(t, asAdmin("sudo "+command))
+		wantContains(t, plan, "on trust", "m1, m2 and m3")
+		first.follow(t, asAdmin("sudo "+printedLine(t, plan, "swarmdr recover run --confirm")))
+	})
+	a.wantAnswers(t)
+	a.logSteps(t)
+}
+
+// timeUntilAnswer logs when the application answers with its old data, counted from the beginning of work.
+func (a *application) timeUntilAnswer(t *testing.T, what string, work func()) {
+	begin := time.Now()
+	answered := make(chan time.Duration, 1)
+	go func() {
+		for t.Context().Err() == nil {
+			if page, _ := a.get("/shop"); page == a.page {
+				answered <- time.Since(begin)
+				return
+			}
+			time.Sleep(250 * time.Millisecond)
+		}
+	}()
+	work()
+	took := time.Since(begin)
+	select {
+	case after := <-answered:
+		t.Logf("%s: the application answered after %.1f s, and the commands ended after %.1f s", what, after.Seconds(), took.Seconds())
+	case <-time.After(10 * time.Second):
+		t.Errorf("%s: the application does not answer", what)
+	}
+}
+
+// recoverOnOneHost types one command on a terminal, and answers its questions.
+func (a *application) recoverOnOneHost(t *testing.T) {
+	a.loseAllToAdmin(t)
+	first := a.hosts[0]
+	// The terminal gets each answer only when its question has appeared.
+	require.WriteFile(t, first.path("/home/admin/operator"), `: >screen; mkfifo keys; script -qefc "sudo swarmdr recover plan --kit `+kitPath+`" screen <keys >/dev/null &
+		exec 3>keys; answered=0
+		while kill -0 $! 2>/dev/null; do
+			asked=$(grep -cE '^(Name|IP address|Host|yes or no) \[.*\]: ' screen)
+			if [ $asked -gt $answered ]; then
+				answered=$asked
+				case $(tail -1 screen) in Host*) echo here;; yes*) echo yes;; *) echo;; esac >&3
+			fi
+			! grep -q 'Press Enter' screen || { cat screen; kill $!; exit 1; }
+			sleep 0.1
+		done
+		cat screen; wait $!`)
+	a.timeUntilAnswer(t, "one host", func() {
+		wantContains(t, first.follow(t, asAdmin("sh operator")), "Run this plan now?", "node.role==worker")
+	})
+	a.wantAnswers(t)
+	a.logSteps(t)
+	first.await(t, "status is green", "swarmdr status")
+	first.follow(t, "test $(docker node ls --quiet | wc -l) = 1")
+	awaitFirstBackups(t, first, 5)
+	first.await(t, "the restored data has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(0)+" '")
+}
+
+func (a *application) grow(t *testing.T) {
+	for i := 1; i < 3; i++ {
+		a.join(t, i, 0)
+		a.hosts[i].follow(t, "swarmdr setup")
+	}
+	a.hosts[0].follow(t, "swarmdr setup")
+	a.awaitManagers(t)
+	for _, h := range a.hosts[:3] {
+		h.await(t, "status is green", "swarmdr status")
+	}
+	a.orderAndBackUp(t)
+}

@@ -1,0 +1,159 @@
+package recover
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// SharedHost names the host that takes the place of a further node. See NamedDaemon.Shares.
+type SharedHost struct {
+	// Name is the NamedDaemon.Name under which that host joins. It is empty for this host.
+	Name string `json:"name,omitempty"`
+}
+
+// sharers returns the nodes whose places a host takes besides its own.
+func (p *Plan) sharers(h MappedHost) []MappedHost {
+	return slices.DeleteFunc(slices.Clone(p.Mapping), func(other MappedHost) bool { return other.Shares == nil || other.Shares.Name != h.Option })
+}
+
+// NodesOn returns the IDs of all old nodes whose places a host takes, its own first.
+func (p *Plan) NodesOn(h MappedHost) []string {
+	ids := []string{h.NodeID}
+	for _, other := range p.sharers(h) {
+		ids = append(ids, other.NodeID)
+	}
+	return ids
+}
+
+// sharedHosts returns NodesOn for each host with several nodes.
+func (p *Plan) sharedHosts() (all [][]string) {
+	for _, h := range p.Mapping {
+		if ids := p.NodesOn(h); h.Shares == nil && len(ids) > 1 {
+			all = append(all, ids)
+		}
+	}
+	return all
+}
+
+// planSharing needs the guards.
+func (p *Plan) planSharing(model *workload.Model) {
+	hosts := p.sharedHosts()
+	if len(hosts) == 0 {
+		return
+	}
+	stored := map[workload.Placed][]workload.Data{}
+	for _, b := range p.Evidence.backups {
+		if b.Image == "" {
+			stored[workload.Placed{Service: b.Service, NodeID: b.NodeID}] = b.Data
+		}
+	}
+	p.Services.Sharing = model.Share(hosts, stored)
+	for i, g := range p.Services.Guards {
+		p.Services.Guards[i] = p.Services.Sharing.Adjust(g, hosts)
+	}
+}
+
+// constraintChanges returns the changes for each service by its ID. hostnameOf returns the name of a host, or "".
+func (p *Plan) constraintChanges(hostnameOf func(MappedHost) string) map[string]workload.ConstraintChanges {
+	byName, byID := map[string]string{}, map[string]string{}
+	for _, h := range p.Mapping {
+		byName[h.Name] = hostnameOf(h)
+		byID[h.NodeID] = hostnameOf(h)
+	}
+	all := map[string]workload.ConstraintChanges{}
+	for id, constraints := range p.Services.Pinned {
+		all[id] = workload.RenameHosts(constraints, byName)
+	}
+	for id, constraints := range p.Services.Sharing.Repinned {
+		all[id] = maps.Collect(maps.All(all[id]))
+		for text, nodeID := range constraints {
+			if byID[nodeID] != "" {
+				all[id][text] = "node.hostname==" + byID[nodeID]
+			}
+		}
+	}
+	return all
+}
+
+// sharedManagers returns the IDs of the old managers that get no host of their own.
+func (e *Evidence) sharedManagers() (ids []string) {
+	for _, peer := range e.Peers {
+		if e.Replaces(peer.NodeID) && !peer.holdable(e.Contents.NodeID) {
+			ids = append(ids, peer.NodeID)
+		}
+	}
+	return ids
+}
+
+// OldNode is a node as it was before the recovery.
+type OldNode struct {
+	NodeID string `json:"node_id"`
+	// Name is its host name, or its ID if that name is ambiguous.
+	Name    string `json:"name"`
+	Manager bool   `json:"manager"`
+	Addr    string `json:"addr,omitempty"`
+	// Services have local data on it.
+	Services []string `json:"services,omitempty"`
+	// HasHost means that this host or a named one takes its place.
+	HasHost bool `json:"has_host"`
+}
+
+// OldNodes returns the nodes of the log, the managers first.
+func (e *Evidence) OldNodes() (all []OldNode) {
+	swarm, _ := decodeWorkloads(e.state) // the plan warns if the services cannot be read
+	needs := workload.New(swarm).Requirements()
+	count := map[string]int{}
+	for _, n := range swarm.Nodes {
+		count[n.Name()]++
+	}
+	for _, n := range swarm.Nodes {
+		old := OldNode{NodeID: n.ID, Name: n.Name(), Addr: n.Addr}
+		if count[old.Name] > 1 {
+			old.Name = n.ID
+		}
+		for _, m := range e.state.Members {
+			if m.NodeID == n.ID {
+				old.Manager = true
+				old.Addr = m.Addr
+			}
+		}
+		old.Services = e.servicesWithData(n.ID, needs[n.ID])
+		old.HasHost = slices.ContainsFunc(e.mapping(), func(h MappedHost) bool { return h.NodeID == n.ID })
+		all = append(all, old)
+	}
+	slices.SortFunc(all, func(a, b OldNode) int {
+		return cmp.Or(boolToInt(b.Manager)-boolToInt(a.Manager), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+func (e *Evidence) servicesWithData(nodeID string, needs []workload.Requirement) (names []string) {
+	for _, r := range needs {
+		if r.Kind != workload.Image {
+			names = append(names, r.Service)
+		}
+	}
+	for _, b := range e.backups {
+		if b.NodeID == nodeID && b.Image == "" {
+			names = append(names, b.Service)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// refuseSharing checks a node that gets no host of its own.
+func (e *Evidence) refuseSharing(w Manager) error {
+	hasName := func(m Manager) bool { return m.Name == w.Shares.Name && m.Shares == nil }
+	switch {
+	case w.NodeID == e.Contents.NodeID || e.isNamed(w.NodeID):
+		return fmt.Errorf("%s is named for two hosts", w.Name)
+	case w.Shares.Name != "" && !slices.ContainsFunc(slices.Concat(e.Managers, e.NewWorkers), hasName):
+		return fmt.Errorf("%s shares the host of %s, which is %w", w.Name, w.Shares.Name, ErrNotSpecified)
+	}
+	return nil
+}
