@@ -66,7 +66,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		wg.Go(func() { c.run(ctx) })
 	}
 	wg.Wait()
-	var lines []string
+	var lines, lesser []string
 	for _, c := range checks {
 		mayBeLate := c.dockerd.Error != "" && !c.Worker && p.Evidence.Snapshot == nil // the run waits for a manager that is down
 		for _, text := range c.problems {
@@ -74,6 +74,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 				lines = append(lines, c.label()+": "+text)
 			} else {
 				c.notes = append(c.notes, text)
+				lesser = append(lesser, c.label()+": "+text)
 			}
 		}
 		for _, text := range c.notes {
@@ -83,7 +84,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 	if len(lines) == 0 {
 		return ctx.Err()
 	}
-	return fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(lines, "\n"))
+	return fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(append(lines, lesser...), "\n"))
 }
 
 func find[T any](all []T, fits func(T) bool) (found T, ok bool) {

@@ -68,9 +68,10 @@ func (a *application) recoverAsPrinted(t *testing.T) {
 	}
 
 	// The user has never logged in to these hosts.
-	wantContains(t, first.follow(t, asAdmin("! sudo "+command)), "Run `ssh admin@"+a.address(3)+" true` without sudo")
+	refusal := first.follow(t, asAdmin("! sudo "+command))
 	first.follow(t, "test ! -e /root/.ssh/known_hosts && test ! -e ~admin/.ssh/known_hosts")
 	for i := 1; i < len(a.hosts); i++ {
+		wantContains(t, refusal, "Run `ssh admin@"+a.address(i)+" true` without sudo")
 		first.follow(t, asAdmin("ssh -o StrictHostKeyChecking=accept-new admin@"+a.address(i)+" true"))
 	}
 
