@@ -24,6 +24,7 @@ log m4 4 100`)
 	want := map[string]string{
 		"m1": "any writes that only this manager has (its log position is unknown)",
 		"m2": "its log, 3 entries ahead",
+		"m5": "any writes that only this manager has (its log position is unknown)", // an empty host shows nothing about the old one
 	}
 	for _, f := range p.Fences {
 		if f.Lost != want[f.Name] {
