@@ -152,7 +152,11 @@ func (c *liveCopy) compare(ctx context.Context, r *repository) error {
 		missing[e.identity(path)]++
 	}
 	u := upload{Snapshot: c.uploads[r].Snapshot, Torn: map[string]int64{}}
+	hasDir := map[string]bool{}
 	err := r.List(ctx, u.ID, []string{c.path}, func(e restic.Entry) {
+		if e.Type == "dir" {
+			hasDir[e.Path] = true
+		}
 		id := identity{e.Path, e.Changed.UnixNano(), e.Size}
 		if missing[id] > 0 {
 			missing[id]--
@@ -167,6 +171,7 @@ func (c *liveCopy) compare(ctx context.Context, r *repository) error {
 	for path, e := range c.before.entries {
 		if missing[e.identity(path)] > 0 {
 			_, hasOtherState := u.Torn[restic.Printed(path)]
+			hasOtherState = hasOtherState || (e.isDir() && hasDir[restic.Printed(path)])
 			c.inexact[path] = true
 			c.absent[path] = c.absent[path] || !hasOtherState
 		} else if twins[path] {
