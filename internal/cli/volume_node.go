@@ -113,7 +113,7 @@ func volumeNodeInUnit(c *cobra.Command, s *terminal.Streams) error {
 		}
 	}()
 	code, err := (&dockerd.Systemd{}).RunOneShot(c.Context(), dockerd.OneShot{
-		Name: "swarmdr-volume-" + rand.Text()[:8] + ".service", // a killed unit keeps its name
+		Name: node.UnitPrefix + rand.Text()[:8] + ".service", // a killed unit keeps its name
 		Argv: append([]string{self, "volume", "node", "--in-unit"}, changedFlags(c)...),
 		In:   in, Out: os.Stdout, Err: os.Stderr, StreamsFlag: "--streams-from",
 	})

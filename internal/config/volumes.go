@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
+	"time"
 )
 
 // Volumes configures the backups of local volumes and bind mounts. The swarm's policy and the
@@ -19,6 +21,17 @@ type Volumes struct {
 	// Retention sets how many backups `volume backup` keeps for each service and node;
 	// default: the retention of snapshots.
 	Retention Retention `yaml:"retention"`
+	// ExpireRemoved is how long the backups of a removed service stay; default: until
+	// `volume remove`.
+	ExpireRemoved Duration `yaml:"expire_removed" example:"90d"`
+	// ReadPeriod is the time in which this node reads all its stored data once, to find
+	// damage; default: 30 days. A provider may charge for these downloads.
+	ReadPeriod Duration `yaml:"read_period" example:"180d"`
+}
+
+// ReadEvery returns ReadPeriod or its default.
+func (v Volumes) ReadEvery() time.Duration {
+	return cmp.Or(time.Duration(v.ReadPeriod), 30*24*time.Hour)
 }
 
 func (v Volumes) check(addProblem func(field, text string)) {
@@ -26,6 +39,12 @@ func (v Volumes) check(addProblem func(field, text string)) {
 		if !filepath.IsAbs(dir) {
 			addProblem(fmt.Sprintf("volumes.bind_paths[%d]", i), fmt.Sprintf("%q is not an absolute path", dir))
 		}
+	}
+	if v.ReadEvery() < time.Hour {
+		addProblem("volumes.read_period", "it must be at least 1h")
+	}
+	if v.ExpireRemoved < 0 {
+		addProblem("volumes.expire_removed", "it must not be negative")
 	}
 	if v.Restic != "" && !filepath.IsAbs(v.Restic) {
 		addProblem("volumes.restic", fmt.Sprintf("%q is not an absolute path", v.Restic))

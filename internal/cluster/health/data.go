@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,10 @@ type DataBackups struct {
 	// can be backed up now.
 	Waiting bool     `json:"waiting,omitempty"`
 	Pending []string `json:"pending,omitempty"`
+	// Healing are the services that the agent is about to back up, or to try again, so that no person is needed yet.
+	Healing []string `json:"healing,omitempty"`
+	// Accounted is as in workload.Runs.
+	Accounted time.Time `json:"accounted,omitzero"`
 	// Restored is when data was last restored, or a worker was replaced. A newer snapshot is then due.
 	Restored time.Time `json:"restored,omitzero"`
 }
@@ -80,6 +85,7 @@ func (b DataBackup) Describe(now time.Time) string {
 func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
 	d, services := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}, model.DataServices()
 	d.Restored = model.Policy().Runs.LastRestored()
+	d.Accounted = model.Policy().Runs.Accounted
 	var nodes []NodeReport
 	var asking sync.WaitGroup
 	if check != nil && len(model.Services())+len(services) > 0 {
@@ -114,9 +120,19 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	}
 	d.Services = append(d.Services, others...)
 	if check != nil {
-		(&assessment{d, inventory, model.Policy(), nodes}).run()
+		a := &assessment{d, inventory, model.Policy(), nodes}
+		a.run()
+		a.findRemoved(newest)
 	}
 	return d
+}
+
+// RecordCache returns the cache of the host's own stores. Only backups and the agent create its directory.
+func RecordCache(h *host.Host) volumes.Cache {
+	if h.Kit() != nil {
+		return volumes.Cache{}
+	}
+	return volumes.Cache{Dir: filepath.Join(h.Config.StateDir, "volume-records"), MaxAge: h.Config.Volumes.ReadEvery()}
 }
 
 // newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
@@ -131,7 +147,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		return nil, errors.New("the cluster ID is not known")
 	}
 	found, err := queryStores(stores, func(s snapshot.Store) ([]*volumes.Backup, error) {
-		index, err := volumes.Read(ctx, []snapshot.Store{s}, cluster, trusted)
+		index, err := RecordCache(h).Read(ctx, []snapshot.Store{s}, cluster, trusted)
 		if err != nil {
 			return nil, err
 		}
@@ -186,7 +202,7 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
-		Missing: volumes.ListData(b.Missing),
+		Missing: volumes.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 	}
 	if len(b.Omitted) > 0 {

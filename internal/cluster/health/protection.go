@@ -96,7 +96,7 @@ func (a *assessment) findNeeds() {
 	for _, v := range a.Protection {
 		for _, n := range v.Needs {
 			if n.Due {
-				a.addPending(n.Subject)
+				a.addPending(n.Subject, n.IsObsolete)
 			}
 			switch f := n.Finding; {
 			case f.Summary != "":
@@ -124,26 +124,38 @@ func (a *assessment) addOnce(code, service, format string, args ...any) {
 	}
 }
 
-const (
-	// A new task gets startDelay to initialize its data before the first backup.
-	startDelay = 30 * time.Second
-	retryDelay = 15 * time.Minute
-)
+// A new task gets startDelay to initialize its data before its backup.
+const startDelay = 30 * time.Second
 
-// addPending queues a first backup once the service runs steadily.
-func (a *assessment) addPending(lacking workload.Subject) {
+// QuietRetries is how many retries may fail before a person is needed.
+const QuietRetries = 3
+
+// RetryDelay returns the time between a failure and the next attempt, which doubles from 30 seconds to an hour.
+func RetryDelay(retries int) time.Duration { return min(30*time.Second<<min(retries, 10), time.Hour) }
+
+// addPending queues a backup once the service runs steadily. Only the policy for all data makes a first one due.
+func (a *assessment) addPending(lacking workload.Subject, isRepeated bool) {
 	model, service := a.inventory.Model, lacking.Owner()
 	failure := a.policy.Runs.Failures[lacking.String()]
 	wouldPauseInVain := a.policy.Runs.Failures[service].Lasting // the backup of an image includes the service's data
-	isRestored := slices.ContainsFunc(a.policy.Runs.Restored, func(r workload.Restored) bool { return r.Service == service })
-	if a.Error != "" || wouldPauseInVain || (a.policy.Volumes != workload.AllData && !isRestored) {
+	if a.Error != "" || wouldPauseInVain || (a.policy.Volumes != workload.AllData && !isRepeated) {
 		return
 	}
 	a.Waiting = true
-	isReady := !slices.ContainsFunc(model.NodesOf(service), func(id string) bool {
+	if failure.Retries < QuietRetries && !slices.Contains(a.Healing, service) {
+		a.Healing = append(a.Healing, service)
+	}
+	nodeIDs := model.NodesOf(service)
+	for _, b := range a.Services {
+		if b.Service == service && b.NodeID != "" && !b.Unchanged && isRepeated {
+			nodeIDs = append(nodeIDs, b.NodeID)
+		}
+	}
+	isReady := !slices.ContainsFunc(nodeIDs, func(id string) bool {
 		return !slices.ContainsFunc(a.nodes, func(n NodeReport) bool { return n.ID == id && n.Err == nil })
 	})
-	if isReady && a.At.Sub(failure.At) > retryDelay && model.IsSteady(service, a.At.Add(-startDelay)) && !slices.Contains(a.Pending, service) {
+	isDue := a.At.Sub(failure.At) > RetryDelay(failure.Retries)
+	if isReady && isDue && model.IsSteady(service, a.At.Add(-startDelay)) && !slices.Contains(a.Pending, service) {
 		a.Pending = append(a.Pending, service)
 	}
 }
@@ -156,6 +168,7 @@ func (a *assessment) findFailures() {
 		if isCurrent || (subject.Kind == workload.ImageSubject && a.lacks(subject)) {
 			a.addOnce(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s. To try again, run `swarmdr volume backup %s`",
 				subject.Describe(), units.Time(failure.At), failure.Error, subject.Owner())
+			a.addPending(subject, true)
 		}
 	}
 }
@@ -185,5 +198,25 @@ func (a *assessment) findOutside() {
 			a.Findings.Add(quorum.StatusWarning, quorum.CodeOutside, n.Name(), text+", and no backup has its %s. Run %s, and then `swarmdr volume backup`. If it needs no backup, run `swarmdr volume policy --exclude container:%[1]s`",
 				name, n.Name(), volumes.ListData(lost), volumes.IncludeCommand(lost))
 		}
+	}
+}
+
+// findRemoved takes the newest backups.
+func (a *assessment) findRemoved(newest []*volumes.Backup) {
+	var services []string
+	var bytes int64
+	isCounted := map[[2]string]bool{}
+	for _, b := range volumes.NewestFirst(newest) {
+		if series := [2]string{b.Service, b.NodeID}; !isCounted[series] && a.inventory.IsRemoved(b) {
+			isCounted[series] = true
+			services = append(services, b.Subject().Name)
+			bytes += b.Bytes
+		}
+	}
+	if len(services) > 0 {
+		slices.Sort(services)
+		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data. "+
+			"To remove them, run `swarmdr volume remove`, or set volumes.expire_removed",
+			listServices(slices.Compact(slices.Clone(services))), words.Plural(len(slices.Compact(services)), "has", "have"), units.Size(bytes))
 	}
 }

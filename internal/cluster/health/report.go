@@ -138,6 +138,10 @@ type Local struct {
 	Kit *quorum.Kit `json:"kit,omitempty"`
 	// Failing are the schedules whose last run failed. The agent sets it for its peers.
 	Failing []quorum.Failing `json:"failing,omitempty"`
+	// Succeeded has the last success of each schedule, and Alerts the problems that the agent notifies of, by their keys.
+	// The agent sets both for its peers.
+	Succeeded map[string]time.Time `json:"succeeded,omitempty"`
+	Alerts    map[string]Alert     `json:"alerts,omitempty"`
 	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
 	// Causes explain why its dockerd does not work, or would not after a restart.
@@ -191,6 +195,15 @@ type Local struct {
 	interfaceAddr string
 }
 
+// Alert is what an agent knows of a problem, so that the swarm sends one message about it.
+type Alert struct {
+	// Active means that the agent sees the problem, and no cause for it. Sent means that it has sent the message.
+	Active bool `json:"active,omitempty"`
+	Sent   bool `json:"sent,omitempty"`
+	// Warning means that the problem is no more than that.
+	Warning bool `json:"warning,omitempty"`
+}
+
 // Peer is the result of one manager's probe of another.
 type Peer struct {
 	Reach string `json:"reach"`
@@ -228,6 +241,8 @@ type Schedule struct {
 	Missed    int `json:"missed"`
 	Successes int `json:"successes"`
 	Failed    int `json:"failed"`
+	// Retry is when the agent repeats the failed run, or zero.
+	Retry time.Time `json:"retry,omitzero"`
 }
 
 // Runbook returns the name of the runbook for a failure of s.

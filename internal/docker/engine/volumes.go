@@ -127,6 +127,8 @@ type ContainerState struct {
 	// Unhealthy is also true during a pause, and afterwards until a health check passes. Failed means
 	// that enough checks have failed for Swarm to replace the task.
 	Unhealthy, Failed bool
+	// ShortLived means that it is removed when it exits, or that it has no restart policy and has run for less than an hour.
+	ShortLived bool
 }
 
 // ContainerState inspects a container.
@@ -145,9 +147,12 @@ func (c *Client) ContainerState(ctx context.Context, id string) (s ContainerStat
 		if isInContainer(state.Pid, id) {
 			s.Root = fmt.Sprintf("/proc/%d/root", state.Pid)
 		}
+		started, _ := time.Parse(time.RFC3339Nano, state.StartedAt)
+		if h := found.Container.HostConfig; h != nil {
+			s.ShortLived = h.AutoRemove || (h.RestartPolicy.IsNone() && time.Since(started) < time.Hour)
+		}
 		if state.Health != nil && config != nil && config.Healthcheck != nil {
 			const defaultRetries = 3
-			started, _ := time.Parse(time.RFC3339Nano, state.StartedAt)
 			s.Unhealthy = state.Health.Status == container.Unhealthy
 			s.Failed = !state.Paused && time.Since(started) > config.Healthcheck.StartPeriod &&
 				state.Health.FailingStreak >= cmp.Or(config.Healthcheck.Retries, defaultRetries)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -66,8 +68,8 @@ type backupRun struct {
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
-	// withoutData is as in workload.Runs.
-	withoutData []string
+	// withoutData and unsearched are as in workload.Runs.
+	withoutData, unsearched []string
 	// indexMutex protects the index while the nodes work.
 	indexMutex sync.Mutex
 	// turnMutex is held while a node may pause.
@@ -90,6 +92,10 @@ func BackUp(ctx context.Context, h *host.Host, o BackupOptions) ([]*Outcome, err
 func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error) {
 	defer s.reportWarnings()
 	r := &backupRun{BackupOptions: o, swarm: s, id: rand.Text()}
+	r.cache = health.RecordCache(s.host)
+	if o.ReadData {
+		r.cache.MaxAge = 0
+	}
 	services, err := r.chooseServices(ctx)
 	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)
@@ -108,10 +114,11 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		jobs = append(jobs, images...)
 		damage = append(append(damage, err), r.runOnNodes(ctx, images)...)
 	}
-	if err := r.noteRun(ctx, jobs, surveys); err != nil {
+	expiryErr := r.expire(ctx, jobs)
+	if err := r.noteRun(ctx, jobs, surveys, expiryErr == nil); err != nil {
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
-	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
+	outcomes, failed := []*Outcome{}, append(damage, expiryErr)
 	for _, j := range jobs {
 		err := j.failure()
 		j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome)
@@ -148,6 +155,9 @@ func (r *backupRun) runOnNodes(ctx context.Context, jobs []*job) []error {
 // failure returns all that keeps the outcome from being good.
 func (j *job) failure() error {
 	failed := j.err
+	if j.Backup != nil {
+		failed = errors.Join(j.gaps, failed)
+	}
 	if b := j.Backup; b != nil && len(b.Suspect) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
 	}
@@ -205,6 +215,7 @@ func (r *backupRun) open(ctx context.Context) error {
 		return err
 	}
 	r.recipients = recipients.Names()
+	_ = os.Mkdir(r.cache.Dir, 0o700) // the records can be downloaded without it
 	r.stores, err = r.host.Stores()
 	host.DetectFeatures(ctx, r.stores)
 	return err

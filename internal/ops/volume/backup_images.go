@@ -6,14 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// keepReplacedImage is how long an image stays after the next one was saved, for the snapshots that still name it.
-const keepReplacedImage = 7 * 24 * time.Hour
+const (
+	// keepReplacedImage is how long an image stays at least after the next one was saved, for the shipped log and for a rollback.
+	keepReplacedImage = 7 * 24 * time.Hour
+	// savingDelay is how long after its deployment an image is usually saved at the latest.
+	savingDelay = time.Hour
+)
 
 // savesImages reports whether a service may need a backup of its image.
 func (r *backupRun) savesImages() bool {
@@ -45,7 +51,7 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 // planDamagedImages returns jobs for the images that were stored already, but in a repository that the run has found
 // damaged. It does not repeat a job that has failed.
 func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*survey, done []*job) ([]*job, error) {
-	inventory, index, newest, err := readInventory(ctx, r.host, r.self.ClusterID, r.inventory.Model, time.Time{}, r.limitToOwn)
+	inventory, index, newest, err := readInventory(ctx, r.inventory.Model, time.Time{}, r.readOwnIndex)
 	if err != nil {
 		return nil, err
 	}
@@ -149,21 +155,63 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 	return failed
 }
 
-// isImageNeeded reports whether a backup is of an image that a spec names, that a recent snapshot may name, or that has
-// written the data in a backup that is kept. own are all backups of this timeline.
-func (r *backupRun) isImageNeeded(image *volumes.Backup, own, kept []*volumes.Backup) bool {
-	if image.Method != workload.Save || image.Image == nil {
-		return false
+// chooseExpiredImages returns the images of the run's services that nothing needs any more. byService has the backups of
+// this timeline, and kept has all that stay.
+func (r *backupRun) chooseExpiredImages(ctx context.Context, byService map[string][]*volumes.Backup, kept []*volumes.Backup) (expired []*volumes.Backup, err error) {
+	written := map[string][]string{}
+	for _, b := range kept {
+		if b.Image != nil && b.Method != workload.Save {
+			written[b.Service] = append(written[b.Service], b.Image.Fingerprint)
+		}
 	}
-	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return workload.ImageOf(s.Name) == image.Subject() })
-	series := slices.DeleteFunc(slices.Clone(own), func(b *volumes.Backup) bool { return b.Service != image.Service })
-	current := r.inventory.ChooseImage(series, s.Image, image.Image.Platform)
-	isCurrent := current != nil && current.Name() == image.Name()
-	isLongReplaced := slices.ContainsFunc(series, func(b *volumes.Backup) bool {
-		return b.ReplacesImage(image) && time.Since(b.Started) > keepReplacedImage
-	})
-	hasWritten := slices.ContainsFunc(kept, func(b *volumes.Backup) bool {
-		return workload.ImageOf(b.Service) == image.Subject() && b.Image != nil && volumes.IsSameImage(b.Image.Fingerprint, image.Image.Fingerprint)
-	})
-	return isCurrent || !isLongReplaced || hasWritten
+	snapshotTimes := sync.OnceValues(func() ([]time.Time, error) { return r.snapshotTimes(ctx) })
+	for _, s := range slices.DeleteFunc(r.inventory.Model.Services(), func(s workload.Service) bool { return !r.isNamed(s) }) {
+		series := byService[workload.ImageOf(s.Name).String()]
+		for _, b := range series {
+			replaced := r.replacedAt(s, b, series)
+			hasWritten := func(fingerprint string) bool { return volumes.IsSameImage(fingerprint, b.Image.Fingerprint) }
+			if replaced.IsZero() || r.now().Sub(replaced) < keepReplacedImage || slices.ContainsFunc(written[s.Name], hasWritten) {
+				continue
+			}
+			times, err := snapshotTimes()
+			if err != nil {
+				return nil, err
+			}
+			namesIt := func(t time.Time) bool { return t.After(b.Started.Add(-savingDelay)) && t.Before(replaced) }
+			if !slices.ContainsFunc(times, namesIt) {
+				expired = append(expired, b)
+			}
+		}
+	}
+	return expired, nil
+}
+
+// replacedAt returns when the next image of a service was saved, or the zero time if it still needs this one.
+func (r *backupRun) replacedAt(s workload.Service, image *volumes.Backup, series []*volumes.Backup) (at time.Time) {
+	if image.Image == nil {
+		return at
+	}
+	if current := r.inventory.ChooseImage(series, s.Image, image.Image.Platform); current != nil && current.Name() == image.Name() {
+		return at
+	}
+	for _, b := range volumes.NewestFirst(series) {
+		if b.ReplacesImage(image) && !b.Damaged {
+			at = b.Started
+		}
+	}
+	return at
+}
+
+// snapshotTimes returns when the stored snapshots of the swarm were taken.
+func (r *backupRun) snapshotTimes(ctx context.Context) (all []time.Time, err error) {
+	for _, store := range r.stores {
+		names, err := snapshot.List(ctx, store, r.self.ClusterID+"/")
+		if err != nil {
+			return nil, fmt.Errorf("no backup of an image is removed: %w", err)
+		}
+		for _, name := range names {
+			all = append(all, name.Time())
+		}
+	}
+	return all, nil
 }

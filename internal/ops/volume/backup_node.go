@@ -22,7 +22,8 @@ const (
 	headStart = 2 * time.Second
 	// maxTransfers limits the concurrent transfers of a node for each method.
 	maxTransfers = 8
-	// batchDelay is how long a finished job waits for others, so that one check covers them all.
+	// batchDelay is how long the first finished job waits for others, so that one check covers them all. It doubles with
+	// each check, whose cost depends on the size of the repository.
 	batchDelay = 30 * time.Second
 )
 
@@ -70,8 +71,9 @@ func (r *backupRun) runJobs(ctx context.Context, n workload.Node, jobs []*job, w
 		j.Backup, j.Stores = nil, nil
 		wg.Go(func() { j.err = r.awaitTransfers(ctx, j, needs[j]); copied <- j })
 	}
-	for left := len(jobs); left > 0; {
-		batch := nextBatch(copied, left)
+	delay := batchDelay
+	for left := len(jobs); left > 0; delay *= 2 {
+		batch := nextBatch(copied, left, delay)
 		left -= len(batch)
 		verified, err := r.verify(ctx, n, batch)
 		if errors.Is(err, restic.ErrDamaged) {
@@ -91,8 +93,8 @@ func (r *backupRun) runJobs(ctx context.Context, n workload.Node, jobs []*job, w
 	return nil
 }
 
-func nextBatch(copied <-chan *job, left int) []*job {
-	batch, timeout := []*job{<-copied}, time.After(batchDelay)
+func nextBatch(copied <-chan *job, left int, delay time.Duration) []*job {
+	batch, timeout := []*job{<-copied}, time.After(delay)
 	for len(batch) < left {
 		select {
 		case j := <-copied:

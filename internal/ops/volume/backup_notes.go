@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,8 +21,9 @@ const (
 	maxNoteBytes = 1200
 )
 
-// noteRun records in the swarm what no record shows, for the findings of all managers.
-func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string]*survey) error {
+// noteRun records in the swarm what no record shows, for the findings of all managers. hasExpired means that the retention
+// has not failed.
+func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string]*survey, hasExpired bool) error {
 	if ctx.Err() != nil {
 		return nil //nolint:nilerr // the jobs report the interruption
 	}
@@ -31,7 +33,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		hasReplacedPause := j.template.Online != "" || j.template.Method == volumes.BaseBackup
 		failedAfterPause := hasReplacedPause && j.Backup == nil
 		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong) || failedAfterPause
-		if j.err != nil && (j.Backup == nil || isLasting) && j.service.Policy != nil {
+		if j.err != nil && j.service.Policy != nil {
 			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")
 			if j.Hostname != "" {
 				text = "on " + j.Hostname + ", " + text
@@ -50,12 +52,23 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		all := maps.Collect(maps.All(p.Runs.Failures))
 		maps.DeleteFunc(all, func(name string, _ workload.Failure) bool { return isCovered(name) })
 		for _, name := range slices.Sorted(maps.Keys(failures))[:min(len(failures), maxNotes)] {
-			all[name] = failures[name]
+			failure := failures[name]
+			if earlier, hasFailed := p.Runs.Failures[name]; hasFailed {
+				failure.Retries = earlier.Retries + 1
+			}
+			all[name] = failure
 		}
 		p.Runs.Failures = all
 		if len(jobs) > 0 {
 			p.Runs.Ended = time.Now().UTC()
 		}
+		if len(r.Services) == 0 && len(r.stores) > 0 {
+			p.Runs.Removed = r.removed()
+		}
+		if len(r.Services) == 0 && len(r.stores) > 0 && hasExpired {
+			p.Runs.Accounted = time.Now().UTC()
+		}
+		p.Runs.Unsearched = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.Unsearched, isCovered), r.unsearched...)))
 		p.Runs.WithoutData = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.WithoutData, isCovered), r.withoutData...)))
 		if p.Volumes == workload.AllData {
 			p.Runs.Outside = r.outside(p.Runs.Outside, surveys)
@@ -63,6 +76,17 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		return nil
 	})
 	return err
+}
+
+// removed returns the value of workload.Runs.Removed. Only the expiry needs it.
+func (r *backupRun) removed() map[string]time.Time {
+	all := map[string]time.Time{}
+	for _, b := range r.newest {
+		if name := b.Subject().Name; r.host.Config.Volumes.ExpireRemoved > 0 && r.inventory.IsRemoved(b) && len(all) < maxNotes {
+			all[name] = cmp.Or(r.inventory.Model.Policy().Runs.Removed[name], r.now().UTC())
+		}
+	}
+	return all
 }
 
 // outside keeps the earlier entries of the nodes that this run has not asked.

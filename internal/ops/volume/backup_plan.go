@@ -64,9 +64,14 @@ func (r *backupRun) plan(services []*volumes.Service, surveys map[string]*survey
 		}
 		r.addFound(s, surveys)
 		if len(s.Items) == 0 {
-			if err := r.notFound(surveys); errors.Is(err, errNoData) && s.ByPolicy && !s.IsIncluded() {
+			isInsistedOn := s.IsIncluded() || (!s.ByPolicy && len(r.Services) > 0)
+			switch err := r.notFound(surveys); {
+			case !isInsistedOn && errors.Is(err, errNoData):
 				r.withoutData = append(r.withoutData, s.Name)
-			} else {
+			case !isInsistedOn:
+				r.Progress(fmt.Sprintf("%s: %v", s.Name, err))
+				r.unsearched = append(r.unsearched, s.Name)
+			default:
 				jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: err})
 			}
 		}

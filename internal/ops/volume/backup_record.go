@@ -14,19 +14,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// record signs a job's backup in each store whose repository has all its transfers and has passed the check.
+// record signs a job's backup in each store whose repository has all its transfers and has passed the check. The
+// error leaves out the gaps that the record itself shows.
 func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, verified node.Result, wasDamaged bool) error {
 	problems := slices.Clone(verified.Problems)
 	for _, t := range transfers {
 		problems = append(problems, t.result.Problems...)
 	}
-	failed := j.gaps
+	var failed error
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(problems))) {
 		failed = errors.Join(failed, errors.New(text))
 	}
 	oldestDamaged, err := r.findOldestDamaged(ctx, j, wasDamaged)
 	if err != nil {
-		return errors.Join(failed, err)
+		return errors.Join(j.gaps, failed, err)
 	}
 	var copies []volumes.Backup
 	for _, location := range verified.Verified {
@@ -39,7 +40,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 		}
 	}
 	if len(copies) == 0 {
-		return errors.Join(failed, errors.New("no store has a complete and checked copy"))
+		return errors.Join(j.gaps, failed, errors.New("no store has a complete and checked copy"))
 	}
 	if r.Accept && r.startedEarly(j) { // the update replaces the previous spec, so later backups are good too
 		failed = errors.Join(failed, r.editor.EditService(ctx, j.service.ID, func(*workload.Service) {}))
@@ -133,8 +134,8 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	}
 	r.indexMutex.Lock()
 	defer r.indexMutex.Unlock()
-	j.item.Compare(b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
-	j.item.CompareReturned(b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
+	j.service.Compare(j.item, b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
+	j.service.CompareReturned(j.item, b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
 		b.Suspect, b.ComparedWith = []string{"an update of the service ended its hold before its data was restored"}, good.NodeID
 	}

@@ -53,7 +53,9 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
+	r.Plain = map[string][]string{}
 	for _, task := range result.Tasks {
+		r.Plain[task.ServiceID] = append(r.Plain[task.ServiceID], task.Plain...)
 		r.Anonymous[task.ServiceID] = append(r.Anonymous[task.ServiceID], task.Anonymous...)
 	}
 	for _, c := range result.Outside {

@@ -18,12 +18,16 @@ import (
 // ErrShrink means that the retention was not applied, because it would remove more than half.
 var ErrShrink = errors.New("the retention would remove more than half of the backups")
 
-// expire applies the retention to each service and node that has a new, complete backup. So the
-// backups of a lost host and of a removed service stay.
+// keepLarger is how long a backup stays after the next one has lost much of its data.
+const keepLarger = 14 * 24 * time.Hour
+
+// expire applies the retention to each service and node that has a new, complete backup. So the backups of a lost host
+// stay, and those of a removed service stay unless the configuration expires them.
 func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	keep := cmp.Or(r.host.Config.Volumes.Retention, r.host.Config.Retention)
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.Backup == nil })
-	if keep == (config.Retention{}) || len(jobs) == 0 {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil })
+	hasRetention := keep != (config.Retention{}) && (len(jobs) > 0 || (r.savesImages() && len(r.stores) > 0))
+	if !hasRetention && !slices.ContainsFunc(r.newest, r.isLongRemoved) {
 		return nil
 	}
 	index, err := r.readOwnIndex(ctx)
@@ -35,25 +39,79 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 		return err
 	}
 	var expired []*volumes.Backup
-	for _, j := range jobs {
-		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) || !r.continues(j, b) })
+	byService := map[string][]*volumes.Backup{}
+	for _, b := range all {
+		if index.Includes(b) && r.isLongRemoved(b) {
+			expired = append(expired, b)
+		} else if index.Includes(b) && hasRetention {
+			byService[b.Service] = append(byService[b.Service], b)
+		}
+	}
+	for _, j := range slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.Backup.Method == workload.Save }) {
+		own := slices.DeleteFunc(slices.Clone(byService[j.Service]), func(b *volumes.Backup) bool { return !r.continues(j, b) })
 		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep), claims)
 		expired = append(expired, found...)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
-	expired = withoutClaimed(expired, claims, func(count, timeline string) {
+	report := func(count, timeline string) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
-	})
-	kept := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return slices.Contains(expired, b) })
-	included := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) })
-	expired = slices.DeleteFunc(expired, func(b *volumes.Backup) bool { return r.isImageNeeded(b, included, kept) })
-	removed, err := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
+	}
+	expired = withoutClaimed(expired, claims, report)
+	images, err := r.chooseExpiredImages(ctx, byService, without(all, expired))
+	expired, lockErr := withoutLocked(ctx, append(expired, withoutClaimed(images, claims, report)...))
+	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
-	return errors.Join(failed, err)
+	return errors.Join(failed, err, lockErr, removeErr)
+}
+
+// isLongRemoved reports whether volumes.expire_removed has passed for the service of a backup.
+func (r *backupRun) isLongRemoved(b *volumes.Backup) bool {
+	limit := time.Duration(r.host.Config.Volumes.ExpireRemoved)
+	noticed, isKnown := r.inventory.Model.Policy().Runs.Removed[b.Subject().Name]
+	isLongAgo := isKnown && r.now().Sub(noticed) > limit && r.now().Sub(b.Started) > limit
+	return limit > 0 && len(r.Services) == 0 && isLongAgo && r.inventory.IsRemoved(b)
+}
+
+func without(all, some []*volumes.Backup) []*volumes.Backup {
+	isLeftOut := map[*volumes.Backup]bool{}
+	for _, b := range some {
+		isLeftOut[b] = true
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return isLeftOut[b] })
+}
+
+// withoutLocked returns nothing after an error.
+func withoutLocked(ctx context.Context, all []*volumes.Backup) (free []*volumes.Backup, err error) {
+	for _, b := range all {
+		if locked, err := volumes.IsLocked(ctx, b); err != nil {
+			return nil, err
+		} else if !locked {
+			free = append(free, b)
+		}
+	}
+	return free, nil
+}
+
+// sharpLosses returns the time of each sharp loss, for the last good backup before it and for the first one after it. The
+// latter must stay as long, because it is the evidence. A suspect backup needs no such rule.
+func sharpLosses(own []*volumes.Backup) map[*volumes.Backup]time.Time {
+	losses := map[*volumes.Backup]time.Time{}
+	next := map[string]*volumes.Backup{} // by store
+	for _, b := range volumes.NewestFirst(own) {
+		if len(b.Suspect) > 0 || b.Damaged {
+			continue
+		}
+		if after := next[b.Store.URL()]; after != nil && after.HasLostMuchOf(b) {
+			losses[b] = after.Started
+			losses[after] = cmp.Or(losses[after], after.Started)
+		}
+		next[b.Store.URL()] = b
+	}
+	return losses
 }
 
 // continues reports whether the job's new backup succeeds b. A host may have got a new node ID, or a
@@ -95,11 +153,17 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 			candidates[i].Protected = slices.ContainsFunc(plan.Keep, func(k snapshot.Kept) bool { return k.Name == c.Name })
 		}
 	}
-	policy.AllowShrink = r.AllowShrink || own[0].Method == workload.Save // many deployments on one day replace each other
+	losses := sharpLosses(own)
+	for i, c := range candidates {
+		candidates[i].Protected = c.Protected || r.now().Sub(losses[byName[c.Name]]) < keepLarger
+	}
+	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())
 	if shrink, ok := errors.AsType[*snapshot.ShrinkError](err); ok {
-		// Locked and inherited backups pile up without a change of the policy, and must not count as removed.
-		counted := slices.DeleteFunc(slices.Clone(candidates), func(c snapshot.Candidate) bool { return claims.IsInherited(byName[c.Name]) })
+		// Locked, inherited and larger backups pile up without a change of the policy, and must not count as removed.
+		counted := slices.DeleteFunc(slices.Clone(candidates), func(c snapshot.Candidate) bool {
+			return claims.IsInherited(byName[c.Name]) || (!c.Protected && !losses[byName[c.Name]].IsZero())
+		})
 		if _, err = planWithoutLocked(ctx, policy, counted, byName); errors.As(err, &shrink) {
 			return nil, fmt.Errorf("%w: %d of %d", ErrShrink, shrink.Remove, shrink.Keep+shrink.Remove)
 		} else if err != nil {
@@ -112,11 +176,7 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 		return nil, err
 	}
 	for _, c := range plan.Remove {
-		if locked, err := volumes.IsLocked(ctx, byName[c.Name]); err != nil {
-			return nil, err
-		} else if !locked {
-			expired = append(expired, byName[c.Name])
-		}
+		expired = append(expired, byName[c.Name])
 	}
 	return expired, nil
 }

@@ -15,6 +15,10 @@ import (
 // ReadIndex lists the backups in the stores of h. The default is the kit's cluster, or this host's. The index
 // includes every timeline until it follows one.
 func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Index, error) {
+	return readIndex(ctx, h, cluster, volumes.Cache{})
+}
+
+func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.Cache) (*volumes.Index, error) {
 	if k := h.Kit(); k != nil {
 		cluster = cmp.Or(cluster, k.Cluster)
 	}
@@ -31,21 +35,24 @@ func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Inde
 	if err != nil {
 		return nil, err
 	}
-	return volumes.Read(ctx, stores, cluster, trusted)
+	return cache.Read(ctx, stores, cluster, trusted)
 }
 
-// readSnapshotInventory is readInventory for the swarm in a snapshot or a log.
+// readSnapshotInventory is readInventory for the swarm in a snapshot or a log. It uses no cache, because it tests the stores.
 func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*volumes.Inventory, *volumes.Index, error) {
-	inventory, index, _, err := readInventory(ctx, h, cluster, model, by, func(index *volumes.Index) {
-		index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, time.Time{})
+	inventory, index, _, err := readInventory(ctx, model, by, func(ctx context.Context) (*volumes.Index, error) {
+		index, err := ReadIndex(ctx, h, cluster)
+		if err == nil {
+			index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, time.Time{})
+		}
+		return index, err
 	})
 	return inventory, index, err
 }
 
-// readInventory returns an inventory without backups after an error. follow limits the index to one swarm.
-func readInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time, follow func(*volumes.Index)) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
-	if index, err = ReadIndex(ctx, h, cluster); err == nil {
-		follow(index)
+// readInventory returns an inventory without backups after an error. read returns the index of one swarm.
+func readInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+	if index, err = read(ctx); err == nil {
 		newest, err = index.Newest(ctx, "", by)
 	}
 	if err == nil {

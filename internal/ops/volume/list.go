@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -41,7 +42,7 @@ type Series struct {
 
 // List returns the backups of the named services, or of all. It needs no identity.
 func List(ctx context.Context, h *host.Host, cluster string, services []string) (l Listing, err error) {
-	index, err := ReadIndex(ctx, h, cluster)
+	index, err := readIndex(ctx, h, cluster, health.RecordCache(h))
 	if err != nil {
 		return l, err
 	}

@@ -186,7 +186,7 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed
 		return fmt.Errorf("%w. If it is lost, first run `docker node rm %s`", ErrNodeDown, owner.ID)
 	}
 	if ids := unsharedSnapshots(doomed, kept); isReady && len(ids) > 0 {
-		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids}, step); err != nil {
+		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids, Automatic: r.isRoutine}, step); err != nil {
 			return err
 		}
 	}

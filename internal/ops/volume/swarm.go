@@ -44,6 +44,9 @@ type swarm struct {
 	// other nodes are reached through their agents.
 	logins map[string]string
 
+	// cache is zero unless the command uses it.
+	cache volumes.Cache
+
 	// confides means that the operator gets the error output of commands.
 	confides bool
 
@@ -109,7 +112,7 @@ func (s *swarm) refresh(ctx context.Context) error {
 
 // readBackups adds the newest backups that had finished by a time to the inventory.
 func (s *swarm) readBackups(ctx context.Context, by time.Time) (err error) {
-	s.inventory, s.index, s.newest, err = readInventory(ctx, s.host, s.self.ClusterID, s.inventory.Model, by, s.limitToOwn)
+	s.inventory, s.index, s.newest, err = readInventory(ctx, s.inventory.Model, by, s.readOwnIndex)
 	return err
 }
 

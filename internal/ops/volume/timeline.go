@@ -39,7 +39,7 @@ func readHistory(ctx context.Context, h *host.Host, cluster string, period time.
 
 // readOwnIndex lists the backups of this swarm again.
 func (s *swarm) readOwnIndex(ctx context.Context) (*volumes.Index, error) {
-	index, err := ReadIndex(ctx, s.host, s.self.ClusterID)
+	index, err := readIndex(ctx, s.host, s.self.ClusterID, s.cache)
 	if err == nil {
 		s.limitToOwn(index)
 	}

@@ -24,6 +24,8 @@ type DataBackup struct {
 	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
 	// until the service came here.
 	Suspect, MovedFrom string
+	// ShrinkRemedy, if set, is the command that keeps the same mounts from making a backup suspect again.
+	ShrinkRemedy string
 	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
 	DamagedIn     string
 	NewestDamaged bool
@@ -52,7 +54,11 @@ func (b DataBackup) findings() (all []dataFinding) {
 	}
 	switch {
 	case b.Suspect != "":
-		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. To restore the last good backup, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.Hostname, b.Suspect, restore)
+		forGood := ""
+		if b.ShrinkRemedy != "" {
+			forGood = ". If it shrinks like this in normal operation, run " + b.ShrinkRemedy + " instead"
+		}
+		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. To restore the last good backup, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`%[5]s", b.Service, b.Hostname, b.Suspect, restore, forGood)
 	case b.MovedFrom != "":
 		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, restore)
 	}

@@ -112,6 +112,7 @@ const (
 	CodeAnonymous     = "anonymous-volume"
 	CodeNoImageBackup = "no-image-backup"
 	CodeOutside       = "outside-container"
+	CodeDataUnused    = "data-backup-unused"
 )
 
 // WorstFirst sorts findings by their severity. What is unknown ranks between a warning and a critical finding.

@@ -26,6 +26,7 @@ const (
 	ExcludeLabel = BackupLabel + ".exclude"
 
 	MaxPauseLabel    = PauseLabel + ".max"
+	VaryingLabel     = CompareLabel + ".except"
 	DumpMountsLabel  = DumpLabel + ".mounts"
 	DumpTimeoutLabel = DumpLabel + ".timeout"
 	IsolateLabel     = RestoreLabel + ".isolate"
@@ -67,8 +68,9 @@ type BackupPolicy struct {
 	// Dump and Restore are commands for the task's container. They may contain passwords.
 	Dump, Restore         []string
 	MaxPause, DumpTimeout time.Duration
-	// Varies means that a backup is not compared with the previous one.
-	Varies bool
+	// Varies means that no backup is suspect. Varying has the names or paths of the mounts that make none suspect.
+	Varies  bool
+	Varying []string
 	// Connected means that the service keeps its networks and ports while its dump is loaded.
 	Connected bool
 	// mounts and dumped are the subsets of all that the labels select. dumped may be empty.
@@ -192,10 +194,16 @@ func (p *BackupPolicy) set(key, value string) (err error) {
 		}
 	case CompareLabel:
 		p.Varies, err = isOff(value)
+	case VaryingLabel:
+		for name := range strings.SplitSeq(value, ",") {
+			if name = strings.TrimSpace(name); name != "" {
+				p.Varying = append(p.Varying, path.Clean(name))
+			}
+		}
 	case IsolateLabel:
 		p.Connected, err = isOff(value)
 	default:
-		err = errors.New("no such label exists: use mounts, exclude, dump, dump.mounts, dump.timeout, restore, restore.isolate, pause, pause.max or compare after " + BackupLabel)
+		err = errors.New("no such label exists: use mounts, exclude, dump, dump.mounts, dump.timeout, restore, restore.isolate, pause, pause.max, compare or compare.except after " + BackupLabel)
 	}
 	return err
 }

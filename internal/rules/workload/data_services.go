@@ -72,6 +72,9 @@ func (m *Model) IsSteady(name string, before time.Time) bool {
 	return !held && !slices.ContainsFunc(s.slots, func(t slot) bool { return !s.Job && (t.State != "running" || t.Created.After(before)) })
 }
 
+// HasService reports whether the swarm has a service with this name.
+func (m *Model) HasService(name string) bool { return m.service(name) != nil }
+
 // service also finds included data. It may return nil.
 func (m *Model) service(name string) *service {
 	if i, found := slices.BinarySearchFunc(m.services, name, func(s *service, name string) int { return cmp.Compare(s.Name, name) }); found {

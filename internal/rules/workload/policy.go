@@ -52,15 +52,21 @@ type Policy struct {
 type Runs struct {
 	// Failures has the services whose last backup has failed.
 	Failures map[string]Failure `json:"failures,omitempty"`
-	// WithoutData are the stopped services of which no node has data.
+	// WithoutData are the stopped services of which no node has data. Unsearched are those that have no backup, and of
+	// which no node has data that could be asked.
 	WithoutData []string `json:"without_data,omitempty"`
+	Unsearched  []string `json:"unsearched,omitempty"`
+	// Removed has the services that have only backups left, with the first run that has noticed it.
+	Removed map[string]time.Time `json:"removed,omitempty"`
 	// Outside describes the containers outside the swarm.
 	Outside []string `json:"outside,omitempty"`
 	// Pause is not empty while a backup may pause a task.
 	Pause string `json:"pause,omitempty"`
 	Log   RunLog `json:"log,omitzero"`
-	// Ended is when the last run of backups ended.
-	Ended time.Time `json:"ended,omitzero"`
+	// Ended is when the last run of backups ended. Accounted is the same for the last run of all services that had no
+	// error but those which Failures and the records show.
+	Ended     time.Time `json:"ended,omitzero"`
+	Accounted time.Time `json:"accounted,omitzero"`
 	// Restored has the oldest note first.
 	Restored []Restored `json:"restored,omitempty"`
 }
@@ -71,6 +77,8 @@ type Failure struct {
 	Error string    `json:"error"`
 	// Lasting means that another attempt would pause the service in vain.
 	Lasting bool `json:"lasting,omitempty"`
+	// Retries counts the failures in a row before this one.
+	Retries int `json:"retries,omitempty"`
 }
 
 const (

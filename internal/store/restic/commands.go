@@ -37,8 +37,8 @@ type Files struct {
 	Paths, Exclude []string
 	// Reread means that restic does not trust the times of the files.
 	Reread bool
-	// Parent is the snapshot from which restic takes the files whose times are unchanged. The default is the newest one
-	// with the same paths.
+	// Parent is the snapshot from which restic takes the files whose times are unchanged. Without one, restic reads all
+	// files, and no snapshot.
 	Parent string
 }
 
@@ -47,7 +47,7 @@ func Literal(path string) string { return regexp.MustCompile(`[\\*?\[]`).Replace
 
 // Backup stores files and directories. Files may be removed meanwhile, but every other file must be readable.
 func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Snapshot, err error) {
-	args := []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", files.Reread)}
+	args := []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", files.Reread || files.Parent == "")}
 	if files.Parent != "" {
 		args = append(args, "--parent", files.Parent)
 	}
@@ -115,7 +115,7 @@ func (r *Repository) BackupStream(ctx context.Context, tag string, write func(co
 		}
 		written <- err
 	}()
-	err = r.runUnlocked(ctx, call{args: []string{"backup", "--json", "--tag", tag, "--stdin", "--stdin-filename", DumpFile[1:]}, in: in, out: r.summary(&s)})
+	err = r.runUnlocked(ctx, call{args: []string{"backup", "--json", "--tag", tag, "--force", "--stdin", "--stdin-filename", DumpFile[1:]}, in: in, out: r.summary(&s)})
 	cancel(err)
 	in.Close()
 	if writeErr := <-written; err == nil {

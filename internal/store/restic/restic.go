@@ -78,6 +78,9 @@ type Repository struct {
 	Progress func(bytes, total int64)
 	// Retrying, if set, receives restic's message for each request that it repeats.
 	Retrying func(message string)
+	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
+	// A process in the background gets a low priority for the processors and the disks.
+	Admit func(context.Context) (inBackground bool, release func(), err error)
 }
 
 func (r *Repository) String() string { return r.Backend.URL + "/" + r.Path }
@@ -106,6 +109,38 @@ func (r *Repository) runUnlocked(ctx context.Context, c call) error {
 }
 
 func (r *Repository) run(ctx context.Context, c call) error {
+	if r.Admit == nil {
+		return r.execute(ctx, c)
+	}
+	inBackground, release, err := r.Admit(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if !inBackground {
+		return r.execute(ctx, c)
+	}
+	done := make(chan error)
+	go func() {
+		lowerPriority()
+		done <- r.execute(ctx, c)
+	}()
+	return <-done
+}
+
+// lowerPriority applies to the calling goroutine and to the processes that it starts. Its thread ends with it.
+func lowerPriority() {
+	const (
+		niceness         = 10
+		ioprioWhoProcess = 1
+		lowestBestEffort = 2<<13 | 7 // the class idle could starve
+	)
+	runtime.LockOSThread()
+	_ = unix.Setpriority(unix.PRIO_PROCESS, unix.Gettid(), niceness) // it fails if the priority is lower already
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, ioprioWhoProcess, uintptr(unix.Gettid()), lowestBestEffort)
+}
+
+func (r *Repository) execute(ctx context.Context, c call) error {
 	cmd := exec.CommandContext(ctx, r.Program.Path, slices.Concat([]string{"--repo", r.String()}, r.Backend.Flags)...)
 	defer func() {
 		for _, f := range cmd.ExtraFiles {

@@ -102,6 +102,18 @@ func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
 	return fmt.Sprintf("If its files must match each other, allow a longer pause with %s, and then run `swarmdr volume backup %s`", longer, s.Name)
 }
 
+// shrinkRemedy returns the value of Coverage.ShrinkRemedy.
+func (s *Service) shrinkRemedy(b *Backup) string {
+	if len(b.Shrunk) == 0 || s.Policy == nil {
+		return ""
+	}
+	value := "=" + strings.Join(slices.Concat(s.Policy.Varying, b.Shrunk), ",")
+	if _, hasLabel := s.Labels[workload.VaryingLabel]; hasLabel {
+		return command("docker service update", "--detach", "--label-add", workload.VaryingLabel+value, s.Name)
+	}
+	return policyCommand("--set", s.Name+":"+settingName(workload.VaryingLabel)+value)
+}
+
 // dumpRemedy is for a built-in dump that no drill has loaded. It has no final period.
 func (x *Inventory) dumpRemedy(s *Service) string {
 	drill := fmt.Sprintf("Run `swarmdr drill --service %s --kit FILE`", s.Name)

@@ -86,6 +86,9 @@ type Backup struct {
 	// then the newest one of the node with the ID ComparedWith that is not suspect.
 	Suspect      []string `json:"suspect,omitempty"`
 	ComparedWith string   `json:"compared_with,omitempty"`
+	// Shrunk has the paths in the container of the parts that Suspect names, if its only reason is that data without a
+	// database has shrunk.
+	Shrunk []string `json:"shrunk,omitempty"`
 	// OldestDamaged names the oldest earlier backup that was damaged when this one was made.
 	OldestDamaged string `json:"oldest_damaged,omitempty"`
 	// Labels are the service's labels for backups, without the commands. See EncryptCommands for those.
@@ -171,6 +174,8 @@ type Measurement struct {
 	Size  int64 `json:"size,omitempty"`
 	// WAL is the part of them that is the WAL of PostgreSQL. A base backup has only what it needs of that.
 	WAL Amount `json:"wal,omitzero"`
+	// Transient is the part of them that is logs, caches, and temporary or session data. Earlier versions have not measured it.
+	Transient *Amount `json:"transient,omitempty"`
 	// AsBefore is what they would be with the ExcludedFiles of the last good backup, if those were different.
 	AsBefore *Amount `json:"as_before,omitempty"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.

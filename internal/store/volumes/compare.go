@@ -39,10 +39,24 @@ func (it *Item) NoteUsage(b *Backup, begun time.Time) {
 	}
 }
 
-// Compare marks a new backup of the item as suspect if it differs too much from the last good one. It
+// compares reports whether a part can make a backup suspect.
+func (s *Service) compares(p Part) bool {
+	return s.Compares(p.Data, p.Target) && (p.Database != "" || !workload.IsTransientMount(p.Data, p.Target))
+}
+
+// accepts reports whether the settings now allow all that has made a backup suspect.
+func (s *Service) accepts(b *Backup) bool {
+	isCompared := func(p Part) bool { return slices.Contains(b.Shrunk, p.Target) && s.compares(p) }
+	if len(b.Shrunk) > 0 {
+		return !slices.ContainsFunc(b.Parts, isCompared)
+	}
+	return s.Policy != nil && s.Policy.Varies
+}
+
+// Compare marks a new backup of an item as suspect if it differs too much from the last good one. It
 // stays suspect until a restore, because data that was emptied may grow again. find returns the backup
 // with a name, or nil.
-func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
+func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 	restored := map[workload.Data]*Backup{}
 	for _, p := range b.Parts {
 		if old, _ := it.Backup.Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
@@ -51,10 +65,11 @@ func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
 		}
 	}
 	switch {
-	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0:
+	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup):
 		b.Suspect, b.ComparedWith = it.Backup.Suspect, it.Backup.ComparedWith
+		b.Shrunk = it.Backup.Shrunk
 		return
-	case len(restored) == 0 && it.Left != nil:
+	case len(restored) == 0 && s.hasLeftData(it):
 		b.Suspect, b.ComparedWith = []string{fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", it.Left.Hostname, b.Hostname)}, it.Left.NodeID
 		return
 	}
@@ -63,15 +78,24 @@ func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
 		return
 	}
 	if it.Backup != nil && it.Backup.NodeID == good.NodeID {
-		b.Suspect = it.lostParts(good, b)
+		b.Suspect = s.lostParts(it, good, b)
 	}
+	var shrunkFiles []string
 	for _, p := range b.Parts {
 		source, isRestored := restored[p.Data]
 		base := cmp.Or(source, good)
-		if old, found := base.Part(p.Data); found && !isRestored {
+		old, found := base.Part(p.Data)
+		if !found || (!s.compares(p) && !s.compares(old)) {
+			continue
+		}
+		if !isRestored {
 			b.Suspect = append(b.Suspect, replaced(old, p))
 		}
-		b.Suspect = append(b.Suspect, shrunk(base, b, p))
+		reason := shrunk(base, b, p)
+		b.Suspect = append(b.Suspect, reason)
+		if reason != "" && old.Database == "" && old.Dumped == "" {
+			shrunkFiles = append(shrunkFiles, p.Target)
+		}
 	}
 	if good.Method != workload.Live && b.Method == workload.Live {
 		b.Suspect = append(b.Suspect, fmt.Sprintf("the method has changed from %s to live", good.Method))
@@ -80,17 +104,25 @@ func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
 	if len(b.Suspect) > 0 {
 		b.ComparedWith = good.NodeID
 	}
+	if len(shrunkFiles) == len(b.Suspect) {
+		b.Shrunk = shrunkFiles
+	}
+}
+
+// hasLeftData reports whether the service has left data that matters on another node.
+func (s *Service) hasLeftData(it *Item) bool {
+	return it.Left != nil && slices.ContainsFunc(it.Left.Parts, s.compares)
 }
 
 // CompareReturned continues Compare for the data that the last good backup lacks, such as a mount that was excluded for
 // a while. It compares that data with the newest good backup that has it. list returns the backups of the service.
-func (it *Item) CompareReturned(b *Backup, list func() ([]*Backup, error)) {
+func (s *Service) CompareReturned(it *Item, b *Backup, list func() ([]*Backup, error)) {
 	good := cmp.Or(it.Good, it.Left)
 	if good == nil || len(b.Suspect) > 0 {
 		return
 	}
 	for _, p := range b.Parts {
-		if good.Covers(p.Data) {
+		if good.Covers(p.Data) || !s.compares(p) {
 			continue
 		}
 		all, err := list()
@@ -119,11 +151,11 @@ func (it *Item) CompareReturned(b *Backup, list func() ([]*Backup, error)) {
 }
 
 // lostParts describes the data of good that b lacks, unless the labels exclude it or it has moved.
-func (it *Item) lostParts(good, b *Backup) (reasons []string) {
+func (s *Service) lostParts(it *Item, good, b *Backup) (reasons []string) {
 	for _, old := range good.Parts {
 		i := slices.IndexFunc(b.Parts, func(p Part) bool { return p.Target == old.Target && !good.Covers(p.Data) })
 		switch {
-		case b.Covers(old.Data), slices.Contains(b.Excluded, old.Data), slices.Contains(it.superseded, old.Data):
+		case b.Covers(old.Data), slices.Contains(b.Excluded, old.Data), slices.Contains(it.superseded, old.Data), !s.compares(old):
 		case i >= 0:
 			reasons = append(reasons, fmt.Sprintf("the service has %s at %s in place of %s", b.Parts[i].Data, old.Target, old.Data))
 		default:
@@ -157,11 +189,14 @@ func shrunk(base, b *Backup, p Part) string {
 	if p.AsBefore != nil && !slices.Equal(base.ExcludedFiles, b.ExcludedFiles) {
 		p.Files, p.Size = p.AsBefore.Files, p.AsBefore.Size
 		total = b.bytesAsBefore()
+	} else if p.Transient != nil && old.Transient != nil {
+		old.Measurement = old.without(*old.Transient)
+		p.Measurement = p.without(*p.Transient)
 	}
 	hasOnlyWAL := p.WAL.Files > 0 && p.Size-p.WAL.Size < minComparedBytes
 	if p.WAL.Files > 0 && old.WAL.Files > 0 { // the WAL grows and shrinks with the load
-		old.Measurement = old.withoutWAL()
-		p.Measurement = p.withoutWAL()
+		old.Measurement = old.without(old.WAL)
+		p.Measurement = p.without(p.WAL)
 	} else if hasOnlyWAL && (base.Dump == "" || b.Dump == "") { // an earlier version has not measured it apart
 		return ""
 	}
@@ -184,10 +219,20 @@ func shrunk(base, b *Backup, p Part) string {
 	return ""
 }
 
-func (m Measurement) withoutWAL() Measurement {
-	m.Files -= m.WAL.Files
-	m.Size -= m.WAL.Size
+func (m Measurement) without(part Amount) Measurement {
+	m.Files -= part.Files
+	m.Size -= part.Size
 	return m
+}
+
+// HasLostMuchOf reports whether a mount or the dump has shrunk sharply since an earlier backup, whatever its data is.
+func (b *Backup) HasLostMuchOf(earlier *Backup) bool {
+	return slices.ContainsFunc(earlier.Parts, func(old Part) bool {
+		p, found := b.Part(old.Data)
+		p.Transient = nil
+		p.AsBefore = nil
+		return found && shrunk(earlier, b, p) != ""
+	})
 }
 
 func (b *Backup) bytesAsBefore() int64 {

@@ -33,7 +33,7 @@ func TestCompare(t *testing.T) {
 		old, now := before, before
 		c.change(&old, &now)
 		good, b := backup(old), backup(now)
-		(&Item{Backup: good, Good: good}).Compare(b, func(name string) *Backup {
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, func(name string) *Backup {
 			return map[string]*Backup{"small": backup(Measurement{Files: 100, Size: 1e4, FileSystem: "disk"})}[name]
 		})
 		if got := strings.Join(b.Suspect, "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
@@ -49,7 +49,7 @@ func TestRedisShrinksItsLog(t *testing.T) {
 	}
 	for size, isSuspect := range map[int64]bool{1500: false, 177: true} {
 		good, b := backup(64e6), backup(size)
-		(&Item{Backup: good, Good: good}).Compare(b, nil)
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, nil)
 		if len(b.Suspect) > 0 != isSuspect {
 			t.Errorf("%d bytes: %v", size, b.Suspect)
 		}

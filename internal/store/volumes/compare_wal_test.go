@@ -29,7 +29,7 @@ func TestCompareIgnoresWAL(t *testing.T) {
 		"the WAL hides a loss":          {backup(BaseBackup, 1e9, 1e9), backup(BaseBackup, 3e7, 1e9), true},
 		"emptied after an earlier dump": {backup(workload.Dump, 3e9, 0), backup(BaseBackup, 3e7, 3e7), true},
 	} {
-		(&Item{Backup: c.good, Good: c.good}).Compare(c.now, nil)
+		new(Service).Compare(&Item{Backup: c.good, Good: c.good}, c.now, nil)
 		if got := len(c.now.Suspect) > 0; got != c.isSuspect {
 			t.Errorf("%s: got %q", name, c.now.Suspect)
 		}

@@ -47,6 +47,8 @@ type Coverage struct {
 	Omitted  []Omission `json:"omitted,omitempty"`
 	Suspect  []string   `json:"suspect,omitempty"`
 	LastGood time.Time  `json:"last_good,omitzero"`
+	// ShrinkRemedy is the command that lets the mounts which have made it suspect shrink, if that is the only reason.
+	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
 	MovedFrom string `json:"moved_from,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
@@ -83,26 +85,29 @@ func (x *Inventory) Assess() (all []Coverage) {
 }
 
 func (x *Inventory) itemsToAssess(s *Service) []*Item {
-	hasNoData := s.ByPolicy && s.Err == nil && slices.Contains(x.Model.Policy().Runs.WithoutData, s.Name)
+	runs := x.Model.Policy().Runs
+	hasNoData := s.Err == nil && (slices.Contains(runs.WithoutData, s.Name) || slices.Contains(runs.Unsearched, s.Name))
 	if len(s.Items) > 0 || hasNoData {
 		var all []*Item
 		for _, it := range s.Items {
-			all = append(all, x.asRestored(s, it))
+			all = append(all, x.asSettled(s, it))
 		}
 		return all
 	}
 	return []*Item{{Home: workload.Home{Data: s.LocalData()}}}
 }
 
-// asRestored returns an item as it is, unless a restore has filled its node since its newest backup. It has then
-// neither moved without its data, nor is that data suspect.
-func (x *Inventory) asRestored(s *Service, it *Item) *Item {
+// asSettled returns an item as it is, unless a restore has filled its node since its newest backup, or the settings accept
+// that backup. It has then neither moved without its data, nor is that data suspect.
+func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
-	if at.IsZero() || (it.Backup != nil && it.Backup.Started.After(at)) {
+	isRestored := !at.IsZero() && (it.Backup == nil || !it.Backup.Started.After(at))
+	isAccepted := it.Backup != nil && len(it.Backup.Suspect) > 0 && s.accepts(it.Backup)
+	if !isRestored && !isAccepted && (it.Left == nil || s.hasLeftData(it)) {
 		return it
 	}
 	good := cmp.Or(it.Left, it.Good)
-	return &Item{Home: it.Home, InUse: it.InUse, Backup: good, Good: good, isRestored: true}
+	return &Item{Home: it.Home, InUse: it.InUse, Backup: good, Good: good, isSettled: true}
 }
 
 // CoverageOf compares an item with its newest backup.
@@ -120,6 +125,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	}
 	if it.Backup != nil {
 		x.addBackup(&c, it)
+		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)
 	}
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o Omission) bool { return !slices.Contains(wanted, o.Data) })

@@ -38,6 +38,7 @@ type Index struct {
 	runs           workload.RunLog  // see FollowSwarm
 	runsRead       time.Time
 	failedListings []error
+	cache          Cache
 	cluster        string
 	trusted        []string
 	series         map[string][]*entry // by SERVICE/NODE, the newest first
@@ -48,6 +49,7 @@ type Index struct {
 type entry struct {
 	store  snapshot.Store
 	object string
+	cached string  // the file for its copy, or empty
 	backup *Backup // once it was read
 	// ignored is what is wrong with the record, and failed is the error of the store.
 	ignored, failed error
@@ -58,18 +60,16 @@ type entry struct {
 // Read lists the records in the stores, and fails only if all stores fail. With no trusted signers,
 // every correctly signed record is accepted. Errors wrap snapshot.ErrStore.
 func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	x, prefix := &Index{cluster: cluster, trusted: trusted, series: map[string][]*entry{}}, indexPrefix+cluster+"/"
+	return Cache{}.Read(ctx, stores, cluster, trusted)
+}
+
+// Read is like the function Read, but the index uses the cache.
+func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
+	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}}
 	for _, store := range stores {
-		for o, err := range store.List(ctx, prefix) {
-			if err != nil {
-				x.failedListings = append(x.failedListings, storeio.Error(store, err))
-				x.Warnings = append(x.Warnings, storeio.Error(store, err).Error())
-				break
-			}
-			if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
-				key := parts[0] + "/" + parts[1]
-				x.series[key] = append(x.series[key], &entry{store: store, object: o.Name})
-			}
+		if err := x.list(ctx, store); err != nil {
+			x.failedListings = append(x.failedListings, storeio.Error(store, err))
+			x.Warnings = append(x.Warnings, storeio.Error(store, err).Error())
 		}
 	}
 	if len(stores) > 0 && len(x.failedListings) == len(stores) {
@@ -79,6 +79,25 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 		slices.SortStableFunc(entries, func(a, b *entry) int { return cmp.Compare(b.object, a.object) })
 	}
 	return x, nil
+}
+
+func (x *Index) list(ctx context.Context, store snapshot.Store) error {
+	prefix := indexPrefix + x.cluster + "/"
+	dir := x.cache.dirOf(store, x.cluster)
+	isListed := map[string]bool{}
+	for o, err := range store.List(ctx, prefix) {
+		if err != nil {
+			return err
+		}
+		if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
+			key := parts[0] + "/" + parts[1]
+			e := &entry{store: store, object: o.Name, cached: cachedFile(dir, o)}
+			x.series[key] = append(x.series[key], e)
+			isListed[e.cached] = true
+		}
+	}
+	evict(dir, isListed)
+	return nil
 }
 
 // Cluster returns the ID of the cluster.
@@ -182,14 +201,18 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 		return "", nil
 	}
 	defer func() { e.failed = err }()
-	data, err := storeio.Get(ctx, e.store, e.object, maxObject)
+	var b *Backup
+	var ignored error
+	err = x.cache.download(ctx, e, func(data []byte) bool {
+		b, ignored = x.open(e, data)
+		return ignored == nil || errors.Is(ignored, errUntrusted)
+	})
 	if errors.Is(err, snapshot.ErrNotExist) {
 		return "", nil
 	} else if err != nil {
 		return "", storeio.Error(e.store, err)
 	}
-	var b *Backup
-	if b, e.ignored = x.open(e, data); e.ignored != nil {
+	if e.ignored = ignored; ignored != nil {
 		return e.unreadable().String(), nil
 	}
 	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},

@@ -40,8 +40,8 @@ type Item struct {
 	Left *Backup
 
 	superseded []workload.Data
-	// isRestored is set by asRestored.
-	isRestored bool
+	// isSettled is set by asSettled.
+	isSettled bool
 }
 
 // NewInventory takes the result of Index.Newest, or of several indexes.
@@ -324,4 +324,10 @@ func (x *Inventory) Needs(b *Backup) bool {
 // IsPredecessor reports whether b is from a node that has left the swarm, and whose host name or place a home has.
 func (x *Inventory) IsPredecessor(b *Backup, home workload.Home) bool {
 	return x.follows(home, b) && !hasNode(x.nodes, b.NodeID)
+}
+
+// IsRemoved reports whether a backup is of a service that the swarm no longer has.
+func (x *Inventory) IsRemoved(b *Backup) bool {
+	subject := b.Subject()
+	return subject.Kind != workload.IncludedSubject && !x.Model.HasService(subject.Name)
 }

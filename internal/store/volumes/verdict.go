@@ -49,7 +49,8 @@ type Need struct {
 	// Usable means that a backup has all of it, so that a drill can test it in spite of a doubt.
 	Usable bool
 	// Due means that the policy wants a backup of it, which the agent can make without the operator.
-	Due bool
+	// IsObsolete means that a restore or a setting has made a new backup due under any policy.
+	Due, IsObsolete bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
 	// dumpRemedy is for Verdict.DumpRemedy.
@@ -92,10 +93,11 @@ type NodeReport struct {
 	Err               error
 	NoRestic, NoAgent bool
 	Images            []FoundImage
-	// Anonymous has the targets of the anonymous volumes with data, by service ID. Outside has the data of the
-	// containers outside the swarm, by name.
-	Anonymous map[string][]string
-	Outside   map[string][]workload.Data
+	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
+	// node has found no database.
+	Anonymous, Plain map[string][]string
+	// Outside has the data that would be missed of each container outside the swarm, by name.
+	Outside map[string][]workload.Data
 }
 
 // Judge returns a verdict for each service, ordered by name, and then for the included data. It is the only place

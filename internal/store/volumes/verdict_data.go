@@ -19,8 +19,14 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 		c := x.CoverageOf(s, it)
 		n := x.dataNeed(s, it, c, e)
 		n.Subject, n.Coverage = workload.ParseSubject(s.Name), &c
-		n.Due = (c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == "") || (it.isRestored && s.Policy != nil)
+		n.IsObsolete = it.isSettled && s.Policy != nil
+		n.Due = n.IsObsolete || (c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == "")
 		all = append(all, n)
+	}
+	if len(all) == 0 && slices.Contains(x.Model.Policy().Runs.Unsearched, s.Name) {
+		const reason = "it has no task and no backup, and not every node could be asked for its data"
+		text := fmt.Sprintf("service %s may have no data yet: %s. If it has run before, run `swarmdr setup` on each node that lacks an agent", s.Name, reason)
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: NoDataBackup, Text: text, IsAdvice: true}})
 	}
 	return all
 }
@@ -114,8 +120,10 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		return policy.ExcludesTarget(s.Name, m.Target) || policy.Excludes("mount", cmp.Or(m.Source, m.Target))
 	}
 	var anonymous []workload.Mount
+	hasDatabase := false
 	for _, n := range e.Nodes {
 		for _, target := range n.Anonymous[s.ID] {
+			hasDatabase = hasDatabase || (!slices.Contains(n.Plain[s.ID], target) && !isExcluded(workload.Mount{Target: target}))
 			if !slices.ContainsFunc(anonymous, func(m workload.Mount) bool { return m.Target == target }) {
 				anonymous = append(anonymous, workload.Mount{Target: target})
 			}
@@ -124,7 +132,8 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 	if mounts := slices.DeleteFunc(anonymous, isExcluded); len(mounts) > 0 {
 		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. "+
 			"Copy them into a named volume, and mount it there. If they need no backup, run %s", s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
-		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: Problem{Kind: AnonymousVolume, Text: text}})
+		problem := Problem{Kind: AnonymousVolume, Text: text, IsAdvice: !hasDatabase}
+		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: problem})
 	}
 	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
 		all = append(all, Need{State: NotKnown, Reason: name + " has not reported whether its tasks have files in anonymous volumes"})

@@ -196,7 +196,7 @@ func createAnonymous(r *adviceRig, name string) {
 	r.create(name, "--mount dst="+r.hostDir+" "+e2e.ShellImage)
 	r.awaitTask(name)
 	dir := r.Succeed("m1", "docker inspect --format '{{(index .Mounts 0).Source}}' "+e2e.ContainerOf(name))
-	r.Write(strings.TrimSpace(dir)+"/dump.rdb", "keys")
+	r.Write(strings.TrimSpace(dir)+"/appendonly.aof", "keys")
 }
 
 // createRemote has no task, so nothing is mounted.
@@ -207,7 +207,7 @@ func createRemote(r *adviceRig, name string) {
 func createJob(r *adviceRig, name string) { r.createWithVolume(name, "--mode replicated-job") }
 
 func runContainer(r *adviceRig, name string) {
-	r.Succeed("m1", fmt.Sprintf("docker run --detach --network none --label outside --name %s --volume %[1]s:/data %s", name, e2e.ShellImage))
+	r.Succeed("m1", fmt.Sprintf("docker run --detach --restart always --network none --label outside --name %s --volume %[1]s:/data %s", name, e2e.ShellImage))
 	r.Write(r.VolumeDir("m1", name)+"/rows", "rows")
 }
 

@@ -239,7 +239,12 @@ func (b *backup) toEachStore(ctx context.Context, write func(context.Context, *r
 func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) error {
 	for _, root := range outermost(b.sources) {
 		b.reportProgress(r.Repository, "copying "+root.Data.String())
-		stored, err := r.Backup(ctx, root.files(), "swarmdr")
+		files := root.files()
+		files.Parent = b.lastUpload(ctx, r, root).ID
+		stored, err := r.Backup(ctx, files, "swarmdr")
+		if err == nil {
+			err = b.rememberUpload(r, root, upload{Snapshot: stored})
+		}
 		if err != nil {
 			return fmt.Errorf("copy %s: %w", root.Data, err)
 		}
@@ -268,7 +273,8 @@ func (b *backup) measure(live time.Time) error {
 		return err
 	}
 	for i, s := range b.sources {
-		t, err := tally(s.path, live, append(s.ownPatterns(), b.ExcludeFiles...)...)
+		s.databases = b.sources[max(rootOf(b.sources, s), 0)].databases
+		t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), b.ExcludeFiles...))
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
@@ -276,6 +282,7 @@ func (b *backup) measure(live time.Time) error {
 			Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Owner: ownerOf(s.path),
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path], WAL: t.wal,
 		}
+		m.Transient = new(t.transient)
 		if b.ExcludedBefore != nil {
 			if t, err = tally(s.path, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)

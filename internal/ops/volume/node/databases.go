@@ -124,13 +124,23 @@ type searchedDir struct {
 }
 
 // search sets the size and the databases of a mount, apart from some directories inside it.
-func (f *Found) search(except, patterns []string) {
+func (f *Found) search(except, patterns []string) { f.searchUpTo(maxSearched, except, patterns) }
+
+// hasDatabase is quick, because it looks only at the top levels of a directory. It is true if it cannot tell.
+func hasDatabase(dir string) bool {
+	const entries = 2000
+	f := Found{Path: dir}
+	f.searchUpTo(entries, nil, nil)
+	return len(f.Databases)+len(f.Unread) > 0
+}
+
+func (f *Found) searchUpTo(limit int, except, patterns []string) {
 	reflinks := mayHaveReflinks(f.Path)
 	if info, err := os.Stat(f.Path); err == nil && !info.IsDir() {
 		f.addFile(".", info, -1, reflinks)
 		return
 	}
-	for queue, left := []searchedDir{{".", true, -1}}, maxSearched; len(queue) > 0 && !f.Larger; queue = queue[1:] {
+	for queue, left := []searchedDir{{".", true, -1}}, limit; len(queue) > 0 && !f.Larger; queue = queue[1:] {
 		dir := queue[0]
 		entries, err := readDir(filepath.Join(f.Path, dir.path), left)
 		if dir.database < 0 {

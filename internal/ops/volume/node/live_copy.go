@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -41,10 +42,17 @@ const (
 	parentsDir = "volume-parents"
 	// maxTorn keeps restic's command line short. With more, restic reads all files again.
 	maxTorn = 1000
+	// Reading up to smallBytes again costs less than the listing of all snapshots with which restic 0.14 finds a parent.
+	smallBytes = 64 << 20
 )
 
+// parentFile keeps the uploads of the method live apart, because their torn files are not known.
 func (b *backup) parentFile(r *repository, root source) string {
-	return statePath(b.Host, parentsDir+"/"+digest(fmt.Sprint(r.location(), root.path))+".json")
+	name := digest(fmt.Sprint(r.location(), root.path))
+	if b.Method == workload.Live {
+		name += "-live"
+	}
+	return statePath(b.Host, parentsDir+"/"+name+".json")
 }
 
 // uploadLive needs c.before. If it returns without an error, some stores may have failed.
@@ -93,7 +101,7 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 // lastUpload returns the zero value if there is none that restic may rely on.
 func (b *backup) lastUpload(ctx context.Context, r *repository, root source) upload {
 	last, err := durable.ReadJSON[upload](b.parentFile(r, root), "the last upload")
-	if last == nil || err != nil {
+	if last == nil || err != nil || (last.Bytes <= smallBytes && b.lastSample(r).Snapshots > fewSnapshots) {
 		return upload{}
 	}
 	if _, err := volumes.FindSnapshot(ctx, r.store, r.Path, last.ID); err != nil {
@@ -218,11 +226,15 @@ func (c *liveCopy) twins() map[string]bool {
 func (b *backup) remember(c *liveCopy) (failed error) {
 	for _, r := range b.repositories {
 		if u, exists := c.uploads[r]; exists && !u.unchecked {
-			file := b.parentFile(r, c.source)
-			failed = errors.Join(failed, durable.MkdirAll(filepath.Dir(file)), durable.WriteJSON(file, u))
+			failed = errors.Join(failed, b.rememberUpload(r, c.source, u))
 		}
 	}
 	return failed
+}
+
+func (b *backup) rememberUpload(r *repository, root source, u upload) error {
+	file := b.parentFile(r, root)
+	return errors.Join(durable.MkdirAll(filepath.Dir(file)), durable.WriteJSON(file, u))
 }
 
 func (w *worker) abandonedDir(r *repository) string {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 var (
@@ -21,6 +23,11 @@ func (s source) isLog(path string) bool {
 		return false
 	}
 	return isCompressedName(path) || !isBinary(path)
+}
+
+// isTransient reports whether a file may vanish in normal operation.
+func (s source) isTransient(path string) bool {
+	return s.isLog(path) || (workload.IsTransientFile(path[len(s.path):]) && !s.isInDatabase(path))
 }
 
 // isBinary looks for a zero byte at the beginning of a regular file, as git and grep do.

@@ -20,12 +20,16 @@ type totals struct {
 	files, size, allocated int64
 	// changed counts the files and directories that have changed since a time.
 	changed int64
-	// wal is the part of files and size that is the WAL of PostgreSQL.
-	wal volumes.Amount
+	// wal and transient are as in volumes.Measurement.
+	wal, transient volumes.Amount
 }
 
 // tally skips what is removed meanwhile, and what the patterns exclude. If since is zero, nothing counts as changed.
-func tally(path string, since time.Time, exclude ...string) (t totals, err error) {
+func tally(path string, since time.Time, exclude ...string) (totals, error) {
+	return tallyWith(path, since, func(string) bool { return false }, exclude)
+}
+
+func tallyWith(path string, since time.Time, isTransient func(path string) bool, exclude []string) (t totals, err error) {
 	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
 		if name != path && workload.MatchesFile(exclude, name[len(path)+1:]) {
 			if e.IsDir() {
@@ -50,6 +54,9 @@ func tally(path string, since time.Time, exclude ...string) (t totals, err error
 		if !info.IsDir() && isWAL(name) {
 			t.wal.Files++
 			t.wal.Size += info.Size()
+		} else if !info.IsDir() && isTransient(name) {
+			t.transient.Files++
+			t.transient.Size += info.Size()
 		}
 		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
 			t.changed++

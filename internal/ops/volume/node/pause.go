@@ -70,6 +70,8 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 	if err := durable.WriteJSON(statePath(w.Host, pausedFile), ids); err != nil {
 		return err
 	}
+	w.setPausing(true)
+	defer w.setPausing(false)
 	var begin time.Time
 	resume := sync.OnceValue(func() time.Duration { // before resumeLocked, which writes to a disk that the copy keeps busy
 		for _, id := range ids {

@@ -157,8 +157,17 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 	return false, nil
 }
 
-// pruneWait is how long a prune waits for other backups. The next run repeats it.
-const pruneWait = 30 * time.Second
+const (
+	// pruneWait is how long a prune waits for other backups. The next run repeats it.
+	pruneWait = 30 * time.Second
+	// pruneInterval lets the retention prune once a day, because a prune lists all objects and rewrites the index.
+	pruneInterval = 20 * time.Hour
+)
+
+// noteFile returns the path of a file in which the host notes something about a repository.
+func (w *worker) noteFile(r *repository, topic string) string {
+	return statePath(w.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
+}
 
 // forget removes each snapshot from the store that has it, and prunes each repository once.
 func (w *worker) forget(ctx context.Context) error {
@@ -186,8 +195,15 @@ func (w *worker) forget(ctx context.Context) error {
 			return nil
 		}
 		w.step("removing expired data from %s", r.store.URL())
-		if err := r.Forget(ctx, append(ids, unrecorded...), true); err != nil {
+		pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
+		prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > pruneInterval
+		if err := r.Forget(ctx, append(ids, unrecorded...), prunes); err != nil {
 			return err
+		}
+		if prunes {
+			if err := durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()); err != nil {
+				return err
+			}
 		}
 		return durable.Remove(w.abandonedDir(r))
 	})...)

@@ -40,15 +40,17 @@ type Found struct {
 
 // Container is a running container that does not belong to a service.
 type Container struct {
-	Name string          `json:"name"`
+	Name string `json:"name"`
+	// Data leaves out what nobody would miss.
 	Data []workload.Data `json:"data,omitempty"`
 }
 
 // Task describes a running container of a service, where that differs from the service's spec.
 type Task struct {
 	ServiceID string `json:"service_id"`
-	// Anonymous are the targets of the anonymous volumes that have data.
+	// Anonymous are the targets of the anonymous volumes that have data. Plain are those among them without a database.
 	Anonymous []string `json:"anonymous,omitempty"`
+	Plain     []string `json:"plain,omitempty"`
 	// Stale are the targets at which the container does not see what the host has at the source now.
 	Stale []string `json:"stale,omitempty"`
 }
@@ -111,13 +113,29 @@ func (w *worker) describeContainers(ctx context.Context) error {
 	containers, err := w.Engine.Containers(ctx)
 	for _, c := range containers {
 		if c.ServiceID == "" {
-			w.result.Outside = append(w.result.Outside, Container{c.Name, DataOf(c)})
+			w.result.Outside = append(w.result.Outside, Container{c.Name, w.lastingData(ctx, c)})
 			continue
 		}
 		task, taskErr := w.describeTask(ctx, c)
 		w.result.Tasks, err = append(w.result.Tasks, task), errors.Join(err, taskErr)
 	}
 	return errors.Join(err, w.findImages(ctx, containers))
+}
+
+// lastingData is DataOf without the cache of a builder, the data of a short-lived container, and the anonymous volumes
+// that have no database.
+func (w *worker) lastingData(ctx context.Context, c engine.Container) []workload.Data {
+	c.Mounts = slices.DeleteFunc(slices.Clone(c.Mounts), func(m engine.ContainerMount) bool {
+		return m.Target == "/var/lib/buildkit" || (IsAnonymous(m.Volume) && !hasDatabase(m.Path))
+	})
+	data := DataOf(c)
+	if len(data) == 0 {
+		return nil
+	}
+	if state, err := w.Engine.ContainerState(ctx, c.ID); err == nil && state.ShortLived {
+		return nil
+	}
+	return data
 }
 
 // expandSlots replaces workload.AnySlot by each number for which the data exists.
@@ -155,6 +173,9 @@ func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, er
 		}
 		if has, err := hasData(v.Mountpoint); has || err != nil {
 			task.Anonymous = append(task.Anonymous, m.Target)
+			if !hasDatabase(v.Mountpoint) {
+				task.Plain = append(task.Plain, m.Target)
+			}
 		}
 	}
 	if !hasBind {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -14,13 +15,24 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// samplePeriod is the time in which the samples cover a whole repository.
-const samplePeriod = 30 * 24 * time.Hour
-
-// sample is the last object of a repository that was read, and when.
+// sample is the last object of a repository that was read, and when. Snapshots counts the repository's restic snapshots.
 type sample struct {
-	Object string    `json:"object"`
-	At     time.Time `json:"at"`
+	Object    string    `json:"object"`
+	At        time.Time `json:"at"`
+	Snapshots int       `json:"snapshots,omitempty"`
+}
+
+const (
+	// A listing of up to fewSnapshots costs less than anything that would avoid it.
+	fewSnapshots = 50
+	// sampleInterval is the least time between two listings of a repository with more.
+	sampleInterval = time.Hour
+)
+
+// lastSample begins another period if there is none, or if it cannot be read.
+func (w *worker) lastSample(r *repository) sample {
+	stored, _ := durable.ReadJSON[sample](w.noteFile(r, "sample"), "sample")
+	return *cmp.Or(stored, &sample{At: time.Now()})
 }
 
 func (w *worker) verify(ctx context.Context) error {
@@ -62,14 +74,15 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 // readSample reads the next objects in the order of their names, and compares them with their hashes.
 // Their number depends on the time since the last sample, so the schedule needs no setting.
 func (w *worker) readSample(ctx context.Context, r *repository) error {
+	last, now := w.lastSample(r), time.Now()
+	if !w.ReadData && last.Snapshots > fewSnapshots && now.Sub(last.At).Abs() < sampleInterval {
+		return nil
+	}
 	names, err := r.objects(ctx, "/")
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	file := statePath(w.Host, "volume-sample-"+digest(r.store.URL()+" "+r.Path)+".json")
-	stored, _ := durable.ReadJSON[sample](file, "sample") // an unreadable file begins another period
-	last, now := cmp.Or(stored, &sample{At: time.Now()}), time.Now()
-	count := math.Ceil(float64(len(names)) * float64(now.Sub(last.At)) / float64(samplePeriod))
+	count := math.Ceil(float64(len(names)) * float64(now.Sub(last.At)) / float64(w.Host.Config.Volumes.ReadEvery()))
 	if w.ReadData {
 		count = float64(len(names))
 	}
@@ -83,5 +96,6 @@ func (w *worker) readSample(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	return durable.WriteJSON(file, sample{last.Object, now})
+	snapshots := slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, r.Path+"/snapshots/") })
+	return durable.WriteJSON(w.noteFile(r, "sample"), sample{last.Object, now, len(snapshots)})
 }

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -69,6 +70,9 @@ type worker struct {
 	locks []*os.File
 	// proposes means that a path counts as mounted by a container.
 	proposes bool
+	// hasState means that the request may write to the state directory.
+	hasState  bool
+	isPausing atomic.Bool
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
@@ -104,9 +108,11 @@ func (w *worker) run(ctx context.Context) (err error) {
 	if _, err := w.Host.StateDir(); err != nil {
 		return err
 	}
+	w.hasState = true
 	if err := w.clean(ctx); err != nil {
 		return err
 	}
+	w.weighUnit()
 	defer func() {
 		for _, lock := range w.locks {
 			lock.Close()
@@ -184,10 +190,14 @@ func (w *worker) ownPassword() (string, error) {
 }
 
 func (w *worker) newRepository(path, password string) *restic.Repository {
-	return &restic.Repository{
+	r := &restic.Repository{
 		Program: w.program, Path: path, Password: password,
 		Retrying: func(message string) { w.step("restic repeats a request: %s", message) },
 	}
+	if w.hasState {
+		r.Admit = w.admit
+	}
+	return r
 }
 
 // reportProgress announces a transfer, and makes the repository report how far it is.

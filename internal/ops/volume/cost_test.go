@@ -1,0 +1,188 @@
+package volume
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// TestCostOfHistory counts the requests to a bucket and the bytes of the answers, with warm caches. The services are on three
+// nodes, and each run changes one small file of each. The history repeats a backup, so it has no data of its own.
+func TestCostOfHistory(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	costs := map[int]map[string]cost{}
+	for _, services := range []int{30, 300} {
+		t.Run(fmt.Sprint(services), func(t *testing.T) { costs[services] = measureCosts(newCostWorld(t, services)) })
+	}
+	for services, c := range costs {
+		if c[backUpAll].requests > 2*c[backUpNew].requests || c[backUpOne].requests > 200 {
+			t.Errorf("%d services: %+v", services, c)
+		}
+	}
+	if small, large := costs[30][backUpAll], costs[300][backUpAll]; len(costs) == 2 && (large.requests > 12*small.requests || large.bytes > 12*small.bytes) {
+		t.Errorf("30 services cost %+v, and 300 cost %+v", small, large)
+	}
+}
+
+type cost struct{ requests, bytes int64 }
+
+const (
+	backUpNew = "volume backup, new store"
+	backUpAll = "volume backup"
+	backUpOne = "volume backup SERVICE"
+)
+
+func measureCosts(w *costWorld) map[string]cost {
+	const history = 80
+	w.host.Config.Retention = config.Retention{Last: 1}
+	w.backUpChanged()
+	w.backUpChanged()
+	w.measure(backUpNew, w.backUpChanged)
+	w.repeatBackups(history - 1)
+	w.host.Config.Retention = config.Retention{Last: history}
+	_, err := List(w.Context(), w.host, w.cluster, nil)
+	require.NoError(w, err)
+	w.makeDue()
+	w.backUpChanged() // it fills the caches of restic
+	w.measure(backUpAll, w.backUpChanged)
+	w.measure(backUpOne, func() { w.backUp("", "s0") })
+	w.makeDue()
+	w.measure("volume backup, with the daily prune", w.backUpChanged)
+	w.measure("volume list", func() {
+		l, err := List(w.Context(), w.host, w.cluster, nil)
+		if err != nil || len(l.Backups) != history*len(w.dirs) {
+			w.Errorf("got %d backups: %v", len(l.Backups), err)
+		}
+	})
+	model := w.inventory().Model
+	w.measure("the agent's check", func() { health.ReadDataBackups(w.Context(), w.host, w.cluster, model, nil) })
+	return w.costs
+}
+
+type costWorld struct {
+	*world
+	dirs            []string
+	requests, bytes atomic.Int64
+	costs           map[string]cost
+}
+
+func newCostWorld(t *testing.T, services int) *costWorld {
+	w := &costWorld{world: newWorld(t, "n0", "n1", "n2"), costs: map[string]cost{}}
+	server := s3test.Fake(t)
+	stores := []config.Store{{URL: "s3://" + server.Bucket(t) + "/p", Endpoint: w.count(server.Endpoint), CredentialsFile: server.CredentialsFile}}
+	w.host.Config.Stores = stores
+	for _, n := range w.nodes {
+		n.Host.Config.Stores = stores
+	}
+	w.setPolicy(workload.AllData, PolicyChange{})
+	for i := range services {
+		name := fmt.Sprint("s", i)
+		w.preferred = fmt.Sprint("n", i%3)
+		w.deploy(name, nil, volumeAt(name, "/data"))
+		w.dirs = append(w.dirs, w.nodes[w.preferred].VolumeDir(name))
+	}
+	return w
+}
+
+// count returns the URL of a proxy.
+func (w *costWorld) count(endpoint string) string {
+	target, err := url.Parse(endpoint)
+	require.NoError(w, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		w.requests.Add(1)
+		r.Body = countedBody{r.Body, &w.bytes}
+		return nil
+	}
+	server := httptest.NewServer(proxy)
+	w.Cleanup(server.Close)
+	return server.URL
+}
+
+type countedBody struct {
+	io.ReadCloser
+	bytes *atomic.Int64
+}
+
+func (b countedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.bytes.Add(int64(n))
+	return n, err
+}
+
+func (w *costWorld) measure(name string, work func()) {
+	w.requests.Store(0)
+	w.bytes.Store(0)
+	work()
+	w.costs[name] = cost{w.requests.Load(), w.bytes.Load()}
+	w.Logf("%s: %d requests, %.2f MB", name, w.requests.Load(), float64(w.bytes.Load())/1e6)
+}
+
+func (w *costWorld) backUpChanged() {
+	for _, dir := range w.dirs {
+		w.write(dir, files{"file": rand.Text()})
+	}
+	w.backUp("")
+}
+
+// makeDue lets each node forget when it has last pruned and sampled its repository.
+func (w *costWorld) makeDue() {
+	for _, n := range w.nodes {
+		pruned, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-pruned-*")
+		sampled, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-sample-*")
+		for _, name := range append(pruned, sampled...) {
+			require.NoError(w, os.Remove(name))
+		}
+	}
+}
+
+func (w *costWorld) repeatBackups(times int) {
+	key, err := w.host.Signer()
+	require.NoError(w, err)
+	histories := map[string]*nodetest.History{}
+	for _, b := range w.backups("") {
+		if histories[b.NodeID] == nil {
+			histories[b.NodeID] = nodetest.NewHistory(w, b.Store, b.Repository, w.resticFor(b))
+		}
+		original := b.Parts[0].Snapshot
+		for range times {
+			b.Started = b.Started.Add(-6 * time.Hour)
+			b.Finished = b.Started
+			b.Parts[0].Snapshot = histories[b.NodeID].Repeat(original, b.Started)
+			require.NoError(w, volumes.Put(w.Context(), b.Store, b, key))
+		}
+	}
+}
+
+func (w *costWorld) resticFor(b *volumes.Backup) func(...string) []byte {
+	backend, err := host.ResticBackend(b.Store)
+	require.NoError(w, err)
+	password := w.nodes[b.NodeID].Host.Config.StateDir + "/volume.key"
+	return func(args ...string) []byte {
+		cmd := exec.Command("restic", append([]string{"--no-cache", "--repo", backend.URL + "/" + b.Repository, "--password-file", password}, args...)...)
+		cmd.Env = append(os.Environ(), backend.Env...)
+		out, err := cmd.Output()
+		require.NoError(w, err)
+		return out
+	}
+}

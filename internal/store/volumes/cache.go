@@ -1,0 +1,70 @@
+package volumes
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Cache keeps the records that a host has downloaded. A copy is used only while the store lists its object with the
+// same size and time, and its signature is verified like that of any record. Errors of the cache cost only a download.
+// Any number of processes may share it. The zero value keeps nothing.
+type Cache struct {
+	// Dir is used only if it exists.
+	Dir string
+	// MaxAge is the time after which a record is downloaded again, which shows a change that the listing hides.
+	MaxAge time.Duration
+}
+
+// dirOf returns "" if there is no cache.
+func (c Cache) dirOf(store snapshot.Store, cluster string) string {
+	if _, err := os.Stat(c.Dir); err != nil {
+		return ""
+	}
+	return filepath.Join(c.Dir, fmt.Sprintf("%.8x", sha256.Sum256([]byte(store.URL()+" "+cluster))))
+}
+
+// cachedFile returns "" for an object whose listing might not show its next change.
+func cachedFile(dir string, o snapshot.Object) string {
+	const clockStep = time.Second // of the stores that list whole seconds
+	isCoarse := o.Modified.Nanosecond() == 0 && time.Since(o.Modified) < clockStep
+	if dir == "" || o.Modified.IsZero() || isCoarse {
+		return ""
+	}
+	return filepath.Join(dir, fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano()))))
+}
+
+// download returns the record of an entry. It uses a copy only if accept does.
+func (c Cache) download(ctx context.Context, e *entry, accept func([]byte) bool) error {
+	if info, err := os.Stat(e.cached); err == nil && time.Since(info.ModTime()) < c.MaxAge {
+		if data, err := os.ReadFile(e.cached); err == nil && accept(data) {
+			return nil
+		}
+	}
+	data, err := storeio.Get(ctx, e.store, e.object, maxObject)
+	if err != nil {
+		return err
+	}
+	if accept(data) && e.cached != "" && os.MkdirAll(filepath.Dir(e.cached), 0o700) == nil {
+		_ = os.WriteFile(e.cached, data, 0o600) // a partial copy has no valid signature
+	} else {
+		_ = os.Remove(e.cached) // there may be none
+	}
+	return nil
+}
+
+// evict removes the copies of all objects but the listed ones.
+func evict(dir string, isListed map[string]bool) {
+	files, _ := os.ReadDir(dir) // there may be none
+	for _, f := range files {
+		if path := filepath.Join(dir, f.Name()); !isListed[path] {
+			_ = os.Remove(path) // another process may have done it
+		}
+	}
+}
