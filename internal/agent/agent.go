@@ -63,6 +63,8 @@ type Agent struct {
 	drillErr  errorLatch
 	followErr errorLatch
 	newest    atomic.Pointer[health.Report]
+	// failedSlots has the names of the schedules whose last slot on this manager has failed.
+	failedSlots sync.Map
 }
 
 // New reads and checks the configuration that o names, and finds the swarm directory. A bad
@@ -110,6 +112,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	}
 	start("serve requests", server.Serve)
 	start("run schedules", a.runner.Run)
+	start("retry failed schedules", a.healSchedules)
 	start("notify", a.notifier.run)
 	start("ship the log", a.ship)
 	start("list the stores", a.store.run)

@@ -64,6 +64,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 		return schedule.Run{Exit: exitLost, Error: "the schedule is no longer configured"}
 	}
 	if a.watcher.checker.demoted(ctx) && !slot.Manual {
+		a.dropFailures(s.Name)
 		return schedule.Run{Skipped: errDemoted.Error()}
 	}
 	if s.Once && !slot.Manual {
@@ -72,6 +73,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 			return schedule.Run{Exit: exitLost, Error: fmt.Sprintf("coordinate with the other agents: %v", err)}
 		}
 		if !mine {
+			a.failedSlots.Delete(s.Name)
 			return schedule.Run{Skipped: a.hostOf(by) + " has this slot"}
 		}
 	}
@@ -79,6 +81,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	begin := time.Now()
 	e := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
 	a.recordJob(s, begin, e)
+	a.noteForRetry(slot, e.exit)
 	return schedule.Run{Exit: e.exit, Error: e.err}
 }
 

@@ -62,6 +62,16 @@ func (t *notifier) update(r *health.Report) {
 	}
 }
 
+func (t *notifier) alerts() map[string]health.Alert {
+	t.mu.Lock()
+	n := t.current
+	t.mu.Unlock()
+	if n == nil {
+		return nil
+	}
+	return n.Alerts()
+}
+
 // failing lists the destinations that notifications do not reach, with the reasons.
 func (t *notifier) failing() []string {
 	t.mu.Lock()

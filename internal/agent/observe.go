@@ -111,11 +111,11 @@ func (o *observer) run(ctx context.Context) error {
 
 // interval returns the pause after a child that used this much CPU time.
 func (o *observer) interval(cpu time.Duration) time.Duration {
-	if o.last().err != nil {
-		return o.minInterval
-	}
 	if o.isUrgent != nil && o.isUrgent() {
 		return recheckInterval
+	}
+	if o.last().err != nil {
+		return o.minInterval
 	}
 	least := o.minInterval
 	if slices.ContainsFunc(o.last().Stores, quorum.Store.IsDisplaced) {

@@ -77,7 +77,7 @@ func TestObserverInterval(t *testing.T) {
 		{100 * time.Millisecond, nil, storeInterval},
 		{500 * time.Millisecond, nil, 1000 * time.Second},
 		{time.Minute, nil, maxInterval},
-		{30 * time.Second, errors.New("no route"), storeInterval},
+		{30 * time.Second, errors.New("no route"), recheckInterval},
 	} {
 		a.store.latest.Store(&observation{err: c.err})
 		if got := a.store.interval(c.used); got != c.want {

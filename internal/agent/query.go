@@ -127,6 +127,7 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	if err != nil {
 		return nil
 	}
+	_ = os.Mkdir(health.RecordCache(h).Dir, 0o700) // the records can be downloaded without it
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
 	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)

@@ -54,6 +54,7 @@ func (a *Agent) healthSchedule(c *config.Config, s schedule.Status) health.Sched
 		Name: s.Name, Cron: s.Schedule.Line.Spec(), Zone: s.Schedule.Line.Zone(), Command: strings.Join(configured.Run, " "), Every: a.longestGap(s.Schedule.Line),
 		Next: s.Next, Running: s.Running, Last: healthRun(s.Last), LastSuccess: s.LastSuccess,
 		Failures: s.Failures, Missed: s.Missed, Successes: s.Successes, Failed: s.State.Failed,
+		Retry: a.retryAt(configured, s),
 	}
 }
 

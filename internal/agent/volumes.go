@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func (a *Agent) cleanUpAfterPause(ctx context.Context) error {
 	return err
 }
 
-// urgentPeriod is how long the agent looks every minute for the end of a problem with the data. An operator is most
+// urgentPeriod is how long the agent looks every minute for the end of a problem with the data or a store. An operator is most
 // likely to be working on it then.
 const urgentPeriod = time.Hour
 
@@ -76,6 +77,9 @@ func newStoreObserver(a *Agent) *observer {
 		problems := ""
 		if data.Waiting {
 			problems = "waiting"
+		}
+		if o.last().err != nil || data.Error != "" {
+			problems += "store"
 		}
 		for _, f := range data.Findings {
 			if f.Status != quorum.StatusOK {
@@ -93,27 +97,29 @@ func newStoreObserver(a *Agent) *observer {
 // runsInterval is how soon an agent notices a backup or a restore that it has not started.
 const runsInterval = 10 * time.Second
 
-// watchRuns reads the stores again when the swarm shows that a backup or a restore of volumes has ended.
+// watchRuns reads the stores again when the swarm shows that a backup or a restore of volumes has ended, when the
+// policy has changed, or when a node has returned.
 func (a *Agent) watchRuns(ctx context.Context) error {
-	var known *time.Time
+	known := ""
 	return await.Until(ctx, runsInterval, func() (bool, error) {
-		if r := a.Newest(); r == nil || r.Data == nil {
+		r := a.Newest()
+		if r == nil || r.Data == nil {
 			return false, nil
 		}
 		policy, err := a.client.Policy(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // the watcher reports a swarm that does not answer
 		}
-		ended := policy.Runs.LastEnd()
-		if known != nil && !ended.Equal(*known) {
+		state := fmt.Sprint(policy.Runs.LastEnd(), policy.Volumes, policy.Exclude, policy.Include, policy.Set, r.Quorum.Workers)
+		if known != "" && state != known {
 			a.store.wake()
 		}
-		known = &ended
+		known = state
 		return false, nil
 	})
 }
 
-// backUpPending backs up what is new or was restored, so that it need not wait for the schedule.
+// backUpPending backs up what is new, was restored or has failed, so that it need not wait for the schedule.
 func (a *Agent) backUpPending(ctx context.Context) error {
 	var last, restored time.Time
 	return await.Until(ctx, resumeInterval, func() (bool, error) {
@@ -127,7 +133,7 @@ func (a *Agent) backUpPending(ctx context.Context) error {
 			needsSnapshot = a.runUnscheduled(ctx, append([]string{"volume", "backup"}, r.Data.Pending...)) // no snapshot may have the new services yet
 			last = time.Now()
 			if !needsSnapshot { // the error may have left no note in the swarm, and must not repeat at once
-				last = last.Add(time.Minute)
+				last = last.Add(health.RetryDelay(0))
 			}
 		}
 		if needsSnapshot {
@@ -146,6 +152,6 @@ func isBackingUpVolumes(s health.Schedule) bool {
 func (a *Agent) runUnscheduled(ctx context.Context, args []string) bool {
 	begin := time.Now()
 	result := a.program.run(ctx, maxKeptOutput, nil, args...)
-	a.recordJob(config.Schedule{Name: "first backups", Run: args}, begin, result)
+	a.recordJob(config.Schedule{Name: "pending backups", Run: args}, begin, result)
 	return result.exit == 0
 }

@@ -161,6 +161,11 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	if r := w.a.Newest(); r != nil {
 		local.Failing, local.UnitDisabled, local.Undelivered = r.Failing(), r.Local.UnitDisabled, r.Local.Undelivered
 		local.Autopilot = r.Autopilot.QuorumFindings()
+		local.Alerts = w.a.notifier.alerts()
+		local.Succeeded = map[string]time.Time{}
+		for _, s := range r.Schedules {
+			local.Succeeded[s.Name] = s.LastSuccess
+		}
 		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt
 		local.Leader, local.Tasks, local.Drained = r.Local.Leader, r.Local.Tasks, r.Local.Drained
 	}

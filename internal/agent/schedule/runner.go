@@ -57,6 +57,8 @@ type Runner struct {
 	entries map[string]*entry
 	order   []string        // names in the order of Set
 	busy    map[string]bool // by concurrency group
+	// isUnsaved means that Resolve has changed a state.
+	isUnsaved bool
 }
 
 type ending struct {
@@ -177,6 +179,17 @@ func (r *Runner) Start(name string) error {
 	e.waits = &Slot{Schedule: name, At: r.now(), Manual: true}
 	r.wakeUp()
 	return nil
+}
+
+// Resolve ends the failures of a schedule, because its work was done in another way after the run that began then.
+func (r *Runner) Resolve(name string, begin time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := r.entries[name]; e != nil && e.state.Last != nil && e.state.Last.Begin.Equal(begin) {
+		e.state.Failures = 0
+		r.isUnsaved = true
+		r.wakeUp()
+	}
 }
 
 func (r *Runner) wakeUp() {

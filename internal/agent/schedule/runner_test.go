@@ -230,8 +230,8 @@ func TestTimeout(t *testing.T) {
 	})
 }
 
-// If another manager has the slot now, this manager no longer counts as failing.
-func TestAnotherManagerEndsTheFailures(t *testing.T) {
+// That another manager has the slot now shows nothing about the work, so only Resolve ends the failures.
+func TestAnotherManagerEndsNoFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)
 		b.start(every15(t))
@@ -241,8 +241,15 @@ func TestAnotherManagerEndsTheFailures(t *testing.T) {
 			b.ends = end
 			b.mu.Unlock()
 			b.passes(15*time.Minute + 2*time.Second)
-			if s, want := b.runner.Status()[0], []int{1, 2, 0}[i]; s.Failures != want || !s.LastSuccess.IsZero() {
+			if s, want := b.runner.Status()[0], []int{1, 2, 2}[i]; s.Failures != want || !s.LastSuccess.IsZero() || s.Last.Exit != 1 {
 				t.Errorf("run %d: %d failures, last success %s", i, s.Failures, s.LastSuccess)
+			}
+		}
+		failed := b.runner.Status()[0]
+		for i, begin := range []time.Time{failed.Last.Begin.Add(-time.Minute), failed.Last.Begin} {
+			b.runner.Resolve(failed.Name, begin)
+			if got, want := b.runner.Status()[0].Failures, []int{2, 0}[i]; got != want {
+				t.Errorf("%d failures are left, want %d", got, want)
 			}
 		}
 	})

@@ -69,8 +69,8 @@ type State struct {
 	Last        *Run      `json:"last,omitempty"`
 	LastSuccess time.Time `json:"last_success,omitzero"`
 	// Failures counts failed runs in a row. Missed counts the slots without a run
-	// since the last success. If another manager has a slot, both return to 0,
-	// because that manager has its own state.
+	// since the last success. If another manager has a slot, Missed returns to 0, and
+	// Last stays a failed run until Runner.Resolve is called.
 	Failures int `json:"failures"`
 	Missed   int `json:"missed"`
 	// Successes, Failed and MissedEver are totals.
@@ -80,10 +80,13 @@ type State struct {
 }
 
 func (s State) ended(run Run) State {
-	s.Open, s.Last = nil, &run
+	s.Open = nil
+	if run.Skipped == "" || s.Failures == 0 {
+		s.Last = &run
+	}
 	switch {
 	case run.Skipped != "":
-		s.Failures, s.Missed = 0, 0
+		s.Missed = 0
 	case run.OK():
 		s.Successes++
 		s.Failures, s.Missed, s.LastSuccess = 0, 0, run.Begin.Add(run.Took)

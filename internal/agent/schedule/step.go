@@ -17,8 +17,9 @@ func (r *Runner) restore(states map[string]State) {
 
 func (r *Runner) decide() {
 	var events []Event
-	changed := false
 	r.mu.Lock()
+	changed := r.isUnsaved
+	r.isUnsaved = false
 	now := r.now()
 	for _, name := range r.order {
 		e := r.entries[name]

@@ -41,9 +41,9 @@ func autopilotFindings(r *health.Report) (all []finding) {
 	for _, f := range found {
 		switch {
 		case f.Code == quorum.CodeAutopilot:
-			all = append(all, finding{autopilotKey + topic(f.Text), Quorum, true, f.Text, f.Runbook})
+			all = append(all, finding{key: autopilotKey + topic(f.Text), kind: Quorum, swarm: true, text: f.Text, runbook: f.Runbook})
 		case f.Code == quorum.CodeReplaced && f.Status == quorum.StatusWarning:
-			all = append(all, finding{critical + f.Code + " " + f.Subject, Quorum, true, f.Text, f.Runbook})
+			all = append(all, finding{key: critical + f.Code + " " + f.Subject, kind: Quorum, swarm: true, text: f.Text, runbook: f.Runbook})
 		}
 	}
 	return all

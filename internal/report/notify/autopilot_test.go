@@ -23,7 +23,7 @@ func TestAutopilotIsReportedOnce(t *testing.T) {
 	var s State
 	for _, want := range []string{"swarmdr m1: autopilot: interrupted: demote m3", "swarmdr m1: advice"} {
 		s = s.clone() // as after a restart
-		if got := s.change(r); len(got) != 1 || got[0].Title != want {
+		if got := s.change(r, Options{}.wants); len(got) != 1 || got[0].Title != want {
 			t.Errorf("%+v, want %q", got, want)
 		}
 		r.At = r.At.Add(time.Minute)
@@ -47,7 +47,7 @@ func TestEachFindingOfTheAutopilotIsReportedOnce(t *testing.T) {
 		} {
 			r.Autopilot.Findings = append(r.Autopilot.Findings, quorum.Finding{Code: quorum.CodeAutopilot, Text: "the autopilot needs help: " + text})
 		}
-		sent += len(s.change(r))
+		sent += len(s.change(r, Options{}.wants))
 		r.At = r.At.Add(time.Minute)
 		if want := min(i, 1) * 6; sent != want {
 			t.Fatalf("%d messages after %d minutes, want %d", sent, i, want)

@@ -17,6 +17,12 @@ type finding struct {
 	// swarm means that all agents see it, and only one of them reports it.
 	swarm         bool
 	text, runbook string
+	// code and subject are as in quorum.Finding. For a schedule, they are quorum.CodeSchedule and its command.
+	code, subject string
+	// heals means that the agent is about to try again.
+	heals bool
+	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning.
+	isSilenced, isUrgentCause bool
 }
 
 // Prefixes of keys; a name follows.
@@ -33,13 +39,17 @@ const (
 func findings(r *health.Report) []finding {
 	all := autopilotFindings(r)
 	for _, s := range r.Schedules {
-		all = append(all, scheduleFindings(s)...)
+		all = append(all, scheduleFindings(r, s)...)
 	}
 	if isQuorumCritical(r) {
-		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
+		all = append(all, finding{key: lostQuorum, kind: Quorum, swarm: true, text: "critical: " + r.Quorum.Sentence, runbook: quorumRunbook(r), code: quorum.CodeLost})
 	}
 	for _, f := range r.Problems() {
-		one := finding{critical + f.Code + " " + f.Subject, Warning, true, f.Status.String() + ": " + f.Text, f.Runbook}
+		one := finding{
+			key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
+			code: f.Code, subject: f.Subject,
+		}
+		one.heals = r.Data != nil && slices.Contains(r.Data.Healing, f.Subject) && slices.Contains(healedByBackup, f.Code)
 		switch {
 		case f.Status == quorum.StatusOK, aboutQuorum(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
 			continue
@@ -47,6 +57,8 @@ func findings(r *health.Report) []finding {
 			continue
 		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause:
 			one.kind = Quorum
+		case f.Code == quorum.CodeDataFailed:
+			one.kind = Failure
 		case quorum.TraitsOf(f.Code).IsUrgent:
 			one.kind = Missed
 		case f.Code == quorum.CodeStore || f.Code == quorum.CodeSpooled: // each manager has its own
@@ -77,16 +89,27 @@ func isQuorumCritical(r *health.Report) bool {
 	})
 }
 
-func scheduleFindings(s health.Schedule) []finding {
+func scheduleFindings(r *health.Report, s health.Schedule) []finding {
 	var all []finding
 	if s.Failures > 0 {
-		all = append(all, finding{failing + s.Name, Failure, false, failure(s), s.Runbook()})
+		all = append(all, finding{
+			key: failing + s.Name, kind: Failure, text: failure(s), runbook: s.Runbook(), code: quorum.CodeSchedule, subject: s.Command,
+			heals: mayBeAccounted(r, s) || (!s.Retry.IsZero() && s.Failures <= health.QuietRetries),
+		})
 	}
-	if s.Missed > 0 {
+	if s.Missed > 0 && s.Failures == 0 {
 		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, words.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
-		all = append(all, finding{missing + s.Name, Missed, false, text, s.Runbook()})
+		all = append(all, finding{key: missing + s.Name, kind: Missed, text: text, runbook: s.Runbook()})
 	}
 	return all
+}
+
+// mayBeAccounted reports whether the findings about single services may yet take the place of a failed schedule.
+func mayBeAccounted(r *health.Report, s health.Schedule) bool {
+	if s.Last == nil || r.Data == nil || !strings.HasPrefix(s.Command, "volume backup") {
+		return false
+	}
+	return r.Data.Accounted.After(s.Last.Begin) || (s.Failures == 1 && r.Data.At.Before(s.Last.Begin.Add(s.Last.Took)))
 }
 
 func failure(s health.Schedule) string {
@@ -105,8 +128,13 @@ func ended(r *health.Report, key string) (gone, known bool) {
 	}
 	for _, prefix := range []string{failing, missing} {
 		if name, ok := strings.CutPrefix(key, prefix); ok {
-			exists := slices.ContainsFunc(r.Schedules, func(s health.Schedule) bool { return s.Name == name })
-			return !exists, len(r.Schedules) > 0
+			i := slices.IndexFunc(r.Schedules, func(s health.Schedule) bool { return s.Name == name })
+			if i < 0 {
+				return true, len(r.Schedules) > 0
+			}
+			s := r.Schedules[i]
+			isDemoted := prefix == failing && s.Last != nil && s.Last.Skipped != "" && len(r.Quorum.Managers) == 0
+			return isDemoted, s.Failures == 0
 		}
 	}
 	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)

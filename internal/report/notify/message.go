@@ -36,7 +36,7 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 	text := "resolved: "
 	switch {
 	case strings.HasPrefix(key, failing):
-		text = afterFailure(r, strings.TrimPrefix(key, failing))
+		text += "the schedule " + strings.TrimPrefix(key, failing) + " succeeds"
 	case strings.HasPrefix(key, missing):
 		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
 	case strings.HasPrefix(key, critical+quorum.CodeSwarmReplaced+" "):
@@ -51,16 +51,6 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 	}
 	lines := []string{text, fmt.Sprintf("It lasted from %s to %s. %s", formatTime(c.Since), formatTime(r.At), origin(r))}
 	return compose("swarmdr "+r.Local.Hostname+": "+text, lines)
-}
-
-// afterFailure must not claim success if another manager has the slot now.
-func afterFailure(r *health.Report, name string) string {
-	for _, s := range r.Schedules {
-		if s.Name == name && s.Last != nil && s.Last.Skipped != "" {
-			return "the schedule " + name + " no longer fails here: " + s.Last.Skipped
-		}
-	}
-	return "resolved: the schedule " + name + " succeeds"
 }
 
 // Test returns the message of `swarmdr notify test`.

@@ -26,7 +26,7 @@ type Kind string
 
 // The kinds of messages.
 const (
-	Failure  Kind = "failure"  // a schedule fails
+	Failure  Kind = "failure"  // a schedule or the backup of a service fails
 	Missed   Kind = "missed"   // a slot of a schedule passed without a run, or data is not backed up
 	Quorum   Kind = "quorum"   // a lost quorum or another critical problem of the swarm, and its resolution
 	Warning  Kind = "warning"  // any other warning that lasts
@@ -59,7 +59,7 @@ type Options struct {
 }
 
 // Notifier may be used by one goroutine that calls Update, one that calls Run,
-// and any that call Failing.
+// and any that call Failing or Alerts.
 type Notifier struct {
 	o      Options
 	queues []*queue
@@ -98,7 +98,7 @@ func (n *Notifier) Update(r *health.Report) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	n.hostname = r.Local.Hostname
-	for _, e := range n.state.change(r) {
+	for _, e := range n.state.change(r, n.o.wants) {
 		ofQuorum := e.kind == Recovery && isOfSwarm(e.key) && n.o.wants(Quorum)
 		if !n.o.wants(e.kind) && !ofQuorum {
 			n.state.delivered(e.key)
@@ -126,6 +126,16 @@ func (n *Notifier) Run(ctx context.Context) {
 		all.Go(func() { p.run(ctx, n.pinged) })
 	}
 	all.Wait()
+}
+
+// Alerts returns the value of health.Local.Alerts. An agent without targets leaves the messages to the others.
+func (n *Notifier) Alerts() map[string]health.Alert {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	if len(n.queues) == 0 {
+		return nil
+	}
+	return maps.Clone(n.state.alerts)
 }
 
 // Failing lists the recipients and heartbeats whose deliveries fail, with the reasons. An entry lasts

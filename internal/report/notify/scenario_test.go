@@ -18,7 +18,7 @@ import (
 // TestScenarios runs the files in testdata. Each line of a case is a report:
 //
 //	TIME quorum=STATUS fail=NAME:RUNS missed=NAME:SLOTS runs=NAME disk=HOST bad=NAME stale=HOURS churn=ELECTIONS
-//	  warning=CODE many=COUNT elsewhere=NAME fresh=NAME listed=no replaced=CLUSTER agents=a,b*,c!
+//	  warning=CODE many=COUNT retried=NAME:RUNS fresh=NAME listed=no replaced=CLUSTER agents=a,b*,c!
 //	restart
 //	on KIND,…
 //
@@ -116,8 +116,9 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Missed: n})
 	case "runs":
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup"})
-	case "elsewhere":
-		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Last: &health.Run{Skipped: "m2 has this slot"}})
+	case "retried":
+		add(t, r, "fail", value)
+		r.Schedules[len(r.Schedules)-1].Retry = r.At.Add(time.Minute)
 	case "disk":
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeDisk, Status: quorum.StatusCritical, Subject: name, Text: name + " has no room"})
 	case "lowdisk":

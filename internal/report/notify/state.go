@@ -20,6 +20,8 @@ type State struct {
 	Waiting map[string][]Waiting `json:"waiting,omitempty"`
 
 	changed bool
+	// alerts are for the other agents.
+	alerts map[string]health.Alert
 }
 
 // Condition is a problem that was found.
@@ -32,6 +34,10 @@ type Condition struct {
 	Warning bool `json:"warning,omitempty"`
 	// Delivered means that a target has that message, or that it is not to be sent.
 	Delivered bool `json:"delivered"`
+	// Sender is the node ID of the manager that has sent the first message, if that is another one.
+	Sender string `json:"sender,omitempty"`
+	// Silenced is when it last had a cause.
+	Silenced time.Time `json:"silenced,omitzero"`
 }
 
 // clone copies s without Waiting. A condition whose message no target has received does not count as
@@ -83,42 +89,55 @@ const (
 	// Most warnings end by themselves or are not urgent. People who get a message for each stop reading them.
 	warningDelay    = 10 * time.Minute
 	warningReminder = 7 * reminderInterval
+	// healingDelay is how long the retries and the first backups may take. A large backup can take longer, but so can a hung one.
+	healingDelay = time.Hour
 	// maxConditions limits the state that a report can create.
 	maxConditions = 256
 )
 
-func (f finding) delay() time.Duration {
+func (f finding) delay(r *health.Report) time.Duration {
 	switch {
+	case f.heals:
+		return healingDelay
 	case f.kind == Warning:
 		return warningDelay
-	case isOfSwarm(f.key):
+	case isOfSwarm(f.key), hasPeer(r, ""): // another agent may be about to send the same
 		return reportDelay
 	}
 	return 0
 }
 
 func (f finding) reminder() time.Duration {
-	if f.kind == Warning {
+	if f.kind == Warning && !f.isUrgentCause {
 		return warningReminder
 	}
 	return reminderInterval
 }
 
-// change updates s and returns the messages to send.
-func (s *State) change(r *health.Report) []event {
+// change updates s and returns the messages to send. wants is as Options.On.
+func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 	notified := s.newSteps(r)
-	now := slices.DeleteFunc(findings(r), func(f finding) bool { // an alarm gets its all-clear before it goes on as a warning
-		c := s.Conditions[f.key]
-		return f.kind == Warning && !c.Warning && !c.Notified.IsZero()
-	})
+	now := findings(r)
+	silence(r, now, wants)
+	s.alerts = map[string]health.Alert{}
 	for _, f := range now {
 		if e := s.begin(r, f); e != nil {
 			notified = append(notified, *e)
+		}
+		if _, isOpen := s.Conditions[f.key]; isOpen && wants(f.kind) {
+			s.alerts[f.key] = health.Alert{Active: !f.isSilenced}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Conditions)) {
 		if e := s.end(r, now, key, s.Conditions[key]); e != nil {
 			notified = append(notified, *e)
+		}
+	}
+	for key, c := range s.Conditions {
+		alert, isWanted := s.alerts[key]
+		isAbsent := !slices.ContainsFunc(now, func(f finding) bool { return f.key == key })
+		if !c.Notified.IsZero() && c.Sender == "" && (isWanted || isAbsent) {
+			s.alerts[key] = health.Alert{Active: alert.Active, Sent: true, Warning: c.Warning}
 		}
 	}
 	return notified
@@ -132,19 +151,54 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		}
 		c, s.changed = Condition{Since: r.At}, true
 	}
+	defer func() { s.Conditions[f.key] = c }()
 	if f.kind == Quorum && c.Warning { // it has become critical
-		c.Notified = time.Time{}
+		c.Notified, c.Sender = time.Time{}, ""
 	}
-	c.Seen, c.Warning = r.At, f.kind == Warning
-	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= f.reminder()
-	if !due || f.swarm && !r.IsFirstAgent() || r.At.Sub(c.Since) < f.delay() {
-		s.Conditions[f.key] = c
+	c.Seen = r.At
+	c.Warning = f.kind == Warning && (c.Warning || c.Notified.IsZero()) // an alarm stays one until its all-clear
+	if f.isSilenced {
+		c.Silenced = r.At
+	}
+	others := peersOn(r, f.key)
+	if c.Notified.IsZero() && others.sender != nil && (f.kind != Quorum || !others.sent.Warning) {
+		c.Notified, c.Delivered, c.Sender = r.At, true, others.sender.NodeID
+		s.changed = true
+	}
+	if !c.isDue(r, f) || !c.isOwnTurn(r, f, others) {
 		return nil
 	}
 	m := f.message(r, c)
+	if others.sender == nil {
+		c.Sender = ""
+	}
 	c.Notified, c.Delivered, s.changed = r.At, false, true
-	s.Conditions[f.key] = c
 	return &event{f.key, f.kind, m}
+}
+
+// isDue gives a consequence time to end after its cause.
+func (c Condition) isDue(r *health.Report, f finding) bool {
+	if f.isSilenced || r.At.Sub(c.Silenced) < warningDelay {
+		return false
+	}
+	if c.Notified.IsZero() {
+		return r.At.Sub(c.Since) >= f.delay(r)
+	}
+	return r.At.Sub(c.Notified) >= f.reminder()
+}
+
+// isOwnTurn reports whether this agent sends the next message about a problem. The agent that has sent the first one
+// continues while it sees the problem.
+func (c Condition) isOwnTurn(r *health.Report, f finding, others peers) bool {
+	switch {
+	case !c.Notified.IsZero() && c.Sender == "":
+		return true
+	case !c.Notified.IsZero() && others.sent.Active:
+		return false
+	case f.swarm:
+		return r.IsFirstAgent()
+	}
+	return !others.comesFirst
 }
 
 func (s *State) end(r *health.Report, now []finding, key string, c Condition) *event {
@@ -153,12 +207,16 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 	}
 	gone, known := ended(r, key)
 	notified, swarm := !c.Notified.IsZero(), isOfSwarm(key)
-	if !known || notified && swarm && r.At.Sub(c.Seen) < resolveDelay {
+	if !known || (notified && swarm && r.At.Sub(c.Seen) < resolveDelay) {
 		return nil
+	}
+	isOwn := c.Sender == "" || (!hasPeer(r, c.Sender) && r.IsFirstAgent())
+	if notified && isOwn && peersOn(r, key).isActive {
+		return nil // it lasts on another manager
 	}
 	delete(s.Conditions, key)
 	s.changed = true
-	if gone || !notified {
+	if gone || !notified || !isOwn {
 		return nil // the agent that reported it also reports its end
 	}
 	if c.Warning {
