@@ -42,7 +42,7 @@ func (f *Fixture) WithSpares(settings string) *Piloted {
 				s.Labels["role"] = "spare"
 			}
 		})
-		p.Hosts, p.Mail[name] = append(p.Hosts, name), f.mailbox(name)
+		p.Hosts, p.Mail[name] = append(p.Hosts, name), f.NewMailbox(name, "127.0.0.1")
 		p.Base[name] = strings.Replace(f.Read(f.Node(name).ConfigFile()), "agent:\n", "agent:\n    interval: 5s\n", 1)
 	}
 	slices.Sort(p.Hosts)

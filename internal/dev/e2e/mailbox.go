@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Mailbox receives the notifications of one host, on that host's loopback address.
+// Mailbox receives notifications.
 type Mailbox struct {
 	url string
 
@@ -18,9 +18,13 @@ type Mailbox struct {
 	titles []string
 }
 
-func (f *Fixture) mailbox(node string) *Mailbox {
+// URL returns the value for notify.urls.
+func (m *Mailbox) URL() string { return m.url }
+
+// NewMailbox listens on an address of a host.
+func (f *Fixture) NewMailbox(node, addr string) *Mailbox {
 	f.Helper()
-	listener, err := ListenIn(f.Node(node).NetNS(), "127.0.0.1:0")
+	listener, err := ListenIn(f.Node(node).NetNS(), addr+":0")
 	f.Check(err)
 	m := &Mailbox{url: "generic+http://" + listener.Addr().String() + "/?template=json"}
 	server := &http.Server{Handler: m, ReadHeaderTimeout: time.Minute}
@@ -32,7 +36,7 @@ func (f *Fixture) mailbox(node string) *Mailbox {
 // Notified has the agent of a manager send these kinds of messages, or all, to a mailbox.
 func (f *Fixture) Notified(node string, kinds ...string) *Mailbox {
 	f.Helper()
-	m, urls, config := f.mailbox(node), filepath.Join(f.Node(node).Dir(), "urls"), f.Node(node).ConfigFile()
+	m, urls, config := f.NewMailbox(node, "127.0.0.1"), filepath.Join(f.Node(node).Dir(), "urls"), f.Node(node).ConfigFile()
 	f.Write(urls, m.url+"\n")
 	text := fmt.Sprintf("notify:\n  urls_file: %q\n", urls)
 	if len(kinds) > 0 {

@@ -2,10 +2,13 @@ package systemd_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,7 +27,11 @@ func TestFirstHalfHour(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	dist, server, rack := release(t), s3test.VersityGW(t), startRack(t, 3)
+	var messages atomic.Int32
+	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { messages.Add(1) }))
+	t.Cleanup(webhook.Close)
 	own := strings.NewReplacer(
+		"ntfy://ntfy.example.com", "generic+"+rack.forwardAt(t, webhook.URL, "2580"),
 		"swarm-backups", server.Bucket(t), "https://s3.example.com", rack.forward(t, server.Endpoint),
 		"YOUR-KEY", server.AccessKey, "YOUR-SECRET", server.SecretKey, "--with-key=tpm2", "--with-key=host",
 	)
@@ -40,6 +47,10 @@ func TestFirstHalfHour(t *testing.T) {
 		if len(lines) > 5 || time.Since(begin) > 5*time.Minute {
 			t.Error("want 5 commands and 5 minutes at most")
 		}
+	}
+	rack.hosts[2].follow(t, "swarmdr notify test")
+	if got := messages.Load(); got != 2 {
+		t.Errorf("the webhook has %d messages, want the tests of m1 and m3", got)
 	}
 	wantContains(t, said, "VERIFIED: ", "copied from the agent on m1", "you can lose 1 more manager")
 	if regexp.MustCompile("SWMKEY|AGE-SECRET|" + server.SecretKey).MatchString(said) {
