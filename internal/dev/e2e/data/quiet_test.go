@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -214,13 +215,13 @@ func (r *quietRig) deployBusyServices() {
 	r.create("web", "w1", "--mount src=logs,dst=/var/log/nginx --mount src=www,dst=/var/www "+lab.TaskImage)
 	r.Write(r.VolumeDir("w1", "logs")+"/access.log", text)
 	for _, name := range []string{"cache/page", "sessions/1", "sessions/2", "sessions/3"} {
-		r.Write(r.VolumeDir("w1", "www")+"/"+name, text)
+		require.WriteFile(r.T, r.VolumeDir("w1", "www")+"/"+name, text)
 	}
 	r.create("db", "m2", "--mount src=db,dst=/data "+lab.TaskImage)
 	r.Write(r.VolumeDir("m2", "db")+"/app.sqlite", text)
-	r.Write(r.VolumeDir("m1", "shop")+"/rows", text)
 	r.create("shop", "m1", "--mount src=shop,dst=/data --label swarmdr.backup.restore=cat --label swarmdr.backup.dump.mounts=/data "+
 		"--label 'swarmdr.backup.dump=test ! -e /data/broken && if test -e /data/slow; then : >/data/dumping; sleep 99; fi && cat /data/rows' "+e2e.ShellImage)
+	r.Write(r.VolumeDir("m1", "shop")+"/rows", text)
 	r.create("redis", "m1", "--mount dst=/data "+e2e.ShellImage)
 	r.Succeed("m1", "docker exec "+e2e.ContainerOf("redis")+" sh -c 'echo keys >/data/dump.rdb'")
 	r.Succeed("m1", "docker service create --detach --no-resolve-image --name cron --replicas 0 --mount src=cron,dst=/data "+lab.TaskImage)
