@@ -152,12 +152,17 @@ func (r *backupRun) runOnNodes(ctx context.Context, jobs []*job) []error {
 	return damage
 }
 
+// incompleteness returns the error of a job, with the gaps of the backup that it has made.
+func (j *job) incompleteness() error {
+	if j.Backup == nil {
+		return j.err
+	}
+	return errors.Join(j.gaps, j.err)
+}
+
 // failure returns all that keeps the outcome from being good.
 func (j *job) failure() error {
-	failed := j.err
-	if j.Backup != nil {
-		failed = errors.Join(j.gaps, failed)
-	}
+	failed := j.incompleteness()
 	if b := j.Backup; b != nil && len(b.Suspect) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
 	}

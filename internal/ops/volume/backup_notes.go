@@ -32,9 +32,10 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		// A backup of the other mounts must not hide a pause that has failed, or the agent would repeat that pause.
 		hasReplacedPause := j.template.Online != "" || j.template.Method == volumes.BaseBackup
 		failedAfterPause := hasReplacedPause && j.Backup == nil
-		isLasting := errors.Is(j.err, ErrTooLargeToPause) || errors.Is(j.err, node.ErrPauseTooLong) || failedAfterPause
-		if j.err != nil && j.service.Policy != nil {
-			text := strings.ReplaceAll(j.err.Error(), "\n", "; ")
+		err := j.incompleteness()
+		isLasting := errors.Is(err, ErrTooLargeToPause) || errors.Is(err, node.ErrPauseTooLong) || failedAfterPause
+		if err != nil && (j.err != nil || isLasting) && j.service.Policy != nil {
+			text := strings.ReplaceAll(err.Error(), "\n", "; ")
 			if j.Hostname != "" {
 				text = "on " + j.Hostname + ", " + text
 			}

@@ -109,7 +109,7 @@ func (m *model) holds(sentence string, acceptsData bool) bool {
 		return acceptsData
 	case begins("If the registry " + outerRegistry), begins("If they need no backup"), begins("If the data is missing"):
 		return true
-	case begins("If the registry " + innerRegistry), begins("If you back it up in another way"):
+	case begins("If the registry " + innerRegistry), begins("If you back it up in another way"), begins("If it shrinks like this"):
 		return false
 	case begins("If "), begins("Only if "):
 		m.Fatalf("the model does not know this condition: %s", sentence)

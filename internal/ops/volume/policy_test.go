@@ -136,7 +136,7 @@ func testAnonymousVolume(w *world) {
 	w.deploy("cache", nil)
 	w.deploy("shop", nil, bindAt(n.Binds+"/uploads", "/uploads"))
 	n.Run("cache.2", "cache", engine.ContainerMount{Volume: anonymous, Target: n.Binds})
-	w.write(n.VolumeDir(anonymous), files{"dump.rdb": "keys"})
+	w.write(n.VolumeDir(anonymous), files{"appendonly.aof": "keys"})
 	w.backUp("")
 	w.wantStatus("cache=unprotected shop=protected anonymous-volume")
 

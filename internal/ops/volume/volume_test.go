@@ -134,7 +134,8 @@ func testStopped(w *world) {
 		w.write(w.nodes["n2"].VolumeDir(name), files{"rows": name})
 	}
 	w.wantFinding("db", "has no task, and no backup")
-	w.backUp("service never: the service has no task, and no node has its data")
+	w.backUp("")
+	w.backUp("service never: the service has no task, and no node has its data", "never")
 	w.wantFinding("db", "")
 	require.NoError(w, os.RemoveAll(w.nodes["n2"].Dir+"/volumes"))
 	w.backUp("nothing is left to back up", "db")

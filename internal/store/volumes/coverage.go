@@ -66,6 +66,13 @@ func (c Coverage) GetsNoBackups() bool {
 // IsUnprotected is like GetsNoBackups, unless the operator has chosen that.
 func (c Coverage) IsUnprotected() bool { return c.GetsNoBackups() && c.Exclusion == "" }
 
+// hasUntriedData reports whether data is missing that the newest backup has not omitted for a reason.
+func (c Coverage) hasUntriedData() bool {
+	return slices.ContainsFunc(c.Missing, func(d workload.Data) bool {
+		return !slices.ContainsFunc(c.Omitted, func(o Omission) bool { return o.Data == d })
+	})
+}
+
 // inUseAt returns when the oldest backup of data that may have changed since was started, or the zero time.
 func (c Coverage) inUseAt() time.Time {
 	if c.Unchanged {

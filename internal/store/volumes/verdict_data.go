@@ -20,7 +20,7 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 		n := x.dataNeed(s, it, c, e)
 		n.Subject, n.Coverage = workload.ParseSubject(s.Name), &c
 		n.IsObsolete = it.isSettled && s.Policy != nil
-		n.Due = n.IsObsolete || (c.ByPolicy && len(c.Missing) > 0 && c.MovedFrom == "")
+		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && c.MovedFrom == "")
 		all = append(all, n)
 	}
 	if len(all) == 0 && slices.Contains(x.Model.Policy().Runs.Unsearched, s.Name) {

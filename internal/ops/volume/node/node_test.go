@@ -429,7 +429,7 @@ func TestSurvey(t *testing.T) {
 			{Data: bind(root), OnHost: true, Failure: node.Failure{Error: node.ErrNotAllowed.Error(), Code: "not-allowed"}},
 			{Data: bind(r.Binds), Path: r.Binds, OnHost: true, Empty: true},
 		},
-		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Stale: []string{"/bound"}}},
+		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Plain: []string{"/data/sub"}, Stale: []string{"/bound"}}},
 	}
 	if diff := cmp.Diff(want, result, cmpopts.IgnoreFields(node.Database{}, "Reflinks")); diff != "" {
 		t.Error(diff)
