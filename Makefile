@@ -1,4 +1,4 @@
-# The targets need root, Debian 12 and Go. Each target installs its other
+# The targets need Go, and all but build, lint and unit need root and Debian 12. Each target installs its other
 # dependencies.
 
 GO       ?= go
@@ -23,7 +23,7 @@ export CGO_ENABLED = 0
 # Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo test race e2e guest lint api matrix soak fuzz bench pgo setup clean
+.PHONY: build packages demo unit test race e2e guest lint api matrix soak fuzz bench pgo setup clean
 
 build:
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
@@ -46,6 +46,10 @@ $(NFPM):
 demo: build
 	@testfixtures/setup.sh engine
 	@PATH=$(BIN):$$PATH docs/demo.sh
+
+# The tests that need no root, no Docker and no installed server. It installs nothing.
+unit:
+	SWARMDR_TIER=unit $(GO) test -vet=off ./...
 
 # Each feature once: unit tests, command-line scripts, documents, and about
 # twenty swarms, three at a time. make lint runs go vet.

@@ -41,6 +41,7 @@ const (
 
 // TestSimulation runs the real pilots against a fakeSwarm whose faults a seed chooses.
 func TestSimulation(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	count := *seedCount
 	if count == 0 {
 		count = quickSeeds

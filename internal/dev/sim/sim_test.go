@@ -43,6 +43,7 @@ const (
 )
 
 func TestSimulation(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	count := *seeds
 	if count == 0 {
 		count = quickSeeds

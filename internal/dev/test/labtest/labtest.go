@@ -21,6 +21,7 @@ const Command = "github.com/swarmdr/swarmdr/cmd/swarmdr"
 // Need skips or fails the test unless this process is root and has a dockerd.
 func Need(t testing.TB) {
 	t.Helper()
+	tier.Need(t, tier.Quick)
 	if os.Geteuid() != 0 {
 		tier.Missing(t, "a real swarm needs root")
 	}

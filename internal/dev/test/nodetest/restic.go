@@ -26,6 +26,7 @@ const initVariable = "SWARMDR_TEST_RESTIC_INIT"
 // fastRestic returns a script that runs restic, but creates repositories with a cheap key. Each run of
 // restic would otherwise spend half a second on scrypt.
 func fastRestic(t testing.TB) string {
+	tier.Need(t, tier.Quick)
 	program, err := exec.LookPath("restic")
 	if err != nil {
 		tier.Missing(t, "apt-get install restic")

@@ -214,6 +214,7 @@ func (s *Server) address() string {
 // Command returns the path of a server that make setup installs.
 func Command(t testing.TB, name string) string {
 	t.Helper()
+	tier.Need(t, tier.Quick)
 	dir := cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")
 	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); err != nil {

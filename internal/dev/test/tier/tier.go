@@ -1,6 +1,7 @@
 // Package tier decides which tests run. Each tier is a target of the Makefile, and
 // includes the ones before it:
 //
+//	make unit    the tests that need no root and no installed program, without the simulators
 //	make test    each feature once; run it for every change
 //	make e2e     every end-to-end test
 //	make matrix  the same on each Docker Engine version, with and without autolock, killed at every step
@@ -24,17 +25,18 @@ type Tier int
 
 // The tiers.
 const (
-	Quick Tier = iota
+	Unit Tier = iota
+	Quick
 	E2E
 	Matrix
 	Soak
 )
 
-// Variable names the tier in the environment: "e2e", "matrix" or "soak". Without it
+// Variable names the tier in the environment: "unit", "e2e", "matrix" or "soak". Without it
 // the quick tests run, as with any `go test`.
 const Variable = "SWARMDR_TIER"
 
-var targets = []string{"test", "e2e", "matrix", "soak"}
+var targets = []string{"unit", "test", "e2e", "matrix", "soak"}
 
 // String returns the Makefile target.
 func (t Tier) String() string { return targets[t] }
@@ -68,6 +70,7 @@ const Timeout = 5 * time.Minute
 // and is otherwise skipped with a message.
 func Missing(t testing.TB, what string) {
 	t.Helper()
+	Need(t, Quick)
 	if os.Getenv("CI") != "" {
 		t.Fatalf("missing: %s", what)
 	}
@@ -77,6 +80,7 @@ func Missing(t testing.TB, what string) {
 // NeedRoot reports Missing unless the test runs as root.
 func NeedRoot(t testing.TB) {
 	t.Helper()
+	Need(t, Quick)
 	if os.Getuid() != 0 {
 		Missing(t, "root")
 	}
@@ -85,6 +89,7 @@ func NeedRoot(t testing.TB) {
 // NeedCommands reports Missing unless the commands are installed.
 func NeedCommands(t testing.TB, names ...string) {
 	t.Helper()
+	Need(t, Quick)
 	for _, n := range names {
 		if _, err := exec.LookPath(n); err != nil {
 			Missing(t, "the command "+n)

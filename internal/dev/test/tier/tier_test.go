@@ -8,6 +8,8 @@ func TestNeed(t *testing.T) {
 		minimum Tier
 		runs    bool
 	}{
+		{"unit", Unit, true},
+		{"unit", Quick, false},
 		{"", Quick, true},
 		{"", E2E, false},
 		{"test", E2E, false},
