@@ -19,7 +19,7 @@ var (
 	seedCount = flag.Uint64("seeds", 0, "the number of seeds of TestModel, in place of its own list")
 )
 
-// modelSeeds cover the events, and fail with the reverts in CONTRIBUTING.md. regressionSeeds have found a bug.
+// modelSeeds cover the events, and fail with the reverts in internal/dev/README.md. regressionSeeds have found a bug.
 var (
 	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 34, 37}
 	regressionSeeds = []uint64{1, 13}
