@@ -18,7 +18,7 @@ func Words() []Word {
 		{"WORKER", "the host name of a worker"},
 		{"SERVICE", "the name of a service"},
 		{"COPY", "the name of a second service, which gets a copy of the data"},
-		{"FILES", "a file, a directory or a pattern, as `swarmdr volume ls` prints its path"},
+		{"FILES", "a file, a directory or a pattern, as `swarmdr volume files` prints its path"},
 		{"NEWHOST", "the Docker host of a new machine: `ssh://admin@10.0.0.14`"},
 		{"ADDRESS", "the address at which the other nodes reach the manager that runs the command"},
 		{"NEWADDRESS", "the new IP address of the only manager"},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // printHelp writes what a command does and how to call it. Exit codes and examples come
@@ -19,9 +20,7 @@ func printHelp(c *cobra.Command, _ []string) {
 		rest = "Other commands"
 	}
 	printCommands(&b, c, &cobra.Group{Title: rest})
-	if c.HasAvailableLocalFlags() {
-		fmt.Fprintf(&b, "\nFlags:\n%s", c.LocalFlags().FlagUsages())
-	}
+	printFlags(&b, c)
 	if c.HasAvailableInheritedFlags() {
 		fmt.Fprintf(&b, "\nGlobal flags:\n%s", c.InheritedFlags().FlagUsages())
 	}
@@ -32,6 +31,39 @@ func printHelp(c *cobra.Command, _ []string) {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", c.Example)
 	}
 	fmt.Fprint(c.OutOrStdout(), b.String())
+}
+
+// purposesKey is the annotation that groupFlagsBy sets.
+const purposesKey = "flag purposes"
+
+// groupFlagsBy makes the help list flags by purpose. Each line has a title, a colon, and the names of its flags.
+func groupFlagsBy(c *cobra.Command, purposes string) {
+	c.Annotations = map[string]string{purposesKey: strings.TrimSpace(purposes)}
+}
+
+func printFlags(b *strings.Builder, c *cobra.Command) {
+	isListed := map[string]bool{}
+	rest := "Flags"
+	for line := range strings.Lines(c.Annotations[purposesKey]) {
+		title, names, _ := strings.Cut(line, ":")
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		flags.SortFlags = false
+		for name := range strings.FieldsSeq(names) {
+			flags.AddFlag(c.LocalFlags().Lookup(name))
+			isListed[name] = true
+		}
+		fmt.Fprintf(b, "\n%s:\n%s", strings.TrimSpace(title), flags.FlagUsages())
+		rest = "Other flags"
+	}
+	others := pflag.NewFlagSet("", pflag.ContinueOnError)
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !isListed[f.Name] {
+			others.AddFlag(f)
+		}
+	})
+	if others.HasAvailableFlags() {
+		fmt.Fprintf(b, "\n%s:\n%s", rest, others.FlagUsages())
+	}
 }
 
 // printCommands lists the subcommands of c in a group. It prints nothing for an empty group.

@@ -50,7 +50,7 @@ var allCommands = []string{
 	"recover retire", "recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
-	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume ls", "volume policy", "volume remove", "volume restore",
+	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume files", "volume list", "volume policy", "volume remove", "volume restore",
 }
 
 // TestHelpIsComplete checks that every command's help has exit codes and an example, and that every
@@ -136,15 +136,15 @@ func splitShellLine(line string) []string {
 var flagVariants = map[string][][]string{
 	"all":                 {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
 	"allow-shrink":        {{"volume backup"}},
-	"any-signer":          {{"volume ls", "volume restore"}},
-	"at":                  {{"log export"}, {"volume ls", "volume restore"}},
+	"any-signer":          {{"volume files", "volume restore"}},
+	"at":                  {{"log export"}, {"volume files", "volume restore"}},
 	"cluster":             {{"volume"}},
 	"confirm":             {{"volume remove", "volume restore"}},
 	"credentials-file":    {{"setup"}},
 	"dir":                 {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
 	"dockerd":             {{"lab up"}},
 	"every":               {{"quorum"}},
-	"from":                {{"volume ls", "volume restore"}},
+	"from":                {{"volume files", "volume restore"}},
 	"include":             {{"volume policy"}},
 	"kit":                 {{"setup"}},
 	"kit-passphrase-file": {{"setup"}},
@@ -154,7 +154,7 @@ var flagVariants = map[string][][]string{
 	"remove":              {{"volume policy"}},
 	"service":             {{"drill"}},
 	"stack":               {{"drill"}},
-	"timeline":            {{"volume ls", "volume restore"}, {"volume remove"}},
+	"timeline":            {{"volume files", "volume restore"}, {"volume remove"}},
 	"timeout":             {{"lab stop"}},
 	"to":                  {{"log rewind"}, {"log show"}, {"snapshot copy"}},
 	"unlock-key-file":     {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
@@ -205,5 +205,28 @@ func TestExitCodesAreDocumented(t *testing.T) {
 		if !documented {
 			t.Errorf("%v: exit code %d is not in the help", a.err, a.code)
 		}
+	}
+}
+
+// TestHelpForAHurry checks the commands whose help has a line for each common situation.
+func TestHelpForAHurry(t *testing.T) {
+	for _, name := range []string{"recover plan", "setup", "volume restore"} {
+		root := testTree(t)
+		c, _, _ := root.Find(strings.Fields(name))
+		situations := *c
+		situations.Example = strings.Join(regexp.MustCompile(`(?m)^  swarmdr .*\n`).FindAllString(c.Long, -1), "")
+		checkExample(t, &situations)
+		var help strings.Builder
+		c.SetOut(&help)
+		printHelp(c, nil)
+		if before, _, _ := strings.Cut(help.String(), "Usage:"); len(strings.Fields(before)) > 250 {
+			t.Errorf("the help of %s has %d words before its flags", name, len(strings.Fields(before)))
+		}
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			listings := regexp.MustCompile(`(?m)^ +(-., )?--`+f.Name+` `).FindAllString(help.String(), -1)
+			if (len(listings) == 1) == f.Hidden {
+				t.Errorf("the help of %s lists --%s %d times", name, f.Name, len(listings))
+			}
+		})
 	}
 }

@@ -316,7 +316,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
 		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups, and --from NODE uses those of another node"},
-		{volume.ErrNoMatch, exitFailed, "`swarmdr volume ls SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
+		{volume.ErrNoMatch, exitFailed, "`swarmdr volume files SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
 		{volume.ErrExists, exitRefused, "name another directory with --target"},
 		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},

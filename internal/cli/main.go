@@ -77,10 +77,11 @@ func newRootCommand(s *terminal.Streams) *cobra.Command {
 	verbose := false
 	root := &cobra.Command{
 		Use:   "swarmdr",
-		Short: "Back up and recover the control plane of a Docker Swarm",
-		Long: `swarmdr monitors the quorum of a Docker Swarm, and backs up its managers without
-putting the quorum at risk. It verifies each backup by decrypting and replaying it,
-and rebuilds lost managers from a survivor or a backup, with or without autolock.`,
+		Short: "Back up and recover a Docker Swarm and the data of its services",
+		Long: `swarmdr backs up a Docker Swarm: the state of its managers, and the volumes and images
+of its services. It watches the quorum and the backups, and recovers lost hosts with their data.
+
+Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is wrong.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {

@@ -62,6 +62,14 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
 	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the store and the free space of each host")
+	must(f.MarkHidden("prove-failover"))
+	groupFlagsBy(c, `
+		The hosts: manager worker as advertise-addr manager-addr fenced promote
+		The backup to recover from: kit snapshot at timeline cluster any-signer other-swarm
+		The log of a survivor: survivor behind accept-loss discard-tail rewind-to dir method
+		Repairs in a working swarm: replace remove new-id
+		After the recovery: no-setup share-credentials rebalance verify-failover
+		Stores and keys: store endpoint region profile credentials-file identity identity-passphrase-file kit-passphrase-file unlock-key-file unlock-key-command`)
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -141,7 +149,7 @@ func (o *anySignerOptions) AddFlags(c *cobra.Command) {
 }
 
 func newRecoverCommand(s *terminal.Streams) *cobra.Command {
-	c := group("recover", "Rebuild the managers of a swarm that lost its quorum",
+	c := group("recover", "Recover lost managers, workers and their data",
 		newRecoverEvidenceCommand(s), newRecoverPlanCommand(s), newRecoverRunCommand(s), newRecoverStatusCommand(s), newRecoverRollbackCommand(s), newRecoverUnfenceCommand(s), newRecoverWorkerCommand(s),
 		newRecoverRetireCommand(s), newRecoverUndeleteCommand(s), newRecoverAcceptCommand(s))
 	c.SuggestFor = []string{"restore"}

@@ -23,62 +23,19 @@ func newRecoverPlanCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what is wrong and what a recovery would do; change nothing",
-		Long: `Examine this manager's log and dockerd, the ports of the other voters, and the
-hosts named with --manager. Nothing is changed. The plan begins with a summary:
-what is wrong, what the recovery does, what is lost, and the command that runs it.
-The details and steps follow. Add --verbose to see connection errors.
+		Long: `Show what is wrong, what a recovery would do, what it would lose, and the command that
+runs it. Nothing is changed. "swarmdr runbook NAME" has the details of each case.
 
-The agents of the other managers report on port 2378 how far their logs go and
-whether they have a leader. An unreachable manager needs no --fenced if its agent
-answers. The agent stops dockerd first, and starts it when the manager rejoins. To
-start dockerd earlier, run "recover unfence" on that manager.
-
---rewind-to returns a working swarm to an earlier point in time. This manager's log
-is rewritten, and all other managers leave and rejoin. Name each of them with
---manager, or stop it and name it with --fenced. A rewind reaches back to this
-manager's last raft snapshot. You cannot combine it with --snapshot.
-
-A manager that rejoins keeps its node ID, so node.id constraints keep working.
-Its old certificate stays valid too. If its disk was stolen, name it with
---new-id. If an ID changes, the run rewrites the constraints.
-
-The plan warns if a store has a snapshot that is newer than the survivor's log.
-
-If all managers are lost, run the command with --kit on a new host. The kit supplies the
-stores, the identity, the signers and the unlock key, and implies --snapshot latest. The
-plan lists the old nodes, and asks for their new hosts or prints the flags that name them.
-Nodes with the same URL share one host. --advertise-addr moves the swarm to a new address.
-You must then redirect the workers that have survived.
-
-The plan maps each old node to a host, which gets that node's labels, constraints, data
-and bind paths. Host names may change. Name the host of each lost worker with --worker,
-and this host's old manager with --as if the plan asks. If only a worker is lost, run the
-command on a manager with --kit and --worker, which may also name a node of the swarm.
-
-Each service with a backup of its volumes gets its missing data. With --at or a named
-snapshot, that is the newest backup that had finished by then. The plan checks each host
-that gets data: the login, root or sudo, swarmdr, restic, the store and the free space.
-
-To move the only manager to a new host, run "recover retire" on the old one first.
-If its host has a new address, or is a disk image, use --advertise-addr without a
-snapshot. In both cases the plan probes the old address, and refuses if the manager
-or its agent answers there. If nothing answers, confirm with --fenced and the
-manager's own name that no other copy can start.
-
-With --snapshot, this host becomes the manager that it was before, or else the manager
-that took the snapshot. The plan queries the agents of the old managers with the node
-certificate in the snapshot, if that is still valid. "latest" is the cluster's newest
-snapshot that does not lag behind another one. The plan names anything that may be newer.
-If this host has the directory of another swarm, add --other-swarm to rename and keep
-it. That swarm may be running, for example after an installer has replaced yours, but
-it must have no other nodes.
-` + shippedHelp + furthestHelp + `
-In a working swarm the plan is a repair. Run it on a healthy manager, or on the
-broken one with a working --manager. The repair removes stale nodes and stale voters,
-and checks the quorum before each step.
-
-To rebuild a swarm, run the command on the manager with the newest log. It refuses
-while a majority of the managers is running.
+All managers are lost (all-managers-lost). On a new host:
+  swarmdr recover plan --kit FILE
+The quorum is lost (quorum-lost). On the manager with the newest log:
+  swarmdr recover plan --fenced m1,m2
+One manager is broken (manager-broken). On a healthy manager:
+  swarmdr recover plan --manager m1=ssh://root@10.0.0.1
+A worker is lost (worker-lost). On a manager:
+  swarmdr recover plan --kit FILE --worker w1=ssh://root@10.0.0.4
+The address has changed (new-addresses):
+  swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
 ` + exitHelp,
 		Example: `  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
   swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2

@@ -89,7 +89,7 @@ func uses(p *canarySwarm) map[string][]use {
 		"recover undelete":   {{args: "--stack shop SOURCE KEY", code: -1}, {args: "--all-missing SOURCE KEY", code: -1}},
 		"volume backup":      {{args: "", code: -1}},
 		"volume list":        {{args: "--kit " + p.kit}},
-		"volume ls":          {{args: "shop_web --kit " + p.kit, code: -1}},
+		"volume files":       {{args: "shop_web --kit " + p.kit, code: -1}},
 		"volume remove":      {{args: "", code: -1}},
 		"volume restore":     {{args: "shop_web --kit " + p.kit, code: -1}, {args: "shop_web -i " + p.identity, code: -1}},
 		"runbook":            {{args: ""}, {args: "quorum-lost KEY", code: -1}},

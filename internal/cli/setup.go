@@ -41,34 +41,18 @@ func newSetupCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up this node: configuration, agent, first backup",
-		Long: `Set up this manager. It finds dockerd, tests the store, reads the unlock key from
-the swarm, writes the configuration, starts the agent, and makes a hot backup. It
-stops no container.
+		Long: `Test the store, write the configuration, start the agent, and make a first backup.
+It stops no container. You can run it again: it changes only what a flag names.
+On a terminal, it asks for what is missing. docs/install.md has the details.
 
-On the first manager, name a store. It writes the recovery kit, the one file needed
-to restore the swarm. Move the kit off the swarm. Without a recipient, the kit gets
-a new identity. The managers keep each unlock key in the store, encrypted to that
-identity, so the kit alone decrypts all secrets. On a terminal, setup prompts for
-settings that no flag provides.
-
-On the other managers it needs no flag. It takes the settings, the credentials of
-the bucket and the signers from a running agent, on port 2378. If all managers are
-set up at once, only one makes a kit, and the others wait for its agent. If no
-manager has the settings any more, --kit restores them from the store.
-
---volumes all protects all local data of the swarm, and the images that no outside
-registry has, also for services that are deployed later. Setup shows this node's data,
-its size and its method, and allows the paths that the node needs. The agents then make
-the first backups. --volumes external records that you back up data in another way.
-"swarmdr volume policy" adds exclusions.
-
-Each node with data needs restic. Run setup on each worker too, with --volumes all,
---store and that worker's own credentials. A worker gets an agent, but no unlock key,
-kit or schedule.
-
-You can run it again. It keeps the configuration and changes only what a flag names.
-It also saves a new unlock key, and lists the signers that the agent has learned.
-With -o json, "changed" reports whether anything was changed.
+The first manager, which writes the recovery kit. Move that file off the swarm:
+  swarmdr setup --store s3://BUCKET/prod --credentials-file FILE --volumes all --new-kit FILE
+Each other manager, which copies the settings from a running agent:
+  swarmdr setup
+Each worker with data:
+  swarmdr setup --store s3://BUCKET/prod --credentials-file FILE --volumes all
+A manager of a swarm in which no other one has the settings:
+  swarmdr setup --kit FILE
 ` + exitHelp,
 		Example: `  swarmdr setup --store file:///mnt/backup/swarm --dry-run
   swarmdr setup --store file:///mnt/backup/swarm --unlock-at-start
@@ -97,6 +81,12 @@ With -o json, "changed" reports whether anything was changed.
 	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "let the agent unlock this manager after a reboot")
 	c.Flags().BoolVar(&single, "single-manager", false, "record that this swarm is intended to have one manager (default in the first setup of such a swarm)")
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
+	groupFlagsBy(c, `
+		The store: store endpoint region profile credentials-file
+		What is backed up: volumes bind-path schedule single-manager
+		The kit: new-kit kit kit-passphrase-file kit-credentials-file recipient recipients-file identity identity-passphrase-file
+		The unlock key: unlock-at-start separate-unlock-key unlock-key-file unlock-key-command
+		Monitoring: notify-urls-file metrics-textfile`)
 	return c
 }
 
@@ -126,6 +116,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
 	f.StringVar(&o.nodeSettings, "node-settings", "", "- reads the settings of the node that this host replaces from stdin")
 	must(f.MarkHidden("node-settings"))
+	must(f.MarkHidden("new-identity"))
 	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipients-file")

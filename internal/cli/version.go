@@ -16,8 +16,8 @@ var version = noVersion
 
 const noVersion = "dev"
 
-// adoptModuleVersion sets the version after `go install …@v1.2.3`, which passes no flags
-// to the linker.
+// adoptModuleVersion sets the version after `go install`, which passes no flags to the linker. In a checkout, Go makes
+// a version that ends with the commit.
 func adoptModuleVersion() {
 	if info, ok := debug.ReadBuildInfo(); ok && version == noVersion && strings.HasPrefix(info.Main.Version, "v") {
 		version = info.Main.Version

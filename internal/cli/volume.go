@@ -22,7 +22,7 @@ import (
 
 func newVolumeCommand(s *terminal.Streams) *cobra.Command {
 	return group("volume", "Back up and restore the data of services",
-		newVolumePolicyCommand(s), newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeLsCommand(s),
+		newVolumePolicyCommand(s), newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeFilesCommand(s),
 		newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
 }
 

@@ -40,11 +40,12 @@ func (o *backupChoice) options() volume.RestoreOptions {
 	return o.restore
 }
 
-func newVolumeLsCommand(s *terminal.Streams) *cobra.Command {
+func newVolumeFilesCommand(s *terminal.Streams) *cobra.Command {
 	o, out, choice := hostOptions{}, outputOptions{}, backupChoice{}
 	c := &cobra.Command{
-		Use:   "ls SERVICE [PATH...]",
-		Short: "List the files in a backup",
+		Use:     "files SERVICE [PATH...]",
+		Aliases: []string{"ls"},
+		Short:   "List the files in a backup",
 		Long: `List the files in the newest good backup of a service, with the paths that its container
 sees. A dump is the file /dump. PATH is a file, a directory or a pattern. A pattern
 without a leading slash, such as '*.pdf', matches at any depth.
@@ -54,7 +55,7 @@ It needs the kit or an identity, and restic, but no swarm. To get files back, ru
 
 ` + timeHelp + `
 ` + exitHelp,
-		Example: `  swarmdr volume ls db --kit /root/swarmdr-kit.txt`,
+		Example: `  swarmdr volume files db --kit /root/swarmdr-kit.txt`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, args []string) error {
 			files, err := volume.ReadFiles(ctx, h, args[0], args[1:], choice.options())

@@ -33,30 +33,20 @@ func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore SERVICE",
 		Short: "Restore the data of a service, or some of its files",
-		Long: `Restore the newest good backup of a service on each node that lacks its data. If no
-node lacks it, restore it on each node that runs the service. Run it on a manager, with
-the kit or an identity. The service is held during the restore, and then released.
+		Long: `Restore the newest good backup of a service on each node that lacks its data, or else on
+each node that runs it. It never overwrites data, and asks before it stops a task. After
+an error, run the same command again. "swarmdr runbook data-lost" has the details.
 
-A restore fills volumes that are missing or empty. It never overwrites data. With
---keep-old, it renames the existing data. If it would stop a task, rename data,
-replace a worker or skip a newer backup that is suspect, it first shows that and the
-command that confirms it.
-
-A running service is stopped only after its files are downloaded, and starts again if the
-restore fails before it has changed them. After any other error or an interruption, the
-service stays held. Run the same command again.
-
-If a worker is lost, do not join its replacement by hand: a service could start there
-on an empty volume. Name the new host with --worker. swarmdr holds the old node's
-services, joins the host, gives it the old node's labels, and removes the old node.
-
-With --target, it writes the files into a directory on this machine, and needs no swarm.
-They get the paths that "swarmdr volume ls" shows, and --include chooses among them. It
-overwrites nothing, and leaves out devices and links that lead outside the directory.
-
---into-service and --into-volume restore beside the original. The mounts of the other
-service are matched by their paths in the container. With the kit of another swarm, the
-command restores that swarm's backup into this one.
+A volume is lost or empty. On a manager:
+  swarmdr volume restore db --kit FILE
+The data is wrong, and was right two hours ago:
+  swarmdr volume restore db --kit FILE --at 2h --keep-old
+Some files are needed. On any machine:
+  swarmdr volume restore web --kit FILE --target DIRECTORY --include /data/report.pdf
+A copy is needed beside the original:
+  swarmdr volume restore db --kit FILE --into-service db-copy
+A worker is lost. Do not join its replacement by hand:
+  swarmdr recover plan --kit FILE --worker w1=ssh://root@10.0.0.4
 
 ` + timeHelp + `
 ` + exitHelp + `  8    the data is restored, but the service does not run or is still held
@@ -91,7 +81,7 @@ command restores that swarm's backup into this one.
 	addFlags(c, &o.outputOptions, &o.backupChoice, &o.managerOptions)
 	f := c.Flags()
 	f.StringVar(&o.target, "target", "", "write the files into this `DIRECTORY`, and change no service")
-	f.StringArrayVar(&o.include, "include", nil, "with --target: only this file, directory or `PATTERN`, as for \"volume ls\" (repeatable)")
+	f.StringArrayVar(&o.include, "include", nil, "with --target: only this file, directory or `PATTERN`, as for \"volume files\" (repeatable)")
 	f.StringVar(&o.restore.IntoService, "into-service", "", "restore into the service `NAME`, and leave the original alone")
 	f.StringVar(&o.restore.IntoVolume, "into-volume", "", "restore into the volume `NAME`, and leave the original alone")
 	f.StringVar(&o.restore.Mount, "mount", "", "with --into-volume: the `PATH` in the container, if the backup has several mounts")
@@ -100,6 +90,12 @@ command restores that swarm's backup into this one.
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
 	f.StringVar(&o.restore.Token, "confirm", "", "`TOKEN` that the command has printed")
 	durationVar(f, &o.restore.Wait, "wait", 5*time.Minute, "how long to wait for a task to stop or to start")
+	must(f.MarkHidden("worker")) // `recover plan --worker` also sets up the new host
+	groupFlagsBy(c, `
+		Which backup: kit at from suspect timeline cluster any-signer
+		In place: keep-old on manager confirm wait
+		Somewhere else: target include into-service into-volume mount
+		Stores and keys: store endpoint region profile credentials-file identity identity-passphrase-file kit-passphrase-file`)
 	return c
 }
 

@@ -39,7 +39,10 @@ func TestGoInstall(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", line, err, out)
 	}
-	list(t, filepath.Join(local, "swarmdr"), "version")
+	commit := list(t, "git", "rev-parse", "HEAD")[0][:12]
+	if got := list(t, filepath.Join(local, "swarmdr"), "version")[0]; !strings.Contains(got, commit) {
+		t.Errorf("the program identifies itself as %q, without the commit %s", got, commit)
+	}
 
 	cmd = exec.Command("sh", "-c", strings.NewReplacer("/usr/local/bin", bin, "./cmd/swarmdr", release.Path+"/cmd/swarmdr@"+release.Version).Replace(line))
 	cmd.Dir = bin

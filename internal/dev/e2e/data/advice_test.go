@@ -56,6 +56,11 @@ var adviceRounds = []struct {
 		{name: "pulled", provoke: createFromRegistry, code: quorum.CodeNoImageBackup, follow: []string{exclude}, check: wantProtected},
 		{name: "lost", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{restoreKeeping, backUp}, check: wantRestored},
 		{name: "accepted", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{accept}, check: wantProtected},
+		{name: "varying", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{setRule}, check: wantProtected},
+		{
+			name: "varying-label", prepare: createVarying, provoke: makeSuspect, code: quorum.CodeDataSuspect,
+			follow: []string{"docker service update --detach --label-add"}, check: wantProtected,
+		},
 		{name: "emptied", prepare: createFilled, provoke: emptyVolume, trigger: "swarmdr volume backup SERVICE", follow: []string{restoreKeeping}},
 		{
 			name: "doubted", prepare: createFilled, provoke: makeSuspect, trigger: "swarmdr volume restore SERVICE --keep-old --kit FILE",
@@ -87,6 +92,9 @@ var adviceRounds = []struct {
 		{name: "stale", prepare: createLabelled, provoke: ageBackups, code: quorum.CodeDataStale, follow: []string{backUp}},
 		{name: "linked", prepare: bindInnerPath, provoke: replaceByLink, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr setup --bind-path"}},
 	}},
+	{"removed service", []advice{
+		{name: "removed", prepare: createFilled, provoke: removeService, code: quorum.CodeDataUnused, follow: []string{"swarmdr volume remove"}},
+	}},
 	{"short pauses", []advice{
 		{name: "too-large", prepare: createBusy("WiredTiger"), code: quorum.CodeDataFailed, follow: []string{setRule, backUp}, check: wantProtected},
 		{name: "not-instant", prepare: createBusy("jobs"), code: quorum.CodeLiveDatabase, follow: []string{setRule, backUp}, check: wantProtected},
@@ -107,7 +115,7 @@ var adviceRounds = []struct {
 
 // printedViews change nothing, so they only have to work.
 var printedViews = []string{
-	"swarmdr volume list", "swarmdr volume policy", "swarmdr volume ls SERVICE --kit FILE", "swarmdr volume restore --help", "swarmdr runbook split-brain",
+	"swarmdr volume list", "swarmdr volume policy", "swarmdr volume files SERVICE --kit FILE", "swarmdr volume restore --help", "swarmdr runbook split-brain",
 }
 
 // TestAdvice runs the commands that findings, warnings and hints about data print. Each must end its problem, and reduce
@@ -154,6 +162,12 @@ func bindOtherPath(r *adviceRig, name string) {
 func createLabelled(r *adviceRig, name string) {
 	r.createWithVolume(name, "--label swarmdr.backup=true")
 }
+
+func createVarying(r *adviceRig, name string) {
+	r.createWithVolume(name, "--label swarmdr.backup.compare.except=/other")
+}
+
+func removeService(r *adviceRig, name string) { r.Succeed("m1", "docker service rm "+name) }
 
 func ageBackups(r *adviceRig, _ string) { antedateBackups(r.VolumeRig, 72*time.Hour) }
 

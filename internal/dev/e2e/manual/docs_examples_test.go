@@ -88,5 +88,5 @@ func TestVolumeExamples(t *testing.T) {
 	r.Words["/root/swarmdr-kit.txt"] = kit
 	r.Befores["swarmdr volume restore"] = func() { v.Empty(v.VolumeDir("m1", "db")) }
 	r.Codes["swarmdr volume restore"] = 3 // it asks for a confirmation before it stops the task
-	r.Follow(e2e.InOrder(t, e2e.ClaimedBy(t, "TestVolumeExamples"), "volume policy", "volume backup", "volume list", "volume ls", "volume restore", "volume remove"))
+	r.Follow(e2e.InOrder(t, e2e.ClaimedBy(t, "TestVolumeExamples"), "volume policy", "volume backup", "volume list", "volume files", "volume restore", "volume remove"))
 }

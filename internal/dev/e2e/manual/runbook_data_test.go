@@ -34,7 +34,7 @@ func runbookDataLost(t *testing.T) {
 	symptom(r, "m1", "swarmdr volume backup")
 	v.CreateService("copy", "--label swarmdr.backup=false "+lab.TaskImage)
 
-	r.At("Confirm the problem", "swarmdr volume ls").Said = []string{"/data/sub/random"}
+	r.At("Confirm the problem", "swarmdr volume files").Said = []string{"/data/sub/random"}
 	r.At("What to do", "swarmdr volume restore SERVICE --into-service").Code = 3
 	r.At("What to do", "swarmdr volume restore SERVICE --keep-old").Code = 3
 	r.Follow()

@@ -56,7 +56,7 @@ func runbookRansomware(t *testing.T) {
 	r.At("What to do", "rclone lsf").Said = []string{good + ".json"}
 	r.At("What to do", "swarmdr snapshot verify --all").Said = []string{"Checked 2 snapshots and skipped 0; found 0 gaps or forks"}
 	r.At("What to do", "swarmdr log state secret").Said = []string{"acked-2"}
-	r.At("What to do", "swarmdr volume ls").Said = []string{"/data/program"}
+	r.At("What to do", "swarmdr volume files").Said = []string{"/data/program"}
 	withKit := fmt.Sprintf("swarmdr snapshot verify %s --store %s --kit %s", good, r.Words["STORE"], r.Words["KITFILE"])
 	wantKitAccepts := func(want bool) {
 		if _, code := r.Shell("w1", withKit); (code == 0) != want {
