@@ -44,8 +44,10 @@ func printRoll(s *terminal.Streams, r *backup.RollResult, asJSON bool) error {
 	t := terminal.NewTable(s.Out, "MANAGER", "STATE", "MODE", "DOWN", "TOOK", "SNAPSHOT")
 	for _, m := range r.Managers {
 		state := string(m.State)
-		if m.State == backup.StateFailed {
-			state += ", " + map[bool]string{true: "up again", false: "not known to be up"}[m.Up]
+		if m.State == backup.StateFailed && m.Up {
+			state += ", up again"
+		} else if m.State == backup.StateFailed {
+			state += ", not known to be up"
 		}
 		t.Row(m.Hostname, state, string(m.Mode), formatSeconds(m.Down), formatSeconds(m.Took), m.Snapshot)
 	}

@@ -48,9 +48,10 @@ type Forecast struct {
 	Kept []workload.Data `json:"kept,omitempty"`
 	// ImageCautions are as in Step.
 	ImageCautions []string `json:"image_cautions,omitempty"`
-}
 
-var errUnused = errors.New("no task uses this data, so the run leaves it in the backup")
+	// isUnused means that no task uses the data.
+	isUnused bool
+}
 
 // Choose implements recovery.DataRestorer.
 func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *workload.Model) (chosen []recovery.DataBackup, err error) {
@@ -98,7 +99,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
 			switch isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID }); {
 			case !isStopped && !isHome:
-				f.Problem = errUnused.Error()
+				f.isUnused = true
+				f.Problem = "no task uses this data, so the run leaves it in the backup"
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
 			default:
@@ -140,7 +142,7 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 		}
 		if !isMapped {
 			f.Restores = false
-			if f.Problem != errUnused.Error() && p.Evidence.Serving == nil {
+			if !f.isUnused && p.Evidence.Serving == nil {
 				f.Problem = ""
 				all = append(all, f)
 			}

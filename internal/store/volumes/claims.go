@@ -16,7 +16,7 @@ var ErrTimelineUnknown = errors.New("no backup of a volume is removed, because t
 // Claims decides which backups of a swarm may still be needed by another swarm with the same cluster ID.
 //
 // A copy and a real recovery look the same at first. So a swarm removes what it has inherited only after its ancestor
-// has been silent for delta.RivalPeriod, and never if that ancestor has made a backup since the fork.
+// has written nothing for delta.RivalPeriod, and never if that ancestor has made a backup since the fork.
 type Claims struct {
 	own workload.Lineage
 	// ancestors are those that may be running.

@@ -50,8 +50,8 @@ func (p *Problem) adviseRegistry(image string) {
 
 func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	s := it.Service
-	silent := x.silentNode(it, e)
-	doubt := x.doubtAbout(it, e, silent)
+	unreachable := x.unreachableNode(it, e)
+	doubt := x.doubtAbout(it, e, unreachable)
 	switch {
 	case doubt.State == Protected:
 		return doubt
@@ -70,9 +70,9 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	switch {
 	case !x.SavesImage(s):
 		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + x.requestAllRemedy()
-	case silent != nil:
+	case unreachable != nil:
 		n.Due = true
-		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", s.Image, s.Name, silent.Name(), silent.Err, silent.Remedy())
+		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", s.Image, s.Name, unreachable.Name(), unreachable.Err, unreachable.Remedy())
 	case it.GoneOn != "":
 		n.Due = it.Found != nil && it.Backup == nil
 		n.Finding.Text = fmt.Sprintf("service %s is not protected, because %s", s.Name, it.DescribeGone())
@@ -86,14 +86,14 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 }
 
 // doubtAbout returns a need with only its state and its reason.
-func (x *Inventory) doubtAbout(it ImageItem, e Evidence, silent *NodeReport) Need {
+func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport) Need {
 	s, b := it.Service, it.Backup
 	image := "its image " + s.Image
 	if len(x.platformsOf(s, nil)) > 1 {
 		image += " for " + it.Platform
 	}
 	failure := x.Model.Policy().Runs.Failures[workload.ImageOf(s.Name).String()]
-	isUnreported := len(e.Nodes) == 0 || silent != nil
+	isUnreported := len(e.Nodes) == 0 || unreachable != nil
 	switch {
 	case it.GoneOn != "":
 		return Need{State: Unprotected, Reason: image + " was rebuilt or removed while its task runs, and cannot be saved"}
@@ -107,17 +107,17 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, silent *NodeReport) Nee
 		return Need{State: NotKnown, Reason: "the backup of " + image + " is from an earlier version of swarmdr, and may be incomplete"}
 	case IsPinned(s.Image):
 		return Need{State: Protected}
-	case silent != nil:
-		return Need{State: NotKnown, Reason: silent.Name() + " has not reported whether " + image + " is still the one in the backup"}
+	case unreachable != nil:
+		return Need{State: NotKnown, Reason: unreachable.Name() + " has not reported whether " + image + " is still the one in the backup"}
 	case len(e.Nodes) == 0 && failure.At.After(b.Started):
 		return Need{State: NotKnown, Reason: "the last backup of " + image + " has failed, so the stored one may be outdated"}
 	}
 	return Need{State: Protected}
 }
 
-// silentNode returns a node with a task of the item that could not be asked, or nil. A node without restic reports its
+// unreachableNode returns a node with a task of the item that could not be asked, or nil. A node without restic reports its
 // images, so it counts only if it must save one.
-func (x *Inventory) silentNode(it ImageItem, e Evidence) *NodeReport {
+func (x *Inventory) unreachableNode(it ImageItem, e Evidence) *NodeReport {
 	for _, n := range e.Nodes {
 		hasTask := slices.Contains(x.Model.NodesOf(it.Service.Name), n.ID) && fitsPlatform(n.Platform.Name(), it.Platform)
 		hasReported := n.Err == nil || (n.NoRestic && it.Backup != nil)
