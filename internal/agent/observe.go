@@ -126,7 +126,7 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 
 // refresh returns the child's CPU time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
-	if o.isOff != nil && o.isOff() || o.a.isPlainWorker() {
+	if (o.isOff != nil && o.isOff()) || o.a.isPlainWorker() {
 		o.latest.Store(nil)
 		return 0
 	}

@@ -54,7 +54,7 @@ func (r *roots) refresh(ctx context.Context) {
 		r.set([]byte(cluster.Root))
 		return
 	}
-	if err != nil && r.settled || time.Since(r.readAt) < rootsReadInterval {
+	if (err != nil && r.settled) || time.Since(r.readAt) < rootsReadInterval {
 		return
 	}
 	answer, _, err := r.a.program.query(ctx, logReadTimeout, topicRoots, "--dir", r.a.dir)

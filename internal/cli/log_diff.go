@@ -150,7 +150,7 @@ var neverDirectory = regexp.MustCompile(`^(\d+d?|(\d+[hms])+|\d{4}-\d\d-\d\d( [\
 // parsePoint treats anything but an index or a time as a source. The name of a snapshot is a source
 // too.
 func parsePoint(text string, now time.Time) (logview.Point, error) {
-	isSource := strings.Contains(text, "/") || isDir(text) && !neverDirectory.MatchString(text)
+	isSource := strings.Contains(text, "/") || (isDir(text) && !neverDirectory.MatchString(text))
 	if m, err := parsePointInTime(text, now); !isSource && (err == nil || errors.Is(err, errFuture)) {
 		return logview.Point{At: m}, err
 	}

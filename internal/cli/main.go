@@ -48,7 +48,7 @@ func Main(args []string, streams *terminal.Streams) int {
 func exitSignals(root *cobra.Command, args []string) []os.Signal {
 	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	c, _, err := root.Find(args)
-	if signal.Ignored(syscall.SIGHUP) || err == nil && c.CommandPath() == "swarmdr agent" {
+	if signal.Ignored(syscall.SIGHUP) || (err == nil && c.CommandPath() == "swarmdr agent") {
 		return all
 	}
 	return append(all, syscall.SIGHUP)

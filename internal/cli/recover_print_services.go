@@ -174,7 +174,7 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 
 // printProblems lists what a finished recovery leaves to the operator.
 func printProblems(b *strings.Builder, j *recovery.Journal) {
-	if len(j.Problems) == 0 || j.Undo != nil && !j.Undo.GossipChecked {
+	if len(j.Problems) == 0 || (j.Undo != nil && !j.Undo.GossipChecked) {
 		return
 	}
 	b.WriteString("\nNEEDS ATTENTION\n")

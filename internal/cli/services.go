@@ -72,7 +72,7 @@ from the raft log, so an autolocked swarm needs the unlock key.
 
 func servicesError(r *services.Report) error {
 	unpullable := func(n workload.Need) bool { return n.Has(workload.ImageNotPullable) }
-	if r.Impact != nil && !r.Impact.IsZero() || slices.ContainsFunc(r.Services, unpullable) {
+	if (r.Impact != nil && !r.Impact.IsZero()) || slices.ContainsFunc(r.Services, unpullable) {
 		return exitStatus{exitAtRisk}
 	}
 	return nil

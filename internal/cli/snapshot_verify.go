@@ -93,7 +93,7 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 	if len(args) == 0 && !o.all {
 		return usagef("expected the name of one snapshot, or latest, got 0 arguments")
 	}
-	if len(args) == 1 && o.all || o.sampleText != "" && !o.all {
+	if (len(args) == 1 && o.all) || (o.sampleText != "" && !o.all) {
 		return usagef("--all takes no name, and --sample needs --all")
 	}
 	if o.sampleText != "" {

@@ -64,7 +64,7 @@ func checkAddr(field, addr string, addProblem func(field, text string)) bool {
 func isLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // Metrics configures outputs for the metrics in addition to the agent's endpoint.

@@ -75,7 +75,7 @@ func isCommand(name string) bool {
 
 // isPath reports whether the field of that name is a file or a directory.
 func isPath(name string) bool {
-	return strings.HasSuffix(name, "file") && name != "stores.profile" || strings.HasSuffix(name, "dir") || name == "agent.socket"
+	return (strings.HasSuffix(name, "file") && name != "stores.profile") || strings.HasSuffix(name, "dir") || name == "agent.socket"
 }
 
 // removeUnknown removes and reports the fields that do not exist.

@@ -127,7 +127,7 @@ func (l *lister) add(path, name string, value any) {
 	if i >= 0 && (value == "" || name == "host") && (name != "stores.endpoint" || !l.ownServer) {
 		value, s.Source, s.Line = os.Getenv(variables[name][i]), "$"+variables[name][i], 0
 	}
-	if v := reflect.ValueOf(value); v.Kind() != reflect.Bool && v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0 {
+	if v := reflect.ValueOf(value); (v.Kind() != reflect.Bool && v.IsZero()) || (v.Kind() == reflect.Slice && v.Len() == 0) {
 		s.Text = cmp.Or(whenEmpty[name], "not set")
 	} else {
 		s.Value, s.Unit, s.Text = describe(name, value)

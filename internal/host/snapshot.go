@@ -152,7 +152,7 @@ func (h *Host) KeyChooser(given unlock.Key) func(*snapshot.Manifest) (unlock.Key
 			keys.given = append(keys.given, given)
 		}
 		key, err := keys.ForManifest(m)
-		if !m.Contents.Autolock || given.IsZero() && h.Kit() == nil && err != nil {
+		if !m.Contents.Autolock || (given.IsZero() && h.Kit() == nil && err != nil) {
 			return given, nil //nolint:nilerr // without a key, the caller decides whether it needs one
 		}
 		return key, err

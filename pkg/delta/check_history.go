@@ -64,7 +64,7 @@ const chainStartTimeout = time.Hour
 // that d can continue. The header does not show that, because every delta links to the entry
 // before it. But a shipper takes a snapshot without a write barrier then, and Copy begins at a snapshot.
 func beginsChain(d Stored, base *snapshot.Manifest) bool {
-	return base.Contents.Commit <= d.Last || base.Unmarked && base.Created.Sub(d.Until) < chainStartTimeout
+	return base.Contents.Commit <= d.Last || (base.Unmarked && base.Created.Sub(d.Until) < chainStartTimeout)
 }
 
 // addHole reports that no delta has the entries between the index end and the delta next. end is

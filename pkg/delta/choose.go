@@ -62,7 +62,7 @@ func (h *History) Unended() []*Timeline {
 	chosen := slices.MaxFunc(rest, func(a, b *Timeline) int { return a.accepted.Compare(b.accepted) })
 	end := slices.MaxFunc(rest, byUntil).Until
 	return slices.DeleteFunc(rest, func(t *Timeline) bool {
-		return t != chosen && t.Until.Before(chosen.accepted) || end.Sub(t.Until) > RivalPeriod
+		return (t != chosen && t.Until.Before(chosen.accepted)) || end.Sub(t.Until) > RivalPeriod
 	})
 }
 
@@ -178,7 +178,7 @@ func (h *History) liveAt(at time.Time) []*Timeline {
 	// The swarm was idle or down. The last write does not identify it, because a copy may have run beside it.
 	before := h.begunBy(at)
 	live = before.Unended()
-	if parent := h.Get(next[0].Parent); len(live) == 0 || h.hasUnstoredPast(next[0], at) && (parent == nil || slices.Contains(live, parent)) {
+	if parent := h.Get(next[0].Parent); len(live) == 0 || (h.hasUnstoredPast(next[0], at) && (parent == nil || slices.Contains(live, parent))) {
 		return next[:1]
 	}
 	if latest, err := before.Latest(); err == nil {

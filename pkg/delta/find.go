@@ -16,7 +16,7 @@ func FindPoint(ctx context.Context, s snapshot.Store, ref string, at PointInTime
 	wanted := o.Timeline
 	o.Timeline = ""
 	found, err := snapshot.Find(ctx, s, ref, o)
-	if err != nil || ref != snapshot.Latest && wanted == "" {
+	if err != nil || (ref != snapshot.Latest && wanted == "") {
 		return found, err
 	}
 	if ref != snapshot.Latest {
@@ -51,7 +51,7 @@ func readHistoryFor(ctx context.Context, s snapshot.Store, o snapshot.FindOption
 	}
 	options.Period, options.Cache = 0, map[snapshot.Name]*snapshot.Manifest{}
 	h, err := ReadHistory(ctx, s, o.Cluster, options)
-	if err != nil || len(h.Timelines) == 0 || len(h.Timelines) == 1 && h.Timelines[0].ID == snapshot.InitialTimeline {
+	if err != nil || len(h.Timelines) == 0 || (len(h.Timelines) == 1 && h.Timelines[0].ID == snapshot.InitialTimeline) {
 		return h, err
 	}
 	options.Period = RivalPeriod

@@ -177,7 +177,7 @@ func (s *search) nearest(ctx context.Context, candidates []*Timeline) fork {
 	s.readLog()
 	best := fork{parent: candidates[0]}
 	for _, t := range candidates {
-		if t.Cause != CauseEmptyLog && (t.known || !best.parent.known && t.Until.After(best.parent.Until)) {
+		if t.Cause != CauseEmptyLog && (t.known || (!best.parent.known && t.Until.After(best.parent.Until))) {
 			best.parent = t
 		}
 	}
@@ -205,7 +205,7 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 	f.foreign = s.firstForeign(t, all)
 	for _, d := range all {
 		e := s.entries[d.Last]
-		if !d.EndsAt(e.Point) || f.foreign != 0 && e.Index >= f.foreign {
+		if !d.EndsAt(e.Point) || (f.foreign != 0 && e.Index >= f.foreign) {
 			continue
 		}
 		f.matching = max(f.matching, e.Index)

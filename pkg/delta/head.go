@@ -82,7 +82,7 @@ func latestManifest(ctx context.Context, s snapshot.Store, cluster, timeline str
 	if err == nil {
 		m, _, err = snapshot.Load(ctx, s, found.Name, trusted)
 	}
-	if isUnusable(err) || err == nil && m.TimelineID() != timeline {
+	if isUnusable(err) || (err == nil && m.TimelineID() != timeline) {
 		return nil, nil
 	}
 	return m, err
@@ -109,7 +109,7 @@ func lastShared(ctx context.Context, s snapshot.Store, all []Stored, trusted []s
 func headAfter(last Stored, end Point, all []Stored, base snapshot.Contents, own OwnLog) Head {
 	h := Head{After: end, Found: true}
 	p, known := own.point(base.Index)
-	h.NeedSnapshot = base.Index > own.Last || known && p.Term != base.Term ||
+	h.NeedSnapshot = base.Index > own.Last || (known && p.Term != base.Term) ||
 		slices.ContainsFunc(all, func(d Stored) bool { return d.Last > last.Last && d.Until.After(last.Until) })
 	if reach := reachFrom(base.Index, all); reach < end.Index {
 		if p, ok := own.point(reach); ok {

@@ -145,7 +145,7 @@ func (o *HistoryOptions) updateCache(entries []snapshot.Entry) {
 
 func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (all []*snapshot.Manifest, err error) {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e snapshot.Entry) bool {
-		return !e.Manifest || !e.Archive || e.Bad || !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew))
+		return !e.Manifest || !e.Archive || e.Bad || (!o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew)))
 	})
 	slices.SortStableFunc(entries, func(a, b snapshot.Entry) int { return b.Name.Time().Compare(a.Name.Time()) })
 	// Each round selects the snapshots to read based on the good snapshots found so far, so that
@@ -156,7 +156,7 @@ func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, ent
 		asked := map[string]int{}
 		entries = slices.DeleteFunc(entries, func(e snapshot.Entry) bool {
 			node := e.Name.Node()
-			take := !found[node] && asked[node] < quota || !newest.IsZero() && newest.Sub(e.Name.Time()) < o.Period
+			take := (!found[node] && asked[node] < quota) || (!newest.IsZero() && newest.Sub(e.Name.Time()) < o.Period)
 			if take {
 				wanted, asked[node] = append(wanted, e), asked[node]+1
 			}
@@ -239,7 +239,7 @@ func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
 			t.Until = later(t.Until, m.Created)
 		}
 		// Older snapshots without a digest may belong to several histories.
-		if newer := len(t.Snapshots) - 1 - i; newer == 0 || newer == 1 && m.Committed != nil {
+		if newer := len(t.Snapshots) - 1 - i; newer == 0 || (newer == 1 && m.Committed != nil) {
 			t.ends = append(t.ends, snapshotWitness(m))
 		}
 	}

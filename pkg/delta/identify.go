@@ -123,7 +123,7 @@ func (l OwnLog) cannotReach(w witness) bool {
 	if l.Committed.Term == w.Term || l.Node == w.node {
 		skew = time.Second
 	}
-	return l.Current || l.Committed.Term > w.Term || l.RaftID != "" && l.RaftID == w.raftID || l.Written.After(w.written.Add(skew))
+	return l.Current || l.Committed.Term > w.Term || (l.RaftID != "" && l.RaftID == w.raftID) || l.Written.After(w.written.Add(skew))
 }
 
 // Continued returns the timeline whose newest entries the log has, or nil. If several match, it
@@ -170,8 +170,8 @@ func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *sn
 		return err
 	}
 	members := dir.State.Members
-	own.Current = m.Mode == snapshot.Hot && !m.Unmarked ||
-		len(members) == 1 && members[0].RaftID == dir.Log.Self().RaftID && dir.Log.HardState().Vote == members[0].RaftID && dir.Log.HardState().Term == own.Leadership
+	own.Current = (m.Mode == snapshot.Hot && !m.Unmarked) ||
+		(len(members) == 1 && members[0].RaftID == dir.Log.Self().RaftID && dir.Log.HardState().Vote == members[0].RaftID && dir.Log.HardState().Term == own.Leadership)
 	m.Committed = &snapshot.Committed{Index: own.Committed.Index, Term: own.Committed.Term, Written: own.Written}
 	if digest, _ := own.Committed.Digest.MarshalText(); own.Committed.Digest != (Digest{}) {
 		m.Committed.SHA256 = string(digest)

@@ -79,7 +79,7 @@ func indexPrefix(log string, merged bool, last uint64) string {
 func ParseName(object string) (Name, error) {
 	dirs := strings.Split(strings.TrimSuffix(object, suffix), "/")
 	parts := strings.Split(dirs[len(dirs)-1], "-")
-	if (len(dirs) == 4 || len(dirs) == 5 && snapshot.IsTimelineID(dirs[2])) && len(parts) == 6 {
+	if (len(dirs) == 4 || (len(dirs) == 5 && snapshot.IsTimelineID(dirs[2]))) && len(parts) == 6 {
 		n := Name{Cluster: dirs[1], Merged: dirs[len(dirs)-2] == "merged", Digest: parts[5]}
 		if len(dirs) == 5 {
 			n.Timeline = dirs[2]

@@ -16,7 +16,7 @@ func (m PointInTime) IsZero() bool { return m.Index == 0 && m.Time.IsZero() }
 
 // Precedes reports whether an entry with this index and time comes after m.
 func (m PointInTime) Precedes(index uint64, at time.Time) bool {
-	return m.Index != 0 && index > m.Index || !m.Time.IsZero() && at.After(m.Time)
+	return (m.Index != 0 && index > m.Index) || (!m.Time.IsZero() && at.After(m.Time))
 }
 
 // String returns the index, or the time in RFC 3339.

@@ -198,7 +198,7 @@ func (r *resolver) isComplete(tip *link) bool {
 		if r.refused[d.Name] != nil {
 			return next <= tip.name.Last
 		}
-		complete = complete || d.From.Add(time.Millisecond).After(r.To.Time) || d.First < next && !r.To.holdsAll(d.Name)
+		complete = complete || d.From.Add(time.Millisecond).After(r.To.Time) || (d.First < next && !r.To.holdsAll(d.Name))
 	}
 	return complete
 }
@@ -209,7 +209,7 @@ func (r *resolver) findBreak(tip *link) error {
 	var why error
 	next := tip.last.Index + 1
 	for _, d := range r.listed {
-		beyond := d.Last >= next && d.Leadership >= tip.name.Leadership || d.Leadership > tip.name.Leadership && r.refused[d.Name] != nil
+		beyond := (d.Last >= next && d.Leadership >= tip.name.Leadership) || (d.Leadership > tip.name.Leadership && r.refused[d.Name] != nil)
 		if !beyond || d.Until.Before(tip.time.Truncate(time.Millisecond)) {
 			continue
 		}

@@ -174,7 +174,7 @@ func outlasts(verified []*snapshot.Manifest, base, other int) bool {
 func (p *Plan) addOld(deltas []Stored, oldest *snapshot.Manifest) (rest []Stored) {
 	c := oldest.Contents
 	for _, d := range deltas {
-		if d.Until.Before(oldest.Created) && (d.Last < c.Commit || d.Leadership < c.Term && d.First > c.Index) {
+		if d.Until.Before(oldest.Created) && (d.Last < c.Commit || (d.Leadership < c.Term && d.First > c.Index)) {
 			p.Old = append(p.Old, d.Name)
 		} else {
 			rest = append(rest, d)
@@ -190,7 +190,7 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 	small := slices.DeleteFunc(deltas, func(d Stored) bool { return d.Merged })
 	reach := uint64(0)
 	for i, d := range small {
-		overlaps := d.First <= reach || i+1 < len(small) && small[i+1].First <= d.Last
+		overlaps := d.First <= reach || (i+1 < len(small) && small[i+1].First <= d.Last)
 		reach = max(reach, d.Last)
 		if m := merged.covering(d.Name); m != nil && !overlaps {
 			p.Merged[m.Name] = append(p.Merged[m.Name], d.Name)
@@ -208,10 +208,10 @@ func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 	for i, m := range verified {
 		index := m.Contents.Index
 		touches := func(d Stored) bool {
-			return d.First <= index+1 && (index < d.Last || index == d.Last && m.Committed != nil)
+			return d.First <= index+1 && (index < d.Last || (index == d.Last && m.Committed != nil))
 		}
-		if !slices.ContainsFunc(deltas, touches) || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
-			sameEra(verified[base], m) && outlasts(verified, base, i) {
+		if !slices.ContainsFunc(deltas, touches) || (base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
+			sameEra(verified[base], m) && outlasts(verified, base, i)) {
 			continue
 		}
 		base, reach = i, Reach(m, deltas)

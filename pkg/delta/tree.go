@@ -115,8 +115,8 @@ func (t *tree) holds(l *link, p Point) (bool, error) {
 		l = l.parent
 	}
 	own, err := t.point(l, p.Index)
-	termDecides := own.Digest == Digest{} || p.Digest == Digest{} && t.identified
-	return own == p || termDecides && own.Term == p.Term, err
+	termDecides := own.Digest == Digest{} || (p.Digest == Digest{} && t.identified)
+	return own == p || (termDecides && own.Term == p.Term), err
 }
 
 // tip returns the end of the authoritative log: the log of the latest leadership, and any deltas that
@@ -145,7 +145,7 @@ func (t *tree) tip() (*link, error) {
 // tail that a later leader replaced.
 func (t *tree) hasRival(tip *link) bool {
 	for _, l := range t.links[1:] {
-		if l.header.Committed.Index != 0 || !l.name.Merged && l.name.Leadership < tip.name.Leadership && !l.time.After(tip.time.Add(maxSkew)) {
+		if l.header.Committed.Index != 0 || (!l.name.Merged && l.name.Leadership < tip.name.Leadership && !l.time.After(tip.time.Add(maxSkew))) {
 			continue
 		}
 		if l.last.Index > tip.last.Index {

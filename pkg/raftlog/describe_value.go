@@ -48,7 +48,7 @@ func setPhrase(name string, c *wire.Change) string {
 	before, after := text(c.Before), text(c.After)
 	long := len(before) > shortValue || len(after) > shortValue || strings.Contains(before+after, Redacted)
 	switch {
-	case c.Before == "" && c.After == "" || before == after:
+	case (c.Before == "" && c.After == "") || before == after:
 		return name + " changed"
 	case c.Before == "" && long:
 		return name + " added"

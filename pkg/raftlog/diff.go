@@ -42,7 +42,7 @@ func merge(old, recent []Object) []Change {
 	var changes []Change
 	for len(old) > 0 || len(recent) > 0 {
 		switch {
-		case len(recent) == 0 || len(old) > 0 && old[0].ID < recent[0].ID:
+		case len(recent) == 0 || (len(old) > 0 && old[0].ID < recent[0].ID):
 			changes = append(changes, Change{Op: Remove, Before: old[0]})
 			old = old[1:]
 		case len(old) == 0 || recent[0].ID < old[0].ID:
@@ -104,7 +104,7 @@ func isChurn(kind Kind, path []string) bool {
 	switch kind {
 	case KindNode:
 		return slices.Contains([]string{"attachment", "attachments", "certificate"}, path[0]) ||
-			path[0] == "status" && len(path) > 1 && path[1] != "addr"
+			(path[0] == "status" && len(path) > 1 && path[1] != "addr")
 	case KindService:
 		return slices.Contains([]string{
 			"specVersion", "previousSpec", "previousSpecVersion", "endpoint", "updateStatus", "jobStatus",

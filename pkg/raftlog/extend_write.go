@@ -22,7 +22,7 @@ import (
 // or in the raft snapshot. The raft snapshot's last index is allowed only with an amendment.
 func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, amendment []Action) error {
 	base := l.RaftSnapshot()
-	if through < base.Index || through == base.Index && len(amendment) == 0 || through > l.LastIndex() {
+	if through < base.Index || (through == base.Index && len(amendment) == 0) || through > l.LastIndex() {
 		return fmt.Errorf("%w: it can end at %d to %d, not at %d", ErrNotInLog, base.Index+1, l.LastIndex(), through)
 	}
 	if l.Unencrypted() {

@@ -161,7 +161,7 @@ func (f *frames) checkHeader(field uint64) (length, pad int, err error) {
 	if flags != 0 && !padded {
 		return 0, 0, &frameError{what: "frame header is invalid"}
 	}
-	aligned := (size+uint64(pad))%8 == 0 || f.unpadded && pad == 0
+	aligned := (size+uint64(pad))%8 == 0 || (f.unpadded && pad == 0)
 	if size == 0 || size > maxRecordBytes || !aligned {
 		return 0, 0, &frameError{what: fmt.Sprintf("frame length %d is invalid", size)}
 	}

@@ -77,10 +77,10 @@ func (l *Log) PositionAt(t time.Time) (Position, error) {
 	if p.Last < base.Index || begins.IsZero() || begins.After(t) {
 		return Position{}, fmt.Errorf("%w: %s is before the oldest state in the log", ErrNotInLog, units.Timestamp(t))
 	}
-	if by := l.WrittenBy(p.After); !by.IsZero() && (p.Before.IsZero() || l.ext.holds(p.Last+1) && by.Before(p.Before)) {
+	if by := l.WrittenBy(p.After); !by.IsZero() && (p.Before.IsZero() || (l.ext.holds(p.Last+1) && by.Before(p.Before))) {
 		p.Before = by
 	}
-	if p.undated == 0 || p.Last <= base.Index || !p.Before.IsZero() && !p.Before.After(t) {
+	if p.undated == 0 || p.Last <= base.Index || (!p.Before.IsZero() && !p.Before.After(t)) {
 		return Position{Index: p.Last, Last: p.Last}, nil
 	}
 	p.Index = max(p.undated-1, base.Index)

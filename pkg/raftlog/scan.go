@@ -220,7 +220,7 @@ func (s *scan) marker(fr frame) *DamageError {
 	}
 	s.markers = append(s.markers, m)
 	term, known := s.span.term(m.Index)
-	if m.Index > s.span.last() || known && term != m.Term {
+	if m.Index > s.span.last() || (known && term != m.Term) {
 		s.reset = &m
 	}
 	return nil
@@ -235,7 +235,7 @@ func (s *scan) addEntry(fr frame) *DamageError {
 	}
 	at := s.spot(fr.offset)
 	// The oldest segment that is left may begin inside a tail that a later leader or a rewind replaces.
-	if s.reset != nil && e.Index == s.reset.Index+1 || 0 < e.Index && e.Index < s.span.first {
+	if (s.reset != nil && e.Index == s.reset.Index+1) || (0 < e.Index && e.Index < s.span.first) {
 		s.dropAll(at)
 	}
 	s.reset = nil

@@ -103,7 +103,7 @@ func (w *walker[T]) read(read func(w *walker[T]) error) {
 	defer close(w.order)
 	defer close(w.todo)
 	err := read(w)
-	if w.current != nil || err != nil && w.nextBatch() {
+	if w.current != nil || (err != nil && w.nextBatch()) {
 		w.current.err = err
 		w.send()
 	}

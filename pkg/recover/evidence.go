@@ -162,7 +162,7 @@ func (m Manager) revivable() bool {
 func (m Manager) refuseUnexpected(st Status) error {
 	host, _ := hostport.Split(m.Addr)
 	// Only its address shows whether a dockerd that is named by its ID has joined already.
-	named := st.Hostname == m.Name || m.Addr != "" && m.Hostname != "" && st.Hostname == m.Hostname
+	named := st.Hostname == m.Name || (m.Addr != "" && m.Hostname != "" && st.Hostname == m.Hostname)
 	if st.State != StateLocked || named || st.Addr == host {
 		return nil
 	}

@@ -114,7 +114,7 @@ func (e *Evidence) probeNewAddress(ctx context.Context, p Prober, advertise stri
 	}
 	a := p.Probe(ctx, []string{addr})[0]
 	here := len(e.Addrs) > 0 && isHere(addr, e.Addrs)
-	own := a.NodeID == e.Engine.NodeID || e.Snapshot == nil && a.NodeID == e.Contents.NodeID
+	own := a.NodeID == e.Engine.NodeID || (e.Snapshot == nil && a.NodeID == e.Contents.NodeID)
 	if a.NodeID != "" && !here && !own {
 		e.Taken = &Taken{addr, a}
 	}

@@ -54,7 +54,7 @@ func hasLeader(ctx context.Context, d Daemon) (leads bool) {
 // queryPosition asks the host itself for its log, if it can be asked. A failure is
 // recorded only for a manager that has a log.
 func (m *Manager) queryPosition(ctx context.Context, d NamedDaemon) *Position {
-	if d.Position == nil || m.Error == "" && m.Status.State == StateInactive {
+	if d.Position == nil || (m.Error == "" && m.Status.State == StateInactive) {
 		return nil
 	}
 	p, err := d.Position(ctx)
@@ -107,7 +107,7 @@ func (e *Evidence) addPosition(p Position) {
 	switch {
 	case i < 0:
 		e.Others = append(e.Others, p)
-	case p.Term > e.Others[i].Term || p.Term == e.Others[i].Term && p.Index > e.Others[i].Index:
+	case p.Term > e.Others[i].Term || (p.Term == e.Others[i].Term && p.Index > e.Others[i].Index):
 		e.Others[i] = p
 	}
 }

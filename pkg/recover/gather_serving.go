@@ -81,7 +81,7 @@ func readStableServing(ctx context.Context, d NamedDaemon, clusterID string) *Se
 // lists no leader or no majority.
 func readServing(ctx context.Context, d NamedDaemon, clusterID string) *Serving {
 	st, err := d.Daemon.Status(ctx)
-	if err != nil || !st.Control || clusterID != "" && st.ClusterID != "" && st.ClusterID != clusterID {
+	if err != nil || !st.Control || (clusterID != "" && st.ClusterID != "" && st.ClusterID != clusterID) {
 		return nil
 	}
 	nodes, err := d.Daemon.Nodes(ctx)
@@ -110,7 +110,7 @@ func (s *Serving) correctReachable() {
 func (s *Serving) isAmbiguous() bool {
 	seen := map[string]bool{}
 	for _, n := range s.Nodes {
-		if !n.Voter || n.Addr == "" || n.Down && !n.Reachable {
+		if !n.Voter || n.Addr == "" || (n.Down && !n.Reachable) {
 			continue
 		}
 		if seen[n.Addr] {
@@ -145,7 +145,7 @@ func (e *Evidence) identifySelf() {
 		}
 		return
 	}
-	lost := slices.DeleteFunc(s.nodesNamed(e.Hostname), func(n Node) bool { return n.alive() || !n.Manager && !n.Voter })
+	lost := slices.DeleteFunc(s.nodesNamed(e.Hostname), func(n Node) bool { return n.alive() || (!n.Manager && !n.Voter) })
 	if e.DirError != "" && e.Hostname != "" && len(lost) == 1 {
 		s.Self = lost[0].ID
 	}

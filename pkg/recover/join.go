@@ -90,7 +90,7 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 		prepare = r.prepareBroken
 	}
 	id := r.plan().identity(m.NodeID)
-	id.IsOldNode = id.IsOldNode || st.NodeID == m.NodeID && !r.plan().serves()
+	id.IsOldNode = id.IsOldNode || (st.NodeID == m.NodeID && !r.plan().serves())
 	join, err := prepare(ctx, m, d, st)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error)
 	}
 	return slices.ContainsFunc(nodes, func(n Node) bool {
 		isBroken := serves && (!n.Manager || n.ID == m.NodeID) // in a swarm with a quorum, no manager rejoins by itself
-		return (isNode(n, m, st) && !isBroken || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
+		return ((isNode(n, m, st) && !isBroken) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
 	}), err
 }
 
@@ -150,7 +150,7 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error)
 // because the name appears last.
 func isNode(n Node, m Manager, st Status) bool {
 	if st.NodeID == "" {
-		return n.Voter && (n.Hostname == m.Name || n.Addr != "" && n.Addr == m.Addr)
+		return n.Voter && (n.Hostname == m.Name || (n.Addr != "" && n.Addr == m.Addr))
 	}
 	return n.Manager && n.ID == st.NodeID && (n.ID != m.NodeID || n.Voter)
 }
@@ -174,7 +174,7 @@ func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
 // external CA.
 func (r *run) explainMissingCA(err error, st Status) error {
 	c := r.plan().Evidence.Certificate
-	if !errors.Is(err, ErrTimeout) || !c.ExternalCA && !c.AsksOutside || st.State != StatePending || st.NodeID != "" {
+	if !errors.Is(err, ErrTimeout) || (!c.ExternalCA && !c.AsksOutside) || st.State != StatePending || st.NodeID != "" {
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrCAUnavailable, err)
@@ -265,7 +265,7 @@ func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availabili
 // object for that. So does a manager that keeps its node ID.
 func (r *run) removeUnreachablePeers(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
-		if r.plan().keeps(p.NodeID) || p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID) {
+		if r.plan().keeps(p.NodeID) || (p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID)) {
 			continue
 		}
 		if err := r.members().removeUnlessVoter(ctx, p.NodeID); err != nil {

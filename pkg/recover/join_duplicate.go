@@ -115,7 +115,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if known && !slices.Contains(r.journal.LostIDs, n.ID) || old == "" {
+		if (known && !slices.Contains(r.journal.LostIDs, n.ID)) || old == "" {
 			continue
 		}
 		if err := r.replaceNode(ctx, name, old, n.ID); err != nil {

@@ -37,7 +37,7 @@ func (r *run) joinsAs(n Node, m Manager, st Status) bool {
 	if n.ID != m.NodeID || !r.isCertified(n.ID) {
 		return false
 	}
-	return isNode(n, m, st) || n.Manager && st.NodeID == n.ID && st.State != StateError
+	return isNode(n, m, st) || (n.Manager && st.NodeID == n.ID && st.State != StateError)
 }
 
 // prepareIdentity decides the node ID under which a dockerd that is in no swarm will join. token is
@@ -59,7 +59,7 @@ func (r *run) prepareIdentity(ctx context.Context, id Identity, d Daemon, token 
 			return err
 		}
 	}
-	if !capable || !mayHaveCertificate && !slices.Contains(r.plan().NewIDs, id.NodeID) {
+	if !capable || (!mayHaveCertificate && !slices.Contains(r.plan().NewIDs, id.NodeID)) {
 		return nil
 	}
 	// An interrupted run may have left a certificate, which dockerd would use.
@@ -138,7 +138,7 @@ func (r *run) vacate(ctx context.Context, id Identity) error {
 	return r.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
 		n, listed := s.node(id.NodeID)
 		// The swarm lists a node as ready for 15 s after it has left.
-		inUse := n.Ready && !id.IsOldNode || r.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
+		inUse := (n.Ready && !id.IsOldNode) || r.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
 		switch {
 		case !listed:
 			return false, fmt.Errorf("%w: node %s was removed from the swarm", errIDLost, id.NodeID)

@@ -206,7 +206,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 			r.o.Progress(name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If that fails, restart dockerd and unlock it again")
 		}
 		n, ok := nodeByID(nodes, id)
-		return !ok || !n.Manager || n.Voter && n.Reachable, nil
+		return !ok || !n.Manager || (n.Voter && n.Reachable), nil
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
 		r.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))
@@ -220,6 +220,6 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	}
 	return r.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
 		n, ok := nodeByID(nodes, id)
-		return !ok || !n.Voter && !n.Manager, nil
+		return !ok || (!n.Voter && !n.Manager), nil
 	})
 }

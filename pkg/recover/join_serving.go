@@ -68,7 +68,7 @@ func (r *run) prepareBroken(ctx context.Context, m Manager, d Daemon, st Status)
 	if err != nil {
 		return Join{}, err
 	}
-	if st.State == StateError || st.NodeID == b.NodeID && r.isCertified(b.NodeID) { // left by a join that failed
+	if st.State == StateError || (st.NodeID == b.NodeID && r.isCertified(b.NodeID)) { // left by a join that failed
 		if err := leaveSwarm(ctx, d, st); err != nil {
 			return Join{}, fmt.Errorf("make %s leave the swarm after a failed join: %w", b.Hostname, err)
 		}

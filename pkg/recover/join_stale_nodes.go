@@ -34,7 +34,7 @@ func (n Node) isFailedJoin(self Node) bool {
 	case n.Voter && n.Hostname == "":
 		return n.Addr != "" && n.Addr == self.Addr
 	}
-	return n.Hostname == self.Hostname && (!n.Voter || n.Down && !n.Reachable)
+	return n.Hostname == self.Hostname && (!n.Voter || (n.Down && !n.Reachable))
 }
 
 // removeStaleNodes removes the node objects that failed joins of this recovery left. The

@@ -78,7 +78,7 @@ func newJournal(o RunOptions, p *Plan) (*Journal, error) {
 	}
 	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), path: journalPath(stateDir)}
 	old, err := OpenJournal(stateDir)
-	if errors.Is(err, ErrNoJournal) || err == nil && old.changedNothing() {
+	if errors.Is(err, ErrNoJournal) || (err == nil && old.changedNothing()) {
 		return j, j.save()
 	}
 	if err != nil {

@@ -49,7 +49,7 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 		if err != nil {
 			return err
 		}
-		if isAwaited || n.Hostname != "" && old.Hostname != n.Hostname {
+		if isAwaited || (n.Hostname != "" && old.Hostname != n.Hostname) {
 			labels[key] = old.Hostname
 		}
 	}

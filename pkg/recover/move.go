@@ -79,7 +79,7 @@ func (e *Evidence) describeAddressGone() string {
 
 // explainAddressGone replaces the text of a refusal that calls the swarm healthy or merely locked.
 func (e *Evidence) explainAddressGone(err error) error {
-	if !e.addressGone || !errors.Is(err, ErrNothingToDo) && !errors.Is(err, ErrRevivable) {
+	if !e.addressGone || (!errors.Is(err, ErrNothingToDo) && !errors.Is(err, ErrRevivable)) {
 		return err
 	}
 	return &multiError{e.describeAddressGone(), []error{ErrAddressGone, err}}
@@ -89,7 +89,7 @@ func (e *Evidence) explainAddressGone(err error) error {
 // that keeps dockerd stopped for this node does not count: earlier releases asked for that.
 func (e *Evidence) refuseOldHost(o PlanOptions) error {
 	p := e.OldHost()
-	if p == nil || o.Advertise != "" && !e.isNewAddress(o.Advertise) { // behind NAT the address leads to this host
+	if p == nil || (o.Advertise != "" && !e.isNewAddress(o.Advertise)) { // behind NAT the address leads to this host
 		return nil
 	}
 	if a := p.Agent; a != nil && a.Hold != nil && a.Hold.From == p.NodeID && !p.Alive {

@@ -19,7 +19,7 @@ func (e *Evidence) fencedElsewhere(fenced []string) []string {
 // runsHere reports whether the voter that this host becomes answers from this host's own dockerd. The
 // run checks again after it has stopped that dockerd.
 func (e *Evidence) runsHere() bool {
-	return e.isOtherVoter() && (e.Snapshot.Here || e.isSelf(e.Contents.NodeID) && (e.hangs || e.Engine.NodeID != ""))
+	return e.isOtherVoter() && (e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && (e.hangs || e.Engine.NodeID != "")))
 }
 
 var errSharedID = errors.New("two hosts cannot share a node ID")

@@ -35,7 +35,7 @@ func (e *Evidence) ahead(others []Position, given []string) ([]Ahead, error) {
 			return nil, fmt.Errorf("%s (node %s) belongs to swarm %s: %w", o.Hostname, o.NodeID, o.ClusterID, ErrOtherSwarm)
 		}
 		own := o.NodeID == c.NodeID && e.Snapshot == nil
-		if own || o.Term < c.Term || o.Term == c.Term && o.Index <= c.Index {
+		if own || o.Term < c.Term || (o.Term == c.Term && o.Index <= c.Index) {
 			continue
 		}
 		a := Ahead{Position: o, Given: slices.Contains(given, o.Hostname) || slices.Contains(given, o.NodeID)}
@@ -107,7 +107,7 @@ func (e *Evidence) logOf(p Peer) (Position, bool) {
 		positions = append(slices.Clone(positions), *s.Local)
 	}
 	i := slices.IndexFunc(positions, func(o Position) bool {
-		return o.NodeID == p.NodeID || p.AnswersAs != "" && o.NodeID == p.AnswersAs
+		return o.NodeID == p.NodeID || (p.AnswersAs != "" && o.NodeID == p.AnswersAs)
 	})
 	switch {
 	case i >= 0:
@@ -121,12 +121,12 @@ func (e *Evidence) logOf(p Peer) (Position, bool) {
 // holdsLog reports whether a manager runs with its log: it answers on its own port, or its dockerd
 // does. A dockerd in no swarm has no log, nor has a worker.
 func (e *Evidence) holdsLog(p Peer) bool {
-	return p.Alive || !p.Replaced() && slices.ContainsFunc(e.Managers, func(m Manager) bool {
+	return p.Alive || (!p.Replaced() && slices.ContainsFunc(e.Managers, func(m Manager) bool {
 		st := m.Status
 		isWorker := st.State == StateActive && !st.Control
 		isOther := st.ClusterID != "" && st.ClusterID != e.Contents.ClusterID
 		return m.NodeID == p.NodeID && m.Error == "" && st.State != StateInactive && !isWorker && !isOther
-	})
+	}))
 }
 
 func (e *Evidence) refuseUnknownPosition(o PlanOptions) error {

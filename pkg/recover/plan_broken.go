@@ -141,7 +141,7 @@ func (e *Evidence) daemonState() string {
 }
 
 func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
-	lost := slices.DeleteFunc(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Reachable || !n.Manager && !n.Voter })
+	lost := slices.DeleteFunc(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Reachable || (!n.Manager && !n.Voter) })
 	if len(lost) != 1 {
 		return Broken{}, fmt.Errorf("%s matches %s: %w", m.Name, words.Count(len(lost), "unreachable manager", "unreachable managers"), ErrUnknownManager)
 	}

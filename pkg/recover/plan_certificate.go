@@ -93,7 +93,7 @@ func (m Manager) expired() bool {
 // certificate.
 func (s Status) tooEarly() bool {
 	_, detail, found := strings.Cut(s.Error, "expired or is not yet valid: current time ")
-	return strings.Contains(s.Error, "not valid before") || found && strings.Contains(detail, " is before ")
+	return strings.Contains(s.Error, "not valid before") || (found && strings.Contains(detail, " is before "))
 }
 
 func (s Status) clockError(name string) error {

@@ -51,7 +51,7 @@ func (p *Plan) planData() {
 			return true
 		}
 		if b.Stopped { // only its host can tell whether it has the data
-			return !p.removes(b.NodeID) && (!isMapped || h.IsHere() && p.Evidence.Snapshot == nil)
+			return !p.removes(b.NodeID) && (!isMapped || (h.IsHere() && p.Evidence.Snapshot == nil))
 		}
 		return !isMapped || !slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == b.Service && g.IsMissing(b.NodeID) })
 	})
@@ -59,7 +59,7 @@ func (p *Plan) planData() {
 		h, isMapped := p.HostOf(b.NodeID)
 		needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
 		isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
-		return b.Image == "" || !isMapped || !isMissing && !h.Worker && p.Evidence.Snapshot == nil
+		return b.Image == "" || !isMapped || (!isMissing && !h.Worker && p.Evidence.Snapshot == nil)
 	})
 	if len(p.Services.Restores)+len(p.Services.Images) > 0 {
 		p.Steps = append(p.Steps, restoreDataStep)

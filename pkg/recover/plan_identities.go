@@ -55,7 +55,7 @@ func (p *Plan) planBrokenIdentity(b Broken, o PlanOptions) {
 	e := &p.Evidence
 	n, listed := e.Serving.node(b.NodeID)
 	m, _ := find(e.Managers, func(m Manager) bool { return m.Name == b.Hostname })
-	id := Identity{Name: b.Hostname, NodeID: b.NodeID, Addr: n.Addr, IsOldNode: b.Here && e.Contents.NodeID == b.NodeID || m.Status.NodeID == b.NodeID}
+	id := Identity{Name: b.Hostname, NodeID: b.NodeID, Addr: n.Addr, IsOldNode: (b.Here && e.Contents.NodeID == b.NodeID) || m.Status.NodeID == b.NodeID}
 	switch {
 	case !listed:
 		id.Why = "its node was removed from the swarm"
@@ -142,7 +142,7 @@ func (p *Plan) planConstraints() {
 // must be held first.
 func (p *Plan) mayRewrite(s workload.Service) bool {
 	held := slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.ServiceID == s.ID })
-	return !s.Job && (p.Situation != StaleNodes || held || len(s.LocalData()) == 0 || !s.Global && s.Replicas == 0)
+	return !s.Job && (p.Situation != StaleNodes || held || len(s.LocalData()) == 0 || (!s.Global && s.Replicas == 0))
 }
 
 // identity is zero for a new host, and in the journals of releases that kept no IDs.

@@ -171,7 +171,7 @@ func (p *Plan) guards() []workload.Guard {
 // joined. The volumes of a host that is down cannot be seen before.
 func (p *Plan) ChecksOnReturn(home workload.Home) bool {
 	return slices.ContainsFunc(p.Evidence.Hosts, func(h HostNeeds) bool {
-		return h.NodeID == home.NodeID && !slices.ContainsFunc(h.Missing, func(r workload.Requirement) bool { return slices.Contains(home.Data, r.Data) }) ||
-			h.NodeID == "" && h.Name == home.Hostname
+		return (h.NodeID == home.NodeID && !slices.ContainsFunc(h.Missing, func(r workload.Requirement) bool { return slices.Contains(home.Data, r.Data) })) ||
+			(h.NodeID == "" && h.Name == home.Hostname)
 	})
 }

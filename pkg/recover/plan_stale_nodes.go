@@ -110,7 +110,7 @@ func (c *cleanup) nothingToDo() error {
 func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	var gone []Node
 	for _, n := range c.Nodes {
-		if n.Down && !n.Reachable && (n.Manager && !n.Voter || successor(c.Nodes, n).ID != "") {
+		if n.Down && !n.Reachable && ((n.Manager && !n.Voter) || successor(c.Nodes, n).ID != "") {
 			gone = append(gone, n)
 		}
 	}

@@ -88,7 +88,7 @@ func (p Position) verifyIn(dir string) error {
 	if now.Damage != "" && p.Damage == "" {
 		return errors.New(now.Damage)
 	}
-	if now.Term < p.Term || now.Term == p.Term && now.Index < p.Index {
+	if now.Term < p.Term || (now.Term == p.Term && now.Index < p.Index) {
 		return fmt.Errorf("its log ends at index %d (term %d), but ended at index %d (term %d) before the recovery", now.Index, now.Term, p.Index, p.Term)
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 // an unencrypted node key. A later run prepares them again. Abandon does nothing while a recovery
 // runs, or if there is none.
 func Abandon(ctx context.Context, stateDir string) error {
-	if j, err := OpenJournal(stateDir); errors.Is(err, ErrNoJournal) || err == nil && !j.changedNothing() {
+	if j, err := OpenJournal(stateDir); errors.Is(err, ErrNoJournal) || (err == nil && !j.changedNothing()) {
 		return nil
 	}
 	held, err := lockStateDir(ctx, stateDir)
@@ -22,7 +22,7 @@ func Abandon(ctx context.Context, stateDir string) error {
 	}
 	defer held.Close()
 	j, err := OpenJournal(stateDir)
-	if errors.Is(err, ErrNoJournal) || err == nil && !j.changedNothing() {
+	if errors.Is(err, ErrNoJournal) || (err == nil && !j.changedNothing()) {
 		return nil
 	}
 	if err != nil {

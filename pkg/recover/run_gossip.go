@@ -83,7 +83,7 @@ func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []strin
 		if err != nil && isLate { // until then, an election may be the cause
 			c.progress(fmt.Sprintf("warning: the gossip of the overlay networks cannot be checked: %v", err))
 		}
-		if err == nil && len(problems) == 0 || isLate {
+		if (err == nil && len(problems) == 0) || isLate {
 			return problems, ids, nil
 		}
 		if len(problems) > 0 && !announced && time.Since(begin) > gossipInterval {
@@ -151,7 +151,7 @@ func (j *Journal) checkGossip(ctx context.Context, o RollbackOptions) (err error
 		_ = poll(ctx, electionTimeout, "the swarm has a leader", func() (bool, error) { // GossipChecked stays false after a timeout
 			st, err := o.Survivor.Status(ctx)
 			leads = err == nil && st.Control && hasLeader(ctx, o.Survivor)
-			return leads || err == nil && st.State != StatePending && st.State != StateActive, nil
+			return leads || (err == nil && st.State != StatePending && st.State != StateActive), nil
 		})
 	}
 	if !leads {

@@ -76,7 +76,7 @@ func (r *run) releaseForgotten(ctx context.Context, m Manager) {
 func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) error {
 	var errs []error
 	for _, p := range j.Plan.Evidence.Elsewhere() {
-		if !j.Plan.holds(p.NodeID) || len(nodes) > 0 && !slices.Contains(nodes, p.NodeID) {
+		if !j.Plan.holds(p.NodeID) || (len(nodes) > 0 && !slices.Contains(nodes, p.NodeID)) {
 			continue
 		}
 		err := errNoAgents

@@ -37,7 +37,7 @@ func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 
 func (r *run) mappedDaemon(h MappedHost) (NamedDaemon, error) {
 	d := r.o.Gather.daemonOf(h)
-	if d.Daemon == nil || h.Worker && d.Host != h.Host {
+	if d.Daemon == nil || (h.Worker && d.Host != h.Host) {
 		return d, fmt.Errorf("the plan has the host %s for %s, but that is %w", h.Host, h.Option, ErrNotSpecified)
 	}
 	return d, nil

@@ -126,7 +126,7 @@ func closedHarmlessly(ctx context.Context, manager, own Daemon) bool {
 		return false
 	}
 	exist, joined, err := reporter.Overlays(ctx)
-	return err == nil && (!exist || joined && own != nil)
+	return err == nil && (!exist || (joined && own != nil))
 }
 
 // daemonOfNode returns nil for a node that is neither this host nor a named one.

@@ -147,7 +147,7 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 			r.o.Progress(fmt.Sprintf("the update of service %s ended in state %s. Run `docker service ps %s` to see why", p.Name, s.Ended, p.Name))
 			return true, nil
 		}
-		over := s.Ended != "" || !s.Updating && time.Since(asked) > updateStartTimeout
+		over := s.Ended != "" || (!s.Updating && time.Since(asked) > updateStartTimeout)
 		return over && s.Running() >= s.Desired, nil
 	})
 }

@@ -14,7 +14,7 @@ import (
 // restartSurvivor starts and unlocks the survivor if its host or dockerd went down after those steps
 // were done. Another manager may lead by now.
 func (r *run) restartSurvivor(ctx context.Context) error {
-	if !r.journal.isDone(StepStart) && !r.servesHere() || !r.journal.Recovered().IsZero() {
+	if (!r.journal.isDone(StepStart) && !r.servesHere()) || !r.journal.Recovered().IsZero() {
 		return nil
 	}
 	if err := startIfDown(ctx, r.o.Gather.Survivor, r.o.Control); err != nil {

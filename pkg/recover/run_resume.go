@@ -187,7 +187,7 @@ func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
 func (p *Plan) hasUnexpectedVoters(dir *snapshot.VerifiedDir) bool {
 	return slices.ContainsFunc(dir.State.Members, func(m raftlog.Member) bool {
 		id := p.identity(m.NodeID)
-		return !p.Evidence.wasVoter(m.NodeID) || id.Keeps && id.RaftID != m.RaftID
+		return !p.Evidence.wasVoter(m.NodeID) || (id.Keeps && id.RaftID != m.RaftID)
 	})
 }
 

@@ -61,7 +61,7 @@ func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 // lists it too.
 func (e *Evidence) isSelf(nodeID string) bool {
 	s := e.Snapshot
-	return nodeID == e.Engine.NodeID || s != nil && s.Local != nil && nodeID == s.Local.NodeID
+	return nodeID == e.Engine.NodeID || (s != nil && s.Local != nil && nodeID == s.Local.NodeID)
 }
 
 // refuseReturned checks, right before the directories are exchanged, that the unreachable
@@ -80,7 +80,7 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	}
 	var names []string
 	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
-		if self := e.Contents.NodeID; e.Snapshot != nil && (p.Alive && p.NodeID == self || p.AnswersAs == self) {
+		if self := e.Contents.NodeID; e.Snapshot != nil && ((p.Alive && p.NodeID == self) || p.AnswersAs == self) {
 			return fmt.Errorf("%w: %s is running again, and two hosts cannot share a node ID. Stop the manager at %s", ErrRevivable, e.Hostname, p.Addr)
 		}
 		if p.Alive {

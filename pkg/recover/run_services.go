@@ -202,7 +202,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	excused = append(excused, restarting...) // their services must not move if their dockerd restarts
 	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return p.Service != "" && p.Step == "" || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
+		return (p.Service != "" && p.Step == "") || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
 	})
 	problems = slices.Concat(problems, workers, split)
 	hasFailed := func(service string) bool {

@@ -75,7 +75,7 @@ func (r *run) absentManagers(nodes []Node) []string {
 	promoted := r.plan().promoted()
 	for _, n := range nodes {
 		wanted := slices.Contains(promoted, n.Hostname) || slices.Contains(promoted, n.ID)
-		if n.Voter && !n.Reachable || wanted && !n.Voter {
+		if (n.Voter && !n.Reachable) || (wanted && !n.Voter) {
 			names = append(names, cmp.Or(n.Hostname, n.ID))
 		}
 	}

@@ -154,7 +154,7 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 
 // nodeOfHome finds a host that may have a new node ID, or the only node of the swarm.
 func nodeOfHome(nodes []workload.Node, home workload.Home) (workload.Node, bool) {
-	if n, ok := find(nodes, func(n workload.Node) bool { return n.ID == home.NodeID && n.Ready || len(nodes) == 1 }); ok {
+	if n, ok := find(nodes, func(n workload.Node) bool { return (n.ID == home.NodeID && n.Ready) || len(nodes) == 1 }); ok {
 		return n, true
 	}
 	named := slices.DeleteFunc(slices.Clone(nodes), func(n workload.Node) bool { return n.Hostname != home.Hostname || !n.Ready })
@@ -172,7 +172,7 @@ func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 	err := poll(ctx, steadyPeriod, "the tasks are assigned to nodes", func() (bool, error) {
 		swarm, err := d.Workloads(ctx)
 		held = slices.DeleteFunc(workload.New(swarm).Held(), func(h workload.Held) bool {
-			return !slices.Contains(ids, h.ID) || h.Pending && len(h.Awaited) > 0
+			return !slices.Contains(ids, h.ID) || (h.Pending && len(h.Awaited) > 0)
 		})
 		return !slices.ContainsFunc(held, func(h workload.Held) bool { return h.Pending }), err
 	})
@@ -304,7 +304,7 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		}
 		return steady.exceeds(settled, period) || time.Since(progress) > idleTimeout, nil
 	})
-	if model == nil || readErr != nil && len(short) == 0 {
+	if model == nil || (readErr != nil && len(short) == 0) {
 		return nil, nil, cmp.Or(readErr, err)
 	}
 	return model, short, ignoreTimeout(err)

@@ -154,7 +154,7 @@ func (n Node) describeRole() string {
 
 // alive reports whether the managers get heartbeats from the node. An unreachable voter stays
 // listed as ready for a while after its death.
-func (n Node) alive() bool { return n.Reachable || n.Ready && !n.Voter }
+func (n Node) alive() bool { return n.Reachable || (n.Ready && !n.Voter) }
 
 // successor returns the node under which the same host is in the swarm now, zero if there
 // is none. Host name and address must both match, because some machines share a host

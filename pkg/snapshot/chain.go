@@ -130,7 +130,7 @@ func comparePosition(a, b *Manifest) int {
 // findRollback compares two snapshots of one manager. A later leader may replace
 // the last entries of a log, but never committed ones.
 func findRollback(before, m *Manifest) *Break {
-	if before == nil || comparePosition(m, before) >= 0 && m.Contents.Index >= before.Contents.Commit {
+	if before == nil || (comparePosition(m, before) >= 0 && m.Contents.Index >= before.Contents.Commit) {
 		return nil
 	}
 	return newBreak(Backwards, before, m, "the log of this manager lost entries: %s before, %s now", describeEnd(before), describeEnd(m))

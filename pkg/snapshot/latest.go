@@ -126,7 +126,7 @@ func (l *latest) lags(ctx context.Context, h head, other *Manifest) (bool, error
 	}
 	then := other.Name.Time().Add(maxLag)
 	// Only the initial timeline can contain several histories.
-	if !h.m.Name.Time().After(then) || l.o.Timeline != "" && h.m.Committed != nil && other.Committed != nil {
+	if !h.m.Name.Time().After(then) || (l.o.Timeline != "" && h.m.Committed != nil && other.Committed != nil) {
 		return true, nil
 	}
 	before, err := l.lastBefore(ctx, h.all, then)

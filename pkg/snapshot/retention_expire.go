@@ -97,7 +97,7 @@ func (e *expiry) staleManagers(plan *Plan) map[string]bool {
 	stale := map[string]bool{}
 	for _, k := range plan.Keep {
 		now, manager := e.entries[k.Name], k.Name.manager()
-		if stale[manager] || now.Manifest && now.Size == k.Size && (!now.Bad || !k.Verified) {
+		if stale[manager] || (now.Manifest && now.Size == k.Size && (!now.Bad || !k.Verified)) {
 			continue
 		}
 		stale[manager] = true

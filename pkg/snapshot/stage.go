@@ -106,9 +106,9 @@ func listDir(dir string, mode Mode) ([]string, error) {
 			return nil
 		case err != nil:
 			return err
-		case d.IsDir() && (isExcluded(name) || mode == Hot && name == "worker"):
+		case d.IsDir() && (isExcluded(name) || (mode == Hot && name == "worker")):
 			return fs.SkipDir
-		case d.IsDir() || d.Type().IsRegular() && !isExcluded(name) && !tasksdb.IsBulky(name, d):
+		case d.IsDir() || (d.Type().IsRegular() && !isExcluded(name) && !tasksdb.IsBulky(name, d)):
 			ranks[name] = rank(name, d)
 		}
 		return nil

@@ -169,7 +169,7 @@ func VerifyLiveDir(dir string, key unlock.Key) (p *VerifiedDir, err error) {
 	for try := range maxLiveAttempts {
 		time.Sleep(time.Duration(try) * 100 * time.Millisecond)
 		p, err = VerifyDir(os.DirFS(dir), key)
-		if err == nil || !isDamage(err) && !errors.Is(err, fs.ErrNotExist) {
+		if err == nil || (!isDamage(err) && !errors.Is(err, fs.ErrNotExist)) {
 			return p, err
 		}
 	}

@@ -182,7 +182,7 @@ func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) boo
 		return false
 	}
 	last := n.Agent.Port
-	return last.By != leader || last.Age > maxAge || last.Error != "" && last.Age > freshPortCheckAge
+	return last.By != leader || last.Age > maxAge || (last.Error != "" && last.Age > freshPortCheckAge)
 }
 
 // checkPort has the agent of a spare listen on the manager port, and sends a nonce to the

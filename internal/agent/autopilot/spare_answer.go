@@ -92,7 +92,7 @@ func (s *Spare) IsManager() bool {
 // must be in dockerd's list of managers. The exception is a manager that has lost its swarm, whose
 // list lacks the nodes promoted since.
 func (s *Spare) Trusts(nodeID string) bool {
-	return s.o.Config().Autopilot.Enabled() && (slices.Contains(s.knownManagers(), nodeID) || s.IsManager() && !s.o.Serving())
+	return s.o.Config().Autopilot.Enabled() && (slices.Contains(s.knownManagers(), nodeID) || (s.IsManager() && !s.o.Serving()))
 }
 
 func (s *Spare) knownManagers() (ids []string) {

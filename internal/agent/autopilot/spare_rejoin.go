@@ -153,7 +153,7 @@ func isWitness(i membership.Invitation, nodeID string) bool {
 // its node was removed.
 func (s *Spare) loggedState(ctx context.Context) (*raftlog.State, error) {
 	end, err := raftlog.ReadEnd(os.DirFS(s.o.Dir), raftlog.End{})
-	if errors.Is(err, raftlog.ErrWorkerDir) || errors.Is(err, raftlog.ErrNotSwarmDir) || err == nil && end.Index == 0 {
+	if errors.Is(err, raftlog.ErrWorkerDir) || errors.Is(err, raftlog.ErrNotSwarmDir) || (err == nil && end.Index == 0) {
 		return nil, nil
 	}
 	key, err := s.o.Key(ctx)

@@ -108,7 +108,7 @@ func (d *Drill) Good() *Drill {
 }
 
 func later(a, b *Drill) *Drill {
-	if a == nil || b != nil && b.At.After(a.At) {
+	if a == nil || (b != nil && b.At.After(a.At)) {
 		return b
 	}
 	return a

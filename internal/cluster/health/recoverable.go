@@ -44,7 +44,7 @@ func (c *storeCheck) check(ctx context.Context, store snapshot.Store) (quorum.St
 	}
 	defer log.Close()
 	own := obviousTimeline(h, log.own())
-	if own == nil || own.ID != snapshot.InitialTimeline && h.Get(own.ID).Until.Sub(own.Started) <= delta.RivalPeriod {
+	if own == nil || (own.ID != snapshot.InitialTimeline && h.Get(own.ID).Until.Sub(own.Started) <= delta.RivalPeriod) {
 		o.Period = delta.RivalPeriod // the newest snapshots may hide another timeline
 		if h, err = delta.ReadHistory(ctx, store, c.cluster, o); err != nil {
 			return s, nil, err
@@ -68,7 +68,7 @@ func obviousTimeline(h *delta.History, log delta.OwnLog) *snapshot.Timeline {
 		return nil
 	}
 	relation := t.Compare(log)
-	if relation == delta.Continues || relation == delta.Unknown && len(h.Timelines) == 1 && t.ID == snapshot.InitialTimeline {
+	if relation == delta.Continues || (relation == delta.Unknown && len(h.Timelines) == 1 && t.ID == snapshot.InitialTimeline) {
 		return &t.Timeline
 	}
 	return nil
@@ -113,7 +113,7 @@ func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline)
 	s.Recovered = t == nil && (own.ID == own.Recovery || own.Cause == delta.CauseForced)
 	for _, other := range h.Unended() {
 		// The findings for a recovery and for a fork already cover the timeline that was left.
-		left := s.Recovered || s.Fork != nil && other.ID == own.Parent && (t == nil || !other.Until.After(own.Started))
+		left := s.Recovered || (s.Fork != nil && other.ID == own.Parent && (t == nil || !other.Until.After(own.Started)))
 		if displaces := t == nil || t != latest; other != t && !left && (displaces || time.Since(other.Until) < conflictPeriod) {
 			s.Conflict = conflictWith(s.URL, other, displaces)
 		}

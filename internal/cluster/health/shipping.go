@@ -98,7 +98,7 @@ func (s *Shipping) contradiction(found quorum.Store) *quorum.Shipping {
 	switch {
 	case i < 0 || s.Stores[i].Index == 0:
 		return nil
-	case found.Empty || found.IsDisplaced() && found.Timeline == "":
+	case found.Empty || (found.IsDisplaced() && found.Timeline == ""):
 		wrong.Error = "the store has no good snapshot of this timeline"
 	case found.IsDisplaced():
 		wrong.Unverified, wrong.Displaced = false, true

@@ -44,7 +44,7 @@ func (a *DrainAdvisor) advise(ctx context.Context, e Engine, voters []quorum.Vot
 	}
 	busy := func(v quorum.Voter) bool { return tasks[v.ID] > 0 && v.Availability != workload.Drain }
 	selfBusy := slices.ContainsFunc(voters, func(v quorum.Voter) bool { return v.ID == self && busy(v) })
-	needed := workers > 0 && slices.ContainsFunc(voters, busy) || selfBusy && len(voters) > 2
+	needed := (workers > 0 && slices.ContainsFunc(voters, busy)) || (selfBusy && len(voters) > 2)
 	if needed && a.movable == nil && workers <= maxAdviceWorkers && time.Since(a.askedAt) >= minAdviceInterval {
 		a.askedAt = time.Now()
 		if swarm, err := e.Workloads(ctx); err != nil {

@@ -154,7 +154,7 @@ func (r *Rotation) noteVersion() error {
 func (r *Rotation) checkTaken() error {
 	var names []string
 	for _, t := range r.result.Managers {
-		if t.State == TakenNot || t.State == TakenMissed && !r.AllowMissed {
+		if t.State == TakenNot || (t.State == TakenMissed && !r.AllowMissed) {
 			names = append(names, cmp.Or(t.Hostname, t.NodeID))
 		}
 	}

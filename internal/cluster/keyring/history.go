@@ -155,7 +155,7 @@ func (h *History) At(clusterID string, kekVersion uint64) *Entry {
 			next = e
 		}
 	}
-	if at != nil && (at.Version == kekVersion || next != nil && next.Made) {
+	if at != nil && (at.Version == kekVersion || (next != nil && next.Made)) {
 		return at
 	}
 	return nil

@@ -174,7 +174,7 @@ func (m *manager) counts(trusted []string, r *kit.Record) bool {
 func (m *manager) lasting() (records []*kit.Record) {
 	trusted, kept := m.all.Trusted(), m.stores[0].ledger
 	for _, r := range m.all.Records {
-		if r.Kind != kit.SettingsOf && r.Kind != kit.Drill && (m.counts(trusted, r) || kept != nil && slices.Contains(kept.Records, r)) {
+		if r.Kind != kit.SettingsOf && r.Kind != kit.Drill && (m.counts(trusted, r) || (kept != nil && slices.Contains(kept.Records, r))) {
 			records = append(records, r)
 		}
 	}
@@ -208,7 +208,7 @@ func (m *manager) repeatRevocations() error {
 // endorse makes the signers that this manager trusts known to the kit.
 func (m *manager) endorse(author kit.Author) error {
 	trusted, revoked := m.all.Trusted(), m.all.Revoked()
-	if slices.Contains(revoked, m.own) || m.Anchor == "" && !slices.Contains(trusted, m.own) {
+	if slices.Contains(revoked, m.own) || (m.Anchor == "" && !slices.Contains(trusted, m.own)) {
 		return nil
 	}
 	signers, err := m.host.TrustedSigners()
@@ -282,7 +282,7 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 		author.After = all[0].Time
 	}
 	r, err := author.Settings(s, m.recipients)
-	if err != nil || last != nil && last.Subject == r.Subject {
+	if err != nil || (last != nil && last.Subject == r.Subject) {
 		return last, err
 	}
 	return r, nil

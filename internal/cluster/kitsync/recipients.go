@@ -32,7 +32,7 @@ func (m *manager) noteRecipients(author kit.Author) error {
 		names = own
 	}
 	isUnknown := known == nil && slices.Contains(m.all.Trusted(), m.own) && !slices.ContainsFunc(m.stores, func(s *store) bool { return s.err != nil })
-	if m.Anchor == "" && !isUnknown || slices.Equal(names, known) {
+	if (m.Anchor == "" && !isUnknown) || slices.Equal(names, known) {
 		return nil
 	}
 	if m.Anchor != "" {

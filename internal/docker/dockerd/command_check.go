@@ -93,7 +93,7 @@ func checkScript(ctx context.Context, verb, shell, script string) error {
 		return nil
 	}
 	// `command -v` prints no path for a builtin.
-	if out, err := exec.CommandContext(ctx, shell, "-c", `command -v "$0"`, words[0]).Output(); ctx.Err() != nil || err == nil && !strings.Contains(string(out), "/") {
+	if out, err := exec.CommandContext(ctx, shell, "-c", `command -v "$0"`, words[0]).Output(); ctx.Err() != nil || (err == nil && !strings.Contains(string(out), "/")) {
 		return nil //nolint:nilerr // a timeout proves nothing
 	}
 	return checkCommand(ctx, verb, words)

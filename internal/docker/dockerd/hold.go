@@ -103,7 +103,7 @@ func (o *Outage) KeepHeld(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	_, err = engine.OwnDaemon{Daemon: engine.Daemon{Client: o.Client}}.Status(ctx)
-	if errors.Is(err, recovery.ErrStopped) || err != nil && !o.Client.IsLocal() {
+	if errors.Is(err, recovery.ErrStopped) || (err != nil && !o.Client.IsLocal()) {
 		return false, nil
 	}
 	return true, o.Control.Stop(ctx)

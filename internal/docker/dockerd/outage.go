@@ -174,7 +174,7 @@ func (o *Outage) read() (*record, error) { return durable.ReadJSON[record](o.pat
 // the API. It returns recovery.ErrHeld if a recovery keeps dockerd stopped.
 func (o *Outage) Start(ctx context.Context) error {
 	r, err := o.read()
-	if err != nil || r == nil && !o.SkipQuorumCheck {
+	if err != nil || (r == nil && !o.SkipQuorumCheck) {
 		return err
 	}
 	if err := o.bringUp(ctx, r); err != nil {

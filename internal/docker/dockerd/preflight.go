@@ -117,7 +117,7 @@ func (s Settings) checkDataRoot(dir string) error {
 func isSame(a, b string) bool {
 	first, errA := os.Stat(a)
 	second, errB := os.Stat(b)
-	return filepath.Clean(a) == filepath.Clean(b) || errA == nil && errB == nil && os.SameFile(first, second)
+	return filepath.Clean(a) == filepath.Clean(b) || (errA == nil && errB == nil && os.SameFile(first, second))
 }
 
 func checkTasks(dir string) error {
@@ -155,7 +155,7 @@ func (s Settings) Validate(ctx context.Context) error {
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), "PATH="+sandbox.Path(s.Argv[0])+":"+os.Getenv("PATH")) // it looks for docker-proxy
 	out, _ := cmd.CombinedOutput()
 	// Any other exit is caused by a timeout or by a unit's sandbox.
-	if code := cmd.ProcessState.ExitCode(); code != 1 && code != 125 || bytes.Contains(out, []byte("permission denied")) {
+	if code := cmd.ProcessState.ExitCode(); (code != 1 && code != 125) || bytes.Contains(out, []byte("permission denied")) {
 		return nil
 	}
 	if !bytes.Contains(out, []byte("unknown flag: --validate")) {

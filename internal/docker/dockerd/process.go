@@ -55,7 +55,7 @@ func WaitGone(ctx context.Context, pid int, startTime uint64) error {
 	defer func() { _ = unix.Close(fd) }()
 	// Read the start after the open, so that both refer to the same process.
 	now, err := StartTime(pid)
-	if errors.Is(err, os.ErrNotExist) || err == nil && now != startTime {
+	if errors.Is(err, os.ErrNotExist) || (err == nil && now != startTime) {
 		return nil
 	}
 	if err != nil {

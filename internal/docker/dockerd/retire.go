@@ -52,7 +52,7 @@ func retirementPath(stateDir string) string { return filepath.Join(stateDir, "re
 // none, or if the host has become a node of a swarm again since.
 func ReadRetirement(stateDir string) (*Retirement, error) {
 	r, err := durable.ReadJSON[Retirement](retirementPath(stateDir), "retirement")
-	if r == nil || err != nil || !r.Finished.IsZero() && r.isNodeAgain() {
+	if r == nil || err != nil || (!r.Finished.IsZero() && r.isNodeAgain()) {
 		return nil, err
 	}
 	return r, nil

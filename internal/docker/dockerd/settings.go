@@ -85,7 +85,7 @@ func ReadSettings(ctx context.Context, host string) Settings {
 	}
 	s := Settings{Unit: unit, ConfigFile: defaultConfigFile, BaseRoot: DefaultDataRoot}
 	switch running := commandLineIn(defaultPIDFile); {
-	case unit.LoadState == "not-found" || err != nil || running != nil && isDown(unit.ActiveState):
+	case unit.LoadState == "not-found" || err != nil || (running != nil && isDown(unit.ActiveState)):
 		s.Unit, s.Argv = Unit{}, running
 	case isDockerd(unit.Argv) && !unit.Incomplete:
 		s.Argv = unit.Argv
@@ -177,7 +177,7 @@ type daemonJSON struct {
 func readDaemonJSON(path string) (file daemonJSON, err error) {
 	data, err := textfile.Read(path)
 	data = textfile.Normalize(data) // newer Docker Engine versions accept a byte-order mark and UTF-16
-	if isMissing(path, err) || err == nil && len(bytes.TrimSpace(data)) == 0 {
+	if isMissing(path, err) || (err == nil && len(bytes.TrimSpace(data)) == 0) {
 		return file, nil
 	}
 	if err != nil {

@@ -131,7 +131,7 @@ func unitEnvironment(properties map[string]any) (env map[string]string, complete
 	for _, file := range files {
 		path, _ := file[0].(string)
 		data, err := textfile.Read(path)
-		if err != nil && !isMissing(path, err) || strings.ContainsAny(path, "*?[") {
+		if (err != nil && !isMissing(path, err)) || strings.ContainsAny(path, "*?[") {
 			complete = false
 		}
 		for _, line := range textfile.Lines([]byte(strings.ReplaceAll(string(data), "\\\n", ""))) {

@@ -85,7 +85,7 @@ func (o *execOutput) update(change func()) {
 }
 
 func (o *execOutput) isFull() bool {
-	return o.backlog.Len() >= maxBacklog || o.backlog.Len() >= runningBacklog && time.Since(o.running) < exitSuspected
+	return o.backlog.Len() >= maxBacklog || (o.backlog.Len() >= runningBacklog && time.Since(o.running) < exitSuspected)
 }
 
 func (o *execOutput) Write(p []byte) (n int, err error) {

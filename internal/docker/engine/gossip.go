@@ -91,7 +91,7 @@ func (c *Client) gossipMembers(ctx context.Context, self string) (map[string]map
 		nodes := map[string]bool{}
 		for _, t := range tasks.Items {
 			isAttached := slices.ContainsFunc(t.NetworksAttachments, func(a swarm.NetworkAttachment) bool { return a.Network.ID == n.ID })
-			nodes[t.NodeID] = nodes[t.NodeID] || isAttached && t.Status.State == swarm.TaskStateRunning
+			nodes[t.NodeID] = nodes[t.NodeID] || (isAttached && t.Status.State == swarm.TaskStateRunning)
 		}
 		if nodes[self] {
 			members[n.ID] = nodes
@@ -103,7 +103,7 @@ func (c *Client) gossipMembers(ctx context.Context, self string) (map[string]map
 func gossipNode(n swarm.Node, isMember map[string]bool) quorum.GossipNode {
 	g := quorum.GossipNode{
 		ID: n.ID, Hostname: sanitize.Text(cmp.Or(n.Description.Hostname, n.ID)), Addr: n.Status.Addr, Manager: n.ManagerStatus != nil, Changed: n.UpdatedAt,
-		Down: n.Status.State == swarm.NodeStateDown || isMember != nil && !isMember[n.ID],
+		Down: n.Status.State == swarm.NodeStateDown || (isMember != nil && !isMember[n.ID]),
 	}
 	g.Expected = !g.Down && n.Status.State == swarm.NodeStateReady
 	if g.Manager { // it may connect to itself through loopback

@@ -85,7 +85,7 @@ func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 		}
 		one.Connected = slices.ContainsFunc(item.Ports, func(p container.PortSummary) bool { return p.PublicPort != 0 })
 		for name := range cmp.Or(item.NetworkSettings, &container.NetworkSettingsSummary{}).Networks {
-			one.Connected = one.Connected || name != "bridge" && name != "none"
+			one.Connected = one.Connected || (name != "bridge" && name != "none")
 		}
 		for _, m := range item.Mounts {
 			one.Mounts = append(one.Mounts, ContainerMount{m.Name, m.Source, m.Destination, m.RW})

@@ -60,7 +60,7 @@ func processes(names ...string) []process {
 func readProcess(pid int, names ...string) (process, bool) {
 	dir := filepath.Join("/proc", strconv.Itoa(pid))
 	p, zombie := process{pid: pid}.readStat()
-	if zombie || p.pid != pid || len(names) > 0 && !slices.Contains(names, p.comm) {
+	if zombie || p.pid != pid || (len(names) > 0 && !slices.Contains(names, p.comm)) {
 		return process{}, false
 	}
 	env, err := os.ReadFile(filepath.Join(dir, "environ"))

@@ -119,7 +119,7 @@ func (n *Node) hasJoined(ctx context.Context, manager *client.Client) bool {
 			continue
 		}
 		ms := item.ManagerStatus
-		return n.Role == Worker || ms != nil && ms.Reachability == swarm.ReachabilityReachable
+		return n.Role == Worker || (ms != nil && ms.Reachability == swarm.ReachabilityReachable)
 	}
 	return false
 }

@@ -121,7 +121,7 @@ func (l *Lease) try(ctx context.Context, w *watch, gone func(Holder) bool) error
 		return err
 	}
 	h := ParseHolder(o.Labels)
-	free := h.Free() || h.Nonce == l.token.Nonce || gone != nil && gone(h)
+	free := h.Free() || h.Nonce == l.token.Nonce || (gone != nil && gone(h))
 	if unchanged := w.observe(o, begin); !free && unchanged < h.TTL {
 		return &HeldError{h}
 	}

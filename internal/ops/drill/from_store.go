@@ -85,7 +85,7 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 		}
 	}
 	r, failed := Run(ctx, o)
-	if _, isUsage := errors.AsType[host.UsageError](failed); errors.Is(failed, ErrNotAllowed) || isUsage && req.Services != nil {
+	if _, isUsage := errors.AsType[host.UsageError](failed); errors.Is(failed, ErrNotAllowed) || (isUsage && req.Services != nil) {
 		return nil, failed
 	}
 	r.Kind = WithIdentity

@@ -314,7 +314,7 @@ func (r *rehearsal) conclude(subjects []*subject) error {
 		}
 		r.report.Started = append(r.report.Started, s.result)
 		names[s.result.Result] = append(names[s.result.Result], s.Name)
-		isNamedMissing = isNamedMissing || s.result.Result == health.NotTested && slices.Contains(r.Names, s.Name)
+		isNamedMissing = isNamedMissing || (s.result.Result == health.NotTested && slices.Contains(r.Names, s.Name))
 	}
 	switch {
 	case len(names[health.Failed]) > 0:

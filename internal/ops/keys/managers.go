@@ -67,7 +67,7 @@ func (m managerStatus) isActive() bool {
 }
 
 func (m managerStatus) isBeingPromoted() bool {
-	return m.err == nil && (m.State == engine.StatePending || m.State == engine.StateActive && !m.ControlAvailable)
+	return m.err == nil && (m.State == engine.StatePending || (m.State == engine.StateActive && !m.ControlAvailable))
 }
 
 // awaitPromotions queries all managers, and repeats that while any of them is being promoted. After

@@ -51,7 +51,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		if h.IsHere() {
 			c.dockerd.Status.DataRoot = filepath.Dir(p.Evidence.Dir)
 		}
-		if len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://") || isSSH(c.url) && o.Plan.SetUp != nil && o.Plan.SetUp(h) {
+		if (len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://")) || (isSSH(c.url) && o.Plan.SetUp != nil && o.Plan.SetUp(h)) {
 			if c.inspect, err = t.data.Inspection(ctx, c.url, c.dockerd.Status.DataRoot, c.restores); err != nil {
 				return err
 			}

@@ -55,7 +55,7 @@ func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Con
 		return "", err
 	}
 	last := m.Contents
-	if last.Term < log.Term || last.Term == log.Term && last.Index <= log.Index {
+	if last.Term < log.Term || (last.Term == log.Term && last.Index <= log.Index) {
 		return newerDeltas(ctx, store, log, m)
 	}
 	return fmt.Sprintf("snapshot %s in %s reaches index %d (term %d) and is newer than this log. Unless the swarm was rolled back since, you lose less with --snapshot %s --identity FILE",

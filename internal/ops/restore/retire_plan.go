@@ -37,7 +37,7 @@ type RetireOptions struct {
 // PlanRetirement returns what Retire would do, or the retirement that has begun. It changes nothing.
 func PlanRetirement(ctx context.Context, h *host.Host, o RetireOptions) (*dockerd.Retirement, error) {
 	begun, err := dockerd.ReadRetirement(h.Config.StateDir)
-	if err != nil || begun != nil && o.To == "" {
+	if err != nil || (begun != nil && o.To == "") {
 		return begun, err
 	}
 	ip, port, err := splitAddress(o.To)

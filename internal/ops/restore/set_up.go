@@ -21,9 +21,9 @@ import (
 // selectSetUp returns recovery.PlanOptions.SetUp. Other hosts need a login, and an agent on this host.
 func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 	hasKit := t.Kit() != nil
-	hasAgent := setup.CanRunAgent() && hasKit || exists(t.host.Config.Agent.Socket)
+	hasAgent := (setup.CanRunAgent() && hasKit) || exists(t.host.Config.Agent.Socket)
 	return func(h recovery.MappedHost) bool {
-		return !o.NoSetup && (h.IsHere() && hasKit || !h.IsHere() && !h.Member && hasAgent && isSSH(t.urlOf(h)))
+		return !o.NoSetup && ((h.IsHere() && hasKit) || (!h.IsHere() && !h.Member && hasAgent && isSSH(t.urlOf(h))))
 	}
 }
 
@@ -69,7 +69,7 @@ func credentialsAdvice(h recovery.MappedHost) string {
 // stores if they need no credentials or the user has asked for that.
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
 	s, err := t.oldSettings(ctx, p, h)
-	if err != nil || !h.Worker || !o.ShareCredentials && (s == nil || s.Stores != nil) {
+	if err != nil || !h.Worker || (!o.ShareCredentials && (s == nil || s.Stores != nil)) {
 		return s, err
 	}
 	stores, err := t.managersStores()

@@ -76,7 +76,7 @@ func rejoinGossip(ctx context.Context, h *host.Host, outage *dockerd.Outage, r *
 		peers, _ = outage.Client.IngressPeers(ctx) // dockerd may be starting
 		return slices.ContainsFunc(managers, func(ip string) bool { return slices.Contains(peers, ip) }), nil
 	}
-	if merged, _ := isMerged(); merged || len(peers) == 0 || restart && r.Changed {
+	if merged, _ := isMerged(); merged || len(peers) == 0 || (restart && r.Changed) {
 		return nil // without an ingress network, only the managers can see a split
 	}
 	waiting, cancel := context.WithTimeoutCause(ctx, gossipTimeout, ErrOutsideGossip)

@@ -160,7 +160,7 @@ func (x *expirer) planSnapshots(ctx context.Context, store snapshot.Store, known
 		return plan, err
 	}
 	err = plan.Allow(func(s *snapshot.ShrinkError) bool {
-		return known.matches(known.key(s.Cluster, s.Node), policy) || x.Cluster == "" && known.matches(known.legacyKey(x.Prefix), policy)
+		return known.matches(known.key(s.Cluster, s.Node), policy) || (x.Cluster == "" && known.matches(known.legacyKey(x.Prefix), policy))
 	})
 	if err != nil {
 		return plan, fmt.Errorf("%s: %w", store.URL(), err)

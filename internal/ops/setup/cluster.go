@@ -74,7 +74,7 @@ func (r *run) chooseShape(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		a.SingleManager = new(r.host.IsSingleManager() || !r.recovered() && (first.NodeID == "" || first.NodeID == r.node.NodeID))
+		a.SingleManager = new(r.host.IsSingleManager() || (!r.recovered() && (first.NodeID == "" || first.NodeID == r.node.NodeID)))
 	}
 	if *a.SingleManager {
 		r.progressf("Managers", "recorded that %s is intended to be the only manager", r.node.Hostname)

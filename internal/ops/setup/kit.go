@@ -88,7 +88,7 @@ func (r *run) adoptKit(ctx context.Context) {
 	}
 	for _, p := range r.others {
 		theirs, theirStores := r.kitOf(ctx, p)
-		if theirs.Anchor == "" || own.Anchor != "" && own.Anchor != theirs.Anchor {
+		if theirs.Anchor == "" || (own.Anchor != "" && own.Anchor != theirs.Anchor) {
 			continue
 		}
 		if own.Anchor == "" {

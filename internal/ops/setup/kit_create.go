@@ -213,7 +213,7 @@ func (r *kitRun) writtenKit(want File) ([]byte, error) {
 		}
 	}
 	_, err = kit.Parse(there, nil)
-	if !bytes.Equal(plain[0], plain[1]) || err == nil && r.o.Passphrase != nil {
+	if !bytes.Equal(plain[0], plain[1]) || (err == nil && r.o.Passphrase != nil) {
 		return nil, fmt.Errorf("%s %w", want.Path, errKitExists)
 	}
 	return there, nil

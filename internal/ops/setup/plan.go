@@ -343,7 +343,7 @@ func (e *editor) setSchedules() error {
 	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(document.Get(e.root, "stores").Content)
 	for i, s := range list.Content {
 		// A directory store may exist only on this host, as does the identity for a drill.
-		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" && names[i] != "volumes" {
+		if names[i] == "drill" || (!onlyBuckets && names[i] != "cold" && names[i] != "volumes") {
 			document.Remove(s, "once")
 		}
 	}

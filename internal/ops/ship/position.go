@@ -6,7 +6,7 @@ type position = rpc.ShippingPosition
 
 // reaches compares as raft does: the later leadership wins, then the longer log.
 func reaches(p *position, leadership, index uint64) bool {
-	return p.Leadership > leadership || p.Leadership == leadership && p.Last.Index >= index
+	return p.Leadership > leadership || (p.Leadership == leadership && p.Last.Index >= index)
 }
 
 // positionAt returns the position of a store that has this log up to index, with

@@ -112,7 +112,7 @@ func matchStores(status rpc.ShippingStatus, uploaders []*uploader) peer {
 	for _, u := range uploaders {
 		for _, theirs := range status.Stores {
 			// A peer that is still connecting reports only the URL.
-			if u.store.hasID(theirs.ID) || theirs.ID == "" && u.store.config().SameAs(config.Store{URL: theirs.URL}) {
+			if u.store.hasID(theirs.ID) || (theirs.ID == "" && u.store.config().SameAs(config.Store{URL: theirs.URL})) {
 				p.stores[u] = theirs
 			}
 		}
@@ -139,7 +139,7 @@ func (s *session) adoptPosition(u *uploader, theirs rpc.ShippingStore) {
 	if u.timeline != timeline {
 		// The peer's dockerd may have been down since before a recovery, or the peer may be a standby
 		// that has not seen the new timeline yet.
-		if u.at != nil && (!theirs.Active || u.active && s.leads()) || s.log.recoveredAfter(at.Last.Index, timeline) {
+		if (u.at != nil && (!theirs.Active || (u.active && s.leads()))) || s.log.recoveredAfter(at.Last.Index, timeline) {
 			return
 		}
 		u.at, u.timeline, s.timeline = nil, timeline, timeline
@@ -164,13 +164,13 @@ func (s *session) storeIsAhead(u *uploader) bool {
 // for a follower after the swarm was idle.
 func (s *session) awaitsPeers() bool {
 	r := &s.role
-	return r.polling && !s.ending && (r.answered.IsZero() || !s.leads() && r.polled.Sub(r.answered) > 4*peerTimeout)
+	return r.polling && !s.ending && (r.answered.IsZero() || (!s.leads() && r.polled.Sub(r.answered) > 4*peerTimeout))
 }
 
 // assignRole makes an uploader active unless a peer with higher priority ships to its store.
 func (s *session) assignRole(u *uploader) {
 	active := s.Peers == nil || s.leads() ||
-		!s.role.answered.IsZero() && !slices.ContainsFunc(s.role.peers, func(p peer) bool { return s.yieldsTo(p, u) })
+		(!s.role.answered.IsZero() && !slices.ContainsFunc(s.role.peers, func(p peer) bool { return s.yieldsTo(p, u) }))
 	switch {
 	case active && !u.active:
 		s.Log.Info("this manager ships the log", "store", u.store.URL())

@@ -217,7 +217,7 @@ func (s *session) waitingSince(u *uploader) time.Time {
 
 // earliest ignores a zero time.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -67,7 +67,7 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 	}
 	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
 		it := itemOf(s, j.item.Home)
-		if s == j.service || it == nil || s.Policy == nil || !s.Policy.Automatic && s.Policy.Method == workload.Live {
+		if s == j.service || it == nil || s.Policy == nil || (!s.Policy.Automatic && s.Policy.Method == workload.Live) {
 			return false
 		}
 		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {

@@ -118,7 +118,7 @@ func (r *backupRun) isSharedWithOther(s *volumes.Service, nodeID string, f node.
 
 func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error {
 	s, it := j.service, j.item
-	if hold, _ := s.Hold(); it.Awaited && len(s.Homes) > 0 || hold.IsRestoring(it.NodeID) {
+	if hold, _ := s.Hold(); (it.Awaited && len(s.Homes) > 0) || hold.IsRestoring(it.NodeID) {
 		return errAwaited
 	}
 	if v.err != nil {

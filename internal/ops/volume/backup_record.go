@@ -151,7 +151,7 @@ func (r *backupRun) startedEarly(j *job) bool {
 
 // findOldestDamaged reads all records of the service only if some are known to be damaged.
 func (r *backupRun) findOldestDamaged(ctx context.Context, j *job, wasDamaged bool) (name string, err error) {
-	if j.item.Backup == nil || !wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "" {
+	if j.item.Backup == nil || (!wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "") {
 		return "", nil
 	}
 	index, err := r.readOwnIndex(ctx)

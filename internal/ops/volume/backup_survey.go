@@ -101,13 +101,13 @@ func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 	}
 	if s.IsIncluded() {
 		add(func(_ workload.Node, f node.Found, _, _ bool) bool {
-			return !f.Empty && f.Path != "" || errors.Is(f.Err(), node.ErrNotAllowed)
+			return (!f.Empty && f.Path != "") || errors.Is(f.Err(), node.ErrNotAllowed)
 		})
 		return
 	}
 	isUnknown := len(s.Items) == 0
 	add(func(n workload.Node, f node.Found, isSlot, _ bool) bool {
-		return f.Err() == nil && (f.Kind == workload.Volume || isSlot) && (isUnknown || !f.Empty && !r.isInUse(n.ID, f.Data))
+		return f.Err() == nil && (f.Kind == workload.Volume || isSlot) && (isUnknown || (!f.Empty && !r.isInUse(n.ID, f.Data)))
 	})
 	if len(s.Items) == 0 {
 		add(func(_ workload.Node, f node.Found, _, allowed bool) bool { return allowed && !f.Empty })

@@ -179,7 +179,7 @@ func (r *restorer) targetOf(s *volumes.Service, home workload.Home) (workload.No
 // readyNode returns the node for the first host name or ID that exactly one ready node has.
 func (s *swarm) readyNode(names ...string) (workload.Node, bool) {
 	for _, name := range names {
-		ready := slices.DeleteFunc(slices.Clone(s.nodes), func(n workload.Node) bool { return !n.Ready || n.ID != name && n.Name() != name })
+		ready := slices.DeleteFunc(slices.Clone(s.nodes), func(n workload.Node) bool { return !n.Ready || (n.ID != name && n.Name() != name) })
 		if len(ready) == 1 {
 			return ready[0], true
 		}
@@ -252,8 +252,8 @@ func (r *restorer) newStep(s *volumes.Service, home workload.Home, target worklo
 func checkService(step *Step) error {
 	s, b := step.service, step.Backup
 	renamed := func(p volumes.Part) bool {
-		return step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID) ||
-			step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname")
+		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
+			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
 	}
 	isFilled := func(d workload.Data) bool {
 		return slices.ContainsFunc(step.fills, func(f *fill) bool { return f.fills(d) })

@@ -61,7 +61,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 			step.fills = append(step.fills, f)
 		}
 		f.request.Mounts = append(f.request.Mounts, node.Mount{Part: part, Options: s.MountOf(d).Options, Uncovered: !covered})
-		step.Copies = step.Copies || covered && !slices.Contains(itemOf(s, step.home).Data, d)
+		step.Copies = step.Copies || (covered && !slices.Contains(itemOf(s, step.home).Data, d))
 	}
 	if err := checkService(step); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (r *restorer) divide(steps []*Step) {
 	owners := map[workload.Data]*Step{}
 	replaces := func(step, old *Step, m node.Mount) bool {
 		p, _ := old.Backup.Part(m.Data)
-		return step.loads(m.Data) || !old.loads(m.Data) && (!m.LiveDatabase || p.LiveDatabase)
+		return step.loads(m.Data) || (!old.loads(m.Data) && (!m.LiveDatabase || p.LiveDatabase))
 	}
 	for _, step := range slices.SortedStableFunc(slices.Values(steps), func(a, b *Step) int { return a.Backup.Started.Compare(b.Backup.Started) }) {
 		for _, f := range step.fills {

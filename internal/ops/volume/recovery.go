@@ -93,7 +93,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	for _, s := range inventory.Services {
 		for _, it := range s.Items {
 			f, isStopped := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}, len(s.Homes) == 0
-			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || isStopped && !s.Requested() {
+			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || (isStopped && !s.Requested()) {
 				continue
 			}
 			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
@@ -135,7 +135,7 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 		})
 		if f.Backup.Method == workload.Save {
 			f.Hostname = h.String()
-			if f.Restores || isMapped && f.Problem != "" && p.Evidence.Snapshot != nil {
+			if f.Restores || (isMapped && f.Problem != "" && p.Evidence.Snapshot != nil) {
 				all = append(all, f)
 			}
 			continue

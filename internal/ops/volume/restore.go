@@ -202,7 +202,7 @@ func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step,
 	}
 	if len(r.Workers) > 0 { // the confirmation covers only these hosts
 		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
-			return !r.isOnNewWorker(h) || !h.Awaited && r.finishedStep(s, h) == nil
+			return !r.isOnNewWorker(h) || (!h.Awaited && r.finishedStep(s, h) == nil)
 		})
 		if len(homes) == 0 {
 			return nil, errors.New("the service is not waiting for data on the new host")

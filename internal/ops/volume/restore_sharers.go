@@ -14,11 +14,11 @@ import (
 
 // contains reports whether inner is outer, or a path below it.
 func contains(outer, inner workload.Data) bool {
-	return outer == inner || outer.Kind == workload.Bind && inner.Kind == workload.Bind && volumes.IsWithin(path.Clean(inner.Source), path.Clean(outer.Source))
+	return outer == inner || (outer.Kind == workload.Bind && inner.Kind == workload.Bind && volumes.IsWithin(path.Clean(inner.Source), path.Clean(outer.Source)))
 }
 
 func hasInBackup(b *volumes.Backup, d workload.Data) bool {
-	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Data == d || p.HasFiles() && contains(p.Data, d) })
+	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Data == d || (p.HasFiles() && contains(p.Data, d)) })
 }
 
 // overlaps reports whether the step writes to any of this data on its node.

@@ -17,7 +17,7 @@ import (
 func homeOfWorker(s *volumes.Service, name string) (workload.Home, bool) {
 	return find(homesOf(s), func(h workload.Home) bool {
 		b := itemOf(s, h).Backup
-		return h.Hostname == name || b != nil && b.Hostname == name
+		return h.Hostname == name || (b != nil && b.Hostname == name)
 	})
 }
 

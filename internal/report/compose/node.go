@@ -129,7 +129,7 @@ func scalar(value string) *yaml.Node {
 // date or a mapping.
 func isPlain(value string) bool {
 	odd := func(r rune) bool { return !isWord(r) && !strings.ContainsRune("-./:@", r) }
-	if value == "" || value[0] < 'A' && value[0] != '/' || value[0] == '_' {
+	if value == "" || (value[0] < 'A' && value[0] != '/') || value[0] == '_' {
 		return false
 	}
 	return !strings.ContainsFunc(value, odd) && !strings.HasSuffix(value, ":")

@@ -52,7 +52,7 @@ func (p *changesPrinter) describe(*entry, *replay) error { return nil }
 
 func (p *changesPrinter) print(e *entry) error {
 	for n, what := range e.what {
-		if strings.HasSuffix(what, ": touched") || len(e.passed) > 0 && strings.HasPrefix(e.Actions[e.passed[n]].Object.Name, ownPrefix) {
+		if strings.HasSuffix(what, ": touched") || (len(e.passed) > 0 && strings.HasPrefix(e.Actions[e.passed[n]].Object.Name, ownPrefix)) {
 			continue
 		}
 		p.all = append(p.all, Change{Index: e.Index, At: e.time, Text: what})

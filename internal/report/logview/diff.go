@@ -139,7 +139,7 @@ func (d *Diff) taskChanges() []taskChange {
 		service, ok := d.After.state.Object(raftlog.KindService, id)
 		_, was := d.Before.state.Object(raftlog.KindService, id)
 		before, after := d.Before.running[id], d.After.running[id]
-		if !ok || !was || before == after || d.Stack != "" && service.Label(stackLabel) != d.Stack {
+		if !ok || !was || before == after || (d.Stack != "" && service.Label(stackLabel) != d.Stack) {
 			continue
 		}
 		all = append(all, taskChange{service.Name, id, before, after})

@@ -49,7 +49,7 @@ func (f *Filter) overlaps(from, to time.Time) bool {
 
 // contains reports whether every time in an interval matches.
 func (f *Filter) contains(from, to time.Time) bool {
-	return !from.Before(f.Since) && (f.Until.IsZero() || !to.IsZero() && !to.After(f.Until))
+	return !from.Before(f.Since) && (f.Until.IsZero() || (!to.IsZero() && !to.After(f.Until)))
 }
 
 // actions returns the positions of the actions that match.

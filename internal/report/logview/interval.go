@@ -22,7 +22,7 @@ func (v *viewer) date(log *raftlog.Log, e *entry) error {
 	} else {
 		v.written = e.time
 	}
-	if len(v.pending) == 0 || end.IsZero() || e.undated && v.pending[0].before.Equal(e.before) {
+	if len(v.pending) == 0 || end.IsZero() || (e.undated && v.pending[0].before.Equal(e.before)) {
 		return nil
 	}
 	if first := v.pending[0]; first.Seen.IsZero() && !e.Seen.IsZero() { // the snapshot's own log ends here

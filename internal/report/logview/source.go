@@ -18,7 +18,7 @@ import (
 // filter has a range, it reads as many snapshots and deltas as that range needs.
 func ShowSource(ctx context.Context, s *terminal.Streams, h *host.Host, source host.Source, f *Filter, form Form) (err error) {
 	from, to := delta.PointInTime{Index: f.From, Time: f.Since}, delta.PointInTime{Index: f.To, Time: f.Until}
-	if source.Name != snapshot.Latest || from.IsZero() && to.IsZero() {
+	if source.Name != snapshot.Latest || (from.IsZero() && to.IsZero()) {
 		return h.WithLog(ctx, source, func(log *host.Log) error { return Show(ctx, s, log.Log, f, form) })
 	}
 	if from.IsZero() {

@@ -74,7 +74,7 @@ func dialMail(c *mailurl.Config) (*smtp.Client, error) {
 		mail.WithPort(int(c.Port)), mail.WithTimeout(deliverTimeout), mail.WithTLSPolicy(startTLSPolicy(c)),
 		mail.WithTLSConfig(&tls.Config{ServerName: c.Host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: c.SkipTLSVerify}),
 	}
-	if c.Encryption == mailurl.EncImplicitTLS || c.Encryption == mailurl.EncAuto && c.Port == mailurl.ImplicitTLSPort {
+	if c.Encryption == mailurl.EncImplicitTLS || (c.Encryption == mailurl.EncAuto && c.Port == mailurl.ImplicitTLSPort) {
 		options = append(options, mail.WithSSL())
 	}
 	if c.ClientHost != "auto" { // the default of go-mail is the host name

@@ -34,7 +34,7 @@ type Ping struct {
 func ParsePing(schedule, raw string) (Ping, error) {
 	raw = strings.TrimSpace(raw)
 	u, err := url.Parse(raw)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return Ping{}, fmt.Errorf("%w: expected https://HOST/…", ErrPing)
 	}
 	return Ping{schedule, sanitize.Text(u.Hostname()), func() string { return raw }}, nil

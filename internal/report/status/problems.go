@@ -30,7 +30,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 
 // isShownAbove reports whether the cause or the line about the quorum has the text of a problem.
 func (s Summary) isShownAbove(p quorum.Finding) bool {
-	return p.Text == s.Quorum.Sentence || len(s.Causes) > 0 && p.Code == quorum.CodeCause && p.Subject == s.Local.Hostname
+	return p.Text == s.Quorum.Sentence || (len(s.Causes) > 0 && p.Code == quorum.CodeCause && p.Subject == s.Local.Hostname)
 }
 
 // headline names the worst problem, unless the next lines do.
@@ -59,7 +59,7 @@ func (s Summary) configWarnings() (rows []row) {
 func (s Summary) problems() (rows []row) {
 	if s.Status == quorum.StatusOK {
 		text := "nothing is wrong"
-		if s.ServicesError != "" || s.Services != nil && s.Services.Serious() {
+		if s.ServicesError != "" || (s.Services != nil && s.Services.Serious()) {
 			text += " with the managers or the backups"
 		} else if len(s.ConfigWarnings) > 0 {
 			text = "nothing else is wrong"

@@ -89,7 +89,7 @@ func isOutage(code string) bool {
 
 // sentenceAbout is sentence, but keeps the case of a leading host or program name.
 func sentenceAbout(subject, s string) string {
-	if subject != "" && strings.HasPrefix(s, subject) || strings.HasPrefix(s, "dockerd") || strings.HasPrefix(s, "swarmdr") {
+	if (subject != "" && strings.HasPrefix(s, subject)) || strings.HasPrefix(s, "dockerd") || strings.HasPrefix(s, "swarmdr") {
 		return strings.TrimSuffix(s, ".") + "."
 	}
 	return sentence(s)
@@ -101,9 +101,9 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 		return slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == code })
 	}
 	switch {
-	case q.Voters == 0 || !q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority:
+	case q.Voters == 0 || (!q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority):
 		a.Grade, a.Short = unknown, "Unknown."
-	case !q.HasQuorum || has(quorum.CodeNoLeader) && q.Status == critical:
+	case !q.HasQuorum || (has(quorum.CodeNoLeader) && q.Status == critical):
 		a.Grade, a.Short = critical, "No."
 	case q.SingleManager:
 		a.Grade, a.Short = ok, "Yes, with no redundancy."
@@ -196,7 +196,7 @@ func (c clock) recoveryPoint(r *health.Report) answer {
 		return reply(ok, "Yes,", snapshot)
 	case s.Displaced:
 		return reply(critical, "Only with --timeline.", line{Text: "The store has another live timeline."})
-	case s.Unverified || s.Error != "" && s.Unshipped == 0 || s.Index == 0 && s.Unshipped > 0:
+	case s.Unverified || (s.Error != "" && s.Unshipped == 0) || (s.Index == 0 && s.Unshipped > 0):
 		return reply(warning, "Yes, at least", snapshot, line{Text: "Later writes may be missing."})
 	case s.Unshipped == 0:
 		return reply(ok, "Yes,", line{Text: "up to the last write."})

@@ -47,5 +47,5 @@ func renderMarkdown(markdown string) template.HTML {
 }
 
 func isReachable(link string) bool {
-	return strings.HasPrefix(link, "https://") || !strings.ContainsAny(link, `/\:&`) && !strings.HasPrefix(link, "README")
+	return strings.HasPrefix(link, "https://") || (!strings.ContainsAny(link, `/\:&`) && !strings.HasPrefix(link, "README"))
 }

@@ -17,7 +17,7 @@ const (
 // DiskFull reports whether the manager has no space for the next segments of its log. It may still be
 // running, but its tasks fail.
 func (e Evidence) DiskFull() bool {
-	return e.Disk.NoInodes || e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical
+	return e.Disk.NoInodes || (e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical)
 }
 
 // containerLog matches a file of the json-file logging driver.
@@ -119,7 +119,7 @@ func (e Evidence) walDamaged() *Cause {
 }
 
 func (e Evidence) walTorn() *Cause {
-	if e.WAL.Problem == "" || e.WAL.Damaged || !e.WAL.Refused && len(e.walError()) == 0 {
+	if e.WAL.Problem == "" || e.WAL.Damaged || (!e.WAL.Refused && len(e.walError()) == 0) {
 		return nil
 	}
 	c := &Cause{

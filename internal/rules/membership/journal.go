@@ -155,7 +155,7 @@ func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 func (j *Journal) noteApplied(n Node) {
 	for i, e := range slices.Backward(j.Events) {
 		if e.NodeID == n.ID {
-			j.Events[i].Applied = e.Applied || e.Outcome != Done && e.changesRole() && n.lastStepIs(e.Kind)
+			j.Events[i].Applied = e.Applied || (e.Outcome != Done && e.changesRole() && n.lastStepIs(e.Kind))
 			return
 		}
 	}

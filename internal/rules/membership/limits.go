@@ -110,7 +110,7 @@ func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
 	retried, _ := d.Journal.count(func(r Event) bool { return r.Kind == e.Kind && r.NodeID == e.NodeID && r.At.After(e.At) })
-	return e.Outcome == Done || e.Applied || confirmed > 0 || n.lastStepIs(e.Kind) && retried == 0
+	return e.Outcome == Done || e.Applied || confirmed > 0 || (n.lastStepIs(e.Kind) && retried == 0)
 }
 
 func (e Event) changesRole() bool {
@@ -144,7 +144,7 @@ func (d *decider) unlessAdded(next Decision) Decision {
 	// before is the number of voters before the last retirement, 0 if the autopilot has promoted since.
 	before, added, retired := 0, false, map[string]bool{}
 	for _, e := range d.Journal.Events {
-		added = added || before > 0 && e.Voters >= before
+		added = added || (before > 0 && e.Voters >= before)
 		switch {
 		case e.Acknowledged:
 		case e.Kind == Demote && retired[e.NodeID]: // it had become a manager again, and was then lost
@@ -156,7 +156,7 @@ func (d *decider) unlessAdded(next Decision) Decision {
 		}
 	}
 	_, back := d.find(func(n Node) bool { return n.Manager && retired[n.ID] })
-	if added || back || before > 0 && len(d.voters) >= before {
+	if added || back || (before > 0 && len(d.voters) >= before) {
 		return stuck("someone has added a manager after the autopilot had retired one. %s", reversalRemedy)
 	}
 	return next
@@ -170,10 +170,10 @@ func (d *decider) wasUnlabelled(n Node) bool {
 	for _, e := range d.Journal.Events {
 		switch {
 		case e.NodeID != n.ID:
-		case e.Kind == Promote || e.changesRole() && e.Outcome != Failed:
+		case e.Kind == Promote || (e.changesRole() && e.Outcome != Failed):
 			unlabelled, earlier = false, false
 		case e.Unlabel && !e.Acknowledged:
-			unlabelled = unlabelled || e.Outcome == Done || n.lastStepIs(Confirm) && !earlier
+			unlabelled = unlabelled || e.Outcome == Done || (n.lastStepIs(Confirm) && !earlier)
 		case e.Kind == Confirm:
 			earlier = true
 		}

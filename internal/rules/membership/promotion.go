@@ -52,7 +52,7 @@ func (d *decider) awaitPromoted(n Node) Decision {
 		return d.confirm(n)
 	case n.alive() && late && n.Agent == nil:
 		return stuck("it is unknown whether the new manager %s has the log, because its agent does not answer. Start that agent", n.Name())
-	case !late || n.Voter && !n.alive() && n.UnreachableFor < voteTimeout:
+	case !late || (n.Voter && !n.alive() && n.UnreachableFor < voteTimeout):
 		return wait("%s is becoming a manager", n.Name())
 	}
 	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not start", n.Name()))

@@ -134,7 +134,7 @@ func (d *decider) keptDisk(r Replaced) bool {
 
 // IsBackAs reports whether n is a ready node of the same host.
 func (r Replaced) IsBackAs(n Node) bool {
-	return n.Ready && (n.ID == r.ID || n.Hostname == r.Hostname && n.IP == r.IP)
+	return n.Ready && (n.ID == r.ID || (n.Hostname == r.Hostname && n.IP == r.IP))
 }
 
 // canRejoin is false while the host's dockerd is down: somebody may have stopped it on purpose. After
@@ -146,5 +146,5 @@ func (r Replaced) canRejoin(agent *Report) bool {
 // AnswersAs reports whether a certificate with that node ID at the host's address shows that the host
 // is back. After a failed promotion the host may have any manager's certificate.
 func (r Replaced) AnswersAs(nodeID string) bool {
-	return nodeID != "" && (nodeID == r.ID || nodeID == r.DuplicateID || r.Evicted && slices.Contains(r.Witnesses, nodeID))
+	return nodeID != "" && (nodeID == r.ID || nodeID == r.DuplicateID || (r.Evicted && slices.Contains(r.Witnesses, nodeID)))
 }

@@ -66,7 +66,7 @@ func (v View) findEscrow(f *Findings) {
 	with := func(state EscrowState) string { return v.first(func(h *Facts) bool { return h.Escrow == state }) }
 	host := v.first(func(h *Facts) bool { return h.Escrow != "" })
 	// findKit reports a key that should be in the stores and is not.
-	if host == "" || v.first(func(h *Facts) bool { return h.KeyCopied || h.hasKit() && (h.Kit.StoresKey || h.Kit.HasKey) }) != "" {
+	if host == "" || v.first(func(h *Facts) bool { return h.KeyCopied || (h.hasKit() && (h.Kit.StoresKey || h.Kit.HasKey)) }) != "" {
 		return
 	}
 	status, key := StatusOK, "the unlock key"

@@ -44,7 +44,7 @@ func (m *Voter) linkFacts() *Facts { return cmp.Or(m.Facts, m.PeerFacts) }
 
 func (m *Voter) sees(other *Voter) Reach {
 	own, theirs := m.linkFacts(), other.linkFacts()
-	if own == nil || theirs != nil && (theirs.Locked || theirs.Stopped) {
+	if own == nil || (theirs != nil && (theirs.Locked || theirs.Stopped)) {
 		return Unknown
 	}
 	if own.SeenAt.Before(other.returnedAt()) {

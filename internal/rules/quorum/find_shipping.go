@@ -51,11 +51,11 @@ func (s Shipping) delayStatus() Status {
 }
 
 // isUnverified reports whether there is an error that will not show as a growing delay.
-func (s Shipping) isUnverified() bool { return s.Unverified || s.Error != "" && s.Unshipped == 0 }
+func (s Shipping) isUnverified() bool { return s.Unverified || (s.Error != "" && s.Unshipped == 0) }
 
 // Worse returns whichever has the worse status, or else the longer delay. Either may be nil.
 func (s *Shipping) Worse(other *Shipping) *Shipping {
-	if s == nil || other != nil && cmp.Or(cmp.Compare(other.Status(), s.Status()), cmp.Compare(other.Unshipped, s.Unshipped)) > 0 {
+	if s == nil || (other != nil && cmp.Or(cmp.Compare(other.Status(), s.Status()), cmp.Compare(other.Unshipped, s.Unshipped)) > 0) {
 		return other
 	}
 	return s

@@ -40,7 +40,7 @@ type Store struct {
 
 // IsDisplaced reports whether the latest snapshot is ambiguous, or not of this manager's timeline.
 func (s Store) IsDisplaced() bool {
-	return s.Recovered || s.Fork != nil && !s.Fork.Settled || s.Conflict != nil && s.Conflict.Displaces
+	return s.Recovered || (s.Fork != nil && !s.Fork.Settled) || (s.Conflict != nil && s.Conflict.Displaces)
 }
 
 // Conflict is another timeline of the cluster that is live in a store.
@@ -68,7 +68,7 @@ type Fork struct {
 
 // Worse prefers a conflict that displaces this swarm. Each may be nil.
 func (c *Conflict) Worse(other *Conflict) *Conflict {
-	if c == nil || other != nil && other.Displaces && !c.Displaces {
+	if c == nil || (other != nil && other.Displaces && !c.Displaces) {
 		return other
 	}
 	return c
@@ -103,7 +103,7 @@ func (v View) findConflict(f *Findings) {
 func (v View) findFork(f *Findings) {
 	for _, s := range v.Stores {
 		fork := s.Fork
-		if fork == nil || fork.Settled && v.At.Sub(fork.At) > forkWarning {
+		if fork == nil || (fork.Settled && v.At.Sub(fork.At) > forkWarning) {
 			continue
 		}
 		what := "the log went backwards without a recovery, as after a restored disk or VM snapshot"

@@ -154,7 +154,7 @@ func (d Verdict) Runbook() string {
 	worst := Finding{}
 	for _, f := range d.Findings {
 		moved := f.Runbook == "new-addresses" && f.Status > StatusOK
-		if moved || f.Code == CodeSwarmReplaced || f.Code == CodeLocked || f.Code == CodeDisk && f.Status == StatusCritical {
+		if moved || f.Code == CodeSwarmReplaced || f.Code == CodeLocked || (f.Code == CodeDisk && f.Status == StatusCritical) {
 			return f.Runbook
 		}
 		if f.Runbook != "" && f.Status > worst.Status {

@@ -52,7 +52,7 @@ func (m *Voter) lostSession() bool {
 // returning reports whether m has lost its session only because it has just been restarted.
 func (v View) returning(m *Voter) bool {
 	f := m.linkFacts()
-	return m.lostSession() && (v.restarting(*m) || f != nil && (f.Stopped || v.changedWithin(sessionTimeout, f.UpSince)))
+	return m.lostSession() && (v.restarting(*m) || (f != nil && (f.Stopped || v.changedWithin(sessionTimeout, f.UpSince))))
 }
 
 // canLead reports whether some manager has links to a majority, itself included, once the lost
@@ -143,7 +143,7 @@ func (d Verdict) onlyRestarts() bool {
 			}
 		}
 	}
-	return d.onlyPlannedOutage() || d.Reachable == d.Voters && slices.ContainsFunc(n.voters, d.View.returning)
+	return d.onlyPlannedOutage() || (d.Reachable == d.Voters && slices.ContainsFunc(n.voters, d.View.returning))
 }
 
 // explainLinks names the manager with the most broken links. There must be one.
@@ -152,7 +152,7 @@ func (d Verdict) explainLinks() string {
 	worst, ends := 0, 0
 	for i, broken := range n.broken {
 		ends += len(broken)
-		if more := len(broken) - len(n.broken[worst]); more > 0 || more == 0 && n.voters[i].lostSession() {
+		if more := len(broken) - len(n.broken[worst]); more > 0 || (more == 0 && n.voters[i].lostSession()) {
 			worst = i
 		}
 	}

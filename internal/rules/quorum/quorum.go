@@ -142,7 +142,7 @@ func (v View) changedWithin(window time.Duration, changed time.Time) bool {
 // seconds after it starts or stops.
 func (v View) Settling() bool {
 	return slices.ContainsFunc(v.Voters, func(m Voter) bool {
-		return m.State == "down" && m.Reach == Reachable || m.State == "ready" && m.Reach == Unreachable
+		return (m.State == "down" && m.Reach == Reachable) || (m.State == "ready" && m.Reach == Unreachable)
 	})
 }
 

@@ -45,7 +45,7 @@ func Judge(v View) Verdict {
 		}
 	}
 	d.Majority = Majority(d.Voters)
-	d.HasQuorum = d.Voters > 0 && d.Reachable >= d.Majority || d.leaderProvesQuorum()
+	d.HasQuorum = (d.Voters > 0 && d.Reachable >= d.Majority) || d.leaderProvesQuorum()
 	if !d.leaderless() {
 		d.MayFail = d.network.margin()
 	}
@@ -61,7 +61,7 @@ func Judge(v View) Verdict {
 
 // undecided reports whether the quorum depends on voters of unknown reach.
 func (d Verdict) undecided() bool {
-	return d.Voters == 0 || !d.HasQuorum && d.Reachable+d.Unchecked >= d.Majority
+	return d.Voters == 0 || (!d.HasQuorum && d.Reachable+d.Unchecked >= d.Majority)
 }
 
 // leaderProvesQuorum is true even if some voters timed out.
@@ -71,7 +71,7 @@ func (d Verdict) leaderProvesQuorum() bool {
 
 // leaderless reports whether no manager leads or can lead. Open ports alone are not a quorum.
 func (d Verdict) leaderless() bool {
-	return d.View.LeaderKnown && d.Leader == "" || !d.View.LeaderKnown && d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false })
+	return (d.View.LeaderKnown && d.Leader == "") || (!d.View.LeaderKnown && d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false }))
 }
 
 func (d Verdict) status() Status {
@@ -192,7 +192,7 @@ func (w Work) describe(stopped string) string {
 
 func (d Verdict) findVoters(f *Findings) {
 	missing := StatusWarning
-	if d.onlyPlannedOutage() || d.Reachable == d.Voters && slices.ContainsFunc(d.View.Voters, d.View.restarting) {
+	if d.onlyPlannedOutage() || (d.Reachable == d.Voters && slices.ContainsFunc(d.View.Voters, d.View.restarting)) {
 		missing = StatusOK
 	}
 	if gone := d.Voters - d.Reachable - d.Unchecked; gone > 0 && !d.View.IsSingle() {

@@ -98,7 +98,7 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 		return nil, fmt.Errorf("the labels %s and %s must both be set", DumpLabel, RestoreLabel)
 	case p.Dump != nil && p.MaxPause > 0:
 		return nil, fmt.Errorf("the labels %s and %s exclude each other", DumpLabel, PauseLabel)
-	case p.Dump == nil && (p.DumpTimeout > 0 && !p.Automatic || slices.Contains(keys, DumpMountsLabel)):
+	case p.Dump == nil && ((p.DumpTimeout > 0 && !p.Automatic) || slices.Contains(keys, DumpMountsLabel)):
 		return nil, fmt.Errorf("the labels %s and %s need the label %s", DumpMountsLabel, DumpTimeoutLabel, DumpLabel)
 	case s.Job:
 		return nil, errors.New("the data of a job cannot be backed up")

@@ -150,7 +150,7 @@ func (d Data) Matches(other Data) bool {
 // and those that each task gets for itself.
 func (s Service) Unsupported() []Mount {
 	return slices.DeleteFunc(slices.Clone(s.Mounts), func(m Mount) bool {
-		return m.isLocalData() || m.Type != Volume && m.Type != "cluster" || m.Options["type"] == "tmpfs"
+		return m.isLocalData() || (m.Type != Volume && m.Type != "cluster") || m.Options["type"] == "tmpfs"
 	})
 }
 

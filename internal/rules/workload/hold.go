@@ -175,7 +175,7 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		if held {
 			g.NodeLabel, g.Restoring = old.NodeLabel, old.Restoring
 		}
-		if held || len(g.Missing) > 0 || !s.Global && (grows || m.countMatching(s) > 1) {
+		if held || len(g.Missing) > 0 || (!s.Global && (grows || m.countMatching(s) > 1)) {
 			all = append(all, g)
 		}
 	}

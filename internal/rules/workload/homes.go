@@ -100,7 +100,7 @@ func (m *Model) awaited(s *service) []Home {
 	}
 	return slices.DeleteFunc(hold.Missing, func(h Home) bool {
 		i, exists := m.byID[h.NodeID]
-		return !hold.IsRestoring(h.NodeID) && (ids[h.NodeID] || names[h.Hostname] && (!exists || !m.nodes[i].Ready))
+		return !hold.IsRestoring(h.NodeID) && (ids[h.NodeID] || (names[h.Hostname] && (!exists || !m.nodes[i].Ready)))
 	})
 }
 

@@ -130,8 +130,8 @@ func (m *Model) separated(s *service, moving []*slot, after *cluster, changed ma
 	for _, t := range moving {
 		for i := range m.nodes {
 			before := &m.nodes[i]
-			takes := t.NodeID != "" && !changed[i] ||
-				changed[i] && after.nodes[i].Ready && (t.NodeID != "" || !before.takesTasks() || !s.matches(before))
+			takes := (t.NodeID != "" && !changed[i]) ||
+				(changed[i] && after.nodes[i].Ready && (t.NodeID != "" || !before.takesTasks() || !s.matches(before)))
 			if takes && t.home != "" && before.ID != t.home && after.fits(s, i) {
 				homes = append(homes, t.home)
 				break

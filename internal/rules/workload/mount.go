@@ -76,7 +76,7 @@ func (m Mount) isLocalData() bool {
 
 // isLocalDevice reads the options of the local driver, which are mount(8) options.
 func isLocalDevice(options map[string]string) bool {
-	if kind := strings.ToLower(options["type"]); kind == "tmpfs" || strings.HasPrefix(kind, "fuse") && kind != "fuseblk" || IsSharedFileSystem(kind) {
+	if kind := strings.ToLower(options["type"]); kind == "tmpfs" || (strings.HasPrefix(kind, "fuse") && kind != "fuseblk") || IsSharedFileSystem(kind) {
 		return false
 	}
 	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !IsSystemPath(options["device"])

@@ -53,7 +53,7 @@ func ReplacesLabel(nodeID string) string { return "swarmdr.replaces." + nodeID }
 // HasReplaced reports whether the node has taken the place of one with this ID or this host name.
 func (n Node) HasReplaced(nodeID, hostname string) bool {
 	for key, name := range n.Labels {
-		if key == ReplacesLabel(nodeID) || name == hostname && strings.HasPrefix(key, ReplacesLabel("")) {
+		if key == ReplacesLabel(nodeID) || (name == hostname && strings.HasPrefix(key, ReplacesLabel(""))) {
 			return true
 		}
 	}

@@ -156,7 +156,7 @@ func (p *Policy) AddInclusion(name string) error {
 	switch name = path.Clean(strings.TrimSpace(name)); {
 	case IsHostPath(name):
 		return fmt.Errorf("%s belongs to the host's system: name a directory with data", name)
-	case strings.Contains(name, "{{") || !path.IsAbs(name) && !regexp.MustCompile(`^\w[\w.-]+$`).MatchString(name):
+	case strings.Contains(name, "{{") || (!path.IsAbs(name) && !regexp.MustCompile(`^\w[\w.-]+$`).MatchString(name)):
 		return fmt.Errorf("%q is neither the name of a volume nor an absolute path", name)
 	}
 	p.Include = withRule(p.Include, name)
@@ -196,7 +196,7 @@ func (p *Policy) RemoveRule(rule string) (found bool) {
 	for _, list := range []*[]string{&p.Exclude, &p.Include, &p.Set} {
 		before := len(*list)
 		*list = slices.DeleteFunc(slices.Clone(*list), func(old string) bool {
-			return old == rule || old == path.Clean(rule) || list == &p.Set && strings.HasPrefix(old, rule+"=")
+			return old == rule || old == path.Clean(rule) || (list == &p.Set && strings.HasPrefix(old, rule+"="))
 		})
 		found = found || len(*list) < before
 	}
@@ -221,7 +221,7 @@ func (p Policy) Excludes(kind, name string) bool { return slices.Contains(p.excl
 
 // ExcludesData reports whether a rule names the data or a directory above it, or whether it is part of the host.
 func (p Policy) ExcludesData(d Data) bool {
-	return d.Kind == Bind && IsHostPath(d.Source) || slices.ContainsFunc(p.excluded("mount"), func(name string) bool {
+	return (d.Kind == Bind && IsHostPath(d.Source)) || slices.ContainsFunc(p.excluded("mount"), func(name string) bool {
 		return strings.HasPrefix(path.Clean(d.Source)+"/", name+"/")
 	})
 }

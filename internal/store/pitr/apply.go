@@ -30,7 +30,7 @@ func (o *Opened) Apply() error {
 		return err
 	}
 	state, err := o.stateAtPoint()
-	if err != nil || o.Replayed == nil && state.Index == before.Contents.Index {
+	if err != nil || (o.Replayed == nil && state.Index == before.Contents.Index) {
 		return err
 	}
 	if note := o.position.Note(); note != "" && o.endState == nil {

@@ -140,8 +140,8 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 		return nil, err
 	}
 	c, newest := o.chain, t.Snapshot.Contents
-	nothingSince := base.Name == t.Snapshot.Name || c.Last.Term > newest.Term && t.Snapshot.Committed != nil || c.Last.Term == newest.Term && c.Last.Index >= newest.Index
-	if c.Complete || c.Break == nil && t.At.Index == 0 && nothingSince {
+	nothingSince := base.Name == t.Snapshot.Name || (c.Last.Term > newest.Term && t.Snapshot.Committed != nil) || (c.Last.Term == newest.Term && c.Last.Index >= newest.Index)
+	if c.Complete || (c.Break == nil && t.At.Index == 0 && nothingSince) {
 		return o, nil
 	}
 	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, units.Timestamp(c.Time)))
@@ -172,7 +172,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 		err = r.extend(ctx, o)
 	}
 	var short shortChain
-	if err != nil || errors.As(first, &short) && o.wasRolledBack(state, short.last) {
+	if err != nil || (errors.As(first, &short) && o.wasRolledBack(state, short.last)) {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil && o.Replayed == nil {

@@ -140,7 +140,7 @@ type walk struct {
 
 // visit reads the chain of a snapshot, unless the previous chains contain all its entries.
 func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
-	if m.Created.Before(w.time) || m.Contents.Index == w.last.Index && m.Contents.Term == w.last.Term {
+	if m.Created.Before(w.time) || (m.Contents.Index == w.last.Index && m.Contents.Term == w.last.Term) {
 		return nil
 	}
 	o, err := w.follow(ctx, m, w.To)
@@ -148,7 +148,7 @@ func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 		w.skipped = false
 		return errors.Join(w.readChain(ctx, o), o.Close())
 	}
-	if w.required && m == w.timeline.Newest() || errors.Is(err, snapshot.ErrStore) && !errors.Is(err, snapshot.ErrNotExist) {
+	if (w.required && m == w.timeline.Newest()) || (errors.Is(err, snapshot.ErrStore) && !errors.Is(err, snapshot.ErrNotExist)) {
 		return err
 	}
 	if !w.skipped {

@@ -203,7 +203,7 @@ func withSystemRoots(ca []byte) []byte {
 func (r *Repository) environment() []string {
 	hasKeys := slices.ContainsFunc(r.Backend.Env, func(v string) bool { return strings.HasPrefix(v, "AWS_") })
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "RESTIC_") || hasKeys && strings.HasPrefix(v, "AWS_")
+		return strings.HasPrefix(v, "RESTIC_") || (hasKeys && strings.HasPrefix(v, "AWS_"))
 	})
 	return slices.Concat(env, r.Backend.Env, []string{fmt.Sprint("RESTIC_PROGRESS_FPS=", 1/progressInterval.Seconds())})
 }

@@ -128,7 +128,7 @@ func (s *Store) removeListed(ctx context.Context, o minio.ListObjectsOptions, mi
 			return v.Err
 		}
 		// Never delete a snapshot, even if the server ignores the prefix.
-		if !strings.HasPrefix(v.Key, o.Prefix) || minAge > 0 && time.Since(v.LastModified) < minAge {
+		if !strings.HasPrefix(v.Key, o.Prefix) || (minAge > 0 && time.Since(v.LastModified) < minAge) {
 			continue
 		}
 		if err := s.core.RemoveObject(ctx, s.o.Bucket, v.Key, minio.RemoveObjectOptions{VersionID: v.VersionID}); err != nil {

@@ -113,7 +113,7 @@ func (u *upload) single() error {
 // from what the upload assumed. If so, it updates the upload.
 func (u *upload) adapt(refusal error) bool {
 	// 412 for an unused name means that the server rejects the header.
-	suspect := maybeUnsupported(refusal) || status(refusal) == http.StatusPreconditionFailed && u.checkFree() == nil
+	suspect := maybeUnsupported(refusal) || (status(refusal) == http.StatusPreconditionFailed && u.checkFree() == nil)
 	if !suspect || !u.s.changedFeatures(u.ctx, u.features) {
 		return false
 	}

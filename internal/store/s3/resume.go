@@ -25,7 +25,7 @@ func (u *upload) resume() error {
 		}
 		return nil
 	})
-	if refusedList(err) || err == nil && newest.UploadID == "" {
+	if refusedList(err) || (err == nil && newest.UploadID == "") {
 		return nil
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Store) uploads(ctx context.Context, prefix string, each func(minio.Obje
 				return err
 			}
 		}
-		if !page.IsTruncated || page.NextKeyMarker == key && page.NextUploadIDMarker == id {
+		if !page.IsTruncated || (page.NextKeyMarker == key && page.NextUploadIDMarker == id) {
 			return nil
 		}
 		key, id = page.NextKeyMarker, page.NextUploadIDMarker

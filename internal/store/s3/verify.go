@@ -101,7 +101,7 @@ func (v *verifier) end() error {
 	}
 	same := base64.StdEncoding.EncodeToString(got) == v.want
 	inParts := v.size > 0 && v.size < math.MaxInt
-	if same || inParts && !v.firstPartIs(int64(v.size)) {
+	if same || (inParts && !v.firstPartIs(int64(v.size))) {
 		return io.EOF
 	}
 	return ErrChecksum

@@ -423,7 +423,7 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 		return nil, err
 	}
 	header := recordHeader
-	if len(b.Suspect) > 0 || b.Method == workload.Save || slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Paused != "" || b.Dump != "" && p.HasFiles() }) {
+	if len(b.Suspect) > 0 || b.Method == workload.Save || slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Paused != "" || (b.Dump != "" && p.HasFiles()) }) {
 		header = strictHeader
 	}
 	if slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Later != "" }) {

@@ -167,7 +167,7 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 			return "", err
 		}
 		maps.DeleteFunc(names, func(name string, size int64) bool {
-			return present[to+name[len(from):]] == size || !IsNamedByHash(name) && name != from+configObject
+			return present[to+name[len(from):]] == size || (!IsNamedByHash(name) && name != from+configObject)
 		})
 		batches = append(batches, names)
 	}

@@ -222,10 +222,10 @@ func (b *Backup) HasWhole(p Part, d workload.Data) bool {
 // Requests reports whether the backups of a service or of included data will have the data of a node.
 func (x *Inventory) Requests(nodeID string, d workload.Data) bool {
 	contains := func(outer workload.Data) bool {
-		return outer == d || outer.Kind == workload.Bind && IsWithin(path.Clean(d.Source), path.Clean(outer.Source))
+		return outer == d || (outer.Kind == workload.Bind && IsWithin(path.Clean(d.Source), path.Clean(outer.Source)))
 	}
 	return slices.ContainsFunc(x.Services, func(s *Service) bool {
-		return s.IsIncluded() && slices.ContainsFunc(s.LocalData(), contains) ||
+		return (s.IsIncluded() && slices.ContainsFunc(s.LocalData(), contains)) ||
 			slices.ContainsFunc(s.Items, func(it *Item) bool { return it.NodeID == nodeID && slices.ContainsFunc(s.Wanted(it), contains) })
 	})
 }

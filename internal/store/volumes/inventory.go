@@ -220,7 +220,7 @@ func (it *Item) add(d workload.Data) {
 
 func (s *Service) itemWith(b *Backup) *Item {
 	for _, it := range s.Items {
-		if it.NodeID == b.NodeID || it.Backup != nil && it.Backup.NodeID == b.NodeID {
+		if it.NodeID == b.NodeID || (it.Backup != nil && it.Backup.NodeID == b.NodeID) {
 			return it
 		}
 	}
@@ -236,7 +236,7 @@ func hasNode(nodes []workload.Node, id string) bool {
 func (x *Inventory) homeOf(b *Backup) workload.Home {
 	home := workload.Home{NodeID: b.NodeID, Hostname: b.Hostname, Awaited: true}
 	for _, n := range x.nodes {
-		if own := (workload.Home{NodeID: n.ID, Hostname: n.Name()}); n.ID == b.NodeID || n.Ready && x.IsPredecessor(b, own) {
+		if own := (workload.Home{NodeID: n.ID, Hostname: n.Name()}); n.ID == b.NodeID || (n.Ready && x.IsPredecessor(b, own)) {
 			home = own
 		}
 	}
@@ -268,13 +268,13 @@ func (x *Inventory) isSuperseded(s *Service, b *Backup, d workload.Data) bool {
 func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
 	for _, d := range it.InUse {
 		own, found := it.Backup.usage(d)
-		if s.Global || found && !own.Idle {
+		if s.Global || (found && !own.Idle) {
 			continue
 		}
 		for _, b := range x.Newest(s.Name) {
 			there, other := s.itemWith(b), x.LastGood(b)
 			p, _ := b.usage(d)
-			if there == it || there != nil && slices.Contains(there.InUse, d) || other == nil || other == it.Good || x.isSuperseded(s, b, d) {
+			if there == it || (there != nil && slices.Contains(there.InUse, d)) || other == nil || other == it.Good || x.isSuperseded(s, b, d) {
 				continue
 			}
 			if p.UsedUntil.After(own.UsedUntil) {

@@ -148,7 +148,7 @@ func (s *pluginSession) run(use func(*plugin.ClientUI) error) error {
 	if err == nil {
 		maps.Copy(k.pins, s.pins)
 	}
-	if err == nil || s.failed == nil && errors.Is(err, age.ErrIncorrectIdentity) {
+	if err == nil || (s.failed == nil && errors.Is(err, age.ErrIncorrectIdentity)) {
 		return err
 	}
 	if s.failed != nil {

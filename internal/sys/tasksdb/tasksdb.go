@@ -157,7 +157,7 @@ func childPages(page []byte, isFreelist bool) (children []uint64, ok bool) {
 	if isFreelist {
 		return nil, kind == freelistPage
 	}
-	if kind != branchPage && kind != leafPage || headerSize+count*elementSize > len(page) {
+	if (kind != branchPage && kind != leafPage) || headerSize+count*elementSize > len(page) {
 		return nil, false
 	}
 	for i := range count {
@@ -168,7 +168,7 @@ func childPages(page []byte, isFreelist bool) (children []uint64, ok bool) {
 		}
 		isBucket := order.Uint32(e)&1 != 0
 		value, size := uint64(order.Uint32(e[4:]))+uint64(order.Uint32(e[8:])), uint64(order.Uint32(e[12:]))
-		if value+size > uint64(len(e)) || isBucket && size < 8 {
+		if value+size > uint64(len(e)) || (isBucket && size < 8) {
 			return nil, false
 		}
 		if isBucket && order.Uint64(e[value:]) != 0 { // 0 is an inline bucket

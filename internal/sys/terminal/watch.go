@@ -109,5 +109,5 @@ func frameOf(text string, c Screen, height int) string {
 func readable(fd int, timeout time.Duration) bool {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 	n, err := unix.Poll(fds, int(timeout/time.Millisecond))
-	return n > 0 || err != nil && !errors.Is(err, unix.EINTR)
+	return n > 0 || (err != nil && !errors.Is(err, unix.EINTR))
 }

@@ -155,7 +155,7 @@ func DescribeDuration(d time.Duration) string {
 // DescribeAge rounds down to one unit: "90 seconds", "5 hours", "3 days".
 func DescribeAge(d time.Duration) string {
 	for _, u := range durationUnits {
-		if u.length <= Day && d >= 2*u.length || u.length == time.Second {
+		if (u.length <= Day && d >= 2*u.length) || u.length == time.Second {
 			return words.Count(int64(d/u.length), u.word, u.word+"s")
 		}
 	}

@@ -24,7 +24,7 @@ var (
 func ParseSize(text string) (int64, error) {
 	if m := sizePattern.FindStringSubmatch(strings.TrimSpace(text)); m != nil && !bitUnit.MatchString(m[2]) {
 		unit := sizeUnits[strings.ToLower(m[2])]
-		if unit > 1 || unit == 1 && !strings.Contains(m[1], ".") {
+		if unit > 1 || (unit == 1 && !strings.Contains(m[1], ".")) {
 			if n := multiply("0"+m[1], unit); n.IsInt64() && n.Int64() <= 1<<62 {
 				return n.Int64(), nil
 			}

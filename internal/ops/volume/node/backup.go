@@ -119,7 +119,7 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 			sources = append(sources, s)
 		}
 	}
-	if len(sources) == 0 && (len(w.Mounts) > 0 || w.Method != workload.Dump && w.Method != workload.Save) {
+	if len(sources) == 0 && (len(w.Mounts) > 0 || (w.Method != workload.Dump && w.Method != workload.Save)) {
 		return nil, errors.Join(append(skipped, errors.New("nothing is left to back up"))...)
 	}
 	w.addProblems(skipped)

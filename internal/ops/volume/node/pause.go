@@ -38,8 +38,8 @@ func (w *worker) writers(ctx context.Context, sources []source) ([]engine.Contai
 	writes := func(m engine.ContainerMount) bool {
 		path, err := resolve(m.Path)
 		return m.Writable && slices.ContainsFunc(sources, func(s source) bool {
-			return s.Kind == workload.Volume && m.Volume == s.Source ||
-				err == nil && (volumes.IsWithin(path, s.path) || volumes.IsWithin(s.path, path) && !workload.IsSystemPath(m.Path))
+			return (s.Kind == workload.Volume && m.Volume == s.Source) ||
+				(err == nil && (volumes.IsWithin(path, s.path) || (volumes.IsWithin(s.path, path) && !workload.IsSystemPath(m.Path))))
 		})
 	}
 	all, err := w.Engine.Containers(ctx)
@@ -174,7 +174,7 @@ func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
 	_ = await.Until(always, guardInterval, func() (bool, error) {
 		isCancelled, isLate := ctx.Err() != nil, time.Now().After(deadline)
 		err = n.clean(always)
-		isDone := isCancelled || len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0)
+		isDone := isCancelled || (len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0))
 		if err != nil {
 			isDone = isLate
 		}

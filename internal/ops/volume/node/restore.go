@@ -133,7 +133,7 @@ func (w *worker) check(ctx context.Context) error {
 	return err
 }
 
-func (w *worker) skips(t target) bool { return t.Uncovered || t.present && !w.KeepOld }
+func (w *worker) skips(t target) bool { return t.Uncovered || (t.present && !w.KeepOld) }
 
 // source returns the repository that has the snapshots of a restore.
 func (w *worker) source(ctx context.Context) (*restic.Repository, error) {

@@ -187,7 +187,7 @@ func kindOf(d *descriptor.FieldDescriptorProto) kind {
 
 // add refuses lists and maps of types that no message of swarmkit has.
 func (m *Message) add(f field) bool {
-	if f.list && (f.kind == kindFloat || f.kind == kindStdDuration) || f.isMap && f.kind != kindString && f.kind != kindMessage {
+	if (f.list && (f.kind == kindFloat || f.kind == kindStdDuration)) || (f.isMap && f.kind != kindString && f.kind != kindMessage) {
 		return false
 	}
 	for len(m.fields) <= f.number {

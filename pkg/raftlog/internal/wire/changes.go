@@ -115,7 +115,7 @@ func (d *differ) message(m *Message, some Fields, before, after []byte, top bool
 		}
 		switch {
 		case !wanted || bytes.Equal(x, y):
-		case top && !d.check(m, x) || top && !d.check(m, y):
+		case (top && !d.check(m, x)) || (top && !d.check(m, y)):
 			return
 		case f == nil:
 			unknown = true
@@ -141,7 +141,7 @@ func lowest(a, b []run) int {
 
 func (d *differ) runs(m *Message, few []run, raw []byte, top bool) []run {
 	runs, ok := m.split(few, raw)
-	if ok || top && !d.check(m, raw) {
+	if ok || (top && !d.check(m, raw)) {
 		return runs
 	}
 	return m.runs(few, raw)
@@ -174,7 +174,7 @@ func (d *differ) field(f *field, some Fields, before, after []byte) {
 func (d *differ) single(f *field, some Fields, before, after []byte) {
 	x, hasX := only(before)
 	y, hasY := only(after)
-	if f.isObject() && (hasX && hasY || f.always) {
+	if f.isObject() && ((hasX && hasY) || f.always) {
 		d.message(f.child, some, x.Data, y.Data, false)
 		return
 	}

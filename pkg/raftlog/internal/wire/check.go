@@ -198,7 +198,7 @@ func plainEntry(e []byte) bool {
 // mapEntry checks an entry and returns its end. It keeps the first error.
 func (w *walk) mapEntry(m *Message, o op, raw []byte, at int) int {
 	at, end := span(raw, at)
-	if end < 0 || o.child == noChild && plainEntry(raw[at:end]) {
+	if end < 0 || (o.child == noChild && plainEntry(raw[at:end])) {
 		return end
 	}
 	for at < end {

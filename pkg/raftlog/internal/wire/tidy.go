@@ -37,7 +37,7 @@ func (m *Message) split(runs []run, raw []byte) (sorted []run, ok bool) {
 		f := m.field(number)
 		again := number == previous
 		if f != nil {
-			if again && !f.list && !f.isMap || members&f.member() != 0 || !f.contained(tag&7, raw[value:end]) {
+			if (again && !f.list && !f.isMap) || members&f.member() != 0 || !f.contained(tag&7, raw[value:end]) {
 				return runs, false
 			}
 			members |= f.member()

@@ -63,7 +63,7 @@ func copySettings(src fs.FS, dst, from, to string, own ...netip.Addr) error {
 		fields["AdvertiseAddr"], fields["DataPathAddr"] = to, ""
 		fields["ListenAddr"] = hostport.Listen(listen, from, to, own)
 	}
-	if local, _ := fields["LocalAddr"].(string); data == nil || from != to || local != "" && !hostport.IsOwn(local, own) {
+	if local, _ := fields["LocalAddr"].(string); data == nil || from != to || (local != "" && !hostport.IsOwn(local, own)) {
 		listen, _ := fields["ListenAddr"].(string)
 		fields["LocalAddr"] = hostport.Local(local, listen, to, own)
 	}

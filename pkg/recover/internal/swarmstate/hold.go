@@ -61,7 +61,7 @@ func (h holds) task(t *api.Task) {
 	if !ok || t.DesiredState > api.TaskStateRunning || t.Status.State > api.TaskStateRunning {
 		return
 	}
-	if !slices.Contains(h.labels[t.NodeID], g.NodeLabel) || g.Limit > 0 && t.Status.State < api.TaskStateRunning {
+	if !slices.Contains(h.labels[t.NodeID], g.NodeLabel) || (g.Limit > 0 && t.Status.State < api.TaskStateRunning) {
 		t.Status.State, t.Status.Message, t.Status.Err = api.TaskStateRejected, "task rejected by swarmdr, which holds the service", ""
 	}
 }
