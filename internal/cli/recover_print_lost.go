@@ -86,7 +86,8 @@ func printWorkers(b *strings.Builder, p *recovery.Plan) {
 
 // printRollback explains how to roll back while that is still possible.
 func printRollback(b *strings.Builder, j *recovery.Journal, flags string) {
-	switch u := j.Undo; {
+	u := j.Undo
+	switch {
 	case u != nil && u.Finished.IsZero():
 		fmt.Fprintf(b, "The rollback is unfinished. To resume it: swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
 		printDeparted(b, u.Departed, "After the rollback", flags)

@@ -166,7 +166,8 @@ func summarizeAction(p *recovery.Plan) string {
 func summarizeLoss(p *recovery.Plan) (lines []string) {
 	e := &p.Evidence
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	switch s := e.Snapshot; {
+	s := e.Snapshot
+	switch {
 	case p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes:
 		return []string{"The swarm keeps its services, secrets, configs and networks."}
 	case e.Rewind != nil:

@@ -24,7 +24,8 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	fmt.Fprintln(w)
 	printUndeletedServices(w, u, done)
 	var err error
-	switch missing := u.Missing(); {
+	missing := u.Missing()
+	switch {
 	case done:
 		_, err = fmt.Fprintf(w, "%s to be created\n", words.Count(missing, "object is left", "objects are left"))
 	case missing == 0 && slices.ContainsFunc(u.Objects, func(o recovery.UndeleteItem) bool { return o.Held }):

@@ -42,7 +42,8 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 		text, style = w.ResticError, terminal.Warning
 	}
 	role := "This node is a worker. For the swarm and its backups, run `swarmdr status` on a manager."
-	switch c := h.Config; {
+	c := h.Config
+	switch {
 	case len(c.Schedules)+len(c.Recipients) > 0:
 		w.Status, role = quorum.StatusUnknown, role+" This host has the configuration of a manager."
 	case c.Stores[0].URL == config.Default().Stores[0].URL:

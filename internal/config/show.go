@@ -174,7 +174,8 @@ func withoutArguments(name string, argv []string) string {
 		words = 2
 	}
 	text := strings.Join(argv[:words], " ")
-	switch more := len(argv) - words; {
+	more := len(argv) - words
+	switch {
 	case more == 1:
 		text += " (1 argument hidden)"
 	case more > 1:

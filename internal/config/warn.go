@@ -80,7 +80,8 @@ func (r *reviewer) reviewField(f field) {
 
 func (r *reviewer) reviewEmpty(f field) {
 	text := "The field has no value, so it has no effect. Give it a value, or remove it."
-	switch kind := f.typ.Kind(); {
+	kind := f.typ.Kind()
+	switch {
 	case kind == reflect.Struct, kind == reflect.Slice:
 		return // as in the reference
 	case f.name == "agent.listen":

@@ -20,7 +20,8 @@ func (h *Host) UnlockKeyFile() string {
 // UnlockKey rereads the key on each call. It returns the zero key if no source is named: the swarm may
 // not be autolocked.
 func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
-	switch path := h.UnlockKeyFile(); {
+	path := h.UnlockKeyFile()
+	switch {
 	case h.fixedKey != nil:
 		return *h.fixedKey, nil
 	case path != "":

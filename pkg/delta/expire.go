@@ -200,7 +200,8 @@ func (x *expiry) checkReplaced(ctx context.Context, d *removal) error {
 	case d.into == nil || len(x.trusted) > 0:
 		return nil
 	}
-	switch _, err := Load(ctx, x.store, d.name, []string{d.into.signer}); {
+	_, err := Load(ctx, x.store, d.name, []string{d.into.signer})
+	switch {
 	case errors.Is(err, snapshot.ErrUntrusted):
 		return errOtherSigner
 	case errors.Is(err, snapshot.ErrStore):

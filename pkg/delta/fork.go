@@ -44,7 +44,8 @@ type fork struct {
 // timeline takes the label of the last recovery in the log. It returns the zero value for an empty history.
 func (s *search) timeline(ctx context.Context, label snapshot.Timeline, now time.Time) snapshot.Timeline {
 	related := s.after(label.ID)
-	switch found := s.match(ctx, related); {
+	found := s.match(ctx, related)
+	switch {
 	case found != nil:
 		return found.Timeline
 	case len(related) == 0 && label.ID != "":
@@ -91,7 +92,8 @@ func (s *search) match(ctx context.Context, related []*Timeline) *Timeline {
 // recovered completes the timeline in a label.
 func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Timeline {
 	fromStore := t.Parent != ""
-	switch before := s.after(t.Recovery); {
+	before := s.after(t.Recovery)
+	switch {
 	case fromStore:
 	case len(before) == 0:
 		t.Parent = cmp.Or(t.Recovery, snapshot.InitialTimeline)

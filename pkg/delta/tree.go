@@ -49,7 +49,8 @@ func (t *tree) trim(l *link, to PointInTime) error {
 		return nil
 	}
 	entries, err := t.reader.read(l)
-	switch n := slices.IndexFunc(entries, func(e Entry) bool { return to.Precedes(e.Index, e.Time) }); {
+	n := slices.IndexFunc(entries, func(e Entry) bool { return to.Precedes(e.Index, e.Time) })
+	switch {
 	case n == 0:
 		l.last = l.header.Prev
 	case n > 0:

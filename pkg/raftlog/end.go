@@ -98,7 +98,8 @@ func readEndOf(fsys fs.FS, l layout, segment numbered, end End) (End, error) {
 	end.segment = segment.path
 	err = end.readRecords(f)
 	var bad *frameError
-	switch ended := errors.Is(err, io.EOF) || (errors.As(err, &bad) && bad.torn); {
+	ended := errors.Is(err, io.EOF) || (errors.As(err, &bad) && bad.torn)
+	switch {
 	case ended && f.offset > end.last:
 		end.written = f.offset
 		return end, nil

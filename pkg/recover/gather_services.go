@@ -197,7 +197,8 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	if h.editor == nil {
 		return unknown
 	}
-	switch has, err := h.editor.Has(ctx, d); {
+	has, err := h.editor.Has(ctx, d)
+	switch {
 	case err != nil:
 		return unknown
 	case !has, seesFiles && h.isRemote && h.newDisk && h.checkVolume(ctx, d.Source) == absent: // each look is a login
@@ -223,7 +224,8 @@ func (h inspector) checkPath(ctx context.Context, path string) presence {
 	if h.isEmptyDir == nil {
 		return unknown
 	}
-	switch empty, err := h.isEmptyDir(ctx, path); {
+	empty, err := h.isEmptyDir(ctx, path)
+	switch {
 	case errors.Is(err, fs.ErrNotExist), empty && h.newDisk:
 		return absent
 	case err != nil:

@@ -45,7 +45,8 @@ func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 		if worker == "" || (&Serving{Nodes: nodes}).refuseRemoval(n) != nil {
 			continue
 		}
-		switch m := r.managerOf(ctx, n.ID); {
+		m := r.managerOf(ctx, n.ID)
+		switch {
 		case r.hasRejoined(m):
 			if err := r.reopen(m, n.ID, worker); err != nil {
 				return err

@@ -160,7 +160,8 @@ func (e *Evidence) refuseWorkers(o PlanOptions) (failed error) {
 		}
 		isTaken := func(other Manager) bool { return other.Host == w.Host }
 		err := refuseAmbiguous(w.Name, ids)
-		switch st := w.Status; {
+		st := w.Status
+		switch {
 		case err != nil:
 		case len(ids) == 0 && len(e.managersNamed(w.Name)) > 0:
 			err = fmt.Errorf("%s was a manager, so name its host as that of a manager: %w", w.Name, ErrUnknownWorker)

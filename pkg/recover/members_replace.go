@@ -92,7 +92,8 @@ func (m members) share(ctx context.Context, old Node, to string) error {
 func (m members) followNode(ctx context.Context, oldID string, to workload.Node, movesHomes bool) error {
 	return m.editServices(ctx, func(s workload.Service) func(*workload.Service) {
 		hold, _ := s.Hold()
-		switch names := s.NamesNode(oldID); {
+		names := s.NamesNode(oldID)
+		switch {
 		case names && !m.mayRewrite(s):
 			m.progress(fmt.Sprintf("service %s was not updated. Change node ID %s to %s in its constraints", s.Name, oldID, to.ID))
 			return nil

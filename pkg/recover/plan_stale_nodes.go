@@ -160,7 +160,8 @@ func (c *cleanup) demote(n Node) error {
 
 func (c *cleanup) removeNode(n Node) {
 	text := fmt.Sprintf("remove %s (node %s, not a voter)", n.label(), n.ID)
-	switch to := successor(c.Nodes, n); {
+	to := successor(c.Nodes, n)
+	switch {
 	case len(n.Labels) > 0 && to.ID != "":
 		text += fmt.Sprintf(", and give its labels (%s) to node %s", n.labelNames(), to.ID)
 	case len(n.Labels) > 0:

@@ -44,7 +44,8 @@ func missingObjects(want, have map[string]Versions) []string {
 	for kind, versions := range want {
 		name := strings.TrimSuffix(kind, "s")
 		for id, version := range versions {
-			switch now, ok := have[kind][id]; {
+			now, ok := have[kind][id]
+			switch {
 			case !ok:
 				lost = append(lost, name+" "+id)
 			case now != 0 && now < version:

@@ -99,7 +99,8 @@ func (p *probe) put() bool {
 }
 
 func (p *probe) putAgain() {
-	switch err := p.s.Put(p.ctx, p.name, p.write); {
+	err := p.s.Put(p.ctx, p.name, p.write)
+	switch {
 	case errors.Is(err, ErrExist):
 		p.r.OK("write once", "a second put of the same name is rejected")
 	case err == nil:

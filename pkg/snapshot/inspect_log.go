@@ -156,7 +156,8 @@ func (i *inspector) keyState() string {
 }
 
 func (i *inspector) checkReplay() {
-	switch damage, damaged := errors.AsType[*raftlog.DamageError](i.read.Err); {
+	damage, damaged := errors.AsType[*raftlog.DamageError](i.read.Err)
+	switch {
 	case damaged:
 		i.damaged("decryption", damage)
 	case i.read.Err != nil:

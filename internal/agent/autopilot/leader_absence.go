@@ -147,7 +147,8 @@ func (a *absence) assess(v *membership.View) {
 		if n.Voter && n.Down && slices.Contains(a.taken, n.ID) {
 			n.Displaced, n.Reachable = true, false
 		}
-		switch open := v.Journal.Promotion; {
+		open := v.Journal.Promotion
+		switch {
 		case open != nil && open.ID == n.ID:
 			delete(a.lastAbsent, n.ID)
 		case n.Down && !n.Voter:

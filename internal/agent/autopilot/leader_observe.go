@@ -37,7 +37,8 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 	leads := v.Leads()
 	var wg sync.WaitGroup
 	for i := range v.Nodes {
-		switch n := &v.Nodes[i]; {
+		n := &v.Nodes[i]
+		switch {
 		case n.Manager:
 			wg.Go(func() { p.queryAgent(ctx, n, n.ID == v.Self, key) })
 		case policy.HasSpareLabel(*n) && !n.Down:

@@ -126,7 +126,8 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 	}
 	v, s := p.decide(ctx, portCheckAge)
 	acts := s.Policy.Act && v.Leads()
-	switch next := s.Decision; {
+	next := s.Decision
+	switch {
 	case acts && (next.Due() || v.Journal.Open()):
 		if err := p.actUnderLease(ctx, v); err != nil && ctx.Err() == nil {
 			p.o.Log.Warn("the autopilot cannot act now", "err", err)

@@ -208,7 +208,8 @@ func (s *Spare) followNote(ctx context.Context, try int) error {
 // their tasks beside them. Once the host has left, it removes them even if it does not join.
 func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) error {
 	nodeID, _ := s.certificate()
-	switch expired := time.Since(note.At) > membership.InvitationTTL; {
+	expired := time.Since(note.At) > membership.InvitationTTL
+	switch {
 	case nodeID != "" && nodeID != note.NodeID: // already joined
 		return s.o.Engine.RemoveTaskContainers(ctx, note.NodeID)
 	case expired && nodeID == "":

@@ -58,7 +58,8 @@ func fileWarning(path string) string {
 	if !filepath.IsAbs(path) {
 		return ""
 	}
-	switch info, err := os.Stat(path); {
+	info, err := os.Stat(path)
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return path + " does not exist on this host. Create the file, or correct the path."
 	case err == nil && info.IsDir():

@@ -142,7 +142,8 @@ func (f *survey) majorityResponds() bool {
 // explainNoLeader returns why the API names no leader. A timeout on a reachable manager
 // means that there is none.
 func (f *survey) explainNoLeader() (why string, leaderless bool) {
-	switch err := f.apiErr; {
+	err := f.apiErr
+	switch {
 	case errors.Is(err, engine.ErrUnavailable):
 		return "dockerd is not running on this host", false
 	case errors.Is(err, engine.ErrNotManager):

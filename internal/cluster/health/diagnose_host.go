@@ -78,7 +78,8 @@ func largestFiles(ctx context.Context, dir string) (largest []cause.File, partia
 				return fs.SkipAll
 			}
 			var st syscall.Stat_t
-			switch foreign := syscall.Lstat(path, &st) != nil || st.Dev != device; {
+			foreign := syscall.Lstat(path, &st) != nil || st.Dev != device
+			switch {
 			case d.IsDir() && (foreign || slices.Contains(searched, path)):
 				return fs.SkipDir
 			case d.Type().IsRegular() && !foreign && st.Blocks*512 >= minFileSize:

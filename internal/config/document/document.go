@@ -174,7 +174,8 @@ func AddMissing(to, from *yaml.Node) {
 	}
 	for field := range slices.Chunk(from.Content, 2) {
 		key := field[0].Value
-		switch own := Get(to, key); {
+		own := Get(to, key)
+		switch {
 		case own.IsZero():
 			to.Content = append(to.Content, field...)
 		case own.Tag == "!!null":

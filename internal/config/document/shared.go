@@ -88,7 +88,8 @@ func removeHostFields(root *yaml.Node) {
 // AddSigners adds signers to trusted_signers.
 func AddSigners(root *yaml.Node, signers []string) {
 	for _, signer := range signers {
-		switch list := Get(root, "trusted_signers"); {
+		list := Get(root, "trusted_signers")
+		switch {
 		case len(list.Content) == 0:
 			Set(root, "trusted_signers", Sequence([]string{signer}))
 		case !slices.Contains(Values(list), signer):

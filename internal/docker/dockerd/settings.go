@@ -84,7 +84,8 @@ func ReadSettings(ctx context.Context, host string) Settings {
 		slog.Debug("systemd does not report how it starts dockerd", "err", err)
 	}
 	s := Settings{Unit: unit, ConfigFile: defaultConfigFile, BaseRoot: DefaultDataRoot}
-	switch running := commandLineIn(defaultPIDFile); {
+	running := commandLineIn(defaultPIDFile)
+	switch {
 	case unit.LoadState == "not-found" || err != nil || (running != nil && isDown(unit.ActiveState)):
 		s.Unit, s.Argv = Unit{}, running
 	case isDockerd(unit.Argv) && !unit.Incomplete:

@@ -42,7 +42,8 @@ func (s Spec) Privilege() string {
 	if c == nil {
 		return "a runtime other than containers"
 	}
-	switch p := cmp.Or(c.Privileges, &swarm.Privileges{}); {
+	p := cmp.Or(c.Privileges, &swarm.Privileges{})
+	switch {
 	case len(c.CapabilityAdd) > 0:
 		return "the added capability " + c.CapabilityAdd[0]
 	case p.SELinuxContext != nil && *p.SELinuxContext != (swarm.SELinuxContext{}),

@@ -118,7 +118,8 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 // setUnchecked moves the health check of a spec into a label, or back. It also disables the health check of the image.
 func setUnchecked(task map[string]any, labels map[string]string, unchecked bool) error {
 	container, isContainer := task["ContainerSpec"].(map[string]any)
-	switch text := labels[workload.UncheckedLabel]; {
+	text := labels[workload.UncheckedLabel]
+	switch {
 	case !isContainer, unchecked == (text != ""):
 	case unchecked:
 		value, _ := json.Marshal(container["Healthcheck"]) // it came from JSON
@@ -140,7 +141,8 @@ func setIsolated(spec, task map[string]any, labels map[string]string, isolated b
 	var kept struct{ Networks, Ports any }
 	old, _ := spec["EndpointSpec"].(map[string]any)
 	endpoint := maps.Collect(maps.All(old))
-	switch text := labels[workload.IsolatedLabel]; {
+	text := labels[workload.IsolatedLabel]
+	switch {
 	case isolated == (text != ""):
 		return nil
 	case isolated:

@@ -240,7 +240,8 @@ func (r *run) chooseMode(ctx context.Context) (err error) {
 	if r.Mode != snapshot.Cold || r.leased.countErr != nil {
 		return nil //nolint:nilerr // the check before the stop returns countErr
 	}
-	switch obstacle := r.preflight(ctx); {
+	obstacle := r.preflight(ctx)
+	switch {
 	case obstacle == nil:
 		if r.decision, err = r.policy.check(ctx, r.leased.swarm, r.nodeID, r.Hostname); r.decision.HotReason == "" {
 			return err

@@ -170,7 +170,8 @@ func (r *rehearsal) selected() (tested []*subject, err error) {
 		}
 		s.result.Checked = s.policy.Check != nil
 		isCovered := len(r.Names)+len(r.Stacks) == 0 || slices.Contains(r.Stacks, stackOf(service))
-		switch hasData := len(service.LocalData()) > 0; {
+		hasData := len(service.LocalData()) > 0
+		switch {
 		case slices.Contains(r.Names, s.Name), isCovered && (hasData || s.result.Checked || err != nil):
 			tested = append(tested, s)
 		case !hasData && stackOf(service) != "":

@@ -16,7 +16,8 @@ func (r *Report) findUncovered(model *workload.Model) (all []string) {
 	}
 	var data, unstarted []string
 	for _, s := range model.DataServices() {
-		switch isVerified := slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == s.Name }); {
+		isVerified := slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == s.Name })
+		switch {
 		case isVerified:
 		case !hasPassed(s.Name):
 			data = append(data, s.Name)

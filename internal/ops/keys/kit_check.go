@@ -173,7 +173,8 @@ func (r *KitReport) addSnapshots(ctx context.Context, h *host.Host, all map[snap
 	}
 	r.MissingKeys = map[string][]snapshot.Name{}
 	for _, name := range sortedByTime(all) {
-		switch one := all[name]; {
+		one := all[name]
+		switch {
 		case one.Err == nil:
 			if s := describeSnapshot(k, one.Manifest); s.KeyFingerprint != "" && !s.KeyStored && k.Identities != nil {
 				r.MissingKeys[s.KeyFingerprint] = append(r.MissingKeys[s.KeyFingerprint], name)

@@ -129,7 +129,8 @@ func (r *run) showData(ctx context.Context, x *volumes.Inventory) (paths []strin
 }
 
 func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolicy) {
-	switch err := f.Err(); {
+	err := f.Err()
+	switch {
 	case errors.Is(err, node.ErrNotAllowed) && f.Shared != "":
 		r.warnf("%s: %s is on a shared file system. To back it up once, add --bind-path for it on one node", owner, f.Data)
 	case err != nil:

@@ -38,7 +38,8 @@ func (r *run) findKit(ctx context.Context) {
 	if k == nil {
 		return
 	}
-	switch h, err := r.host.WithKit(ctx, r.NewKit.options(path)); {
+	h, err := r.host.WithKit(ctx, r.NewKit.options(path))
+	switch {
 	case err != nil:
 		r.warnf("the settings are not restored from the recovery kit %s: %v", path, err)
 	case h.Kit().Settings != nil:

@@ -89,7 +89,8 @@ func (s *session) setError(u *uploader, err error) {
 	case err == nil && u.err != nil:
 		s.Log.Info("the store is reachable again", "store", u.store.URL())
 	}
-	switch u.err = err; {
+	u.err = err
+	switch {
 	case err == nil:
 		u.retry = backoff{}
 	case !time.Now().Before(u.next), u.at == nil && len(u.spool.waiting) == 0:

@@ -198,7 +198,8 @@ func (r *backupRun) dumpSettings(s *volumes.Service) *workload.DataService {
 // noteManual warns of the data that a restore would refuse.
 func (j *job) noteManual() {
 	for _, f := range j.found {
-		switch m := j.service.MountOf(f.Data); {
+		m := j.service.MountOf(f.Data)
+		switch {
 		case m.Options["device"] != "" && !strings.Contains(m.Options["o"], "bind"):
 			j.warnf("The files of %s must be restored by hand, because it is on a block device.", f.Data)
 		case strings.Contains(m.Source, ".Node.ID"), strings.Contains(m.Source, ".Node.Hostname"), j.service.Global && strings.Contains(m.Source, ".Task.Slot"):
@@ -257,7 +258,8 @@ func (j *job) planDump() {
 			writable = append(writable, f)
 		}
 	}
-	switch servers, isKnown := j.findServers(); {
+	servers, isKnown := j.findServers()
+	switch {
 	case isNamed:
 	case isKnown:
 		for d, server := range servers {

@@ -213,7 +213,8 @@ func (j *job) stream(planned []*transfer) *transfer {
 	replaced := slices.DeleteFunc(slices.Clone(j.found), func(f node.Found) bool { return j.dumped[f.Data] == "" })
 	t := newTransfer(j, workload.Dump, cmp.Or(j.service.Policy.DumpTimeout, workload.DefaultDumpTimeout), replaced...)
 	t.request.ServiceID = j.service.ID
-	switch online, isOnline := node.OnlineMethod(j.template.Online); {
+	online, isOnline := node.OnlineMethod(j.template.Online)
+	switch {
 	case isOnline:
 		t.request.Command, _ = workload.ParseCommand(online.Dump) // it is not empty
 	case j.dump != nil:

@@ -97,7 +97,8 @@ func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
 
 func (s *swarm) whyUnused(b *volumes.Backup) string {
 	_, isMember := s.node(b.NodeID)
-	switch service := s.inventory.Service(b.Service); {
+	service := s.inventory.Service(b.Service)
+	switch {
 	case !s.index.Includes(b):
 		return "another swarm has made them, in timeline " + s.index.TimelineOf(b)
 	case s.inventory.Needs(b):

@@ -202,7 +202,8 @@ func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skip
 		named, _ := find(r.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == r.From || b.NodeID == r.From })
 		it = &volumes.Item{Backup: named, Good: r.inventory.LastGood(named)}
 	}
-	switch b, skipped = defaultBackup(it); {
+	b, skipped = defaultBackup(it)
+	switch {
 	case skipped != nil && r.Suspect:
 		return skipped, nil, nil
 	case skipped != nil && b == nil:

@@ -237,7 +237,8 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 		image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
 		step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
 		for _, m := range request.Mounts {
-			switch present := slices.Contains(result.Present, m.Data); {
+			present := slices.Contains(result.Present, m.Data)
+			switch {
 			case m.Uncovered && !present:
 				return fmt.Errorf("the service needs %s, but %w", m.Data, ErrIncomplete)
 			case m.Uncovered:

@@ -97,7 +97,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 				continue
 			}
 			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
-			switch isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID }); {
+			isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
+			switch {
 			case !isStopped && !isHome:
 				f.isUnused = true
 				f.Problem = "no task uses this data, so the run leaves it in the backup"

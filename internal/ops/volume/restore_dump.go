@@ -24,7 +24,8 @@ func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
 	replacesTasks := slices.ContainsFunc(steps, (*Step).replacesTask)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		step := onNode[0]
-		switch step.err = r.loadFromAnyStore(ctx, step); {
+		step.err = r.loadFromAnyStore(ctx, step)
+		switch {
 		case lacksRootPassword(step.Backup, step.err):
 			step.err = fmt.Errorf("%w. Supply the one that root had at the backup with %s", errNoRootPassword, rootPasswordCommands(s.Name))
 		case step.err != nil && step.Isolates && !step.Backup.HasBuiltInDump():

@@ -86,7 +86,8 @@ func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 	for _, n := range t.recorded.DataNeeds(s, evidenceOf(t.index)) {
 		m.Err = cmp.Or(m.Err, errorOfNeed(n))
 	}
-	switch b, _ := defaultBackup(m.item); {
+	b, _ := defaultBackup(m.item)
+	switch {
 	case !s.Requested():
 		m.Unrequested = cmp.Or(s.Exclusion, "no backup of its data is requested")
 	case b != nil:

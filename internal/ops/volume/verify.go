@@ -122,7 +122,8 @@ func evidenceOf(index *volumes.Index) volumes.Evidence {
 
 // errorOfNeed returns an error if backups of the data are requested, but a drill has none that it could test.
 func errorOfNeed(n volumes.Need) error {
-	switch c := n.Coverage; {
+	c := n.Coverage
+	switch {
 	case !c.Requested, n.Usable, n.State == volumes.Protected:
 		return nil
 	case len(c.Suspect) > 0:

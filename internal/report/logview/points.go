@@ -80,7 +80,8 @@ func (r *pointReader) resolve(p Point) (host.Source, error) {
 		return source, nil
 	}
 	source.Dir, source.Name = "", p.Source
-	switch _, err := os.Stat(p.Source); {
+	_, err := os.Stat(p.Source)
+	switch {
 	case err == nil:
 		source.Dir, source.Name = p.Source, ""
 	case !errors.Is(err, fs.ErrNotExist):

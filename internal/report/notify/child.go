@@ -121,7 +121,8 @@ func sendToRecipient(o order) (why string) {
 	defer func(before http.RoundTripper) { http.DefaultTransport = before }(http.DefaultTransport)
 	o.status = new(int)
 	http.DefaultTransport = o.bound(http.DefaultTransport)
-	switch why = sendByScheme(o); {
+	why = sendByScheme(o)
+	switch {
 	case why == "" || *o.status < http.StatusBadRequest:
 		return why
 	case isPermanent(*o.status):

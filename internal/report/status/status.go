@@ -201,7 +201,8 @@ func (s Summary) shipping() []row {
 }
 
 func (s Summary) drill() []row {
-	switch d := s.Drill; {
+	d := s.Drill
+	switch {
 	case d == nil:
 		return []row{{"Drill", "none yet on a manager", terminal.Plain}}
 	case d.OK:

@@ -124,7 +124,8 @@ func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) ans
 	a.Question = "Can I recover, and to when?"
 	i := slices.IndexFunc(problems, func(p problem) bool { return p.Status != quorum.StatusOK && quorum.TraitsOf(p.Code).RisksRecovery })
 	services := r.Protection()
-	switch isGood := a.Grade == ok; {
+	isGood := a.Grade == ok
+	switch {
 	case isGood && len(health.ServicesIn(services, health.Unprotected)) > 0:
 		a.Grade, a.Short = warning, "Only in part,"
 	case isGood && i >= 0:
@@ -191,7 +192,8 @@ func (c clock) recoveryPoint(r *health.Report) answer {
 	}
 	newest := slices.MaxFunc(good, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
 	snapshot := line{Text: "to the snapshot of", When: c.when(newest.At)}
-	switch s := r.WorstShipping(); {
+	s := r.WorstShipping()
+	switch {
 	case s == nil:
 		return reply(ok, "Yes,", snapshot)
 	case s.Displaced:

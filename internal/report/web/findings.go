@@ -38,7 +38,8 @@ func problemsOf(r *health.Report) []problem {
 	var problems []problem
 	for _, f := range all {
 		members := groups[key{f.Code, f.Runbook, f.Status}]
-		switch hosts := subjects(members); {
+		hosts := subjects(members)
+		switch {
 		case f.Subject == "" || len(hosts) < 2:
 			problems = append(problems, problem{Finding: nameUnreachable(f, r.Quorum)})
 		case f == members[0]:

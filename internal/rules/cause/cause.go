@@ -185,7 +185,8 @@ func quorumRules() []rule {
 func Diagnose(e Evidence) []Cause {
 	causes := e.apply(table())
 	explained := slices.ContainsFunc(causes, func(c Cause) bool { return !c.harmless && !c.later })
-	switch other := e.apply(fallbacks()); {
+	other := e.apply(fallbacks())
+	switch {
 	case explained || len(other) == 0:
 	case e.lastError() != "":
 		causes = append(other[:1], causes...)

@@ -134,7 +134,8 @@ func (e Evidence) validity() []string {
 }
 
 func (e Evidence) notYetValid() *Cause {
-	switch late := e.quote("not valid before"); {
+	late := e.quote("not valid before")
+	switch {
 	case e.State == Serving || e.NotBefore.IsZero():
 		return nil
 	case e.Now.Before(e.NotBefore):

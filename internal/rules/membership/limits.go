@@ -41,7 +41,8 @@ func (d *decider) overdue(next Decision) string {
 // disagreements returns the managers whose agents would not decide or act like this one.
 func (d *decider) disagreements() (all []string) {
 	for _, n := range d.alive {
-		switch a := n.Agent; {
+		a := n.Agent
+		switch {
 		case a == nil && n.NoAgent >= agentTimeout && n.Leader:
 			all = append(all, fmt.Sprintf("the agent of the leader %s does not answer, so no steps are taken. Start it, with the autopilot configured", n.Name()))
 		case a == nil && n.NoAgent >= agentTimeout:

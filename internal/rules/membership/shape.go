@@ -26,7 +26,8 @@ func safeToAdd(voters, alive int) bool { return alive >= quorum.Majority(voters+
 // reshape returns the next change of the voters.
 func (d *decider) reshape() Decision {
 	unreachable := d.filter(func(n Node) bool { return n.Voter && !n.alive() })
-	switch have := len(d.voters); {
+	have := len(d.voters)
+	switch {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
 		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
 		return d.unlessDemoted(d.whenSteady(d.whenStable(grow)))
@@ -59,7 +60,8 @@ func (d *decider) replace(lost Node) Decision {
 	}
 	roles, lead := []workload.Change{workload.SetRole(lost.ID, false)}, time.Duration(0)
 	if len(d.voters) <= d.Managers { // without a spare it is better to wait for the manager
-		switch grow := d.grow(d.eligibleSpares(), ""); {
+		grow := d.grow(d.eligibleSpares(), "")
+		switch {
 		case !grow.Due():
 			next = grow
 		case grow.Step.Kind == Restart:
@@ -103,7 +105,8 @@ func (d *decider) grow(spares []Node, why string) Decision {
 		return stuck("no worker with the label %s is eligible to become a manager", d.Spares)
 	}
 	spare := d.bestSpare(spares)
-	switch name := spare.Name(); {
+	name := spare.Name()
+	switch {
 	case d.isSettling(spare.Node):
 		return wait("the spare %s is still catching up with the leader", name)
 	case !spare.promotion.IsZero():

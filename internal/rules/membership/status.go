@@ -143,7 +143,8 @@ func (n Node) state() string {
 }
 
 func (s *Status) addSpare(d *decider, n Node) {
-	switch reason := d.ineligibility(n); {
+	reason := d.ineligibility(n)
+	switch {
 	case reason != "":
 		s.addMember(n.Host, RoleSpare, false, reason)
 		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), reason)

@@ -89,7 +89,8 @@ func lifetimeUsed(notBefore, notAfter, now time.Time) float64 {
 	if !notBefore.IsZero() && notAfter.After(notBefore) {
 		return float64(now.Sub(notBefore)) / float64(notAfter.Sub(notBefore))
 	}
-	switch left := notAfter.Sub(now); {
+	left := notAfter.Sub(now)
+	switch {
 	case left < certificateCritical:
 		return nearlyExpired
 	case left < certificateWarn:
@@ -108,7 +109,8 @@ func (v View) findRoot(f *Findings, m Voter) {
 }
 
 func (v View) findAge(f *Findings, noun, stale, none string, a Age) {
-	switch age := v.At.Sub(a.At); {
+	age := v.At.Sub(a.At)
+	switch {
 	case a.Never:
 		f.Add(StatusWarning, none, "", "no %s has succeeded yet", noun)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():

@@ -119,7 +119,8 @@ func (v View) findAnchors(f *Findings) {
 }
 
 func findRecords(f *Findings, name string, h *Facts) {
-	switch k := h.Kit; {
+	k := h.Kit
+	switch {
 	case k == nil:
 		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
 	case k.Anchor == "":

@@ -27,7 +27,8 @@ func (v View) findLinks(f *Findings) {
 // findLink reports a broken link from a to b. One that is broken both ways is reported only
 // if first is true.
 func findLink(f *Findings, a, b *Voter, first bool) {
-	switch back := b.sees(a); {
+	back := b.sees(a)
+	switch {
 	case back == Reachable:
 		f.Add(StatusWarning, CodeOneWay, a.name(), "%s cannot reach %s, although %s can reach %s", a.name(), b.name(), b.name(), a.name())
 	case back == Unreachable && a.Reach == Reachable:

@@ -31,7 +31,8 @@ func (v View) findNode(f *Findings, m Voter) {
 }
 
 func (v View) findAgent(f *Findings, m Voter) {
-	switch name := m.name(); {
+	name := m.name()
+	switch {
 	case m.Facts != nil && m.Facts.UnitDisabled:
 		f.Add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
 	case m.AgentError == "" || name == v.stoppedName():
@@ -44,7 +45,8 @@ func (v View) findAgent(f *Findings, m Voter) {
 
 // findTasks advises a drain only if it is known to harm no service.
 func (v View) findTasks(f *Findings, m Voter) {
-	switch name := m.name(); {
+	name := m.name()
+	switch {
 	case m.Tasks == 0:
 	case m.Availability == "drain":
 		f.Add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, words.Count(m.Tasks, "task", "tasks"))

@@ -41,7 +41,8 @@ func (s Shipping) Status() Status {
 }
 
 func (s Shipping) delayStatus() Status {
-	switch late := s.Unshipped - s.Every; {
+	late := s.Unshipped - s.Every
+	switch {
 	case late > shippingCritical:
 		return StatusCritical
 	case late > shippingWarning:
@@ -101,7 +102,8 @@ func (v View) worstShipping() (worst *Shipping, manager string) {
 
 // findShipping makes one finding for all managers: they usually wait for the same store.
 func (v View) findShipping(f *Findings) {
-	switch s, manager := v.worstShipping(); {
+	s, manager := v.worstShipping()
+	switch {
 	case s == nil:
 	case s.delayStatus() != StatusOK:
 		f.Add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())

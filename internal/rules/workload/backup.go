@@ -80,7 +80,8 @@ type BackupPolicy struct {
 // BackupPolicy returns nil if the service requests no backup. Errors never quote a command.
 func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	keys := backupLabels(s.Labels)
-	switch _, ok := parseBool(s.Labels[BackupLabel]); {
+	_, ok := parseBool(s.Labels[BackupLabel])
+	switch {
 	case len(keys) == 0, s.OptsOut():
 		return nil, nil
 	case !ok && slices.Contains(keys, BackupLabel):

@@ -66,7 +66,8 @@ func (m Mount) OutsideNeed(isBackedUp bool) string {
 	if m.Type == Volume && strings.Contains(m.Options["o"], "bind") {
 		source = m.Options["device"]
 	}
-	switch isPath := path.IsAbs(source); {
+	isPath := path.IsAbs(source)
+	switch {
 	case m.Type == "tmpfs", m.Options["type"] == "tmpfs", m.IsClock():
 	case isPath && path.Base(source) == "docker.sock":
 		return "the Docker socket"

@@ -121,7 +121,8 @@ func newService(spec Service, tasks []*Task) *service {
 		}
 	}
 	for _, t := range tasks {
-		switch nodes := ranOn[t.Slot]; {
+		nodes := ranOn[t.Slot]
+		switch {
 		case !t.wanted():
 			if s.Global && len(s.data) > 0 && t.started() {
 				s.stoppedOn = append(s.stoppedOn, t.NodeID)

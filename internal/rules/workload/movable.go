@@ -25,7 +25,8 @@ func (m *Model) Movable() map[string]int {
 	movable, onWorkers := map[string]int{}, m.imagesOnWorkers()
 	for _, s := range m.services {
 		for _, t := range s.slots {
-			switch i, ok := m.byID[t.NodeID]; {
+			i, ok := m.byID[t.NodeID]
+			switch {
 			case !ok || !m.nodes[i].Manager:
 			case s.Global && len(s.data)+len(s.HostPorts) == 0: // the task stops, and other nodes have their own tasks
 			case s.Global, !strings.Contains(s.Image, "@") && !onWorkers[s.Image]: // the image may be in no registry

@@ -153,7 +153,8 @@ func (p *Policy) AddExclusion(rule string) error {
 
 // AddInclusion checks and adds a volume or a path.
 func (p *Policy) AddInclusion(name string) error {
-	switch name = path.Clean(strings.TrimSpace(name)); {
+	name = path.Clean(strings.TrimSpace(name))
+	switch {
 	case IsHostPath(name):
 		return fmt.Errorf("%s belongs to the host's system: name a directory with data", name)
 	case strings.Contains(name, "{{") || (!path.IsAbs(name) && !regexp.MustCompile(`^\w[\w.-]+$`).MatchString(name)):

@@ -75,7 +75,8 @@ func (m *Model) unmatchedConstraints(s *service) []string {
 }
 
 func (s *service) revivalWarnings(homes []Home) (warnings []string) {
-	switch text := s.unguarded(homes); {
+	text := s.unguarded(homes)
+	switch {
 	case len(s.data) == 0:
 	case text != "":
 		warnings = append(warnings, text)

@@ -99,7 +99,8 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 			wanted = max(1, replicas+max(len(m.awaited(s)), len(m.absentNodes(s))))
 		}
 		f.Expected = min(expected[s.ID], wanted)
-		switch _, held := s.Hold(); {
+		_, held := s.Hold()
+		switch {
 		case held && m.explainMisplaced(s, &f):
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
@@ -143,7 +144,8 @@ func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string
 		key := s.keyOf(t)
 		counted := runs[key]
 		runs[key] = counted
-		switch i, assigned := m.byID[t.NodeID]; {
+		i, assigned := m.byID[t.NodeID]
+		switch {
 		case !assigned:
 			f.Reason = cmp.Or(f.Reason, t.Error)
 		case !m.nodes[i].Ready:
@@ -164,7 +166,8 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 	own.Unpin()
 	own.constraints = parseConstraints(own.Constraints)
 	scheduler := prefixed(" The scheduler reports: ", f.Reason)
-	switch absent := m.absentNodes(s); {
+	absent := m.absentNodes(s)
+	switch {
 	case m.countMatching(&own) == 0:
 		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
 		f.Remedy = "Bring back a matching node, or change the constraint with `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."

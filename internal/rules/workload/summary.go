@@ -64,7 +64,8 @@ func (s Summary) String() string {
 
 func (s Summary) riskClauses() (clauses []string) {
 	for _, r := range seriousRisks {
-		switch names := s.Risks[r.code]; {
+		names := s.Risks[r.code]
+		switch {
 		case len(names) == 1:
 			clauses = append(clauses, fmt.Sprintf("1 %s: %s", r.one, names[0]))
 		case len(names) > 1:

@@ -71,7 +71,8 @@ func (s *Store) checkMode(r *snapshot.Report) {
 // checkMemory warns of file systems that lose everything in a power cut.
 func (s *Store) checkMemory(r *snapshot.Report) {
 	var st unix.Statfs_t
-	switch err := unix.Statfs(s.dir, &st); {
+	err := unix.Statfs(s.dir, &st)
+	switch {
 	case err != nil:
 		r.Warn("disk", err.Error(), "")
 	case st.Type == unix.TMPFS_MAGIC || st.Type == unix.RAMFS_MAGIC:

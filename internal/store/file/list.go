@@ -69,7 +69,8 @@ func (l listing) names(dir string) ([]string, error) {
 	entries, err := f.ReadDir(-1)
 	var names []string
 	for _, e := range entries {
-		switch name := dir + e.Name(); {
+		name := dir + e.Name()
+		switch {
 		case e.IsDir() && l.mayContain(name+"/"):
 			names = append(names, name+"/")
 		case e.Type().IsRegular() && !isOurs(e.Name()) && strings.HasPrefix(name, l.prefix) && name > l.after:

@@ -28,7 +28,8 @@ var (
 )
 
 func (c *Complaints) add(line []byte) {
-	switch pack := packComplaint.FindSubmatch(line); {
+	pack := packComplaint.FindSubmatch(line)
+	switch {
 	case bytes.Contains(line, []byte("retrying after")):
 		c.Retried = true
 	case pack != nil && string(pack[2]) == "does not exist":

@@ -132,7 +132,8 @@ func (r *Repository) summary(s *Snapshot) io.Writer {
 			Total int64  `json:"total_bytes"`
 			Snapshot
 		}
-		switch err := json.Unmarshal(line, &m); {
+		err := json.Unmarshal(line, &m)
+		switch {
 		case err == nil && m.Type == "summary":
 			*s = m.Snapshot
 		case err == nil && m.Type == "status" && m.Done > 0 && r.Progress != nil:

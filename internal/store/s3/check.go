@@ -61,7 +61,8 @@ func (c *check) reachable() bool {
 }
 
 func (c *check) credentials() bool {
-	switch from := c.s.creds.current.Load(); {
+	from := c.s.creds.current.Load()
+	switch {
 	case from.personal:
 		c.r.Warn("credentials", "from "+from.name, "name a file in the store's credentials_file, because swarmdr's systemd units have a different home directory and environment")
 	default:

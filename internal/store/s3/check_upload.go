@@ -23,7 +23,8 @@ func (c *check) multipart() bool {
 }
 
 func (c *check) checksum() bool {
-	switch f := c.s.features(); {
+	f := c.s.features()
+	switch {
 	case !c.s.checksums():
 		c.r.Warn("checksum", "switched off", "remove the store's checksum setting, so that swarmdr detects what the server accepts")
 	case f.Single.NoChecksum:

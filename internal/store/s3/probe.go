@@ -59,7 +59,8 @@ func (s *Store) probeMode(ctx context.Context, prefix string, write func(*upload
 
 // conditionOf interprets the response to a conditional write of a name that is taken.
 func conditionOf(answer error) (condition, error) {
-	switch code := status(answer); {
+	code := status(answer)
+	switch {
 	case code == http.StatusPreconditionFailed:
 		return enforced, nil
 	case answer == nil, code/100 == 4, code == http.StatusNotImplemented:

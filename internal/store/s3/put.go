@@ -221,7 +221,8 @@ func (u *upload) ours(etag string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	switch began := info.UserMetadata[tokenKey] == u.token; {
+	began := info.UserMetadata[tokenKey] == u.token
+	switch {
 	case info.Size != u.size, !began && !u.resumed:
 		return false, nil
 	case began && (len(u.parts) == 0 || etag != ""):

@@ -64,7 +64,8 @@ func (x *Index) Claims(all []*Backup, history *delta.History, gone []string, now
 	}
 	for _, t := range found {
 		id := t.Own().ID
-		switch i := own.Index(id); {
+		i := own.Index(id)
+		switch {
 		case slices.Contains(gone, id), id == own.Own().ID:
 		case i >= 0:
 			left := own[i+1].Started

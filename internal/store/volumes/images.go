@@ -57,7 +57,8 @@ func IsPinned(image string) bool { return strings.Contains(image, "sha256:") }
 // the reference in the service's spec now. fingerprint belongs to the image that the node has or gets, if that is known.
 func (b *Backup) ImageCaution(image, fingerprint string) string {
 	const risk = "Another version may be unable to read the data."
-	switch wrote := b.Image; {
+	wrote := b.Image
+	switch {
 	case wrote == nil || b.Method == workload.Save:
 	case IsSameImage(fingerprint, wrote.Fingerprint):
 	case wrote.Name != image:

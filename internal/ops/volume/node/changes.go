@@ -22,7 +22,8 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 	found := changes{now: now}
 	linked := map[fileID]bool{}
 	isCurrent := func(path string, e entry) bool {
-		switch old, wasListed := c.before.entries[path]; {
+		old, wasListed := c.before.entries[path]
+		switch {
 		case len(c.uploads) == 0, !wasListed:
 			return false
 		case isWithinAny(path, c.repaired):

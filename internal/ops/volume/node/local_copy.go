@@ -138,7 +138,8 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 	var names, links []string
 	first := map[fileID]string{}
 	for _, path := range l.paths {
-		switch e := l.now.entries[path]; {
+		e := l.now.entries[path]
+		switch {
 		case e.isDir():
 		case first[e.id] != "":
 			links = append(links, path)
@@ -239,7 +240,8 @@ func (in *instant) uploadLocal(ctx context.Context, r *repository, l *localCopy,
 // addLocal lets the parts in a root refer to the restic snapshot that has its local copy.
 func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Snapshot) error {
 	for i, s := range in.sources {
-		switch p := &c.Parts[i]; {
+		p := &c.Parts[i]
+		switch {
 		case !l.contains(s.path):
 		case l.isWhole(s):
 			p.Snapshot = stored.ID

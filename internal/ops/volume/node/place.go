@@ -97,7 +97,8 @@ func moveAside(path, old string, kept []string) error {
 	}
 	var whole []string
 	for _, name := range names {
-		switch inner := filepath.Join(path, name); {
+		inner := filepath.Join(path, name)
+		switch {
 		case err != nil, slices.Contains(kept, inner):
 		case containsAny(inner, kept):
 			err = moveAside(inner, filepath.Join(old, name), kept)

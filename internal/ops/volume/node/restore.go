@@ -252,7 +252,8 @@ func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Con
 		if err != nil {
 			return false, err
 		}
-		switch err = obstacle(all); {
+		err = obstacle(all)
+		switch {
 		case err == nil:
 			return true, nil
 		case time.Now().After(deadline):

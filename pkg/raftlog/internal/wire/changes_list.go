@@ -13,7 +13,8 @@ func (d *differ) maps(f *field, before, after []byte) {
 	for len(a) > 0 || len(b) > 0 {
 		var x, y entry
 		var hasX, hasY bool
-		switch order := compareFirst(a, b); {
+		order := compareFirst(a, b)
+		switch {
 		case order == 0:
 			x, y, a, b, hasX, hasY = a[0], b[0], a[1:], b[1:], true, true
 		case order < 0:

@@ -156,7 +156,8 @@ func (w *walk) rare(m *Message, raw []byte, begin int) (o op, at int) {
 		return o, badTag
 	}
 	f := m.field(n)
-	switch wire := int(tag & 7); {
+	wire := int(tag & 7)
+	switch {
 	case f == nil:
 		w.newer = true
 		return op{step: stepDone}, skip(raw, begin)

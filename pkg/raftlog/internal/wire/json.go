@@ -111,7 +111,8 @@ func (p *printer) fields(dst []byte, m *Message, number int, raw []byte) ([]byte
 		if number > previous+1 {
 			dst = p.absent(dst, m, previous, number)
 		}
-		switch f := m.field(number); {
+		f := m.field(number)
+		switch {
 		case f == nil:
 		case tag&7 != f.wire && !p.careful:
 			return p.setUntidy(dst), number

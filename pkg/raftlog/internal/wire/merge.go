@@ -49,7 +49,8 @@ func (m *Message) sortMaps(raw []byte) {
 		if err != nil {
 			return
 		}
-		switch f := m.field(first.Number); {
+		f := m.field(first.Number)
+		switch {
 		case f == nil:
 		case f.isMap:
 			rest = sortRun(raw, first.Number)

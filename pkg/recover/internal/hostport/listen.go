@@ -24,7 +24,8 @@ func Listen(old, from, to string, own []netip.Addr) string {
 		port = toPort
 	}
 	has := func(host string) bool { return len(own) > 0 && IsOwn(host, own) }
-	switch fixed := IsFixed(old); {
+	fixed := IsFixed(old)
+	switch {
 	case fixed && (fromHost == toHost || host == toHost):
 	case fixed && has(toHost):
 		host = toHost

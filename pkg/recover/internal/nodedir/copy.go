@@ -30,7 +30,8 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 		if err != nil {
 			return err
 		}
-		switch to := filepath.Join(dst, name); {
+		to := filepath.Join(dst, name)
+		switch {
 		case d.IsDir():
 			return errors.Join(os.Mkdir(to, 0o700), os.Chmod(to, info.Mode().Perm()))
 		case d.Type().IsRegular():
