@@ -144,7 +144,8 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 // knownVoters returns the saved voters. If they came from the log and it has grown, it
 // returns none, so that the log is read again.
 func (l *checker) knownVoters(ctx context.Context) health.Members {
-	known, logged := l.a.state.members(), l.a.state.fromLog()
+	known := l.a.state.members()
+	logged := l.a.state.fromLog()
 	if !logged || time.Since(l.readAt) < logReadInterval {
 		return known
 	}
@@ -162,7 +163,8 @@ func (l *checker) refreshVoters(ctx context.Context) (health.Members, error) {
 	}
 	local, _ := l.local(ctx) // index 0 after an error
 	known, err := l.readVoters(ctx)
-	l.readAt, l.readErr = time.Now(), err
+	l.readAt = time.Now()
+	l.readErr = err
 	if old := l.a.state.members(); err != nil && len(old.Voters) > 0 {
 		return old, nil
 	}

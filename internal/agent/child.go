@@ -70,8 +70,10 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	cmd.Env = p.env
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = childGrace
-	stdout, stderr := &tail{max: maxOutput}, &tail{max: maxKeptOutput}
-	cmd.Stdout, cmd.Stderr = stdout, stderr
+	stdout := &tail{max: maxOutput}
+	stderr := &tail{max: maxKeptOutput}
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	errorFile, err := terminal.NewErrorFile(cmd)
 	if err != nil {
 		return childResult{exit: exitLost, err: err.Error()}
@@ -161,7 +163,8 @@ type tail struct {
 func (t *tail) Write(p []byte) (int, error) {
 	t.kept = append(t.kept, p...)
 	if over := len(t.kept) - t.max; over > 0 {
-		t.kept, t.cut = append(t.kept[:0], t.kept[over:]...), true
+		t.kept = append(t.kept[:0], t.kept[over:]...)
+		t.cut = true
 	}
 	return len(p), nil
 }

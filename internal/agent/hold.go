@@ -84,7 +84,8 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 // withOutage connects to dockerd again, because dockerd may have a different API version than when the
 // agent started. The guard gets the configuration that the agent has accepted.
 func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
-	cfg, options := *a.config(), a.host().Options()
+	cfg := *a.config()
+	options := a.host().Options()
 	cfg.Host = options.DockerHost // a change needs a restart of the agent
 	if options.ConfigFile != "" {
 		options.ConfigFile = a.configCopy

@@ -41,7 +41,8 @@ func (a *Agent) unlockKey(ctx context.Context) (unlock.Key, error) {
 
 func newKitObserver(a *Agent) *observer {
 	o := newObserver(a, kitInterval, topicKit)
-	o.maxInterval, o.isUrgent = maxKitInterval, a.kitIsIncomplete
+	o.maxInterval = maxKitInterval
+	o.isUrgent = a.kitIsIncomplete
 	o.isOff = func() bool { return a.config().Kit.Anchor == "" }
 	return o
 }

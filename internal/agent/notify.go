@@ -75,7 +75,8 @@ func (t *notifier) alerts() map[string]health.Alert {
 // failing lists the destinations that notifications do not reach, with the reasons.
 func (t *notifier) failing() []string {
 	t.mu.Lock()
-	n, unread := t.current, t.unread
+	n := t.current
+	unread := t.unread
 	t.mu.Unlock()
 	switch {
 	case unread != nil:

@@ -38,10 +38,12 @@ func (o Observed) mergeOlder(old Observed) Observed {
 		}
 	}
 	if o.SnapshotsAt.IsZero() {
-		o.SnapshotsAt, o.Stores = old.SnapshotsAt, old.Stores
+		o.SnapshotsAt = old.SnapshotsAt
+		o.Stores = old.Stores
 	}
 	if o.Changes == nil {
-		o.Changes, o.ChangesAt = old.Changes, old.ChangesAt
+		o.Changes = old.Changes
+		o.ChangesAt = old.ChangesAt
 	}
 	o.Spool, o.Drill = cmp.Or(o.Spool, old.Spool), health.LastDrill(o.Drill, old.Drill)
 	return o

@@ -131,8 +131,10 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
 	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)
-	d.Services, d.Protection = d.Services[:min(len(d.Services), maxEntries)], d.Protection[:min(len(d.Protection), maxEntries)]
-	d.Findings, d.Outside = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)], d.Outside[:min(len(d.Outside), maxEntries)]
+	d.Services = d.Services[:min(len(d.Services), maxEntries)]
+	d.Protection = d.Protection[:min(len(d.Protection), maxEntries)]
+	d.Findings = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)]
+	d.Outside = d.Outside[:min(len(d.Outside), maxEntries)]
 	return d
 }
 

@@ -11,7 +11,8 @@ import (
 )
 
 func (w *watcher) report() *health.Report {
-	store, changes := w.a.store.last(), w.a.changes.last()
+	store := w.a.store.last()
+	changes := w.a.changes.last()
 	r := &health.Report{
 		At: w.at, Version: w.a.host().Options().Version, Local: w.result.Local, Quorum: w.result.Quorum, Lease: w.result.Lease,
 		Schedules: w.a.schedules(), Data: store.Data,

@@ -81,12 +81,17 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 			return
 		}
 	}
-	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.dir, a.log, a.leader, a.shippingPeers, debug.FreeOSMemory
+	o.Dir = a.dir
+	o.Log = a.log
+	o.Leader = a.leader
+	o.Peers = a.shippingPeers
+	o.FreeMemory = debug.FreeOSMemory
 	o.Snapshot = func(ctx context.Context, barrier bool) (string, []string, error) {
 		defer a.afterJob()
 		return a.program.hotSnapshot(ctx, barrier)
 	}
-	o.Touch, o.Key = a.touch, a.unlockKey
+	o.Touch = a.touch
+	o.Key = a.unlockKey
 	s := ship.New(o)
 	a.shipping.status.Store(new(s.Status))
 	soon, cancel := context.WithTimeout(ctx, rosterTimeout)
@@ -213,7 +218,9 @@ func ShipAlone(ctx context.Context, h *host.Host, o ship.Options, backupFlags []
 		return err
 	}
 	a := &Agent{client: client}
-	o.Leader, o.Touch, o.FreeMemory = a.leader, a.touch, debug.FreeOSMemory
+	o.Leader = a.leader
+	o.Touch = a.touch
+	o.FreeMemory = debug.FreeOSMemory
 	o.Snapshot = func(ctx context.Context, barrier bool) (string, []string, error) {
 		return self.hotSnapshot(ctx, barrier, backupFlags...)
 	}

@@ -92,7 +92,8 @@ func (s *state) setMembersFromLog(known health.Members) { s.set(known, true) }
 func (s *state) set(known health.Members, logged bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.data.savedMembers, s.data.Logged = saveMembers(known), logged
+	s.data.savedMembers = saveMembers(known)
+	s.data.Logged = logged
 	s.save()
 }
 

@@ -178,7 +178,8 @@ func (e noMajorityError) Error() string {
 // second swarm beside a recovered one.
 func checkBallots(others []ballot) error {
 	var inconclusive error
-	ready, member := 1, false
+	ready := 1
+	member := false
 	for _, b := range others {
 		switch {
 		case b.vote == rpc.VoteRemoved:

@@ -87,7 +87,8 @@ func newStoreObserver(a *Agent) *observer {
 			}
 		}
 		if problems != known {
-			known, since = problems, time.Now()
+			known = problems
+			since = time.Now()
 		}
 		return problems != "" && time.Since(since) < urgentPeriod
 	}

@@ -105,7 +105,8 @@ func (w *watcher) check(ctx context.Context) {
 	}
 	w.at = time.Now()
 	if errors.Is(err, errDemoted) && w.a.isPlainWorker() {
-		w.failure, err = err, errWorker
+		w.failure = err
+		err = errWorker
 	} else {
 		w.logFailure(err)
 	}
@@ -159,15 +160,20 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
-		local.Failing, local.UnitDisabled, local.Undelivered = r.Failing(), r.Local.UnitDisabled, r.Local.Undelivered
+		local.Failing = r.Failing()
+		local.UnitDisabled = r.Local.UnitDisabled
+		local.Undelivered = r.Local.Undelivered
 		local.Autopilot = r.Autopilot.QuorumFindings()
 		local.Alerts = w.a.notifier.alerts()
 		local.Succeeded = map[string]time.Time{}
 		for _, s := range r.Schedules {
 			local.Succeeded[s.Name] = s.LastSuccess
 		}
-		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt
-		local.Leader, local.Tasks, local.Drained = r.Local.Leader, r.Local.Tasks, r.Local.Drained
+		local.Peers = r.Local.Peers
+		local.PeersAt = r.Local.PeersAt
+		local.Leader = r.Local.Leader
+		local.Tasks = r.Local.Tasks
+		local.Drained = r.Local.Drained
 	}
 	return local, nil
 }

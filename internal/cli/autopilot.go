@@ -100,7 +100,8 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 }
 
 func newAutopilotPauseCommand(s *terminal.Streams) *cobra.Command {
-	o, reason := autopilotOptions{}, ""
+	o := autopilotOptions{}
+	reason := ""
 	c := &cobra.Command{
 		Use:   "pause DURATION",
 		Short: "Pause the autopilot of the whole swarm for some time",

@@ -148,8 +148,10 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 		return err
 	}
 	defer h.Close()
-	o.backup.Recipients, o.backup.PassphraseFile = o.Recipients, o.passphrase
-	o.backup.Progress, o.backup.DeliveryProgress = s.Progress(), s.Steps.Report
+	o.backup.Recipients = o.Recipients
+	o.backup.PassphraseFile = o.passphrase
+	o.backup.Progress = s.Progress()
+	o.backup.DeliveryProgress = s.Steps.Report
 	if show := o.backup.Progress; o.progressFD == 0 { // released agents and programs look for the constant
 		o.backup.Progress = func(step string) { show(strings.Replace(step, snapshot.StepStop, "stop dockerd", 1)) }
 	}

@@ -43,7 +43,8 @@ func runConfigShow(s *terminal.Streams, o *configOptions) error {
 	text, err := readConfig(shown.File)
 	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) {
 		fmt.Fprintf(s.Err, "note: %s does not exist. These are the defaults.\n", shown.File)
-		shown.File, err = "", nil
+		shown.File = ""
+		err = nil
 	}
 	if err != nil {
 		return err

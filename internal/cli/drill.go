@@ -167,7 +167,8 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	}
 	var services *drill.ServiceOptions
 	if o.services {
-		services, o.start.Scratch = &o.start, o.scratch
+		services = &o.start
+		o.start.Scratch = o.scratch
 	}
 	if o.logs {
 		o.start.Logs = s.Err

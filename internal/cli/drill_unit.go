@@ -29,7 +29,8 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	out, errs := terminal.File(s.Out), terminal.File(s.Err)
+	out := terminal.File(s.Out)
+	errs := terminal.File(s.Err)
 	if out == nil || errs == nil {
 		return drill.ErrNotAllowed
 	}

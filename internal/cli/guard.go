@@ -15,7 +15,9 @@ import (
 // newGuardCommand returns the watchdog of a cold backup. It starts dockerd if the backup dies and
 // leaves its record of a stopped dockerd behind.
 func newGuardCommand(s *terminal.Streams) *cobra.Command {
-	o, once, inUnit := hostOptions{}, false, false
+	o := hostOptions{}
+	once := false
+	inUnit := false
 	c := &cobra.Command{
 		Use:    "guard",
 		Short:  "Start dockerd again if the backup that stopped it was killed",

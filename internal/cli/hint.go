@@ -49,7 +49,8 @@ func findHint(err error) (hintEntry, bool) {
 			return a, true
 		}
 	}
-	damage, shrink := (*raftlog.DamageError)(nil), (*snapshot.ShrinkError)(nil)
+	damage := (*raftlog.DamageError)(nil)
+	shrink := (*snapshot.ShrinkError)(nil)
 	if errors.As(err, &shrink) {
 		return hintEntry{code: exitRefused, hint: "review the plan, and apply it with --allow-shrink"}, true
 	}
@@ -93,7 +94,9 @@ func hint(err error) string {
 
 // exitCode looks at the type of an error first, then at the table.
 func exitCode(err error) int {
-	status, usage, key := exitStatus{}, host.UsageError{}, host.KeyError{}
+	status := exitStatus{}
+	usage := host.UsageError{}
+	key := host.KeyError{}
 	if errors.As(err, &status) {
 		return status.Code
 	}
@@ -109,7 +112,8 @@ func exitCode(err error) int {
 	if a, ok := findHint(err); ok {
 		return a.code
 	}
-	format, keyFormat := (*unlock.FormatError)(nil), (*unlock.KeyFormatError)(nil)
+	format := (*unlock.FormatError)(nil)
+	keyFormat := (*unlock.KeyFormatError)(nil)
 	if errors.As(err, &format) || errors.As(err, &keyFormat) {
 		return exitDamaged
 	}

@@ -24,7 +24,8 @@ func newKeyCommand(s *terminal.Streams) *cobra.Command {
 }
 
 func newKeyNewCommand(s *terminal.Streams) *cobra.Command {
-	out, hybrid := outputOptions{}, false
+	out := outputOptions{}
+	hybrid := false
 	c := &cobra.Command{
 		Use:   "new FILE",
 		Short: "Generate an age identity, and print its recipient",

@@ -110,7 +110,8 @@ func describeTaken(state string) string {
 
 // warnOfOldKey warns of places that still contain the old key. The managers of a lab share one file.
 func (o *keyRotateOptions) warnOfOldKey(h *host.Host, done *keyring.Result) {
-	file, replace := h.UnlockKeyFile(), o.rotate.ReplaceKeyFile
+	file := h.UnlockKeyFile()
+	replace := o.rotate.ReplaceKeyFile
 	if replace && slices.Contains(done.Saved, file) && len(done.Managers) > 1 && o.lab == "" {
 		h.Noticef("note: %s was replaced only on this host. Copy the new file to each manager", file)
 	}

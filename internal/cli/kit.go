@@ -30,7 +30,8 @@ type kitCreateOptions struct {
 }
 
 func newKitCreateCommand(s *terminal.Streams) *cobra.Command {
-	o, separateKey := kitCreateOptions{}, false
+	o := kitCreateOptions{}
+	separateKey := false
 	c := &cobra.Command{
 		Use:   "create",
 		Short: "Write a recovery kit for managers that are set up, or reissue one",
@@ -77,7 +78,10 @@ func (o *kitCreateOptions) Validate() error {
 
 func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err error) {
 	p := setupPrinter{s: s, asJSON: o.json()}
-	o.create.Path, o.create.Identities, o.create.Progress, o.create.Warn = o.out, o.Identities, p.field, p.warn
+	o.create.Path = o.out
+	o.create.Identities = o.Identities
+	o.create.Progress = p.field
+	o.create.Warn = p.warn
 	if o.create.Passphrase, err = o.readKitPassphrase(); err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@ import (
 )
 
 func newKitCheckCommand(s *terminal.Streams) *cobra.Command {
-	o, out := hostOptions{}, outputOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
 	c := &cobra.Command{
 		Use:   "check --kit FILE",
 		Short: "Check that a recovery kit can decrypt the newest state of the swarm",

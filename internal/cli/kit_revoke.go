@@ -15,7 +15,9 @@ import (
 )
 
 func newKitRevokeCommand(s *terminal.Streams) *cobra.Command {
-	o, out, revoke := hostOptions{}, outputOptions{}, keys.RevokeOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
+	revoke := keys.RevokeOptions{}
 	c := &cobra.Command{
 		Use:   "revoke SIGNER... --kit FILE",
 		Short: "Stop trusting the signer of a stolen manager",

@@ -53,7 +53,8 @@ func (o *labOptions) load(s *terminal.Streams) (*lab.Lab, error) {
 func printLines(w io.Writer) func(string) { return func(line string) { fmt.Fprintln(w, line) } }
 
 func newLabListCommand(s *terminal.Streams) *cobra.Command {
-	o, out := labOptions{}, outputOptions{}
+	o := labOptions{}
+	out := outputOptions{}
 	c := &cobra.Command{
 		Use:   "ls",
 		Short: "List the hosts and their states",

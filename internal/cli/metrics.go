@@ -15,7 +15,8 @@ import (
 )
 
 func newMetricsCommand(s *terminal.Streams) *cobra.Command {
-	o, textfile := hostOptions{}, ""
+	o := hostOptions{}
+	textfile := ""
 	c := &cobra.Command{
 		Use:   "metrics",
 		Short: "Print metrics for Prometheus",

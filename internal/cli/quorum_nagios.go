@@ -34,7 +34,8 @@ func nagiosFailed(err error) string {
 func replaceBars(text string) string { return strings.ReplaceAll(text, "|", "/") }
 
 func perfdata(seen health.Result) []string {
-	q, here := seen.Quorum, seen.Local
+	q := seen.Quorum
+	here := seen.Local
 	warnBelow := "1:"
 	if q.SingleManager {
 		warnBelow = ""

@@ -108,7 +108,8 @@ func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, wo
 
 func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error) {
 	how = restore.Options{Plan: o.plan, Managers: o.OtherManagers, Workers: o.workers, Survivors: o.survivors, Stdin: stdin}
-	how.Plan.Method, how.Plan.Addresses = recovery.Method(strings.TrimPrefix(o.method, "auto")), map[string]string{}
+	how.Plan.Method = recovery.Method(strings.TrimPrefix(o.method, "auto"))
+	how.Plan.Addresses = map[string]string{}
 	for _, text := range o.addresses {
 		name, addr, ok := strings.Cut(text, "=")
 		if !ok || name == "" || addr == "" {
@@ -116,9 +117,13 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 		}
 		how.Plan.Addresses[name] = addr
 	}
-	how.As, how.NoSetup, how.ShareCredentials, how.SkipChecks = o.as, o.noSetup, o.shareCredentials, o.skipChecks
+	how.As = o.as
+	how.NoSetup = o.noSetup
+	how.ShareCredentials = o.shareCredentials
+	how.SkipChecks = o.skipChecks
 	if o.kitFile != "" && o.snapshot == "" {
-		o.snapshot, how.ImpliedSnapshot = snapshot.Latest, true
+		o.snapshot = snapshot.Latest
+		how.ImpliedSnapshot = true
 	}
 	if o.snapshot == "" && o.as != "" {
 		return how, usagef("--as needs --kit or --snapshot")

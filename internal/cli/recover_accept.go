@@ -12,7 +12,8 @@ import (
 )
 
 func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
-	o, out := hostOptions{}, outputOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
 	c := &cobra.Command{
 		Use:   "accept",
 		Short: "Accept that this host is in a new swarm",

@@ -17,8 +17,10 @@ import (
 )
 
 func newRecoverEvidenceCommand(s *terminal.Streams) *cobra.Command {
-	o, out := hostOptions{}, outputOptions{}
-	dir, timeout := "", 10*time.Second
+	o := hostOptions{}
+	out := outputOptions{}
+	dir := ""
+	timeout := 10 * time.Second
 	c := &cobra.Command{
 		Use:   "evidence",
 		Short: "Show how far this manager's log goes; needs no key and changes nothing",

@@ -168,7 +168,8 @@ func sshURL(answer string) string {
 	}
 	user, addr, hasUser := strings.Cut(answer, "@")
 	if !hasUser {
-		user, addr = loginUser(), answer
+		user = loginUser()
+		addr = answer
 	}
 	if ip := net.ParseIP(addr); ip != nil && ip.To4() == nil {
 		addr = "[" + addr + "]"

@@ -143,7 +143,8 @@ func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
 	}
 	b.WriteString("\nDATA TO COPY: no backup contains it\n")
 	for _, d := range data {
-		user, where := "no known service", cmp.Or(d.Path, "has driver options; see `docker volume inspect`")
+		user := "no known service"
+		where := cmp.Or(d.Path, "has driver options; see `docker volume inspect`")
 		if d.Service != "" {
 			user = "service " + d.Service
 		}

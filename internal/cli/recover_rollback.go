@@ -14,7 +14,9 @@ import (
 )
 
 func newRecoverRollbackCommand(s *terminal.Streams) *cobra.Command {
-	o, out, token := hostOptions{}, outputOptions{}, ""
+	o := hostOptions{}
+	out := outputOptions{}
+	token := ""
 	c := &cobra.Command{
 		Use:   "rollback --confirm TOKEN",
 		Short: "Undo a recovery by restoring the old swarm directory",

@@ -42,9 +42,13 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 		so.setup.Answers.SingleManager = new(true)
 	}
 	// These were for reading the snapshot. The credentials may allow nothing else.
-	so.Stores, so.KeyFile, so.KeyCommand, so.Bucket = nil, "", "", config.Store{Endpoint: o.Bucket.Endpoint}
+	so.Stores = nil
+	so.KeyFile = ""
+	so.KeyCommand = ""
+	so.Bucket = config.Store{Endpoint: o.Bucket.Endpoint}
 	if k.Settings != nil && k.Settings.KeyProtected {
-		so.KeyFile, so.KeyCommand = o.KeyFile, o.KeyCommand
+		so.KeyFile = o.KeyFile
+		so.KeyCommand = o.KeyCommand
 	}
 	if err := runSetup(ctx, &out, so); err != nil {
 		command := "swarmdr setup --kit " + shellQuote(k.Path)

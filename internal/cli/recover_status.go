@@ -11,7 +11,8 @@ import (
 )
 
 func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
-	o, out := hostOptions{}, outputOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
 	c := &cobra.Command{
 		Use:     "status",
 		Short:   "Show the progress of the latest recovery on this manager",

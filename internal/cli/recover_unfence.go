@@ -12,7 +12,8 @@ import (
 )
 
 func newRecoverUnfenceCommand(s *terminal.Streams) *cobra.Command {
-	o, out := hostOptions{}, outputOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
 	c := &cobra.Command{
 		Use:     "unfence",
 		Aliases: []string{"release"},

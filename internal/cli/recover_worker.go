@@ -13,7 +13,9 @@ import (
 )
 
 func newRecoverWorkerCommand(s *terminal.Streams) *cobra.Command {
-	o, out, worker := hostOptions{}, outputOptions{}, restore.WorkerOptions{}
+	o := hostOptions{}
+	out := outputOptions{}
+	worker := restore.WorkerOptions{}
 	c := &cobra.Command{
 		Use:   "worker --managers ADDRESS[,ADDRESS...]",
 		Short: "Redirect this worker to managers that have moved",

@@ -53,7 +53,8 @@ from the raft log, so an autolocked swarm needs the unlock key.
 		Example: `  swarmdr services
   swarmdr services --snapshot latest -i /root/identity.txt -o json`,
 		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, args []string) error {
-			o.describe.Source, o.describe.Names = o.source(), args
+			o.describe.Source = o.source()
+			o.describe.Names = args
 			r, err := services.Describe(ctx, h, o.describe)
 			if err != nil {
 				return err
@@ -118,7 +119,8 @@ func printNeeds(b *strings.Builder, screen terminal.Screen, r *services.Report) 
 		b.WriteString("The swarm has no services.\n")
 		return nil
 	}
-	backups, columns := map[string][]health.DataBackup{}, []any{"SERVICE", "TASKS", "RUNS ON", "NEEDS", "RISKS"}
+	backups := map[string][]health.DataBackup{}
+	columns := []any{"SERVICE", "TASKS", "RUNS ON", "NEEDS", "RISKS"}
 	for _, one := range r.DataBackups {
 		backups[one.Service] = append(backups[one.Service], one)
 	}

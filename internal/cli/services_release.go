@@ -15,7 +15,8 @@ import (
 )
 
 func newServicesReleaseCommand(s *terminal.Streams) *cobra.Command {
-	o, release := hostOptions{}, recovery.ReleaseOptions{}
+	o := hostOptions{}
+	release := recovery.ReleaseOptions{}
 	c := &cobra.Command{
 		Use:   "release SERVICE...",
 		Short: "Start a held service on the node that has its data, and restore its spec",

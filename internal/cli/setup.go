@@ -37,7 +37,10 @@ type setupOptions struct {
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
-	o, unlockAtStart, separateKey, single := setupOptions{}, false, false, false
+	o := setupOptions{}
+	unlockAtStart := false
+	separateKey := false
+	single := false
 	c := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up this node: configuration, agent, first backup",
@@ -142,7 +145,8 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 		return usagef("the settings of the node are not understood: install the same version of swarmdr on both hosts")
 	}
 	p := setupPrinter{s, o.json()}
-	o.setup.Progress, o.setup.Warn = p.field, p.warn
+	o.setup.Progress = p.field
+	o.setup.Warn = p.warn
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}
 	o.setup.WarningChecks = []config.Check{configcheck.HostWarnings}
 	if o.kitFile != "" && o.setup.Kit == nil {
@@ -182,8 +186,11 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 // readAnswers reads the files that the flags name. Call it once: they may be pipes.
 func (o *setupOptions) readAnswers() (err error) {
 	a := &o.setup.Answers
-	a.Stores, a.UnlockKeyCommand = o.Stores, o.KeyCommand
-	a.Endpoint, a.Region, a.Profile = o.Bucket.Endpoint, o.Bucket.Region, o.Bucket.Profile
+	a.Stores = o.Stores
+	a.UnlockKeyCommand = o.KeyCommand
+	a.Endpoint = o.Bucket.Endpoint
+	a.Region = o.Bucket.Region
+	a.Profile = o.Bucket.Profile
 	if o.kitFile == "" {
 		if o.setup.NewKit.Passphrase, err = o.readKitPassphrase(); err != nil {
 			return err

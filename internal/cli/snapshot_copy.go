@@ -13,7 +13,10 @@ import (
 )
 
 func newSnapshotCopyCommand(s *terminal.Streams) *cobra.Command {
-	o, to, all, noVolumes := namedOptions{}, []string(nil), false, false
+	o := namedOptions{}
+	to := []string(nil)
+	all := false
+	noVolumes := false
 	c := &cobra.Command{
 		Use:   "copy [NAME|latest] --to URL",
 		Short: "Copy snapshots to another store",

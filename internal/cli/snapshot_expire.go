@@ -27,7 +27,8 @@ type snapshotExpireOptions struct {
 
 func (o *snapshotExpireOptions) AddFlags(c *cobra.Command) {
 	o.namedOptions.AddFlags(c)
-	f, keep := c.Flags(), &o.expiry.Keep
+	f := c.Flags()
+	keep := &o.expiry.Keep
 	f.IntVar(&keep.Last, "keep-last", 0, "keep the last `N` snapshots of each manager")
 	f.IntVar(&keep.Hourly, "keep-hourly", 0, "keep the newest snapshot in each of the last `N` hours that have one")
 	f.IntVar(&keep.Daily, "keep-daily", 0, "keep the newest snapshot in each of the last `N` days that have one")
@@ -90,7 +91,8 @@ at the top level and the rest under "others".
 		Args:    cobra.MaximumNArgs(1),
 		PreRunE: func(*cobra.Command, []string) error { return errors.Join(o.parseKeep(), o.Validate()) },
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
-			o.expiry.Prefix, o.expiry.Cluster = strings.Join(args, ""), o.Cluster
+			o.expiry.Prefix = strings.Join(args, "")
+			o.expiry.Cluster = o.Cluster
 			results, err := retention.Expire(ctx, h, o.expiry)
 			return errors.Join(printExpiries(s.Out, results, o.json()), err)
 		}),

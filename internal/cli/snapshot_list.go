@@ -21,7 +21,8 @@ import (
 )
 
 func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
-	o, long := snapshotOptions{}, false
+	o := snapshotOptions{}
+	long := false
 	c := &cobra.Command{
 		Use:   "list [PREFIX]",
 		Short: "List the snapshots in a store",
@@ -71,7 +72,8 @@ func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	}
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "AGE", "SIZE", "NOTES")...)
 	for _, e := range l.Entries {
-		hostname, timeline := l.Hostnames[e.Name.Node()], ""
+		hostname := l.Hostnames[e.Name.Node()]
+		timeline := ""
 		if m := l.Manifests[e.Name]; m != nil {
 			hostname, timeline = m.Hostname, m.TimelineID()
 		}
@@ -169,7 +171,9 @@ func printTimelines(w io.Writer, l *catalog.Listing) error {
 	fmt.Fprintln(w)
 	table := terminal.NewTable(w, "CLUSTER", "TIMELINE", "PARENT", "FORK INDEX", "STARTED", "CAUSE", "LAST INDEX", "LAST WRITE", "STATE")
 	for _, t := range l.Timelines {
-		fork, cause, state := "-", "-", "rival"
+		fork := "-"
+		cause := "-"
+		state := "rival"
 		if t.ID != snapshot.InitialTimeline {
 			fork, cause = fmt.Sprint(t.ForkIndex), sanitize.Text(cmp.Or(t.Cause, "unknown"))
 		}

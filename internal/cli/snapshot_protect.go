@@ -14,7 +14,8 @@ import (
 )
 
 func newSnapshotProtectCommand(s *terminal.Streams) *cobra.Command {
-	o, p := namedOptions{}, catalog.Protection{}
+	o := namedOptions{}
+	p := catalog.Protection{}
 	c := &cobra.Command{
 		Use:   "protect NAME|latest",
 		Short: "Keep a snapshot regardless of the retention policy",

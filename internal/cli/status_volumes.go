@@ -36,18 +36,22 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	}{Role: "worker"}
 	program, err := restic.Find(ctx, h.Config.Volumes.Restic)
 	w.Restic = program.Version
-	text, style := "version "+w.Restic, terminal.Plain
+	text := "version " + w.Restic
+	style := terminal.Plain
 	if err != nil {
 		w.Status, w.ResticError = quorum.StatusWarning, err.Error()
-		text, style = w.ResticError, terminal.Warning
+		text = w.ResticError
+		style = terminal.Warning
 	}
 	role := "This node is a worker. For the swarm and its backups, run `swarmdr status` on a manager."
 	c := h.Config
 	switch {
 	case len(c.Schedules)+len(c.Recipients) > 0:
-		w.Status, role = quorum.StatusUnknown, role+" This host has the configuration of a manager."
+		w.Status = quorum.StatusUnknown
+		role = role + " This host has the configuration of a manager."
 	case c.Stores[0].URL == config.Default().Stores[0].URL:
-		w.Status, role = quorum.StatusUnknown, role+" To back up its volumes, run `swarmdr setup --store URL` here."
+		w.Status = quorum.StatusUnknown
+		role = role + " To back up its volumes, run `swarmdr setup --store URL` here."
 	}
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, w)

@@ -58,7 +58,8 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSO
 	if err != nil {
 		return err
 	}
-	reports, bad := []storeReport{}, false
+	reports := []storeReport{}
+	bad := false
 	for _, store := range stores {
 		answers := store.(snapshot.Checker).Check(ctx)
 		if err := ctx.Err(); err != nil {

@@ -58,7 +58,8 @@ func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
 
 // describeTime uses this host's zone, and adds UTC if that differs.
 func describeTime(t time.Time) string {
-	local, utc := units.ExactTime(t.Local()), units.ExactTime(t.UTC())
+	local := units.ExactTime(t.Local())
+	utc := units.ExactTime(t.UTC())
 	if local == utc {
 		return utc
 	}

@@ -32,7 +32,9 @@ func volumeProgress(s *terminal.Streams) func(string) {
 }
 
 func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
-	o, out, backup := hostOptions{}, outputOptions{}, volume.BackupOptions{Progress: volumeProgress(s)}
+	o := hostOptions{}
+	out := outputOptions{}
+	backup := volume.BackupOptions{Progress: volumeProgress(s)}
 	c := &cobra.Command{
 		Use:   "backup [SERVICE...]",
 		Short: "Back up the data of services, on the nodes that have it",
@@ -114,7 +116,9 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 }
 
 func newVolumeListCommand(s *terminal.Streams) *cobra.Command {
-	o, out, cluster := hostOptions{}, outputOptions{}, ""
+	o := hostOptions{}
+	out := outputOptions{}
+	cluster := ""
 	c := &cobra.Command{
 		Use:   "list [SERVICE...]",
 		Short: "List the backups of the services' data",

@@ -36,12 +36,15 @@ func (o *backupChoice) AddFlags(c *cobra.Command) {
 }
 
 func (o *backupChoice) options() volume.RestoreOptions {
-	o.restore.Identities, o.restore.At = o.Identities, o.at.Time
+	o.restore.Identities = o.Identities
+	o.restore.At = o.at.Time
 	return o.restore
 }
 
 func newVolumeFilesCommand(s *terminal.Streams) *cobra.Command {
-	o, out, choice := hostOptions{}, outputOptions{}, backupChoice{}
+	o := hostOptions{}
+	out := outputOptions{}
+	choice := backupChoice{}
 	c := &cobra.Command{
 		Use:     "files SERVICE [PATH...]",
 		Aliases: []string{"ls"},

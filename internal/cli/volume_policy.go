@@ -15,7 +15,9 @@ import (
 )
 
 func newVolumePolicyCommand(s *terminal.Streams) *cobra.Command {
-	o, out, change := hostOptions{}, outputOptions{}, volume.PolicyChange{}
+	o := hostOptions{}
+	out := outputOptions{}
+	change := volume.PolicyChange{}
 	c := &cobra.Command{
 		Use:   "policy",
 		Short: "Show or change which data is backed up",

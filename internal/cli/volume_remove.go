@@ -16,7 +16,9 @@ import (
 )
 
 func newVolumeRemoveCommand(s *terminal.Streams) *cobra.Command {
-	o, out, remove := hostOptions{}, outputOptions{}, volume.RemoveOptions{Progress: volumeProgress(s)}
+	o := hostOptions{}
+	out := outputOptions{}
+	remove := volume.RemoveOptions{Progress: volumeProgress(s)}
 	c := &cobra.Command{
 		Use:   "remove [SERVICE...]",
 		Short: "Remove the backups of removed services and lost hosts",

@@ -21,15 +21,20 @@ func respell(f field) {
 	switch f.typ {
 	case reflect.TypeFor[int]():
 		if number, err := strconv.Atoi(n.Value); err == nil && isText {
-			n.Value, n.Tag, n.Style = strconv.Itoa(number), "!!int", 0
+			n.Value = strconv.Itoa(number)
+			n.Tag = "!!int"
+			n.Style = 0
 		}
 	case reflect.TypeFor[bool]():
 		if word := onOrOff(n.Value); word != "" && isText {
-			n.Value, n.Tag, n.Style = strconv.FormatBool(word == "on"), "!!bool", 0
+			n.Value = strconv.FormatBool(word == "on")
+			n.Tag = "!!bool"
+			n.Style = 0
 		}
 	default:
 		if word := keyword(f.name, n.Value); word != n.Value {
-			n.Value, n.Tag = word, "!!str"
+			n.Value = word
+			n.Tag = "!!str"
 		}
 	}
 }

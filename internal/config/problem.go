@@ -83,13 +83,15 @@ func lineOf(doc *yaml.Node, field string) int {
 	if len(doc.Content) == 0 {
 		return 0
 	}
-	n, line := doc.Content[0], doc.Content[0].Line
+	n := doc.Content[0]
+	line := doc.Content[0].Line
 	for _, step := range strings.FieldsFunc(field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
 		key, value := childNode(n, step)
 		if value == nil {
 			break
 		}
-		n, line = value, key.Line
+		n = value
+		line = key.Line
 	}
 	return line
 }

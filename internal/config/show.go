@@ -58,7 +58,9 @@ func withDefaults(c Config) Config {
 	}
 	for i := range c.Stores {
 		s := &c.Stores[i]
-		s.PathStyle, s.Checksum, s.PartSize = cmp.Or(s.PathStyle, "auto"), cmp.Or(s.Checksum, "sha256"), cmp.Or(s.PartSize, 8<<20)
+		s.PathStyle = cmp.Or(s.PathStyle, "auto")
+		s.Checksum = cmp.Or(s.Checksum, "sha256")
+		s.PartSize = cmp.Or(s.PartSize, 8<<20)
 	}
 	for i := range c.Schedules {
 		c.Schedules[i].Zone = cmp.Or(c.Schedules[i].Zone, "UTC")
@@ -121,7 +123,8 @@ func (l *lister) list(path, name string, v reflect.Value) {
 func (l *lister) add(path, name string, value any) {
 	s := Setting{Field: path, Source: "default"}
 	if f := l.written[path]; f.node != nil {
-		s.Source, s.Line = "file", f.line
+		s.Source = "file"
+		s.Line = f.line
 	}
 	i := slices.IndexFunc(variables[name], func(variable string) bool { return os.Getenv(variable) != "" })
 	if i >= 0 && (value == "" || name == "host") && (name != "stores.endpoint" || !l.ownServer) {

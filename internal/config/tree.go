@@ -82,11 +82,15 @@ func (e *expander) expand(n *yaml.Node, key string, depth int) *yaml.Node {
 	}
 	if n.Kind == yaml.AliasNode {
 		c := e.expand(n.Alias, key, depth+1)
-		c.Line, c.HeadComment, c.LineComment, c.FootComment = n.Line, n.HeadComment, cmp.Or(n.LineComment, c.LineComment), n.FootComment
+		c.Line = n.Line
+		c.HeadComment = n.HeadComment
+		c.LineComment = cmp.Or(n.LineComment, c.LineComment)
+		c.FootComment = n.FootComment
 		return c
 	}
 	c := *n
-	c.Anchor, c.Content = "", nil
+	c.Anchor = ""
+	c.Content = nil
 	if n.Kind == yaml.MappingNode {
 		c.Content = e.merge(e.fields(n, key, depth))
 		return &c
@@ -98,7 +102,8 @@ func (e *expander) expand(n *yaml.Node, key string, depth int) *yaml.Node {
 }
 
 func (e *expander) admit(n *yaml.Node, depth int) bool {
-	e.nodes, e.bytes = e.nodes+1, e.bytes+len(n.Value)+len(n.HeadComment)+len(n.LineComment)+len(n.FootComment)
+	e.nodes = e.nodes + 1
+	e.bytes = e.bytes + len(n.Value) + len(n.HeadComment) + len(n.LineComment) + len(n.FootComment)
 	switch {
 	case e.limit != nil:
 	case depth > maxDepth:
@@ -116,7 +121,9 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 		key := e.expand(pair[0], "", depth+1)
 		// YAML 1.1 tools, such as Ansible, read the word on as a boolean and write it back as true.
 		if parent == "notify" && (key.Value == "true" || key.Value == "True") {
-			key.Value, key.Tag, key.Style = "on", "!!str", 0
+			key.Value = "on"
+			key.Tag = "!!str"
+			key.Style = 0
 		}
 		count[key.Value]++
 		switch count[key.Value] {
@@ -133,7 +140,8 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 // merge replaces the key << with the fields that it names. The mapping's own fields take precedence,
 // then the fields of earlier sources: https://yaml.org/type/merge.html.
 func (e *expander) merge(content []*yaml.Node) []*yaml.Node {
-	at, has := -1, map[string]bool{}
+	at := -1
+	has := map[string]bool{}
 	for i := 0; i < len(content); i += 2 {
 		has[content[i].Value] = true
 		if content[i].ShortTag() == "!!merge" {

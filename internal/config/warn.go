@@ -150,7 +150,8 @@ var (
 )
 
 func textWarning(f field) string {
-	value, isPlain := f.node.Value, f.node.Style == 0
+	value := f.node.Value
+	isPlain := f.node.Style == 0
 	switch {
 	case isPlain && strings.Contains(value, " - "):
 		return `The value contains " - ", as if the next list item were indented too far. Align the dashes, or put the value in quotes.`

@@ -128,7 +128,8 @@ func (r *reviewer) reviewDirectory(at, urlAt string, s Store) {
 	r.warnIf(strings.HasPrefix(dir, "/~"), urlAt, pathWarning("~"))
 	r.warnIf(r.inSwarmDir(dir), urlAt, inSwarmDir)
 	for f, value := range reflect.ValueOf(s).Fields() {
-		key, text := f.Tag.Get("yaml"), "It applies only to buckets, and this store is a directory. Remove it."
+		key := f.Tag.Get("yaml")
+		text := "It applies only to buckets, and this store is a directory. Remove it."
 		if strings.HasPrefix(key, "lock_") {
 			text = "A directory has no object lock, so nothing is locked. Use a bucket, or remove this field."
 		}
@@ -193,7 +194,8 @@ func (r *reviewer) reviewVolumes() {
 	}
 	r.reviewRepeats("volumes.bind_paths", r.Volumes.BindPaths)
 	for i, s := range r.Schedules {
-		at, backsUp := fmt.Sprintf("schedules[%d].", i), slices.Index(s.Run, "volume") == 0
+		at := fmt.Sprintf("schedules[%d].", i)
+		backsUp := slices.Index(s.Run, "volume") == 0
 		r.warnIf(backsUp && !s.Once && !r.SingleManager && !r.has(at+"once"), at+"run", "Every manager with this schedule backs up the volumes of all nodes. Add once: true, or once: false if only this manager has it.")
 		r.warnIf(backsUp && len(r.Recipients) > 0 && cmp.Or(r.Volumes.Retention, r.Retention) == Retention{}, at+"run", "No backup of a volume expires without a retention policy. Add one, such as volumes: {retention: {daily: 30}}.")
 	}

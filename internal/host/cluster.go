@@ -82,7 +82,8 @@ func (h *Host) AcceptCluster(old ClusterRecord, current string) error {
 	next := old
 	next.ID = current
 	if old.KitAnchor != h.Config.Kit.Anchor {
-		next.KitAnchor, next.KitCluster = h.Config.Kit.Anchor, old.ID
+		next.KitAnchor = h.Config.Kit.Anchor
+		next.KitCluster = old.ID
 	}
 	return h.writeClusterRecord(next)
 }

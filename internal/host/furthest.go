@@ -155,7 +155,8 @@ func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime)
 	all = slices.DeleteFunc(all, func(c Candidate) bool { return c.history.Get(chosen.ID) == nil })
 	queryAll(ctx, all, func(ctx context.Context, c *Candidate) (err error) {
 		t := c.history.Get(chosen.ID)
-		c.Latest, c.until = of, t.Until
+		c.Latest = of
+		c.until = t.Until
 		c.Latest.Cluster = c.cluster
 		if alone, _ := c.history.Choose(of.Timeline, at); alone != t {
 			c.Latest.Timeline = t.ID

@@ -77,7 +77,8 @@ type sharedEngine struct {
 func Open(o Options) (*Host, error) {
 	cfg, err := config.Load(o.ConfigPath())
 	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) {
-		cfg, err = config.Default(), nil
+		cfg = config.Default()
+		err = nil
 	}
 	if err != nil {
 		return nil, UsageError{err}

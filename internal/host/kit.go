@@ -83,7 +83,9 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 		return nil, asKeyError(err)
 	}
 	cfg := h.Config
-	cfg.UnlockKeyFile, cfg.UnlockKeyCommand, cfg.TrustManagers = "", nil, false
+	cfg.UnlockKeyFile = ""
+	cfg.UnlockKeyCommand = nil
+	cfg.TrustManagers = false
 	if cfg.Stores, err = storesOfKit(file); err != nil {
 		return nil, err
 	}
@@ -106,7 +108,8 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	for _, text := range k.Warnings {
 		slog.Warn(text)
 	}
-	with.Config.TrustedSigners, with.kit = k.Ledger.Trusted(), k
+	with.Config.TrustedSigners = k.Ledger.Trusted()
+	with.kit = k
 	return with, nil
 }
 
@@ -199,7 +202,8 @@ func (i *Identities) ForKit(old []byte, recipients *snapshot.Recipients) (identi
 func (k *Kit) read(ctx context.Context, stores []config.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	ledgers, errs := make([]*kit.Ledger, len(stores)), make([]error, len(stores))
+	ledgers := make([]*kit.Ledger, len(stores))
+	errs := make([]error, len(stores))
 	var all sync.WaitGroup
 	for i, c := range stores {
 		all.Go(func() {
@@ -330,7 +334,10 @@ func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.L
 			managed := k.managed[i]
 			// A compromised manager may have signed the settings, and must not redirect its own
 			// revocation.
-			managed.URL, managed.Endpoint, managed.Proxy, managed.CAFile = c.URL, c.Endpoint, c.Proxy, c.CAFile
+			managed.URL = c.URL
+			managed.Endpoint = c.Endpoint
+			managed.Proxy = c.Proxy
+			managed.CAFile = c.CAFile
 			if try(managed) == nil {
 				err = nil
 			}

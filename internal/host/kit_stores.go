@@ -22,7 +22,9 @@ func StoreForKit(c config.Store) (s kit.Store, err error) {
 	if !c.IsBucket() {
 		return s, nil
 	}
-	s.Endpoint, s.Region, s.PathStyle = c.Endpoint, c.Region, c.PathStyle
+	s.Endpoint = c.Endpoint
+	s.Region = c.Region
+	s.PathStyle = c.PathStyle
 	if at, err := s3.ParseURL(c.URL); err == nil && !at.EndpointInURL {
 		s.Endpoint = cmp.Or(c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
 	}

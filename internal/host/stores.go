@@ -47,9 +47,12 @@ func (h *Host) StoreConfigs() []config.Store {
 	for i, named := 0, h.options.Bucket; i < len(chosen); i++ {
 		if c := &chosen[i]; c.IsBucket() {
 			if named.CredentialsFile != "" {
-				c.CredentialsFile, c.Profile = named.CredentialsFile, ""
+				c.CredentialsFile = named.CredentialsFile
+				c.Profile = ""
 			}
-			c.Endpoint, c.Region, c.Profile = cmp.Or(named.Endpoint, c.Endpoint), cmp.Or(named.Region, c.Region), cmp.Or(named.Profile, c.Profile)
+			c.Endpoint = cmp.Or(named.Endpoint, c.Endpoint)
+			c.Region = cmp.Or(named.Region, c.Region)
+			c.Profile = cmp.Or(named.Profile, c.Profile)
 		}
 	}
 	return chosen

@@ -34,7 +34,8 @@ func (h *Host) UnlockKeys(ctx context.Context, from KeySources) (UnlockKeys, err
 	keys := UnlockKeys{kit: h.kit}
 	for _, file := range files {
 		source := *h
-		source.options.KeyFile, source.options.KeyCommand = file, from.Command
+		source.options.KeyFile = file
+		source.options.KeyCommand = from.Command
 		key, err := source.UnlockKey(ctx)
 		if err != nil {
 			return keys, err

@@ -54,7 +54,8 @@ func (c *Chain) Entries(from uint64) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		r := linkReader{scratch: c.scratch}
 		for i, l := range c.links {
-			first, last := max(from, l.from), l.last.Index
+			first := max(from, l.from)
+			last := l.last.Index
 			if i+1 < len(c.links) {
 				last = c.links[i+1].from - 1
 			}

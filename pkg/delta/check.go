@@ -17,7 +17,8 @@ func Check(ctx context.Context, s snapshot.Store, m *snapshot.Manifest, trusted 
 	if err != nil {
 		return 0, err
 	}
-	reach, merged := Reach(m, all), newMerges(all, PointInTime{})
+	reach := Reach(m, all)
+	merged := newMerges(all, PointInTime{})
 	all = slices.DeleteFunc(all, func(d Stored) bool { return d.Until.Before(m.Created) || merged.covering(d.Name) != nil })
 	for some := range slices.Chunk(all, maxRequests) {
 		errs := inParallel(some, func(d Stored) error {

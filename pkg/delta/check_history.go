@@ -37,7 +37,8 @@ type Checked struct {
 // Check checks the deltas of all timelines that follow a snapshot. The history must have every
 // manifest. Errors come from the store.
 func (h *History) Check(ctx context.Context, o CheckOptions) (*Checked, error) {
-	c, live := &Checked{}, h.Unended()
+	c := &Checked{}
+	live := h.Unended()
 	for _, t := range h.Timelines {
 		all, err := listRange(ctx, h.store, LogOf(t.Newest()), 0, PointInTime{})
 		if err != nil {
@@ -81,7 +82,8 @@ func (c *Checked) addHole(t *Timeline, end uint64, next Stored, since time.Time,
 	if before == nil {
 		return
 	}
-	first, expired := end+1, next.From.Before(since)
+	first := end + 1
+	expired := next.From.Before(since)
 	if end == 0 {
 		first, expired = before.Contents.Index+1, before.Created.Before(since)
 	}
@@ -99,7 +101,8 @@ func (c *Checked) addHole(t *Timeline, end uint64, next Stored, since time.Time,
 }
 
 func (c *Checked) read(ctx context.Context, s snapshot.Store, t *Timeline, all []Stored, o CheckOptions) error {
-	oldest, merged := t.Last, newMerges(all, PointInTime{})
+	oldest := t.Last
+	merged := newMerges(all, PointInTime{})
 	for _, m := range t.Snapshots {
 		oldest = min(oldest, m.Contents.Commit)
 	}
@@ -157,7 +160,8 @@ func (h *History) Overlaps() (breaks []snapshot.Break) {
 	all := slices.SortedStableFunc(slices.Values(h.Timelines), func(a, b *Timeline) int { return begin(a).Compare(begin(b)) })
 	for i, b := range all {
 		for _, a := range all[:i] {
-			endA, endB := a.Until, b.Until
+			endA := a.Until
+			endB := b.Until
 			// After a recovery, backups of an old manager without a quorum do not make its timeline
 			// live.
 			if b.Parent == a.ID && b.Recovery != b.ID {

@@ -171,7 +171,9 @@ func (s *Sealer) reseal(d *Delta, with *snapshot.Identities) ([]byte, error) {
 		return nil, err
 	}
 	h := d.Header
-	h.SealedSHA256, h.Signer, h.Endorsement = sha256.Sum256(sealed.Bytes()), s.header.Signer, s.header.Endorsement
+	h.SealedSHA256 = sha256.Sum256(sealed.Bytes())
+	h.Signer = s.header.Signer
+	h.Endorsement = s.header.Endorsement
 	signed, err := s.sign(h)
 	return append(signed, sealed.Bytes()...), err
 }

@@ -94,7 +94,8 @@ func checkOrder(prev Point, entries []Entry) error {
 		if e.Index != prev.Index+1 || e.Term < max(prev.Term, 1) {
 			return fmt.Errorf("%v does not follow entry %d of term %d", *e, prev.Index, prev.Term)
 		}
-		prev.Index, prev.Term = e.Index, e.Term
+		prev.Index = e.Index
+		prev.Term = e.Term
 	}
 	return nil
 }

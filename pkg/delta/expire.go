@@ -150,7 +150,8 @@ func (x *expiry) removeFrom(ctx context.Context, start int) error {
 func (x *expiry) enqueue(queue []int, center, distance int) []int {
 	for i := max(0, center-distance); i <= min(center+distance, len(x.all)-1); i++ {
 		if !x.all[i].queued {
-			x.all[i].queued, queue = true, append(queue, i)
+			x.all[i].queued = true
+			queue = append(queue, i)
 		}
 	}
 	return queue

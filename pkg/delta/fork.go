@@ -197,7 +197,8 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 	f := fork{parent: t}
 	for _, m := range t.Snapshots {
 		if w := snapshotWitness(m); s.entries[w.Index] == (loggedEntry{w.Point, true}) && w.Index > f.Index {
-			f.Point, f.written = w.Point, w.written
+			f.Point = w.Point
+			f.written = w.written
 		}
 	}
 	if s.store == nil {
@@ -212,7 +213,8 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 		}
 		f.matching = max(f.matching, e.Index)
 		if e.unique && e.Index > f.Index {
-			f.Point, f.written = e.Point, d.Until
+			f.Point = e.Point
+			f.written = d.Until
 		}
 	}
 	f.matching = max(f.matching, f.Index)

@@ -17,11 +17,13 @@ func Union(all []*History) *History {
 				union.Timelines = append(union.Timelines, new(*t))
 				continue
 			}
-			accepted, last := later(known.accepted, t.accepted), max(known.Last, t.Last)
+			accepted := later(known.accepted, t.accepted)
+			last := max(known.Last, t.Last)
 			if t.Until.After(known.Until) {
 				*known = *t
 			}
-			known.accepted, known.Last = accepted, last
+			known.accepted = accepted
+			known.Last = last
 		}
 	}
 	slices.SortStableFunc(union.Timelines, func(a, b *Timeline) int { return a.Follows.Compare(b.Follows) })

@@ -35,7 +35,8 @@ func (t *Timeline) Newest() *snapshot.Manifest { return t.Snapshots[len(t.Snapsh
 
 // Reach returns the last index that a recovery from the newest snapshot reaches. See [Reach].
 func (t *Timeline) Reach() uint64 {
-	base, deltas := *t.Newest(), slices.Clone(t.deltas)
+	base := *t.Newest()
+	deltas := slices.Clone(t.deltas)
 	if t.hasLeadership(base.Contents.Term + 1) { // that leader may have replaced the snapshot's tail
 		base.Contents.Index = min(base.Contents.Index, base.Contents.Commit)
 	}
@@ -224,7 +225,8 @@ func byCreation(a, b *snapshot.Manifest) int {
 }
 
 func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
-	t.Until, t.includes = t.Started, map[string]uint64{}
+	t.Until = t.Started
+	t.includes = map[string]uint64{}
 	for i, m := range t.Snapshots {
 		t.Last = max(t.Last, m.Contents.Index)
 		// A backup does not show that the timeline is live: a manager without a quorum is backed up
@@ -288,7 +290,8 @@ func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted [
 			}
 		}
 		if d.Leadership > leadership {
-			reach, leadership = d.Last, d.Leadership
+			reach = d.Last
+			leadership = d.Leadership
 		} else if d.Leadership == leadership {
 			reach = max(reach, d.Last)
 		}
@@ -299,7 +302,8 @@ func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted [
 // listAfter lists the deltas that may continue a snapshot, sorted byFirst. It skips the small deltas
 // that merged deltas cover.
 func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest, merged []Stored) ([]Stored, error) {
-	log, from := LogOf(base), base.Contents.Commit
+	log := LogOf(base)
+	from := base.Contents.Commit
 	slices.SortFunc(merged, byFirst)
 	if reach := Reach(base, merged); reach > base.Contents.Index {
 		from = reach

@@ -40,7 +40,9 @@ func snapshotWitness(m *snapshot.Manifest) witness {
 		w.Index, w.Term, w.committed = c.Index, c.Term, c.Commit >= c.Index
 		return w
 	}
-	w.Index, w.Term, w.written = m.Committed.Index, m.Committed.Term, cmp.Or(m.Committed.Written, m.Created)
+	w.Index = m.Committed.Index
+	w.Term = m.Committed.Term
+	w.written = cmp.Or(m.Committed.Written, m.Created)
 	_ = w.Digest.UnmarshalText([]byte(m.Committed.SHA256)) // it stays zero without a digest
 	return w
 }
@@ -51,7 +53,8 @@ func deltaWitnesses(name Name, h *Header) []witness {
 		return []witness{last}
 	}
 	commit := last
-	commit.Point, commit.committed = h.Committed, true
+	commit.Point = h.Committed
+	commit.committed = true
 	return []witness{last, commit}
 }
 
@@ -192,7 +195,8 @@ func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *sn
 // ownLogOf reads only the end of the log, and other entries on demand.
 func ownLogOf(dir *snapshot.VerifiedDir) (OwnLog, error) {
 	const lookBack = 64 // entries, to find one with a time
-	log, compacted := dir.Log, dir.Log.RaftSnapshot()
+	log := dir.Log
+	compacted := dir.Log.RaftSnapshot()
 	own := OwnLog{
 		First: log.FirstIndex(), Last: log.LastIndex(), Leadership: log.LastTerm(), Node: dir.Contents.NodeID, RaftID: dir.Contents.RaftID,
 		Committed: Point{Index: compacted.Index, Term: compacted.Term},

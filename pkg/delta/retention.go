@@ -204,7 +204,8 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 // addBases keeps each snapshot that deltas continue or end at, unless it is reachable from an earlier
 // snapshot.
 func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
-	base, reach := -1, uint64(0)
+	base := -1
+	reach := uint64(0)
 	for i, m := range verified {
 		index := m.Contents.Index
 		touches := func(d Stored) bool {
@@ -222,7 +223,8 @@ func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 // sameEra reports whether no election, recovery or change of keys lies between
 // two snapshots.
 func sameEra(before, after *snapshot.Manifest) bool {
-	a, b := before.Contents, after.Contents
+	a := before.Contents
+	b := after.Contents
 	return a.Term == b.Term && a.Index <= b.Index && a.Voters == b.Voters && a.KeyFingerprint == b.KeyFingerprint &&
 		rootDigest(before) == rootDigest(after)
 }

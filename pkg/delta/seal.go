@@ -83,7 +83,8 @@ func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 		return Name{}, nil, fmt.Errorf("encrypt delta: %w", err)
 	}
 	entries := withTimes(b.Entries, time.Now())
-	first, last := entries[0], entries[len(entries)-1]
+	first := entries[0]
+	last := entries[len(entries)-1]
 	h := s.header
 	h.Prev, h.Last, h.Committed, h.Size = b.Prev, PointOf(last), b.Committed, recordsSize(entries)
 	if h.Size > maxPlain {
@@ -108,7 +109,8 @@ func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 // withTimes sets the time of each entry. An entry without its own timestamp was written before it was
 // seen, and before the next entry.
 func withTimes(entries []Entry, now time.Time) []Entry {
-	timed, next := slices.Clone(entries), now
+	timed := slices.Clone(entries)
+	next := now
 	for i, e := range slices.Backward(entries) {
 		if own := e.Written(); !own.IsZero() {
 			next = own

@@ -31,7 +31,8 @@ func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
 
 // Spans is like the function [Spans], for a timeline of h. It reuses the listings of h.
 func (h *History) Spans(ctx context.Context, t *Timeline) ([]Span, error) {
-	base, all := t.Newest(), slices.Clone(t.merged)
+	base := t.Newest()
+	all := slices.Clone(t.merged)
 	for d, err := range List(ctx, h.store, LogOf(base), true, 0) {
 		if err != nil {
 			return nil, err
@@ -68,7 +69,8 @@ func listUnmerged(ctx context.Context, s snapshot.Store, log string, from uint64
 			return nil, 0, err
 		}
 		if merged.covering(d.Name) == nil {
-			small, run = append(small, d), 0
+			small = append(small, d)
+			run = 0
 		} else if run++; run == longRun {
 			return small, reachFrom(d.Last, merged) + 1, nil
 		}

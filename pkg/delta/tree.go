@@ -39,7 +39,8 @@ func (t *tree) add(d opened, to PointInTime) error {
 		return err
 	}
 	t.links, t.ends[l.last] = append(t.links, l), l
-	t.reach, t.used = max(t.reach, l.last.Index), t.used+int64(l.size)
+	t.reach = max(t.reach, l.last.Index)
+	t.used = t.used + int64(l.size)
 	return nil
 }
 
@@ -63,7 +64,8 @@ func (t *tree) trim(l *link, to PointInTime) error {
 // an entry share all before it.
 func (t *tree) findParent(l *link) error {
 	if p := t.ends[l.header.Prev]; p != nil {
-		l.parent, l.from = p, l.name.First
+		l.parent = p
+		l.from = l.name.First
 		return nil
 	}
 	for _, p := range slices.Backward(t.links) {
@@ -85,7 +87,8 @@ func (t *tree) findParent(l *link) error {
 			return err
 		}
 		if shared, err := t.holds(p, own); err != nil || shared {
-			l.parent, l.from = p, index+1
+			l.parent = p
+			l.from = index + 1
 			return err
 		}
 	}

@@ -5,7 +5,8 @@ import "fmt"
 // Apply applies the next entry of [Log.Entries] to the state: all of its actions, or none if one
 // conflicts with the state.
 func (st *State) Apply(e Entry) {
-	st.Index, st.Term = e.Index, e.Term
+	st.Index = e.Index
+	st.Term = e.Term
 	actions := make([]rawAction, len(e.Actions))
 	for i, a := range e.Actions {
 		actions[i] = rawAction{op: a.Op, kind: rank(a.Object.Kind), id: []byte(a.Object.ID), raw: a.Object.raw}

@@ -86,24 +86,28 @@ func (b *Beyond) damaged(data []byte) {
 // records reads the frames one after another. After an invalid frame, it tries each offset at which a
 // frame can begin.
 func (b *Beyond) records(data []byte) {
-	crc, known := uint32(0), false
+	crc := uint32(0)
+	known := false
 	for len(data) >= headerBytes {
 		fr, length, ok := frameAt(data)
 		if !ok {
-			data, known = data[headerBytes:], false
+			data = data[headerBytes:]
+			known = false
 			continue
 		}
 		if known && fr.crc == crc32.Update(crc, castagnoli, fr.data) {
 			b.count(fr)
 		}
-		crc, known = fr.crc, true
+		crc = fr.crc
+		known = true
 		data = data[length:]
 	}
 }
 
 func frameAt(data []byte) (fr frame, length int, ok bool) {
 	field := binary.LittleEndian.Uint64(data)
-	size, flags := field&(1<<56-1), byte(field>>56)
+	size := field & (1<<56 - 1)
+	flags := byte(field >> 56)
 	pad := uint64(flags & 7)
 	padded := flags == 0x80|byte(pad) && pad != 0
 	if size == 0 || (flags != 0 && !padded) || (size+pad)%8 != 0 || size+pad > uint64(len(data)-headerBytes) {
@@ -117,12 +121,14 @@ func (b *Beyond) count(fr frame) {
 	switch fr.kind {
 	case wal.EntryType:
 		if e, damage := parseEntry(fr.data); damage == nil {
-			b.Index, b.Term = max(b.Index, e.Index), max(b.Term, e.Term)
+			b.Index = max(b.Index, e.Index)
+			b.Term = max(b.Term, e.Term)
 		}
 	case wal.StateType:
 		var st raftpb.HardState
 		if decode(fr.data, &st, "hard state") == nil {
-			b.Index, b.Term = max(b.Index, st.Commit), max(b.Term, st.Term)
+			b.Index = max(b.Index, st.Commit)
+			b.Term = max(b.Term, st.Term)
 		}
 	}
 }

@@ -52,9 +52,11 @@ func (d *describer) nodePhrase(path string, c *wire.Change) (phrase string, know
 
 // attachedPhrase names the network to which a node's load balancer is attached.
 func attachedPhrase(c *wire.Change) string {
-	value, phrase := c.After, "attached to network "
+	value := c.After
+	phrase := "attached to network "
 	if c.After == "" {
-		value, phrase = c.Before, "detached from network "
+		value = c.Before
+		phrase = "detached from network "
 	}
 	var a struct {
 		Network struct {

@@ -45,7 +45,8 @@ func enumArrow(c *wire.Change, zero string) string {
 
 // setPhrase shows the values if they are short and not redacted.
 func setPhrase(name string, c *wire.Change) string {
-	before, after := text(c.Before), text(c.After)
+	before := text(c.Before)
+	after := text(c.After)
 	long := len(before) > shortValue || len(after) > shortValue || strings.Contains(before+after, Redacted)
 	switch {
 	case (c.Before == "" && c.After == "") || before == after:
@@ -67,9 +68,11 @@ func setPhrase(name string, c *wire.Change) string {
 // oneSided describes an item that only one version has, by its name. ok is false
 // if both have it.
 func oneSided(what string, c *wire.Change, name func(map[string]any) string) (phrase string, ok bool) {
-	value, verb := c.After, " added"
+	value := c.After
+	verb := " added"
 	if c.After == "" {
-		value, verb = c.Before, " removed"
+		value = c.Before
+		verb = " removed"
 	}
 	if c.Before != "" && c.After != "" {
 		return "", false
@@ -87,7 +90,8 @@ func member(name string) func(map[string]any) string {
 
 // imageArrow omits digests unless only they changed.
 func imageArrow(c *wire.Change) string {
-	before, after := textOr(c.Before, "none"), textOr(c.After, "none")
+	before := textOr(c.Before, "none")
+	after := textOr(c.After, "none")
 	if imageName(before) != imageName(after) {
 		return imageName(before) + " -> " + imageName(after)
 	}

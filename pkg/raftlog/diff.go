@@ -52,7 +52,8 @@ func merge(old, recent []Object) []Change {
 			if !bytes.Equal(old[0].raw, recent[0].raw) {
 				changes = append(changes, Change{Op: Update, Before: old[0], After: recent[0]})
 			}
-			old, recent = old[1:], recent[1:]
+			old = old[1:]
+			recent = recent[1:]
 		}
 	}
 	return changes

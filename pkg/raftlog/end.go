@@ -76,7 +76,9 @@ func readLast(fsys fs.FS, l layout, files []numbered, before End) (End, error) {
 		var older End
 		older, err = readEndOf(fsys, l, files[i], End{})
 		if older.entry || older.Index > end.Index {
-			end.Term, end.Index, end.entry = older.Term, older.Index, older.entry
+			end.Term = older.Term
+			end.Index = older.Index
+			end.entry = older.entry
 		}
 	}
 	return end, err
@@ -94,7 +96,9 @@ func readEndOf(fsys fs.FS, l layout, segment numbered, end End) (End, error) {
 	}
 	buf := make([]byte, endWindow)
 	f := newFrames(file, size-end.last, end.crc, func() []byte { return buf })
-	f.size, f.offset, f.unpadded = size, end.last, l.clear
+	f.size = size
+	f.offset = end.last
+	f.unpadded = l.clear
 	end.segment = segment.path
 	err = end.readRecords(f)
 	var bad *frameError
@@ -110,7 +114,8 @@ func readEndOf(fsys fs.FS, l layout, segment numbered, end End) (End, error) {
 	}
 	var damage *DamageError
 	if errors.As(err, &damage) {
-		damage.File, damage.Offset = segment.path, f.offset
+		damage.File = segment.path
+		damage.Offset = f.offset
 		return End{}, damage
 	}
 	return End{}, readError(segment.path, err)
@@ -133,7 +138,8 @@ func (e *End) readRecords(f *frames) error {
 		if err != nil {
 			return err
 		}
-		e.last, e.crc = fr.offset, crc
+		e.last = fr.offset
+		e.crc = crc
 		if damage := e.record(f, fr); damage != nil {
 			return damage
 		}
@@ -144,7 +150,9 @@ func (e *End) record(f *frames, fr frame) *DamageError {
 	switch fr.kind {
 	case wal.EntryType:
 		entry, damage := parseEntry(fr.data)
-		e.Term, e.Index, e.entry = entry.Term, entry.Index, true
+		e.Term = entry.Term
+		e.Index = entry.Index
+		e.entry = true
 		return damage
 	case wal.StateType:
 		var st raftpb.HardState
@@ -164,7 +172,8 @@ func (e *End) record(f *frames, fr frame) *DamageError {
 		var m walpb.Snapshot
 		damage := decode(fr.data, &m, "snapshot marker")
 		if m.Index > e.Index {
-			e.Term, e.Index = m.Term, m.Index
+			e.Term = m.Term
+			e.Index = m.Index
 		}
 		return damage
 	}

@@ -172,7 +172,8 @@ func (e *Entry) decodeConfChange(plain []byte) error {
 		return damage
 	}
 	cc.Index = e.Index
-	e.Kind, e.ConfChange = EntryConfChange, &cc
+	e.Kind = EntryConfChange
+	e.ConfChange = &cc
 	return nil
 }
 
@@ -188,7 +189,8 @@ func (p place) String() string { return fmt.Sprintf("%s at byte %d", p.file, p.o
 func (p place) mark(err error) error {
 	var damage *DamageError
 	if errors.As(err, &damage) {
-		damage.File, damage.Offset = p.file, p.offset
+		damage.File = p.file
+		damage.Offset = p.offset
 	}
 	return err
 }

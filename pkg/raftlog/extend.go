@@ -37,8 +37,11 @@ func (l *Log) Extend(x Extension) (*Log, error) {
 		return nil, err
 	}
 	s := *l.scan
-	s.state.Term, s.state.Commit, s.torn = max(s.state.Term, x.LastTerm), x.LastIndex, nil
-	long.scan, long.ext = &s, &x
+	s.state.Term = max(s.state.Term, x.LastTerm)
+	s.state.Commit = x.LastIndex
+	s.torn = nil
+	long.scan = &s
+	long.ext = &x
 	long.held.Store(l.held.Swap(nil))
 	return long, nil
 }

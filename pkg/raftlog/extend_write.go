@@ -43,7 +43,8 @@ func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, ame
 		return err
 	}
 	st := l.scan.state
-	st.Term, st.Commit = max(st.Term, l.LastTerm()), w.index
+	st.Term = max(st.Term, l.LastTerm())
+	st.Commit = w.index
 	if err := w.writeMessage(wal.StateType, &st); err != nil {
 		return err
 	}
@@ -102,7 +103,8 @@ func (w *recordWriter) writeEntry(e PlainEntry) error {
 	if err != nil {
 		return fmt.Errorf("encrypt entry %d: %w", e.Index, err)
 	}
-	w.index, w.term = e.Index, e.Term
+	w.index = e.Index
+	w.term = e.Term
 	return w.writeMessage(wal.EntryType, &raftpb.Entry{Index: e.Index, Term: e.Term, Type: e.Type, Data: data})
 }
 
@@ -131,7 +133,8 @@ func (w *recordWriter) write(kind int64, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("encode record: %v", err)
 	}
-	length, pad := uint64(len(record)), -len(record)&7
+	length := uint64(len(record))
+	pad := -len(record) & 7
 	if pad > 0 {
 		length |= uint64(0x80|pad) << 56
 	}

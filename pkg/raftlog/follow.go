@@ -139,20 +139,24 @@ func (f *Follower) readSegment(s *openSegment, changed *uint64) error {
 		return ErrReplaced
 	}
 	in := newFrames(io.NewSectionReader(s.file, s.offset, rest), rest, s.crc, func() []byte { return f.buf })
-	in.size, in.offset = info.Size(), s.offset
+	in.size = info.Size()
+	in.offset = s.offset
 	for {
 		fr, err := in.next()
 		if err != nil {
 			return f.checkEnd(s, err)
 		}
 		if damage := f.record(s, in, fr); damage != nil {
-			damage.File, damage.Offset = s.path, fr.offset
+			damage.File = s.path
+			damage.Offset = fr.offset
 			return damage
 		}
 		if fr.kind == wal.EntryType && (*changed == 0 || f.end.Index < *changed) {
 			*changed = f.end.Index
 		}
-		s.offset, s.crc, f.stuck = in.offset, in.crc, false
+		s.offset = in.offset
+		s.crc = in.crc
+		f.stuck = false
 	}
 }
 
@@ -209,7 +213,8 @@ func (f *Follower) Entry(index uint64) (raftpb.Entry, error) {
 		return raftpb.Entry{}, fmt.Errorf("entry %d: %w", index, ErrNotInLog)
 	}
 	at := f.places[index-f.first]
-	s, offset := f.segments[at.segment-uint32(f.segments[0].a)], int64(at.offset)
+	s := f.segments[at.segment-uint32(f.segments[0].a)]
+	offset := int64(at.offset)
 	var header [headerBytes]byte
 	if _, err := s.file.ReadAt(header[:], offset); err != nil {
 		return raftpb.Entry{}, readError(s.path, err)
@@ -242,7 +247,9 @@ func (f *Follower) Release() {
 	for _, s := range f.segments[:n] {
 		s.file.Close()
 	}
-	f.segments, f.places, f.first = f.segments[n:], slices.Clone(f.places[kept-f.first:]), kept
+	f.segments = f.segments[n:]
+	f.places = slices.Clone(f.places[kept-f.first:])
+	f.first = kept
 }
 
 // Close closes all segments.

@@ -127,7 +127,8 @@ func (f *frames) move(n int) error {
 	if f.from+n <= len(f.buf) {
 		return nil
 	}
-	rest, to := f.buf[f.from:f.to], f.window()
+	rest := f.buf[f.from:f.to]
+	to := f.window()
 	if to == nil {
 		return errStopped
 	}
@@ -135,7 +136,8 @@ func (f *frames) move(n int) error {
 		to = make([]byte, len(rest))
 	}
 	f.to = copy(to, rest)
-	f.from, f.buf = 0, to
+	f.from = 0
+	f.buf = to
 	return nil
 }
 
@@ -155,7 +157,8 @@ func (f *frames) header() (length, pad int, err error) {
 }
 
 func (f *frames) checkHeader(field uint64) (length, pad int, err error) {
-	size, flags := field&(1<<56-1), byte(field>>56)
+	size := field & (1<<56 - 1)
+	flags := byte(field >> 56)
 	pad = int(flags & 7)
 	padded := flags == 0x80|byte(pad) && pad != 0
 	if flags != 0 && !padded {

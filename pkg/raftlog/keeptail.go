@@ -33,7 +33,8 @@ func repair(dir string, commit func(*Log) uint64) error {
 	if err != nil {
 		return err
 	}
-	old, last := l.HardState(), l.LastIndex()
+	old := l.HardState()
+	last := l.LastIndex()
 	if old.Commit > last {
 		// A torn tail cannot explain this: the hard state is written after its
 		// entries.

@@ -60,7 +60,8 @@ func (l *Log) RaftSnapshot() SnapshotInfo {
 func (l *Log) Announced() (index, term uint64) {
 	for _, m := range l.scan.markers {
 		if m.Index > index {
-			index, term = m.Index, m.Term
+			index = m.Index
+			term = m.Term
 		}
 	}
 	return index, term

@@ -43,7 +43,8 @@ func (l *Log) PlainEntries(from uint64) iter.Seq2[PlainEntry, error] {
 	all := walk(reread[PlainEntry](l, from), func(_ *batch[PlainEntry], it *item[PlainEntry]) {
 		data, err := l.decrypt(it.raw.Index, it.at, it.raw.Data, nil)
 		if !errors.Is(err, ErrOldKey) {
-			it.out, it.err = PlainEntry{it.raw.Index, it.raw.Term, it.raw.Type, data, it.seen}, err
+			it.out = PlainEntry{it.raw.Index, it.raw.Term, it.raw.Type, data, it.seen}
+			it.err = err
 		}
 	})
 	return func(yield func(PlainEntry, error) bool) {

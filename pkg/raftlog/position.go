@@ -41,7 +41,8 @@ func DescribeUndated(first, last uint64, after, before time.Time) string {
 	if first == last {
 		text = fmt.Sprintf("Entry %d has no timestamp and was written", first)
 	}
-	from, until := units.ZonedTime(after.Local()), units.ZonedTime(before.Add(time.Second-1).Local())
+	from := units.ZonedTime(after.Local())
+	until := units.ZonedTime(before.Add(time.Second - 1).Local())
 	switch {
 	case after.IsZero() && before.IsZero():
 		return text + " at an unknown time."
@@ -131,7 +132,9 @@ func (l *Log) readUntil(t time.Time) (p logPrefix, _ error) {
 		case e.unreadable:
 			p.unreadable = e.index
 		case !e.time.IsZero():
-			p.undated, p.After, p.begins = 0, e.time, cmp.Or(p.begins, e.time)
+			p.undated = 0
+			p.After = e.time
+			p.begins = cmp.Or(p.begins, e.time)
 		case e.changes:
 			p.undated = cmp.Or(p.undated, e.index)
 		}

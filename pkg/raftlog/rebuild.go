@@ -104,7 +104,8 @@ func (st *State) content(self Member) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode membership: %v", err)
 	}
-	objects, size := st.Objects(), 0
+	objects := st.Objects()
+	size := 0
 	for _, o := range objects {
 		size += len(fieldHead(nil, rank(o.Kind)+1, len(o.raw))) + len(o.raw)
 	}
@@ -183,7 +184,8 @@ func writeSnapshot(dir string, snap *raftpb.Snapshot) error {
 	if err != nil {
 		return fmt.Errorf("encode raft snapshot: %v", err)
 	}
-	begin, end := fieldHead(nil, snapshotData, len(snap.Data)), appendField(nil, snapshotMeta, meta)
+	begin := fieldHead(nil, snapshotData, len(snap.Data))
+	end := appendField(nil, snapshotMeta, meta)
 	crc := uint32(0)
 	for _, part := range [][]byte{begin, snap.Data, end} {
 		crc = crc32.Update(crc, castagnoli, part)

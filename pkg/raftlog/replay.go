@@ -127,7 +127,8 @@ func (r *replayer) step(s *step) error {
 	if !r.state.applyInPlace(s) {
 		r.state.apply(s.index, s.actions)
 	}
-	r.state.Index, r.state.Term = s.index, s.term
+	r.state.Index = s.index
+	r.state.Term = s.term
 	if s.conf != nil {
 		r.members.apply(*s.conf)
 	}
@@ -153,12 +154,14 @@ func (l *Log) steps(from, through uint64) iter.Seq2[step, error] {
 
 func (l *Log) work(b *batch[step], it *item[step]) {
 	it.out, it.err = l.step(b, it)
-	it.out.index, it.out.term = it.raw.Index, it.raw.Term
+	it.out.index = it.raw.Index
+	it.out.term = it.raw.Term
 }
 
 // step decrypts and checks an entry.
 func (l *Log) step(b *batch[step], it *item[step]) (step, error) {
-	at, raw := it.at, it.raw
+	at := it.at
+	raw := it.raw
 	plain, err := l.decrypt(raw.Index, at, raw.Data, &it.plain)
 	if errors.Is(err, ErrOldKey) {
 		return step{unreadable: true}, nil
@@ -196,7 +199,8 @@ func (l *Log) restore(info SnapshotInfo) (*replayer, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.state.Index, r.state.Term = info.Index, info.Term
+	r.state.Index = info.Index
+	r.state.Term = info.Term
 	r.members = newMembership(content.members)
 	if err := content.fill(r.state); err != nil {
 		return nil, info.mark(err)

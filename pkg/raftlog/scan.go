@@ -109,7 +109,8 @@ func (s *scan) segment(name string, crc uint32, last bool) (uint32, error) {
 			return f.crc, s.end(f, err, last)
 		}
 		if damage := s.record(f, fr); damage != nil {
-			damage.File, damage.Offset = name, fr.offset
+			damage.File = name
+			damage.Offset = fr.offset
 			s.damage = damage
 			s.segments[len(s.segments)-1].end = fr.offset
 			return f.crc, nil

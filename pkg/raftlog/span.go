@@ -115,7 +115,8 @@ func (s *span) survivors() *survivors {
 // has reports whether the entry at the spot was not replaced later.
 func (s *survivors) has(at spot, index uint64) bool {
 	for len(s.cuts) > 0 && !at.before(s.cuts[0].at) {
-		s.cuts, s.lowest = s.cuts[1:], s.lowest[1:]
+		s.cuts = s.cuts[1:]
+		s.lowest = s.lowest[1:]
 	}
 	return len(s.cuts) == 0 || index < s.lowest[0]
 }

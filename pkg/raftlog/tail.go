@@ -76,7 +76,8 @@ func hasZeroSector(body []byte, offset int64) bool {
 		if lastNonZero(body[:n]) == 0 {
 			return true
 		}
-		body, offset = body[n:], offset+int64(n)
+		body = body[n:]
+		offset = offset + int64(n)
 	}
 	return false
 }

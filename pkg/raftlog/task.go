@@ -51,7 +51,8 @@ func formatState(raw []byte, path ...int) string {
 func (st *State) RunningTasks() map[string]int {
 	counts := map[string]int{}
 	for _, o := range st.tables[rank(KindTask)] {
-		state, desired := wire.Uint(o.raw, taskStatus, taskStatusState), wire.Uint(o.raw, taskDesiredState)
+		state := wire.Uint(o.raw, taskStatus, taskStatusState)
+		desired := wire.Uint(o.raw, taskDesiredState)
 		if state == uint64(api.TaskStateRunning) && desired == uint64(api.TaskStateRunning) {
 			counts[string(wire.Bytes(o.raw, taskService))]++
 		}

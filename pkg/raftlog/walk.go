@@ -128,7 +128,8 @@ func (w *walker[T]) nextBatch() bool {
 		if b.buf == nil {
 			b.buf = make([]byte, windowBytes)
 		}
-		b.items, b.actions = b.items[:0], b.actions[:0]
+		b.items = b.items[:0]
+		b.actions = b.actions[:0]
 		w.current = b
 		return true
 	case <-w.quit:

@@ -128,7 +128,8 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	if set, err := nodedir.ReadSettings(e.Dir); err == nil {
-		e.DataPath, e.listen = set.DataPathAddr, set.ListenAddr
+		e.DataPath = set.DataPathAddr
+		e.listen = set.ListenAddr
 	}
 	e.Torn = verified.Log.Torn() != nil
 	e.CommitLags = verified.Contents.Commit < verified.Log.RaftSnapshot().Index
@@ -164,7 +165,8 @@ func (e *Evidence) read(key unlock.Key) (*snapshot.VerifiedDir, error) {
 }
 
 func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
-	e.Contents, e.state = p.Contents, p.State
+	e.Contents = p.Contents
+	e.state = p.State
 	e.Hostname = e.hostname(e.Contents.NodeID)
 	e.Zone = e.zone(e.Contents.NodeID)
 	e.Workers = e.workers()

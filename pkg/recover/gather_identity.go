@@ -37,7 +37,8 @@ type OtherHost struct {
 
 // identifyHost decides which node of the snapshot this host becomes.
 func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
-	s, addrs := e.Snapshot, slices.Clone(o.Snapshot.Addrs)
+	s := e.Snapshot
+	addrs := slices.Clone(o.Snapshot.Addrs)
 	advertised, _ := hostport.Parse(o.Advertise, s.Manager.Addr) // NewPlan reports the error
 	if at, err := netip.ParseAddrPort(advertised); err == nil {  // behind NAT no interface has that address
 		addrs = append(addrs, at.Addr())
@@ -63,7 +64,8 @@ func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
 	}
 	o.Snapshot.Certificate = cert
 	from := s.Manager
-	s.TakenFrom, s.RecognizedBy = &from, by
+	s.TakenFrom = &from
+	s.RecognizedBy = by
 	s.Manager, s.Here = Peer{NodeID: voter.NodeID, Hostname: name, Addr: voter.Addr}, isHere(voter.Addr, o.Snapshot.Addrs)
 	e.Contents.NodeID, e.Contents.RaftID, e.Contents.Address = voter.NodeID, fmt.Sprintf("%x", voter.RaftID), voter.Addr
 	e.Hostname = name
@@ -87,7 +89,8 @@ func (e *Evidence) chooseVoter(o GatherOptions, addrs []netip.Addr) (voter raftl
 		p := Peer{NodeID: m.NodeID, Hostname: e.hostname(m.NodeID)}
 		isElsewhere := namesManager(o.Managers, p) || (o.Snapshot.As == "" && namesManager(o.Workers, p))
 		if e.staysManager(m.NodeID) && !isElsewhere && (o.Snapshot.As == "" || p.hasName(o.Snapshot.As)) {
-			unnamed, names = append(unnamed, m), append(names, m.NodeID)
+			unnamed = append(unnamed, m)
+			names = append(names, m.NodeID)
 		}
 	}
 	if as := o.Snapshot.As; as != "" {
@@ -178,7 +181,8 @@ func (e *Evidence) relabel(h *OtherHost) error {
 	if err != nil {
 		return err
 	}
-	h.ManagerAvailability, h.Pinned = availability(node), map[string][]string{}
+	h.ManagerAvailability = availability(node)
+	h.Pinned = map[string][]string{}
 	h.ManagerLabels = slices.DeleteFunc(e.labels(self), func(name string) bool { return strings.HasPrefix(name, workload.DataLabelPrefix) })
 	for _, s := range swarm.Services {
 		for _, id := range []string{self, h.NodeID} {

@@ -64,7 +64,8 @@ func ReadPosition(dir string) (*Position, error) {
 		p.Damage = d.Error()
 	}
 	if set, err := nodedir.ReadSettings(dir); err == nil {
-		p.DataPath, p.Listen = set.DataPathAddr, set.ListenAddr
+		p.DataPath = set.DataPathAddr
+		p.Listen = set.ListenAddr
 	}
 	if leaf, err := nodedir.ReadLeaf(os.DirFS(dir)); err == nil && len(leaf.Subject.Organization) > 0 {
 		p.ClusterID = leaf.Subject.Organization[0]

@@ -29,7 +29,10 @@ func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *P
 	m := Manager{Name: d.Name, Host: d.Host}
 	for _, p := range e.Peers {
 		if p.hasName(d.Name) && !p.Replaced() {
-			m.NodeID, m.Hostname, m.Addr, m.Zone = p.NodeID, p.Hostname, p.Addr, p.Zone
+			m.NodeID = p.NodeID
+			m.Hostname = p.Hostname
+			m.Addr = p.Addr
+			m.Zone = p.Zone
 		}
 	}
 	var err error
@@ -62,7 +65,8 @@ func (m *Manager) queryPosition(ctx context.Context, d NamedDaemon) *Position {
 		m.LogError = err.Error()
 		return nil
 	}
-	m.Stopped, m.Addrs = m.Stopped || p.Stopped, p.Addrs
+	m.Stopped = m.Stopped || p.Stopped
+	m.Addrs = p.Addrs
 	m.logOf = p.NodeID
 	return p
 }
@@ -90,7 +94,8 @@ func (e *Evidence) addAgentAnswers(answers []AgentAnswer) {
 		p := peers[i]
 		switch {
 		case a.Err != nil:
-			p.AgentError, p.agentRuns = a.Err.Error(), a.Runs
+			p.AgentError = a.Err.Error()
+			p.agentRuns = a.Runs
 			continue
 		case a.Position.NodeID != p.NodeID:
 			p.AgentError = fmt.Sprintf("the agent belongs to node %s", a.Position.NodeID)

@@ -77,7 +77,8 @@ func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 // raftlog.ErrNotInLog for a point before the swarm was created, and the errors of
 // raftlog.Log.State.
 func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment) error {
-	index, note := to.Index, ""
+	index := to.Index
+	note := ""
 	if index == 0 {
 		at, err := p.Log.PositionAt(to.Time)
 		if err != nil {
@@ -94,6 +95,7 @@ func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment
 		return err
 	}
 	changes, err := r.Changes(then)
-	e.Rewind, e.rewound = &Rewind{Index: index, Last: p.Log.LastIndex(), Note: note, Changes: changes}, then
+	e.Rewind = &Rewind{Index: index, Last: p.Log.LastIndex(), Note: note, Changes: changes}
+	e.rewound = then
 	return err
 }

@@ -132,10 +132,13 @@ func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
 	isHere := h.IsHere() || h.sharesThisHost()
 	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member}
 	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
-	i.dataRoot, i.newDisk = m.Status.DataRoot, m.Error == "" && m.Status.State == StateInactive
+	i.dataRoot = m.Status.DataRoot
+	i.newDisk = m.Error == "" && m.Status.State == StateInactive
 	if isHere {
-		m.Error, m.hangs = e.EngineError, e.hangs
-		i.dataRoot, i.newDisk = filepath.Dir(e.Dir), e.Snapshot != nil && e.Snapshot.Local == nil
+		m.Error = e.EngineError
+		m.hangs = e.hangs
+		i.dataRoot = filepath.Dir(e.Dir)
+		i.newDisk = e.Snapshot != nil && e.Snapshot.Local == nil
 	}
 	if m.Error == "" || m.hangs {
 		i.editor, _ = d.Daemon.(ServiceEditor)

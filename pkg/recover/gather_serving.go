@@ -26,7 +26,8 @@ func (e *Evidence) gatherWithoutLog(ctx context.Context, o GatherOptions, cause 
 	if err != nil {
 		e.EngineError, e.hangs = err.Error(), errors.Is(err, ErrTimeout)
 	}
-	e.Engine, e.Hostname = status, status.Hostname
+	e.Engine = status
+	e.Hostname = status.Hostname
 	e.queryManagers(ctx, o.Managers)
 	e.findServing(ctx, o)
 	if e.Serving == nil {

@@ -98,7 +98,8 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 	if e.Room, err = measureSpace(e.Dir, opened, 2); err != nil {
 		return nil, err
 	}
-	e.Snapshot.Notes, e.Snapshot.Replayed = o.Snapshot.Notes, o.Snapshot.Replayed
+	e.Snapshot.Notes = o.Snapshot.Notes
+	e.Snapshot.Replayed = o.Snapshot.Replayed
 	e.Snapshot.readLocal(e.Dir)
 	e.Snapshot.Here = isHere(e.Contents.Address, o.Snapshot.Addrs)
 	if err := e.identifyHost(o, opened); err != nil {

@@ -33,7 +33,8 @@ func (r *run) awaitPromoted(ctx context.Context, name string) error {
 // leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
 // there is no leader for longer than elections take, it returns errLeaderless.
 func (r *run) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
-	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
+	lastLeader := time.Now()
+	timeout := leaderTimeout + r.loadTimeout()
 	return func(ctx context.Context) (Survivor, *Serving, error) {
 		nodes, err := r.nodes(ctx)
 		if err == nil {
@@ -91,7 +92,8 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 	if err := r.resolveDuplicates(ctx, nodes); err != nil {
 		return false, err
 	}
-	p.knownID, p.manager = r.plan().Evidence.worker(p.name).NodeID, r.o.Gather.Survivor
+	p.knownID = r.plan().Evidence.worker(p.name).NodeID
+	p.manager = r.o.Gather.Survivor
 	return r.members().continuePromotion(ctx, p, nodes)
 }
 
@@ -131,9 +133,11 @@ func (m members) repairPromotion(ctx context.Context, p *promotion, nodes []Node
 		n = all[0]
 	}
 	if p.since.IsZero() || p.ready != n.Ready {
-		p.since, p.ready = time.Now(), n.Ready
+		p.since = time.Now()
+		p.ready = n.Ready
 	}
-	elapsed, removable := time.Since(p.since), s.refuseRemoval(n) == nil
+	elapsed := time.Since(p.since)
+	removable := s.refuseRemoval(n) == nil
 	switch {
 	case !n.Ready && elapsed > downTimeout && !p.warned:
 		p.warned = true
@@ -199,7 +203,9 @@ func (p *Plan) promoted() []string {
 // then demotes it. A node that does not reconnect stays a manager. As a worker it would
 // endanger the quorum when it returns.
 func (r *run) demoteAgain(ctx context.Context, id string) error {
-	name, began, warned := r.plan().Evidence.demoted(id), time.Now(), false
+	name := r.plan().Evidence.demoted(id)
+	began := time.Now()
+	warned := false
 	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		if time.Since(began) > downTimeout && !warned {
 			warned = true

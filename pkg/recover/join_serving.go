@@ -73,7 +73,8 @@ func (r *run) prepareBroken(ctx context.Context, m Manager, d Daemon, st Status)
 			return Join{}, fmt.Errorf("make %s leave the swarm after a failed join: %w", b.Hostname, err)
 		}
 	}
-	path, listen := r.plan().Evidence.dataPath(b.NodeID), r.plan().Evidence.listenAddr(b.NodeID, b.Addr)
+	path := r.plan().Evidence.dataPath(b.NodeID)
+	listen := r.plan().Evidence.listenAddr(b.NodeID, b.Addr)
 	was, _ := r.plan().Evidence.Serving.node(b.NodeID)
 	if set, err := nodedir.ReadSettings(r.asideDir()); b.Here && err == nil { // a broken manager's file may be damaged
 		path, listen = set.DataPathAddr, listenAgain(set.ListenAddr, was.Addr, b.Addr, r.plan().Evidence.Addrs)

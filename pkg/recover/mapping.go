@@ -52,7 +52,8 @@ func (e *Evidence) mapping() []MappedHost {
 	case e.Serving != nil:
 		self.NodeID = e.Serving.Self
 	case e.isOtherHost():
-		self.NodeID, self.Name = e.Snapshot.OtherHost.NodeID, e.Snapshot.OtherHost.Hostname
+		self.NodeID = e.Snapshot.OtherHost.NodeID
+		self.Name = e.Snapshot.OtherHost.Hostname
 	}
 	if e.Snapshot == nil {
 		self.Hostname = cmp.Or(self.Hostname, self.Name)
@@ -68,9 +69,11 @@ func (e *Evidence) mapping() []MappedHost {
 			if !isLost && len(nodes) > 0 {
 				n = nodes[0]
 			}
-			h.NodeID, h.Name = n.ID, n.Hostname
+			h.NodeID = n.ID
+			h.Name = n.Hostname
 		case e.isOtherHost() && e.Snapshot.Manager.hasName(m.Name):
-			h.NodeID, h.Name = e.Contents.NodeID, e.Hostname
+			h.NodeID = e.Contents.NodeID
+			h.Name = e.Hostname
 		}
 		all = append(all, h)
 	}
@@ -112,7 +115,8 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 	var wg sync.WaitGroup
 	for i, d := range named {
 		w := &e.NewWorkers[i]
-		w.Name, w.Host = d.Name, d.Host
+		w.Name = d.Name
+		w.Host = d.Host
 		w.Shares = d.Shares
 		if found := e.workersNamed(*w); len(found) == 1 {
 			w.NodeID, w.Hostname = found[0].NodeID, found[0].Hostname

@@ -106,7 +106,9 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 		return Node{}, err
 	}
 	// The join has set the availability, and a node that was in the swarm keeps its own.
-	old.ID, old.Hostname, old.Availability = oldID, cmp.Or(old.Hostname, w.Name), ""
+	old.ID = oldID
+	old.Hostname = cmp.Or(old.Hostname, w.Name)
+	old.Availability = ""
 	return Node{ID: st.NodeID, Hostname: st.Hostname}, m.replace(ctx, old, st.NodeID)
 }
 

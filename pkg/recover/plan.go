@@ -249,15 +249,20 @@ func (p *Plan) choose(moved bool) error {
 	case p.Method != Auto:
 		return fmt.Errorf("unknown method %q", p.Method)
 	case p.Evidence.Damage != nil:
-		p.Method, p.Why = Rebuild, "dockerd cannot start from a damaged log"
+		p.Method = Rebuild
+		p.Why = "dockerd cannot start from a damaged log"
 	case moved:
-		p.Method, p.Why = Rebuild, "the address changes, and force-new-cluster keeps the old one"
+		p.Method = Rebuild
+		p.Why = "the address changes, and force-new-cluster keeps the old one"
 	case p.Evidence.Certificate.ExternalCA:
-		p.Method, p.Why = Rebuild, "the CA is external, and force-new-cluster fails while the CA is unreachable"
+		p.Method = Rebuild
+		p.Why = "the CA is external, and force-new-cluster fails while the CA is unreachable"
 	case p.DiscardTail && p.Evidence.Torn:
-		p.Method, p.Why = Rebuild, "the last log record is incomplete, which keeps some Docker versions from starting"
+		p.Method = Rebuild
+		p.Why = "the last log record is incomplete, which keeps some Docker versions from starting"
 	default:
-		p.Method, p.Why = ForceNewCluster, "the address stays, so force-new-cluster is enough"
+		p.Method = ForceNewCluster
+		p.Why = "the address stays, so force-new-cluster is enough"
 	}
 	return nil
 }

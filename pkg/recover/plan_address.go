@@ -131,7 +131,8 @@ func (p *Plan) warnOldPlace(b Broken) {
 	}
 	for _, m := range p.Evidence.Managers {
 		if m.Name == b.Hostname && !b.Here {
-			m.NodeID, m.Addr = b.NodeID, b.Addr
+			m.NodeID = b.NodeID
+			m.Addr = b.Addr
 			p.warnOldAddress(m)
 		}
 	}

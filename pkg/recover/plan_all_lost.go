@@ -151,7 +151,8 @@ func refuseRunning(e *Evidence) error {
 
 // refuseNewer refuses a snapshot that is older than an available log.
 func refuseNewer(e *Evidence, o PlanOptions) error {
-	c, own := e.Contents, e.Snapshot.Local
+	c := e.Contents
+	own := e.Snapshot.Local
 	ours := own != nil && (own.ClusterID == "" || own.ClusterID == c.ClusterID)
 	given := slices.Contains(o.Behind, e.thisHost()) || (own != nil && slices.Contains(o.Behind, own.NodeID))
 	given = given || (e.isOtherVoter() && slices.Contains(o.Behind, e.Hostname)) // a stopped dockerd reports no host name
@@ -207,7 +208,8 @@ func allLostSteps(p *Plan, o PlanOptions) []Step {
 // KnownLost counts the entries after the snapshot that are known from logs which are
 // discarded.
 func (p *Plan) KnownLost() uint64 {
-	s, last := p.Evidence.Snapshot, p.Evidence.Contents.Index
+	s := p.Evidence.Snapshot
+	last := p.Evidence.Contents.Index
 	if s != nil && s.Local != nil && (s.LocalCluster == "" || s.LocalCluster == p.Evidence.Contents.ClusterID) {
 		last = max(last, s.Local.Index)
 	}

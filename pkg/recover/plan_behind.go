@@ -63,9 +63,11 @@ func (p *Plan) refuseBehind(e *Evidence, o PlanOptions) (err error) {
 	if len(parts) == 0 {
 		return e.refuseUnknownPosition(o)
 	}
-	what, how := e.Hostname, ""
+	what := e.Hostname
+	how := ""
 	if e.Snapshot != nil {
-		what, how = "the snapshot", ", without a snapshot"
+		what = "the snapshot"
+		how = ", without a snapshot"
 	}
 	return fmt.Errorf("%w: %s ends at index %d of term %d, but %s. Run the recovery on %s%s", ErrBehind,
 		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, ", and "), p.Ahead[0].Hostname, how)

@@ -147,7 +147,8 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	}
 	n := lost[0]
 	b := Broken{Hostname: m.Name, NodeID: n.ID, Addr: n.Addr}
-	m.Hostname, m.Addr = n.Hostname, n.Addr
+	m.Hostname = n.Hostname
+	m.Addr = n.Addr
 	if err := m.refuseUnexpected(m.Status); err != nil {
 		return b, err
 	}

@@ -76,7 +76,8 @@ func (p *Plan) addIdentity(id Identity, addr string, o PlanOptions) {
 	e := &p.Evidence
 	switch {
 	case slices.Contains(o.NewID, id.Name) || slices.Contains(o.NewID, id.NodeID):
-		id.Why, p.NewIDs = "as requested", append(p.NewIDs, id.NodeID)
+		id.Why = "as requested"
+		p.NewIDs = append(p.NewIDs, id.NodeID)
 	case id.Why != "":
 	case !e.writesCertificates:
 		id.Why = "the Docker client cannot write certificates"
@@ -86,7 +87,8 @@ func (p *Plan) addIdentity(id Identity, addr string, o PlanOptions) {
 		id.Why = fmt.Sprintf("it does not join at %s, so the old host could return with the same ID", cmp.Or(id.Addr, "a known old address"))
 	default:
 		member, _ := find(e.state.Members, func(m raftlog.Member) bool { return m.NodeID == id.NodeID })
-		id.Keeps, id.RaftID = true, member.RaftID
+		id.Keeps = true
+		id.RaftID = member.RaftID
 	}
 	p.Identities = append(p.Identities, id)
 }

@@ -56,7 +56,8 @@ func (p *Plan) planServices() {
 		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
-	p.Services.Model, p.Services.Homes = model, map[string][]workload.Home{}
+	p.Services.Model = model
+	p.Services.Homes = map[string][]workload.Home{}
 	for _, s := range model.DataServices() {
 		if s.Requested() {
 			p.Services.Homes[s.Name] = s.Homes

@@ -30,7 +30,8 @@ func describeDowngrade(host, snapshot, there string) []string {
 
 // describeOlder returns a warning if both versions are known and the host has the older one.
 func describeOlder(host, whose, version, there string) []string {
-	from, to := parseVersion(version), parseVersion(there)
+	from := parseVersion(version)
+	to := parseVersion(there)
 	if from == nil || to == nil || slices.Compare(to, from) >= 0 {
 		return nil
 	}

@@ -66,7 +66,8 @@ func (j *Journal) abort(ctx context.Context, o RunOptions) error {
 // unlockAgain unlocks the dockerd that was started again if a majority of the managers answers.
 // Without a majority the call would hang.
 func (j *Journal) unlockAgain(ctx context.Context, o RunOptions) error {
-	e, d := &j.Plan.Evidence, o.Gather.Survivor
+	e := &j.Plan.Evidence
+	d := o.Gather.Survivor
 	if !e.Contents.Autolock { // without a leader the status takes long
 		return nil
 	}

@@ -76,7 +76,8 @@ func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []strin
 		problems, ids = nil, nil
 		for i, failure := range introduceAll(ctx, merger, nodes, keys) {
 			if n := nodes[i]; n.Ready || errors.Is(failure, gossip.ErrOtherKeys) {
-				problems, ids = append(problems, c.problem(ctx, n, failure)), append(ids, n.ID)
+				problems = append(problems, c.problem(ctx, n, failure))
+				ids = append(ids, n.ID)
 			}
 		}
 		isLate := time.Since(begin) > gossipTimeout

@@ -89,7 +89,8 @@ func (r *run) share(ctx context.Context, oldID string, d NamedDaemon) error {
 
 // restoreData records a Problem for each service whose restore fails. That service stays held.
 func (r *run) restoreData(ctx context.Context) error {
-	data, p := r.o.Gather.Data, r.plan()
+	data := r.o.Gather.Data
+	p := r.plan()
 	if data == nil {
 		return fmt.Errorf("the plan restores data, but the backups are %w", ErrNotSpecified)
 	}
@@ -197,8 +198,10 @@ func (j *Journal) reopenFailed() {
 
 // adopt brings the journal of a recovery that is repeated up to date with the options.
 func (r *run) adopt(ctx context.Context) error {
-	j, p := r.journal, r.plan()
-	steps, done := len(p.Steps), len(j.Done)
+	j := r.journal
+	p := r.plan()
+	steps := len(p.Steps)
+	done := len(j.Done)
 	j.Checked = j.Recovered()
 	if p.Mapping == nil {
 		if err := r.adoptEarlier(ctx); err != nil {
@@ -221,7 +224,8 @@ func (r *run) adopt(ctx context.Context) error {
 // adoptEarlier continues a journal of a release that replaced workers and restored data after its last step,
 // and that chose the backups only then.
 func (r *run) adoptEarlier(ctx context.Context) error {
-	j, p := r.journal, r.plan()
+	j := r.journal
+	p := r.plan()
 	e := &p.Evidence
 	e.queryWorkers(ctx, r.o.Gather.Workers)
 	if i := slices.IndexFunc(e.NewWorkers, func(w Manager) bool { return w.NodeID == "" }); i >= 0 {

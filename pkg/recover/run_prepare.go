@@ -27,7 +27,8 @@ func (r *run) prepareDir(src, dst string) error {
 	if was, c := p.Evidence.Contents, verified.Contents; p.followsLog() && c.NodeID == was.NodeID && c.Index >= was.Index && len(verified.State.Members) == 1 {
 		p.Evidence.Contents = c
 	}
-	c, planned := verified.Contents, p.Evidence.Contents
+	c := verified.Contents
+	planned := p.Evidence.Contents
 	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != p.Evidence.sourceNodeID() {
 		return ErrEvidenceChanged
 	}
@@ -46,7 +47,8 @@ func (r *run) prepareDir(src, dst string) error {
 		dir.Repairs.Demoted = append(dir.Repairs.Demoted, w.NodeID)
 	}
 	if d := p.Evidence.Damage; d != nil {
-		dir.Index, dir.Term = d.Index, d.Term
+		dir.Index = d.Index
+		dir.Term = d.Term
 	}
 	if p.Method == Rebuild {
 		return dir.WriteRebuilt(dst)

@@ -36,7 +36,8 @@ const answerTimeout = 5 * time.Second
 // recovery may be running on that manager, which would result in two swarms. During a rewind the
 // managers are unreachable because they have left.
 func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
-	e, names := &r.plan().Evidence, []string{}
+	e := &r.plan().Evidence
+	names := []string{}
 	wasAlive := func(p *Peer) bool { return p.Alive && !e.isSelf(p.NodeID) }
 	if r.plan().Situation == Rewound || !slices.ContainsFunc(e.Elsewhere(), wasAlive) {
 		return nil

@@ -162,7 +162,8 @@ func (v *revival) forceAgain(ctx context.Context) error {
 	if v.plan().Method != ForceNewCluster || v.again || !v.stalled.exceeds(true, electionTimeout+v.loadTimeout()) {
 		return nil
 	}
-	v.again, v.forced = true, false
+	v.again = true
+	v.forced = false
 	return errors.Join(v.prepareAgain(ctx), fault.LeftDown(v.start(context.WithoutCancel(ctx))))
 }
 
@@ -170,7 +171,8 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 	if err := v.stop(ctx); err != nil {
 		return err
 	}
-	dir, beside := v.plan().Evidence.Dir, v.newDir()
+	dir := v.plan().Evidence.Dir
+	beside := v.newDir()
 	if alone, err := v.isOnlyVoter(dir); alone || err != nil {
 		return err
 	}

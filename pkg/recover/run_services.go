@@ -141,7 +141,8 @@ func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
 	}
 	for i, n := range nodes {
 		if !n.Manager && !n.Ready {
-			nodes[i].Ready, ids = true, append(ids, n.ID)
+			nodes[i].Ready = true
+			ids = append(ids, n.ID)
 		}
 	}
 	return ids

@@ -57,7 +57,8 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	err := poll(ctx, leaderTimeout, "a manager reports a leader", func() (bool, error) {
 		for _, d := range r.servingManagers() {
 			if s := readStableServing(ctx, d, r.plan().Evidence.Serving.ClusterID); s != nil {
-				seen, found = s, d.Daemon.(Survivor)
+				seen = s
+				found = d.Daemon.(Survivor)
 				seen.Strays = r.plan().Evidence.Serving.Strays
 				return true, nil
 			}

@@ -132,7 +132,8 @@ func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
 		return err
 	}
 	r.o.Progress("the survivor lost the quorum while " + without + " was joining. Making the survivor the only member again, with all its data")
-	dir, beside := r.plan().Evidence.Dir, r.newDir()
+	dir := r.plan().Evidence.Dir
+	beside := r.newDir()
 	verified, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	if err != nil {
 		return err

@@ -123,7 +123,8 @@ func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d
 // awaitTasks waits for the tasks and names the services that lack some.
 func (r *run) awaitTasks(ctx context.Context) error {
 	var short []string
-	last, since := -1, time.Now()
+	last := -1
+	since := time.Now()
 	err := poll(ctx, convergeTimeout, "the tasks are running", func() (bool, error) {
 		services, err := r.o.Gather.Survivor.Services(ctx)
 		if err != nil {
@@ -131,7 +132,8 @@ func (r *run) awaitTasks(ctx context.Context) error {
 		}
 		var running int
 		if short, running = missingTasks(services); running != last {
-			last, since = running, time.Now()
+			last = running
+			since = time.Now()
 		}
 		return len(short) == 0 || time.Since(since) > convergeStallTimeout, nil
 	})

@@ -109,7 +109,8 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 // newHomes maps the node IDs of the awaited homes to the nodes that replace them, even if it returns
 // an error. The nodes of On replace those that are gone, in their order.
 func (o ReleaseOptions) newHomes(held workload.Held, nodes []workload.Node) (map[string]string, error) {
-	moves, spare := map[string]string{}, slices.Clone(o.On)
+	moves := map[string]string{}
+	spare := slices.Clone(o.On)
 	var gone []workload.Home
 	for _, home := range held.Awaited {
 		if n, found := nodeOfHome(nodes, home); found && (len(o.On) == 0 || slices.Contains(o.On, n.ID)) {
@@ -276,7 +277,10 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 ) (model *workload.Model, short []workload.Shortfall, err error) {
 	var steady stopwatch
 	var readErr error
-	period, fewest, progress, restarts := steadyPeriod, 0, time.Now(), restarter{}
+	period := steadyPeriod
+	fewest := 0
+	progress := time.Now()
+	restarts := restarter{}
 	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
 			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx is done
@@ -292,15 +296,19 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		if len(short) < all {
 			period = monitoredPeriod
 		}
-		missing, idleTimeout, settled := 0, stalledTimeout, true
+		missing := 0
+		idleTimeout := stalledTimeout
+		settled := true
 		for _, f := range short {
-			missing, settled = missing+f.Expected-f.Running, settled && giveUp && f.Waits
+			missing = missing + f.Expected - f.Running
+			settled = settled && giveUp && f.Waits
 			if f.Starting {
 				idleTimeout = startingTimeout
 			}
 		}
 		if restarts.restart(ctx, d, short) || fewest == 0 || missing < fewest {
-			fewest, progress = missing, time.Now()
+			fewest = missing
+			progress = time.Now()
 		}
 		return steady.exceeds(settled, period) || time.Since(progress) > idleTimeout, nil
 	})
@@ -329,7 +337,8 @@ func (all restarter) restart(ctx context.Context, d ServiceEditor, short []workl
 		case s.since.IsZero():
 			s.since = time.Now()
 		case s.count < maxRestarts && time.Since(s.since) > time.Duration(s.count+1)*steadyPeriod:
-			s.since, s.count = time.Time{}, s.count+1
+			s.since = time.Time{}
+			s.count = s.count + 1
 			updated = d.EditService(ctx, f.ServiceID, func(s *workload.Service) { s.Restarts++ }) == nil || updated // the shortfall is reported otherwise
 		}
 		all[f.ServiceID] = s

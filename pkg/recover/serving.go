@@ -175,7 +175,8 @@ func oneNodePerHost(nodes []Node) []string {
 	var ids, hosts []string
 	for _, n := range nodes {
 		if !slices.Contains(hosts, n.Host) {
-			ids, hosts = append(ids, n.ID), append(hosts, n.Host)
+			ids = append(ids, n.ID)
+			hosts = append(hosts, n.Host)
 		}
 	}
 	return ids

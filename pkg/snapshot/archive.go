@@ -108,7 +108,8 @@ func (a *Archive) WithFile(name string, content *io.SectionReader) (*Archive, er
 	if old == nil || old.header.Typeflag != tar.TypeReg {
 		return nil, &fs.PathError{Op: "replace", Path: name, Err: fs.ErrNotExist}
 	}
-	h, nodes := *old.header, maps.Clone(a.nodes)
+	h := *old.header
+	nodes := maps.Clone(a.nodes)
 	h.Size = content.Size()
 	nodes[name] = &archiveNode{header: &h, data: content}
 	return &Archive{nodes}, nil

@@ -79,7 +79,8 @@ func Chain(manifests []*Manifest) []Break {
 
 // forkWithoutRecovery describes the first snapshot of a timeline that no recovery began.
 func forkWithoutRecovery(parent []*Manifest, m *Manifest) *Break {
-	before, sameNode := parent[0], (*Manifest)(nil)
+	before := parent[0]
+	sameNode := (*Manifest)(nil)
 	for _, other := range parent {
 		if other.Name.Time().After(m.Name.Time()) {
 			break
@@ -104,7 +105,8 @@ func forkWithoutRecovery(parent []*Manifest, m *Manifest) *Break {
 
 func findBreaks(cluster []*Manifest) []Break {
 	var breaks []Break
-	previous, h := map[string]*Manifest{}, newHistory()
+	previous := map[string]*Manifest{}
+	h := newHistory()
 	for _, m := range cluster {
 		b := findRollback(previous[m.Name.Node()], m)
 		if b == nil {
@@ -235,7 +237,8 @@ const (
 // the preceding intervals. Retention only makes older intervals longer, so it causes no gaps.
 func findGaps(cluster []*Manifest) []Break {
 	var breaks []Break
-	previous, intervals := map[string]*Manifest{}, map[string][]time.Duration{}
+	previous := map[string]*Manifest{}
+	intervals := map[string][]time.Duration{}
 	for _, m := range cluster {
 		node := m.Name.Node()
 		before := previous[node]

@@ -60,7 +60,8 @@ func (e *Entry) add(suffix string, o Object) {
 	case manifestSuffix:
 		e.Manifest = true
 	case archiveSuffix:
-		e.Archive, e.Size = true, o.Size
+		e.Archive = true
+		e.Size = o.Size
 	case keepSuffix:
 		e.Protected = true
 	case badSuffix:

@@ -19,7 +19,8 @@ func ExtendLocks(ctx context.Context, s Store, plan *Plan, until time.Time) ([]N
 	if !ok {
 		return nil, storeError(s, ErrNoLock)
 	}
-	extended, errs := make([]bool, len(plan.Keep)), make([]error, len(plan.Keep))
+	extended := make([]bool, len(plan.Keep))
+	errs := make([]error, len(plan.Keep))
 	inParallel(len(plan.Keep), func(i int) {
 		if k := plan.Keep[i]; !k.Future && !k.Leaving {
 			extended[i], errs[i] = extend(ctx, locks, k.Name, until)

@@ -162,11 +162,14 @@ func (i *inspector) readLog() error {
 	if i.state != nil && i.state.Index == 0 {
 		i.state = nil // there is no entry before the damage
 	}
-	self, st := i.log.Self(), i.log.HardState()
-	i.report.NodeID, i.report.Address = self.NodeID, self.Addr
+	self := i.log.Self()
+	st := i.log.HardState()
+	i.report.NodeID = self.NodeID
+	i.report.Address = self.Addr
 	i.report.First, i.report.Last, i.report.Commit = i.log.FirstIndex(), i.log.LastIndex(), st.Commit
 	if i.state != nil {
-		i.report.Recoverable, i.report.RecoverableIndex = i.state.Counts(), i.state.Index
+		i.report.Recoverable = i.state.Counts()
+		i.report.RecoverableIndex = i.state.Index
 	}
 	return nil
 }

@@ -111,7 +111,9 @@ func (i *inspector) unannounced() []string {
 // checkCommit compares indexes: raft snapshot <= commit <= last entry.
 func (i *inspector) checkCommit() {
 	const check = "commit-index"
-	base, last, commit := i.log.RaftSnapshot().Index, i.log.LastIndex(), i.log.HardState().Commit
+	base := i.log.RaftSnapshot().Index
+	last := i.log.LastIndex()
+	commit := i.log.HardState().Commit
 	switch {
 	case commit > last:
 		i.note(check, StatusDamaged, "the commit index is %d, but the last good entry is %d; %s missing", commit, last, words.Count(commit-last, "committed entry is", "committed entries are"))

@@ -64,7 +64,8 @@ func (i *inspector) checkUnlockKey(cluster *api.Cluster) {
 		i.note(check, StatusDamaged, "read the unlock key in the cluster object: %v", err)
 		return
 	}
-	version, latest := i.nodeKey.KEKVersion(), cluster.Meta.Version.Index
+	version := i.nodeKey.KEKVersion()
+	latest := cluster.Meta.Version.Index
 	switch {
 	case version > latest:
 		i.note(check, StatusWarning, "kek-version %d of the node key is higher than version %d of the cluster, so dockerd would not accept a new unlock key", version, latest)

@@ -66,7 +66,8 @@ func (l *latest) newest(skipped []Skipped) Found {
 
 // heads returns the heads, newest first. It skips snapshots dated after now, unless now is zero.
 func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Skipped, err error) {
-	found, o := make([]Newest, len(l.managers)), NewestOptions{Trusted: l.o.Trusted, Now: now}
+	found := make([]Newest, len(l.managers))
+	o := NewestOptions{Trusted: l.o.Trusted, Now: now}
 	if id := l.o.Timeline; id != "" {
 		o.Fits = func(m *Manifest) bool { return m.TimelineID() == id }
 	}

@@ -143,7 +143,8 @@ func OpenManifest(data []byte, trusted []string) (m *Manifest, signedBy string, 
 		return nil, "", err
 	}
 	n, err := note.Open(data, note.VerifierList(verifiers...))
-	unverified, invalid := (*note.UnverifiedNoteError)(nil), (*note.InvalidSignatureError)(nil)
+	unverified := (*note.UnverifiedNoteError)(nil)
+	invalid := (*note.InvalidSignatureError)(nil)
 	switch {
 	case err == nil:
 		signedBy = n.Sigs[0].Name

@@ -91,7 +91,8 @@ func markers(ctx context.Context, s Store, prefix string, has func(Entry) bool, 
 	if err != nil {
 		return nil, err
 	}
-	found, unread := []Marker{}, []error(nil)
+	found := []Marker{}
+	unread := []error(nil)
 	for _, e := range entries {
 		if !has(e) {
 			continue
@@ -100,7 +101,8 @@ func markers(ctx context.Context, s Store, prefix string, has func(Entry) bool, 
 		if errors.Is(err, ErrNotExist) { // removed since the listing
 			continue
 		}
-		found, unread = append(found, m), append(unread, err)
+		found = append(found, m)
+		unread = append(unread, err)
 	}
 	return found, errors.Join(unread...)
 }

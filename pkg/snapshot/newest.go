@@ -86,7 +86,8 @@ func findNewest(ctx context.Context, s Store, all []Entry, o NewestOptions) Newe
 			case l.why != nil:
 				n.pass(part[i].Name, l.why)
 			case l.m != nil && (o.Fits == nil || o.Fits(l.m)):
-				n.Entry, n.Manifest = part[i], l.m
+				n.Entry = part[i]
+				n.Manifest = l.m
 				return n
 			}
 		}

@@ -43,7 +43,8 @@ func (d *upload) put(ctx context.Context, fill func(io.Writer) error) error {
 // send stores the archive and fills in its size and digest. It returns the echo
 // to compare the stored archive with.
 func (d *upload) send(ctx context.Context, fill func(io.Writer) error) (*echo, error) {
-	written, sent := newDigest(), new(echo)
+	written := newDigest()
+	sent := new(echo)
 	err := d.store.Put(ctx, d.m.Name.Archive(), func(w io.Writer) error {
 		return encryptArchive(io.MultiWriter(w, written, sent), d.to, fill)
 	})

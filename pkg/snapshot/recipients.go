@@ -50,7 +50,8 @@ func ParseRecipients(names []string) (*Recipients, error) {
 			return nil, fmt.Errorf("parse recipient %d: %w", i+1, err)
 		}
 		if !slices.Contains(r.names, public) {
-			r.names, r.keys = append(r.names, public), append(r.keys, key)
+			r.names = append(r.names, public)
+			r.keys = append(r.keys, key)
 		}
 	}
 	if err := r.check(); err != nil {

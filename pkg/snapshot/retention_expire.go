@@ -96,7 +96,8 @@ func (e *expiry) removeSnapshots(ctx context.Context, plan *Plan) {
 func (e *expiry) staleManagers(plan *Plan) map[string]bool {
 	stale := map[string]bool{}
 	for _, k := range plan.Keep {
-		now, manager := e.entries[k.Name], k.Name.manager()
+		now := e.entries[k.Name]
+		manager := k.Name.manager()
 		if stale[manager] || (now.Manifest && now.Size == k.Size && (!now.Bad || !k.Verified)) {
 			continue
 		}

@@ -79,7 +79,8 @@ func (p Policy) apply(newestFirst []*Kept, newest time.Time) {
 // apply also keeps the oldest snapshot while there are periods left, so that the
 // history is as long as possible.
 func (r rule) apply(newestFirst []*Kept) {
-	previous, left := "", r.count
+	previous := ""
+	left := r.count
 	for i, c := range newestFirst {
 		if left == 0 {
 			return

@@ -105,7 +105,8 @@ func findLocks(ctx context.Context, s Store, policy Policy, candidates []Candida
 	if err != nil {
 		return err
 	}
-	until, errs := make([]time.Time, len(plan.Remove)), make([]error, len(plan.Remove))
+	until := make([]time.Time, len(plan.Remove))
+	errs := make([]error, len(plan.Remove))
 	inParallel(len(plan.Remove), func(i int) {
 		until[i], errs[i] = lockedUntil(ctx, s, plan.Remove[i].Name)
 	})

@@ -30,7 +30,8 @@ func RequiredSpace(dir string, mode Mode) (DiskSpace, error) {
 	if err != nil {
 		return DiskSpace{}, err
 	}
-	r, hold := DiskSpace{}, closedFiles(names)
+	r := DiskSpace{}
+	hold := closedFiles(names)
 	for _, name := range names {
 		size, err := dataSize(filepath.Join(dir, name))
 		if err != nil {

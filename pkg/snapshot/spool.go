@@ -40,7 +40,8 @@ func Drain(ctx context.Context, spool Store, stores []Store, trusted []string) (
 		for _, name := range d.Copied {
 			copies[name]++
 		}
-		deliveries, failed = append(deliveries, d), append(failed, d.Err)
+		deliveries = append(deliveries, d)
+		failed = append(failed, d.Err)
 	}
 	for _, name := range names {
 		if copies[name] == len(stores) {
@@ -99,7 +100,8 @@ func Trim(ctx context.Context, spool Store, maxBytes int64) ([]Name, error) {
 			return dropped, err
 		}
 		total -= sizes[name.Archive()] + sizes[name.Manifest()]
-		dropped, names = append(dropped, name), names[1:]
+		dropped = append(dropped, name)
+		names = names[1:]
 	}
 	return dropped, nil
 }

@@ -48,8 +48,10 @@ func readCandidates(ctx context.Context, s Store, entries []Entry, trusted []str
 	if err := CheckVerifiers(trusted); err != nil {
 		return nil, nil, err
 	}
-	candidates, errs := make([]Candidate, len(entries)), make([]error, len(entries))
-	manifests, unnamed := make([]*Manifest, len(entries)), make([][]byte, len(entries))
+	candidates := make([]Candidate, len(entries))
+	errs := make([]error, len(entries))
+	manifests := make([]*Manifest, len(entries))
+	unnamed := make([][]byte, len(entries))
 	inParallel(len(entries), func(i int) {
 		candidates[i], manifests[i], unnamed[i], errs[i] = candidate(ctx, s, entries[i], trusted)
 	})
@@ -95,7 +97,8 @@ func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candi
 	case e.Size != m.SealedSize:
 		c.Problem = fmt.Sprintf("the archive has %d bytes, but the manifest lists %d", e.Size, m.SealedSize)
 	case e.Bad:
-		c.Problem, c.Bad = "a verification failed", true
+		c.Problem = "a verification failed"
+		c.Bad = true
 	}
 	c.Verified = c.Problem == ""
 	if err == nil && m.Timeline != nil {

@@ -79,7 +79,8 @@ func verifyDir(fsys fs.FS, key unlock.Key, allowDamage bool) (*VerifiedDir, erro
 	if err != nil {
 		return nil, err
 	}
-	log, state := v.Log, v.State
+	log := v.Log
+	state := v.State
 	if damage := log.Damage(); damage != nil && !allowDamage {
 		return nil, damage
 	}
@@ -152,7 +153,8 @@ func VerifyContents(fsys fs.FS, m *Manifest, key unlock.Key) error {
 
 // Matches returns ErrContents if the manifest differs from the verified contents.
 func (p *VerifiedDir) Matches(m *Manifest) error {
-	got, want := p.Contents, m.Contents
+	got := p.Contents
+	want := m.Contents
 	if got.ClusterID != want.ClusterID || got.NodeID != want.NodeID || got.Index != want.Index ||
 		got.Term != want.Term || !maps.Equal(got.Objects, want.Objects) {
 		return fmt.Errorf("%s: %w", m.Name, ErrContents)

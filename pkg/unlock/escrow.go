@@ -83,7 +83,8 @@ func parseRecipients(names []string) ([]age.Recipient, error) {
 			if err != nil {
 				return nil, fmt.Errorf("parse recipient %d: %w", i+1, err)
 			}
-			to, all = append(to, key), append(all, public)
+			to = append(to, key)
+			all = append(all, public)
 		}
 		if len(to) == before {
 			return nil, fmt.Errorf("parse recipient %d: it is empty", i+1)

@@ -42,7 +42,8 @@ type absence struct {
 func (a *absence) setVoters(self string, voters []membership.Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.self, a.addrs = self, map[string]string{}
+	a.self = self
+	a.addrs = map[string]string{}
 	for _, n := range voters {
 		if n.ID != self {
 			a.addrs[n.ID] = n.Addr
@@ -60,7 +61,8 @@ func (a *absence) watch(ctx context.Context, network Network, changed chan<- str
 		a.mu.Lock()
 		first := time.Since(a.probed) > maxProbeGap
 		a.mu.Unlock()
-		before, began := a.present(), time.Now()
+		before := a.present()
+		began := time.Now()
 		a.record(began, a.probe(ctx, network))
 		if first || !slices.Equal(before, a.present()) {
 			select {
@@ -76,7 +78,8 @@ func (a *absence) probe(ctx context.Context, network Network) (unreachable []str
 	var ids, addrs []string
 	a.mu.Lock()
 	for id, addr := range a.addrs {
-		ids, addrs = append(ids, id), append(addrs, addr)
+		ids = append(ids, id)
+		addrs = append(addrs, addr)
 	}
 	a.mu.Unlock()
 	var taken []string
@@ -100,7 +103,8 @@ func (a *absence) probe(ctx context.Context, network Network) (unreachable []str
 func (a *absence) record(at time.Time, unreachable []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	voters, absent := len(a.addrs)+1, unreachable
+	voters := len(a.addrs) + 1
+	absent := unreachable
 	cutOff := voters-len(unreachable) < quorum.Majority(voters)
 	if cutOff {
 		absent = slices.DeleteFunc(append(slices.Collect(maps.Keys(a.addrs)), a.self), func(id string) bool { return slices.Contains(unreachable, id) })
@@ -115,7 +119,8 @@ func (a *absence) record(at time.Time, unreachable []string) {
 		}
 	}
 	a.missed = absent
-	a.since, a.probed = a.since.keep(at, unreachable), at
+	a.since = a.since.keep(at, unreachable)
+	a.probed = at
 }
 
 func (a *absence) markAbsent(id string, at time.Time) {
@@ -145,7 +150,8 @@ func (a *absence) assess(v *membership.View) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Voter && n.Down && slices.Contains(a.taken, n.ID) {
-			n.Displaced, n.Reachable = true, false
+			n.Displaced = true
+			n.Reachable = false
 		}
 		open := v.Journal.Promotion
 		switch {

@@ -204,7 +204,8 @@ func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Ke
 func (p *Pilot) findReturned(ctx context.Context, replaced []membership.Replaced) map[string]membership.Returned {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	agents, addrs := make([]membership.Returned, len(replaced)), make([]string, len(replaced))
+	agents := make([]membership.Returned, len(replaced))
+	addrs := make([]string, len(replaced))
 	var wg sync.WaitGroup
 	for i, r := range replaced {
 		addrs[i] = r.IP

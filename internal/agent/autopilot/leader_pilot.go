@@ -121,7 +121,9 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 		p.memory = journalMemory{}
 		p.absence.setVoters("", nil)
 		p.absence.assess(&membership.View{})
-		p.timers, p.waits, p.services = nil, waits{}, nil
+		p.timers = nil
+		p.waits = waits{}
+		p.services = nil
 		return min(interval, probeInterval)
 	}
 	v, s := p.decide(ctx, portCheckAge)
@@ -153,7 +155,8 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 	p.serving.Store(err == nil)
 	v.Workloads = p.lazyWorkloads(ctx)
 	v.Pending, v.Blocked = p.waits.elapsed(v)
-	s, before := membership.Describe(v, policy, time.Now()), p.Status()
+	s := membership.Describe(v, policy, time.Now())
+	before := p.Status()
 	p.waits.record(s)
 	if len(v.Nodes) == 0 && before != nil {
 		s.Journal = before.Journal // keep the history on the status page

@@ -32,7 +32,8 @@ func (p *port) listen(addr string, r membership.Request) {
 		if err == nil {
 			err = errors.Join(awaitNonce(l.(*net.TCPListener), r.Nonce), l.Close())
 		}
-		p.last, p.at = membership.PortCheck{By: r.From}, time.Now()
+		p.last = membership.PortCheck{By: r.From}
+		p.at = time.Now()
 		if err != nil {
 			p.last.Error = err.Error()
 		}

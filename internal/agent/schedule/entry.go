@@ -30,7 +30,8 @@ type entry struct {
 func (e *entry) decide(node string, now time.Time) (missed int) {
 	line := e.Line.String()
 	if e.state.Slot.IsZero() || e.state.Line != line || e.state.Slot.Sub(now) > maxClockSetback {
-		e.state.Line, e.state.Slot = line, now
+		e.state.Line = line
+		e.state.Slot = now
 	}
 	slot := e.Line.Next(e.seen())
 	for n := 0; n < MaxMissed && !slot.IsZero() && !due(node, e.Schedule, slot).After(now); n++ {
@@ -77,7 +78,9 @@ func (e *entry) begin(now time.Time) *work {
 	w := &work{slot: *e.waits, begin: now, timeout: e.Timeout}
 	e.state.Slot = e.seen()
 	e.state.Open = &Run{Slot: w.slot.At, Manual: w.slot.Manual, Begin: now}
-	e.running, e.group, e.waits = true, e.Group, nil
+	e.running = true
+	e.group = e.Group
+	e.waits = nil
 	return w
 }
 

@@ -137,7 +137,8 @@ const MaxMissed = 1_000_000
 // Gaps returns the shortest and the longest time between two of the next slots.
 // It checks a thousand slots or two years.
 func (l *Line) Gaps(after time.Time) (shortest, longest time.Duration) {
-	slot, end := l.Next(after), after.AddDate(2, 0, 0)
+	slot := l.Next(after)
+	end := after.AddDate(2, 0, 0)
 	for range 1000 {
 		next := l.Next(slot)
 		if slot.IsZero() || next.IsZero() {

@@ -38,7 +38,8 @@ func wall(t time.Time, offset time.Duration) time.Time { return t.UTC().Add(offs
 // searchStart returns the local time after which to search for the next slot. after is
 // the last instant that was checked, in this period or just before it.
 func (p period) searchStart(after time.Time, hourly bool) time.Time {
-	from, change := wall(after, p.offset), wall(p.start, p.before).Add(-1)
+	from := wall(after, p.offset)
+	change := wall(p.start, p.before).Add(-1)
 	switch {
 	case p.start.IsZero():
 		return from

@@ -145,13 +145,15 @@ func (r *Runner) run(ctx context.Context, w *work) {
 func (r *Runner) Set(schedules []Schedule) {
 	r.mu.Lock()
 	before := r.entries
-	r.entries, r.order = map[string]*entry{}, nil
+	r.entries = map[string]*entry{}
+	r.order = nil
 	for _, s := range schedules {
 		e := before[s.Name]
 		if e == nil {
 			e = &entry{}
 		}
-		e.Schedule, e.gone = s, false
+		e.Schedule = s
+		e.gone = false
 		r.entries[s.Name] = e
 		r.order = append(r.order, s.Name)
 	}

@@ -112,7 +112,8 @@ func (r *Runner) states() map[string]State {
 func (r *Runner) untilNext() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, rest := r.now(), maxSleep
+	now := r.now()
+	rest := maxSleep
 	for _, name := range r.order {
 		e := r.entries[name]
 		if slot := e.Line.Next(e.seen()); !slot.IsZero() {

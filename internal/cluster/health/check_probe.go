@@ -123,8 +123,11 @@ func (f *survey) awaitAPI(ctx context.Context, api *apiQuery) {
 	if err != nil {
 		return
 	}
-	view.At, view.Backup, view.Drill = f.view.At, f.view.Backup, f.view.Drill
-	f.source, f.view = "api", view
+	view.At = f.view.At
+	view.Backup = f.view.Backup
+	view.Drill = f.view.Drill
+	f.source = "api"
+	f.view = view
 }
 
 // majorityResponds reports whether the ports of a majority accept connections. Only the API shows

@@ -16,8 +16,12 @@ func (f *survey) result(o Options) Result {
 		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.ID, b.ID))
 	})
 	f.self = cmp.Or(f.self, f.local.NodeID) // a busy dockerd may not have answered
-	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
-	f.local.Kit, f.local.UnitDisabled, f.local.Undelivered = o.Kit, o.UnitDisabled, o.Undelivered
+	f.local.Peers = f.peers()
+	f.local.PeersAt = f.probedAt
+	f.local.Shipping = o.Shipping
+	f.local.Kit = o.Kit
+	f.local.UnitDisabled = o.UnitDisabled
+	f.local.Undelivered = o.Undelivered
 	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
@@ -26,7 +30,10 @@ func (f *survey) result(o Options) Result {
 	AddPeerFacts(f.view, f.peerReplies)
 	f.view.Self = f.self
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
-	f.view.Autopilot, f.view.Stores, f.view.Data, f.view.SingleManager = o.Autopilot, o.Stores, o.Data, o.SingleManager
+	f.view.Autopilot = o.Autopilot
+	f.view.Stores = o.Stores
+	f.view.Data = o.Data
+	f.view.SingleManager = o.SingleManager
 	if f.source != "api" {
 		f.view.APIFailure, f.view.LeaderKnown = f.explainNoLeader()
 	}
@@ -104,7 +111,8 @@ func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
 	switch {
 	case port.Err != nil:
 	case port.Answer.NodeID == v.ID:
-		v.NotBefore, v.NotAfter = port.Answer.NotBefore, port.Answer.NotAfter
+		v.NotBefore = port.Answer.NotBefore
+		v.NotAfter = port.Answer.NotAfter
 	default:
 		v.UnexpectedNode = port.Answer.NodeID
 	}
@@ -184,7 +192,9 @@ func (f *survey) member(v quorum.Voter) Member {
 	if m.Self {
 		local = f.local
 	}
-	local.Leader, local.Tasks, local.Drained = v.Leader, v.Tasks, v.Availability == "drain"
+	local.Leader = v.Leader
+	local.Tasks = v.Tasks
+	local.Drained = v.Availability == "drain"
 	m.Local = &local
 	return m
 }

@@ -83,7 +83,8 @@ func (b DataBackup) Describe(now time.Time) string {
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
 func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
-	d, services := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}, model.DataServices()
+	d := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}
+	services := model.DataServices()
 	d.Restored = model.Policy().Runs.LastRestored()
 	d.Accounted = model.Policy().Runs.Accounted
 	var nodes []NodeReport
@@ -190,9 +191,11 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 		}
 		every := d.interval(b.Service, schedules)
 		one := b.facts(d.At) // another manager may have made a backup since
-		one.Every, one.Unscheduled = cmp.Or(every, defaultBackupInterval), every == 0 && schedules != nil
+		one.Every = cmp.Or(every, defaultBackupInterval)
+		one.Unscheduled = every == 0 && schedules != nil
 		if d.Error != "" {
-			one.Missing, one.Age = "", 0
+			one.Missing = ""
+			one.Age = 0
 		}
 		all = append(all, one)
 	}

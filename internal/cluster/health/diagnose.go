@@ -81,8 +81,10 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 	if e.Dir != "" && local.NodeID == "" {
 		local = inspectFiles(e.Dir, c.host.Config.StateDir)
 	}
-	e.Planned, e.Autolock = local.plannedOutage(), local.Autolock
-	e.NotBefore, e.NotAfter = local.CertificateNotBefore, local.CertificateNotAfter
+	e.Planned = local.plannedOutage()
+	e.Autolock = local.Autolock
+	e.NotBefore = local.CertificateNotBefore
+	e.NotAfter = local.CertificateNotAfter
 	e.LostAddr, e.Addrs = lostAddr(r), hostAddrs()
 	if e.State == cause.Down || e.State == cause.Hung {
 		lines, show, err := dockerd.ReadLog(ctx, c.host.DockerHost(), settings)
@@ -119,7 +121,8 @@ func stateOf(r Result, st engine.Status, err error) cause.State {
 
 // inspectFiles is the part of an inspection that works on a damaged log.
 func inspectFiles(dir, stateDir string) Local {
-	l, local := NewInspector(LocalOptions{Dir: dir, StateDir: stateDir}), Local{At: time.Now()}
+	l := NewInspector(LocalOptions{Dir: dir, StateDir: stateDir})
+	local := Local{At: time.Now()}
 	l.readCertificates(&local)
 	l.readHold(&local)
 	_, info, _ := swarmdir.ReadNodeKey(os.DirFS(dir))
@@ -130,7 +133,8 @@ func inspectFiles(dir, stateDir string) Local {
 // findManager returns the swarm directory of this host's manager. If that is not below root, the
 // data root of dockerd, it returns root too.
 func (c *Collector) findManager(state cause.State, root string, s dockerd.Settings) (dir, otherRoot string) {
-	configured, own := c.host.Config.SwarmDir, filepath.Join(cmp.Or(root, s.DataRoot, "/"), "swarm")
+	configured := c.host.Config.SwarmDir
+	own := filepath.Join(cmp.Or(root, s.DataRoot, "/"), "swarm")
 	dirs := []string{configured, own}
 	lost := root != "" && !hasRaftDir(own) && (state == cause.Inactive || state == cause.Down)
 	if lost && configured == "" {

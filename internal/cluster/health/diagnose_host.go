@@ -66,7 +66,8 @@ func largestFiles(ctx context.Context, dir string) (largest []cause.File, partia
 	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = resolved
 	}
-	root, device := filepath.Dir(dir), deviceOf(dir)
+	root := filepath.Dir(dir)
+	device := deviceOf(dir)
 	top := root
 	for top != "/" && deviceOf(filepath.Dir(top)) == device {
 		top = filepath.Dir(top)

@@ -25,7 +25,9 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 		r.Local, _ = c.monitor.Local(ctx) // this manager may answer although the swarm does not
 		return r, err
 	}
-	r.At, r.Quorum, r.Local = time.Now(), result.Quorum, result.Local
+	r.At = time.Now()
+	r.Quorum = result.Quorum
+	r.Local = result.Local
 	r.Local.Causes = FindingsOf(r.Local.Hostname, result.Quorum.Causes)
 	dir, _ := c.monitor.Dir(ctx) // without it, r has no cluster ID either
 	var wg sync.WaitGroup
@@ -65,13 +67,19 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 		return Report{}, err
 	}
 	r := records.Agent
-	r.At, r.Version, r.Local, r.Quorum, r.SnapshotsError = time.Now(), now.Version, now.Local, now.Quorum, ""
+	r.At = time.Now()
+	r.Version = now.Version
+	r.Local = now.Local
+	r.Quorum = now.Quorum
+	r.SnapshotsError = ""
 	if err != nil {
 		r.SnapshotsError = err.Error()
 	}
 	if !now.SnapshotsAt.IsZero() {
-		r.Snapshots, r.SnapshotsAt = now.Snapshots, now.SnapshotsAt
-		r.Stores, r.storesAreFresh = now.Stores, true
+		r.Snapshots = now.Snapshots
+		r.SnapshotsAt = now.SnapshotsAt
+		r.Stores = now.Stores
+		r.storesAreFresh = true
 	}
 	r.Data, r.services, r.servicesErr = cmp.Or(now.Data, r.Data), now.services, now.servicesErr
 	if records.DrillErr != nil {

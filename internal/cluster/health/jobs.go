@@ -128,7 +128,8 @@ func (s Result) Rejudge(r *Report) Result {
 
 func (s Result) judge(view quorum.View) Result {
 	s.Verdict = quorum.Judge(view)
-	s.Quorum.Status, s.Quorum.Findings = s.Verdict.Status.String(), slices.Clone(s.Verdict.Findings)
+	s.Quorum.Status = s.Verdict.Status.String()
+	s.Quorum.Findings = slices.Clone(s.Verdict.Findings)
 	return s
 }
 

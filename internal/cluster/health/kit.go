@@ -25,7 +25,8 @@ func KitOf(cfg *config.Config, checked *quorum.Kit) *quorum.Kit {
 
 // KeySourceOf describes where the configuration of h takes the unlock key from.
 func KeySourceOf(h *host.Host) quorum.KeySource {
-	o, file := h.Options(), h.Config.UnlockKeyFile
+	o := h.Options()
+	file := h.Config.UnlockKeyFile
 	switch {
 	case o.KeyFile != "" || o.KeyCommand != "":
 		return quorum.KeySource{}

@@ -97,7 +97,8 @@ func (l *Inspector) upSince(active bool) time.Time {
 	case !active:
 		l.down = true
 	case l.down:
-		l.down, l.up = false, time.Now()
+		l.down = false
+		l.up = time.Now()
 	}
 	return l.up
 }
@@ -108,7 +109,9 @@ func (local *Local) setStatus(st engine.Status, err error, queried bool) {
 	case err != nil:
 		local.StateError = err.Error()
 	default:
-		local.State, local.StateError, local.Engine = string(st.State), st.Error, st.Version
+		local.State = string(st.State)
+		local.StateError = st.Error
+		local.Engine = st.Version
 		if st.Hostname != "" {
 			local.Hostname = st.Hostname
 		}

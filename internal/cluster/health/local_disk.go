@@ -43,7 +43,10 @@ func (l *Inspector) readLog(local *Local) error {
 	}
 	l.end = end
 	local.NodeID = end.Self.NodeID
-	local.Term, local.Index, local.Commit, local.LogBytes = end.Term, end.Index, end.HardState.Commit, end.Bytes
+	local.Term = end.Term
+	local.Index = end.Index
+	local.Commit = end.HardState.Commit
+	local.LogBytes = end.Bytes
 	return nil
 }
 
@@ -116,7 +119,8 @@ func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (fastest, slow
 		if err := sameDevice(dir, beside); err != nil {
 			return 0, 0, err
 		}
-		p.begin, p.running = time.Now(), make(chan timing, 1)
+		p.begin = time.Now()
+		p.running = make(chan timing, 1)
 		running := p.running
 		go func() { running <- timeWrites(dir) }()
 	}

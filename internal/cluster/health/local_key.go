@@ -128,7 +128,8 @@ func (l *Inspector) readCertificates(local *Local) {
 	local.addError(err)
 	for i, c := range node {
 		if i == 0 {
-			local.CertificateNotBefore, local.CertificateNotAfter = c.NotBefore, c.NotAfter
+			local.CertificateNotBefore = c.NotBefore
+			local.CertificateNotAfter = c.NotAfter
 			if local.NodeID == "" {
 				local.NodeID = c.Subject.CommonName
 			}

@@ -52,7 +52,9 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	if m.o.CacheTTL == 0 {
 		m.api.status = Cache[engine.Status]{}
 	}
-	o.Engine, o.Self, o.Advisor = &m.api, m.Local, &m.advisor
+	o.Engine = &m.api
+	o.Self = m.Local
+	o.Advisor = &m.advisor
 	o.LastLease = cmp.Or(o.LastLease, m.lease)
 	o.Lease = func(ctx context.Context) *Lease { return readLease(ctx, m.api.Client, o.LastLease) }
 	if o.Rates.Span == 0 {
@@ -62,7 +64,8 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 		o.LastOutside = m.outside
 	}
 	r, err := check(ctx, o)
-	m.lease, m.outside = r.Lease, r.Quorum.Outside
+	m.lease = r.Lease
+	m.outside = r.Quorum.Outside
 	m.Samples = quorum.AddSample(m.Samples, quorum.Sample{At: time.Now(), Term: r.Local.Term, Index: r.Local.Index, LogBytes: r.Local.LogBytes, Leader: r.Verdict.Leader})
 	return r, err
 }
@@ -79,7 +82,8 @@ func (m *Monitor) Local(ctx context.Context) (Local, error) {
 				return Local{}, err
 			}
 			o := m.o.Local
-			o.Dir, o.Status = dir, m.api.Status
+			o.Dir = dir
+			o.Status = m.api.Status
 			m.inspector = NewInspector(o)
 		}
 		return m.inspector.Inspect(ctx)

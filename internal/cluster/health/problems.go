@@ -130,7 +130,8 @@ func (r *Report) Protection() []Protection {
 
 // recencyNeed requires that a service loses no more than its schedule allows.
 func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) volumes.Need {
-	age, every := d.At.Sub(v.InUseAt), cmp.Or(d.interval(v.Service, schedules), defaultBackupInterval)
+	age := d.At.Sub(v.InUseAt)
+	every := cmp.Or(d.interval(v.Service, schedules), defaultBackupInterval)
 	switch {
 	case v.InUseAt.IsZero(), !quorum.IsOverdue(age, every):
 		return volumes.Need{State: Protected}

@@ -135,7 +135,8 @@ func RetryDelay(retries int) time.Duration { return min(30*time.Second<<min(retr
 
 // addPending queues a backup once the service runs steadily. Only the policy for all data makes a first one due.
 func (a *assessment) addPending(lacking workload.Subject, isRepeated bool) {
-	model, service := a.inventory.Model, lacking.Owner()
+	model := a.inventory.Model
+	service := lacking.Owner()
 	failure := a.policy.Runs.Failures[lacking.String()]
 	wouldPauseInVain := a.policy.Runs.Failures[service].Lasting // the backup of an image includes the service's data
 	if a.Error != "" || wouldPauseInVain || (a.policy.Volumes != workload.AllData && !isRepeated) {
@@ -163,7 +164,8 @@ func (a *assessment) addPending(lacking workload.Subject, isRepeated bool) {
 // findFailures leaves out a failure that a newer backup has made obsolete, as after a recovery.
 func (a *assessment) findFailures() {
 	for _, name := range slices.Sorted(maps.Keys(a.policy.Runs.Failures)) {
-		failure, subject := a.policy.Runs.Failures[name], workload.ParseSubject(name)
+		failure := a.policy.Runs.Failures[name]
+		subject := workload.ParseSubject(name)
 		isCurrent := slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == name && b.Requested && b.At.Before(failure.At) })
 		if isCurrent || (subject.Kind == workload.ImageSubject && a.lacks(subject)) {
 			a.addOnce(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s. To try again, run `swarmdr volume backup %s`",

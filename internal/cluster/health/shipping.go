@@ -101,7 +101,8 @@ func (s *Shipping) contradiction(found quorum.Store) *quorum.Shipping {
 	case found.Empty || (found.IsDisplaced() && found.Timeline == ""):
 		wrong.Error = "the store has no good snapshot of this timeline"
 	case found.IsDisplaced():
-		wrong.Unverified, wrong.Displaced = false, true
+		wrong.Unverified = false
+		wrong.Displaced = true
 	case found.Timeline != "" && found.Index < s.Stores[i].Index:
 		wrong.Error = fmt.Sprintf("the stored log ends at index %d, although index %d was shipped", found.Index, s.Stores[i].Index)
 	default:

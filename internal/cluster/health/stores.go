@@ -50,7 +50,8 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 		r.SnapshotsError = failed.Error()
 	}
 	if len(all) > 0 {
-		r.SnapshotsAt, r.storesAreFresh = time.Now(), true
+		r.SnapshotsAt = time.Now()
+		r.storesAreFresh = true
 	}
 	r.Snapshots, err = newestOf(all)
 	return errors.Join(failed, err)
@@ -88,7 +89,8 @@ func ReadSpool(ctx context.Context, h *host.Host) (*Spool, error) {
 // queryStores queries all stores concurrently. It returns the results of those that
 // succeed, and the errors of all others.
 func queryStores[T any](stores []snapshot.Store, query func(snapshot.Store) (T, error)) (results []T, failed error) {
-	all, errs := make([]T, len(stores)), make([]error, len(stores))
+	all := make([]T, len(stores))
+	errs := make([]error, len(stores))
 	var wg sync.WaitGroup
 	for i, store := range stores {
 		wg.Go(func() { all[i], errs[i] = query(store) })
@@ -130,7 +132,8 @@ type listing struct {
 func (c *storeCheck) list(ctx context.Context, store snapshot.Store) (listing, error) {
 	state, own, checkErr := c.check(ctx, store)
 	l, err := listNewest(ctx, store, c.cluster+"/", c.trusted, own)
-	l.store, l.unread = state, cmp.Or(l.unread, checkErr)
+	l.store = state
+	l.unread = cmp.Or(l.unread, checkErr)
 	return l, err
 }
 
@@ -146,7 +149,8 @@ func listNewest(ctx context.Context, store snapshot.Store, prefix string, truste
 	if err != nil {
 		return listing{}, err
 	}
-	h, unread := listing{}, []error(nil)
+	h := listing{}
+	unread := []error(nil)
 	for _, n := range newest {
 		unread = append(unread, unreadErrors(n)...)
 		if n.Manifest != nil && isOwn(n.Manifest) {
@@ -188,7 +192,8 @@ func NewestTime(ctx context.Context, store snapshot.Store, prefix string, o snap
 func newestOf(all []listing) (newest []Snapshot, unread error) {
 	var every []Snapshot
 	for _, h := range all {
-		every, unread = append(every, h.snapshots...), errors.Join(unread, h.unread)
+		every = append(every, h.snapshots...)
+		unread = errors.Join(unread, h.unread)
 	}
 	slices.SortStableFunc(every, func(a, b Snapshot) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.Proof, a.Proof)) // verified before bad

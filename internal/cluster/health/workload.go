@@ -40,7 +40,10 @@ type DrainAdvisor struct {
 // be advised, or if this manager runs tasks and the quorum could survive its stop.
 func (a *DrainAdvisor) advise(ctx context.Context, e Engine, voters []quorum.Voter, self string, workers int, tasks map[string]int) (map[string]int, *workload.Impact) {
 	if workers != a.workers || !maps.Equal(tasks, a.tasks) || time.Since(a.askedAt) >= maxAdviceAge {
-		a.workers, a.tasks, a.movable, a.stop = workers, tasks, nil, nil
+		a.workers = workers
+		a.tasks = tasks
+		a.movable = nil
+		a.stop = nil
 	}
 	busy := func(v quorum.Voter) bool { return tasks[v.ID] > 0 && v.Availability != workload.Drain }
 	selfBusy := slices.ContainsFunc(voters, func(v quorum.Voter) bool { return v.ID == self && busy(v) })
@@ -52,7 +55,8 @@ func (a *DrainAdvisor) advise(ctx context.Context, e Engine, voters []quorum.Vot
 		} else {
 			model := workload.New(swarm)
 			stop := model.If(workload.Stop(self))
-			a.movable, a.stop = model.Movable(), &stop
+			a.movable = model.Movable()
+			a.stop = &stop
 		}
 	}
 	switch {

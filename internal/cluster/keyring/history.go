@@ -111,7 +111,8 @@ func (h *History) Note(clusterID, fingerprint string, version uint64, now time.T
 		}
 	}
 	if e := h.Find(clusterID, fingerprint); e != nil {
-		e.Version, e.Rotated = min(e.Version, version), time.Time{}
+		e.Version = min(e.Version, version)
+		e.Rotated = time.Time{}
 		return e
 	}
 	h.Keys = append(h.Keys, Entry{ClusterID: clusterID, Fingerprint: fingerprint, Version: version, FirstSeen: now})

@@ -122,6 +122,7 @@ func (o Outcome) timedOut(cause error, waits bool, unanswered error) Outcome {
 }
 
 func (o Outcome) with(state string, err error) Outcome {
-	o.State, o.Err = state, err
+	o.State = state
+	o.Err = err
 	return o
 }

@@ -172,7 +172,8 @@ func (m *manager) counts(trusted []string, r *kit.Record) bool {
 // lasting returns the records that every store must keep permanently. Records in the state directory
 // stay after their signer is revoked, because older snapshots need its unlock keys.
 func (m *manager) lasting() (records []*kit.Record) {
-	trusted, kept := m.all.Trusted(), m.stores[0].ledger
+	trusted := m.all.Trusted()
+	kept := m.stores[0].ledger
 	for _, r := range m.all.Records {
 		if r.Kind != kit.SettingsOf && r.Kind != kit.Drill && (m.counts(trusted, r) || (kept != nil && slices.Contains(kept.Records, r))) {
 			records = append(records, r)
@@ -207,7 +208,8 @@ func (m *manager) repeatRevocations() error {
 
 // endorse makes the signers that this manager trusts known to the kit.
 func (m *manager) endorse(author kit.Author) error {
-	trusted, revoked := m.all.Trusted(), m.all.Revoked()
+	trusted := m.all.Trusted()
+	revoked := m.all.Revoked()
 	if slices.Contains(revoked, m.own) || (m.Anchor == "" && !slices.Contains(trusted, m.own)) {
 		return nil
 	}
@@ -218,7 +220,8 @@ func (m *manager) endorse(author kit.Author) error {
 	}
 	signers = append(signers, learned...)
 	if m.Anchor != "" { // so that trust survives a revocation of this manager
-		author.Key, signers = m.Anchor, append(signers, m.own)
+		author.Key = m.Anchor
+		signers = append(signers, m.own)
 	}
 	for _, signer := range slices.Compact(slices.Sorted(slices.Values(append(signers, m.Signers...)))) {
 		if slices.Contains(trusted, signer) || slices.Contains(revoked, signer) || !kit.IsVerifier(signer) {
@@ -276,7 +279,9 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 	if err != nil {
 		return last, err
 	}
-	s.Config, s.Files, s.KeyProtected = shared.Config, shared.Files, shared.KeyProtected
+	s.Config = shared.Config
+	s.Files = shared.Files
+	s.KeyProtected = shared.KeyProtected
 	s.Hostname, _ = os.Hostname()
 	if all := m.all.Find(kit.SettingsOf); len(all) > 0 { // the kit uses the newest record, even if a clock was wrong
 		author.After = all[0].Time

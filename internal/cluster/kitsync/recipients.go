@@ -27,7 +27,8 @@ func (m *manager) kitRecipients() []string {
 // noteRecipients records the recipients of the kit's identity. If that is kept elsewhere, or if the kit is older than
 // these records, it assumes those of the configuration.
 func (m *manager) noteRecipients(author kit.Author) error {
-	names, known := m.recipients.Names(), m.kitRecipients()
+	names := m.recipients.Names()
+	known := m.kitRecipients()
 	if own := recipientsOf(m.Identity); len(own) > 0 {
 		names = own
 	}

@@ -183,7 +183,8 @@ func (r *refusals) mayLog() (suppressed int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now := time.Now(); r.begin.IsZero() || now.Sub(r.begin) >= refusalWindow {
-		r.begin, r.lines = now, 0
+		r.begin = now
+		r.lines = 0
 	}
 	if r.lines >= refusalLines {
 		r.suppressed++

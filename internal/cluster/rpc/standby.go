@@ -34,10 +34,12 @@ type Standby interface {
 // withNodeCalls adds the calls that any node answers to the listener for other agents. Each kind
 // has a TLS server name of its own.
 func (a *api) withNodeCalls(o ServerOptions, conf *tls.Config, others http.Handler) http.Handler {
-	identities, handlers := map[string]*Identity{}, map[string]http.Handler{}
+	identities := map[string]*Identity{}
+	handlers := map[string]http.Handler{}
 	add := func(name string, trusts func(string) bool, r route) {
 		options := o.Identity.o
-		options.Manager, options.orWorker = trusts, true
+		options.Manager = trusts
+		options.orWorker = true
 		identities[name] = NewIdentity(options)
 		handlers[name] = identities[name].admit(a.router([]route{r}, nil))
 	}

@@ -70,7 +70,8 @@ func (d Document) withWrittenSections() *yaml.Node {
 	if err != nil || d.written == nil {
 		return d.file
 	}
-	file, root := *d.file, *d.Root()
+	file := *d.file
+	root := *d.Root()
 	file.Content, root.Content = []*yaml.Node{&root}, slices.Clone(root.Content)
 	anchors := map[string]*yaml.Node{}
 	for i := 0; i < len(root.Content); i += 2 {

@@ -76,7 +76,8 @@ func removeHostFields(root *yaml.Node) {
 	for _, path := range []string{"host", "swarm_dir", "state_dir", "engine", "unlock_key_file", "unlock_key_command", "follow_unlock_key", "single_manager", "drill", "agent.socket", "spool.dir", "volumes.restic"} {
 		Remove(root, path)
 	}
-	schedules, heartbeats := Get(root, "schedules"), Get(root, "notify.heartbeats")
+	schedules := Get(root, "schedules")
+	heartbeats := Get(root, "notify.heartbeats")
 	drills := map[string]bool{}
 	for _, s := range schedules.Content {
 		drills[Get(s, "name").Value] = slices.Index(Values(Get(s, "run")), "drill") == 0

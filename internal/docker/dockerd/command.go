@@ -103,7 +103,9 @@ func (c Commands) run(ctx context.Context, argv []string, inherit ...*os.File) e
 // pipe could kill it later.
 func runInto(ctx context.Context, argv []string, out *os.File, inherit []*os.File) error {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = out, out, inherit
+	cmd.Stdout = out
+	cmd.Stderr = out
+	cmd.ExtraFiles = inherit
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	err := cmd.Run()
 	if ctx.Err() != nil {

@@ -46,7 +46,8 @@ func checkCommand(ctx context.Context, verb string, argv []string) error {
 	if err := checkProgram(argv[0]); err != nil {
 		return err
 	}
-	program, args := filepath.Base(argv[0]), argv[1:]
+	program := filepath.Base(argv[0])
+	args := argv[1:]
 	if slices.Contains([]string{"sh", "bash", "dash"}, program) && len(args) > 1 && args[0] == "-c" {
 		return checkScript(ctx, verb, argv[0], args[1])
 	}

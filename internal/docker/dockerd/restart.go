@@ -92,7 +92,8 @@ func (o *Outage) restart(ctx context.Context, wait bool, onFailure func(*record)
 }
 
 func (o *Outage) awaitGone(ctx context.Context, r *record, wait bool) error {
-	limited, cancel := ctx, context.CancelFunc(func() {})
+	limited := ctx
+	cancel := context.CancelFunc(func() {})
 	if !wait {
 		limited, cancel = context.WithTimeout(ctx, time.Millisecond)
 	}

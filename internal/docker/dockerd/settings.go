@@ -87,14 +87,16 @@ func ReadSettings(ctx context.Context, host string) Settings {
 	running := commandLineIn(defaultPIDFile)
 	switch {
 	case unit.LoadState == "not-found" || err != nil || (running != nil && isDown(unit.ActiveState)):
-		s.Unit, s.Argv = Unit{}, running
+		s.Unit = Unit{}
+		s.Argv = running
 	case isDockerd(unit.Argv) && !unit.Incomplete:
 		s.Argv = unit.Argv
 	default: // a wrapper, as in the snap
 		s.Argv = commandLine(unit.MainPID)
 	}
 	if s.Snap() {
-		s.ConfigFile, s.BaseRoot = snapConfigFile, SnapDataRoot
+		s.ConfigFile = snapConfigFile
+		s.BaseRoot = SnapDataRoot
 	}
 	return s.complete()
 }
@@ -137,7 +139,8 @@ func (s Settings) complete() Settings {
 	var file daemonJSON
 	file, s.ConfigErr = readDaemonJSON(s.ConfigFile)
 	flag := lastOption(s.Argv, "--data-root", "--graph", "-g")
-	s.BaseRoot, s.DataRootFlag = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot), flag != ""
+	s.BaseRoot = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot)
+	s.DataRootFlag = flag != ""
 	if s.ConfigErr != nil && flag == "" {
 		data, err := textfile.Read(s.ConfigFile)
 		s.DataRootGuessed = err != nil || movesDataRoot.Match(textfile.Normalize(data))

@@ -67,7 +67,8 @@ func (s *Systemd) dependents(ctx context.Context, conn *dbus.Conn, units []strin
 			names, _ := all[property].([]string)
 			for _, name := range names {
 				if !slices.Contains(seen, name) {
-					seen, todo = append(seen, name), append(todo, name)
+					seen = append(seen, name)
+					todo = append(todo, name)
 				}
 			}
 		}

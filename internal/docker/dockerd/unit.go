@@ -84,7 +84,8 @@ func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
 	if commands, _ := all["ExecStart"].([][]any); len(commands) > 0 && len(commands[0]) > 1 {
 		argv, _ := commands[0][1].([]string)
 		env, complete := unitEnvironment(all)
-		u.Argv, u.Incomplete = expand(argv, env), !complete
+		u.Argv = expand(argv, env)
+		u.Incomplete = !complete
 	}
 	return u, nil
 }
@@ -97,7 +98,8 @@ func (s *Systemd) connectToEngine(ctx context.Context) (*dbus.Conn, error) {
 	}
 	s.Service = DefaultUnit
 	if snap := rank(ctx, conn, SnapUnit); snap != nil && slices.Compare(snap, rank(ctx, conn, DefaultUnit)) > 0 {
-		s.Service, s.Socket = SnapUnit, cmp.Or(s.Socket, "snap.docker.dockerd.socket")
+		s.Service = SnapUnit
+		s.Socket = cmp.Or(s.Socket, "snap.docker.dockerd.socket")
 	}
 	return conn, nil
 }
@@ -121,7 +123,8 @@ func rank(ctx context.Context, conn *dbus.Conn, unit string) []uint64 {
 
 // unitEnvironment reads Environment= and the files of EnvironmentFile=.
 func unitEnvironment(properties map[string]any) (env map[string]string, complete bool) {
-	env, complete = map[string]string{}, true
+	env = map[string]string{}
+	complete = true
 	entries, _ := properties["Environment"].([]string)
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")

@@ -43,6 +43,7 @@ func environmentTLS() TLS {
 	dir := cmp.Or(os.Getenv("DOCKER_CERT_PATH"), ConfigDir())
 	t := contextTLS(dir)
 	// A missing ca.pem is an error: it must not lead to plain text or other authorities.
-	t.CACert, t.SkipVerify = filepath.Join(dir, "ca.pem"), !verify
+	t.CACert = filepath.Join(dir, "ca.pem")
+	t.SkipVerify = !verify
 	return t
 }

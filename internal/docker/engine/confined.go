@@ -90,7 +90,8 @@ func (c *Client) CreateConfined(ctx context.Context, s Spec, to Confinement) (id
 	}
 	err = c.call(ctx, "create service "+spec.Name, callTimeout, func(ctx context.Context) error {
 		for _, n := range old.Networks {
-			n.Target, n.DriverOpts = "swarmdr-drill-"+n.Target, nil
+			n.Target = "swarmdr-drill-" + n.Target
+			n.DriverOpts = nil
 			if err := c.createInternal(ctx, n.Target); err != nil {
 				return err
 			}

@@ -27,7 +27,8 @@ func hostKeyError(host, output string) error {
 		}
 		return ""
 	}
-	name, login := find(`[Hh]ost key for ([\w.:\[\]-]+) has changed`), host
+	name := find(`[Hh]ost key for ([\w.:\[\]-]+) has changed`)
+	login := host
 	if u, err := url.Parse(host); err == nil {
 		u.Path = ""
 		login = u.Redacted()

@@ -70,7 +70,9 @@ func nodeOf(n swarm.Node) Node {
 		Stale:        n.ManagerStatus == nil && n.Spec.Role == swarm.NodeRoleManager,
 	}
 	if m := n.ManagerStatus; m != nil {
-		node.Addr, node.Reachability, node.Leader = m.Addr, string(m.Reachability), m.Leader
+		node.Addr = m.Addr
+		node.Reachability = string(m.Reachability)
+		node.Leader = m.Leader
 	}
 	return node
 }

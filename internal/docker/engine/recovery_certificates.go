@@ -106,7 +106,9 @@ func (c *Client) removeCarrier(ctx context.Context) {
 // The API cannot delete files, so the first entry overwrites that directory with a file.
 func certificateArchive(files map[string][]byte) (io.Reader, error) {
 	var archive bytes.Buffer
-	w, dir, now := tar.NewWriter(&archive), path.Dir(nodecert.CertFile), time.Now()
+	w := tar.NewWriter(&archive)
+	dir := path.Dir(nodecert.CertFile)
+	now := time.Now()
 	err := errors.Join(
 		w.WriteHeader(&tar.Header{Name: dir, Typeflag: tar.TypeReg, Mode: 0o600, ModTime: now}),
 		w.WriteHeader(directoryHeader(now)))

@@ -45,7 +45,8 @@ func RemotePosition(ctx context.Context, host string) (*recovery.Position, error
 func RemoteSwarmdr(ctx context.Context, host string, input []byte, result any, args ...string) error {
 	out := capped{maxBytes: maxRemoteOutput}
 	err := RunSwarmdr(ctx, host, func(cmd *exec.Cmd) error {
-		cmd.Stdin, cmd.Stdout = bytes.NewReader(input), &out
+		cmd.Stdin = bytes.NewReader(input)
+		cmd.Stdout = &out
 		return cmd.Run()
 	}, args...)
 	if err != nil {
@@ -149,7 +150,8 @@ func runRemote(ctx context.Context, host string, run func(*exec.Cmd) error, comm
 	program := sshProgram(ctx, host)
 	cmd := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], args)...)
 	errs := capped{maxBytes: maxRemoteOutput}
-	cmd.Stderr, cmd.WaitDelay = &errs, time.Second
+	cmd.Stderr = &errs
+	cmd.WaitDelay = time.Second
 	err = run(cmd)
 	return string(errs.text), err
 }

@@ -49,7 +49,8 @@ func (c *Client) SetClusterLabels(ctx context.Context, version uint64, labels ma
 	if err != nil {
 		return err
 	}
-	s.Swarm.Version.Index, s.Swarm.Spec.Labels = version, labels
+	s.Swarm.Version.Index = version
+	s.Swarm.Spec.Labels = labels
 	_, err = query(ctx, c, verb, c.api.SwarmUpdate, client.SwarmUpdateOptions{Version: s.Swarm.Version, Spec: s.Swarm.Spec})
 	if err != nil && outOfSequence(err) {
 		return fmt.Errorf("%w: %w", lease.ErrConflict, err)

@@ -135,7 +135,8 @@ type ContainerState struct {
 func (c *Client) ContainerState(ctx context.Context, id string) (s ContainerState, err error) {
 	err = c.call(ctx, "inspect container "+id, callTimeout, func(ctx context.Context) error {
 		found, err := c.api.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
-		state, config := found.Container.State, found.Container.Config
+		state := found.Container.State
+		config := found.Container.Config
 		if errdefs.IsNotFound(err) {
 			return nil
 		} else if err != nil || state == nil || !state.Running {

@@ -101,7 +101,8 @@ func workloadNode(n swarm.Node) workload.Node {
 }
 
 func workloadService(s swarm.Service) workload.Service {
-	mode, task := s.Spec.Mode, s.Spec.TaskTemplate
+	mode := s.Spec.Mode
+	task := s.Spec.TaskTemplate
 	w := workload.Service{
 		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels, Created: s.CreatedAt,
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
@@ -120,7 +121,8 @@ func workloadService(s swarm.Service) workload.Service {
 		w.Replicas = int(*r.Replicas)
 	}
 	if p := task.Placement; p != nil {
-		w.Constraints, w.MaxPerNode = p.Constraints, int(p.MaxReplicas)
+		w.Constraints = p.Constraints
+		w.MaxPerNode = int(p.MaxReplicas)
 		for _, platform := range p.Platforms {
 			w.Platforms = append(w.Platforms, workload.Platform{OS: platform.OS, Arch: platform.Architecture})
 		}
@@ -134,7 +136,9 @@ func workloadService(s swarm.Service) workload.Service {
 			one := workload.Mount{Type: string(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil {
 				driver := cmp.Or(v.DriverConfig, &mount.Driver{})
-				one.Driver, one.Options, one.Subpath = driver.Name, driver.Options, v.Subpath
+				one.Driver = driver.Name
+				one.Options = driver.Options
+				one.Subpath = v.Subpath
 				w.MisplacedLabels = w.MisplacedLabels || workload.HasBackupLabel(v.Labels)
 			}
 			w.Mounts = append(w.Mounts, one)

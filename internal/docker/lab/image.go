@@ -80,7 +80,9 @@ func checkStatic(path string) error {
 		return fmt.Errorf("%s is not a 64-bit Linux executable", path)
 	}
 	little := binary.LittleEndian
-	at, size, count := int64(little.Uint64(header[32:])), int64(little.Uint16(header[54:])), int64(little.Uint16(header[56:]))
+	at := int64(little.Uint64(header[32:]))
+	size := int64(little.Uint16(header[54:]))
+	count := int64(little.Uint16(header[56:]))
 	for i := range count {
 		kind := make([]byte, 4)
 		if _, err := exe.ReadAt(kind, at+i*size); err != nil {

@@ -54,7 +54,8 @@ func (n *Node) status(ctx context.Context) Status {
 	_ = n.withClient(func(c *client.Client) error {
 		res, err := c.Info(ctx, client.InfoOptions{})
 		if err == nil {
-			s.EngineVersion, s.State = res.Info.ServerVersion, string(res.Info.Swarm.LocalNodeState)
+			s.EngineVersion = res.Info.ServerVersion
+			s.State = string(res.Info.Swarm.LocalNodeState)
 		}
 		return err
 	})

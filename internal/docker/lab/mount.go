@@ -30,7 +30,8 @@ func parseMounts(text string) []mount {
 	var all []mount
 	for line := range strings.Lines(text) {
 		left, right, ok := strings.Cut(line, " - ")
-		fields, tail := strings.Fields(left), strings.Fields(right)
+		fields := strings.Fields(left)
+		tail := strings.Fields(right)
 		if !ok || len(fields) < 6 || len(tail) < 1 {
 			continue
 		}

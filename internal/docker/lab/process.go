@@ -87,7 +87,8 @@ const (
 // parseStat reads a /proc/PID/stat: "pid (comm) state ppid …". The comm may
 // contain any byte, so its end is the last parenthesis.
 func parseStat(stat []byte) (p process, zombie bool) {
-	open, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
+	open := bytes.IndexByte(stat, '(')
+	end := bytes.LastIndexByte(stat, ')')
 	if open < 1 || end < open {
 		return process{}, true
 	}

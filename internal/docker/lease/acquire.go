@@ -53,7 +53,8 @@ func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	reported, deadline := "", time.Now().Add(o.Wait)
+	reported := ""
+	deadline := time.Now().Add(o.Wait)
 	for {
 		before := w
 		err := l.acquire(ctx, &w, o.Gone)
@@ -86,7 +87,8 @@ func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 // clock. By then our clock proves the expiry too. If the holder is alive after all, we
 // lose only that time.
 func waitDeadline(err error) time.Time {
-	held, now := (*HeldError)(nil), time.Now()
+	held := (*HeldError)(nil)
+	now := time.Now()
 	if !errors.As(err, &held) || now.Before(held.Holder.Renewed.Add(held.Holder.TTL)) {
 		return now
 	}

@@ -24,7 +24,8 @@ func Network(spec *api.NetworkSpec) (client.NetworkCreateOptions, []string) {
 		Driver:     "overlay",
 	}
 	if d := driver(&left.DriverConfig); d != nil {
-		o.Driver, o.Options = d.Name, d.Options
+		o.Driver = d.Name
+		o.Options = d.Options
 	}
 	if left.Ipv6Enabled {
 		o.EnableIPv6 = new(unconverted.Pop(&left.Ipv6Enabled))
@@ -42,7 +43,8 @@ func ipam(left *api.IPAMOptions) *network.IPAM {
 	}
 	i := &network.IPAM{}
 	if d := driver(&left.Driver); d != nil {
-		i.Driver, i.Options = d.Name, d.Options
+		i.Driver = d.Name
+		i.Options = d.Options
 	}
 	for _, c := range left.Configs {
 		i.Config = append(i.Config, ipamConfig(c))

@@ -87,7 +87,8 @@ func (s *Source) retry(read func() error) error {
 // HalfWritten reports whether err may come from reading a log while its dockerd writes: a record is
 // incomplete, a file was removed, or a key was replaced.
 func HalfWritten(err error) bool {
-	damage, format := (*raftlog.DamageError)(nil), (*unlock.FormatError)(nil)
+	damage := (*raftlog.DamageError)(nil)
+	format := (*unlock.FormatError)(nil)
 	return errors.As(err, &damage) || errors.As(err, &format) ||
 		errors.Is(err, fs.ErrNotExist) || errors.Is(err, unlock.ErrCannotDecrypt)
 }

@@ -122,7 +122,10 @@ func (r *run) backUp(ctx context.Context, o Options, wait *leaseWait) (*Result, 
 		}
 		defer r.leased.release(ctx)
 	}
-	r.Engine, r.Hostname, r.EngineVer, r.nodeID = r.leased, st.Hostname, st.Version, st.NodeID
+	r.Engine = r.leased
+	r.Hostname = st.Hostname
+	r.EngineVer = st.Version
+	r.nodeID = st.NodeID
 	r.preflight = func(ctx context.Context) error { return r.outage.PreflightRunning(ctx, st) }
 	if !o.NoWriteBarrier && offline == "" {
 		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
@@ -180,7 +183,8 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 	}
 	r.leased = &leasedEngine{Engine: r.outage, swarm: r.outage.Client}
 	r.askAgents = func(ctx context.Context) map[string]health.Local { return AskAgents(ctx, r.host) }
-	r.outage.AllowOutage, r.outage.LeaseCheck = o.AllowOutage, r.checkStop
+	r.outage.AllowOutage = o.AllowOutage
+	r.outage.LeaseCheck = r.checkStop
 	return r, r.leased.useToken(o.Lease)
 }
 

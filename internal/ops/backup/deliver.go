@@ -90,7 +90,8 @@ func (d *destination) emptySpool(ctx context.Context, trusted []string) error {
 }
 
 func (d *destination) copy(ctx context.Context, name snapshot.Name, trusted []string) (Delivery, error) {
-	result, failed := Delivery{Stores: []StoreResult{{URL: d.stores[0].URL()}}}, error(nil)
+	result := Delivery{Stores: []StoreResult{{URL: d.stores[0].URL()}}}
+	failed := error(nil)
 	for _, to := range d.stores[1:] {
 		d.progress("copy to " + to.URL())
 		err := snapshot.Copy(ctx, d.stores[0], to, name, trusted)

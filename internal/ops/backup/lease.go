@@ -152,7 +152,8 @@ func (w *leaseWait) lock(ctx context.Context) error {
 
 func (w *leaseWait) unlock() (err error) {
 	if w.held != nil {
-		err, w.held = w.held.Close(), nil
+		err = w.held.Close()
+		w.held = nil
 	}
 	return err
 }

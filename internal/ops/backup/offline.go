@@ -48,7 +48,8 @@ func (r *run) readStatus(ctx context.Context) (st engine.Status, offline string,
 func (r *run) goOffline(reason string) {
 	r.warn(fmt.Sprintf("%s. Copying %s as it is: it lacks any changes that other managers have made since", reason, r.Dir))
 	if r.Mode == snapshot.Cold {
-		r.Mode, r.decision.HotReason = snapshot.Hot, reason
+		r.Mode = snapshot.Hot
+		r.decision.HotReason = reason
 	}
 }
 

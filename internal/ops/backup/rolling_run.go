@@ -171,10 +171,12 @@ func (r *rollingRun) requestBackup(ctx context.Context, m *ManagerResult) error 
 	token := r.lease.Token()
 	request := rpc.BackupRequest{Mode: string(m.Mode), LeaseOwner: token.Owner, LeaseNonce: token.Nonce}
 	if m.Mode == snapshot.Cold {
-		request.HotFallback, request.AllowDataMove = r.HotFallback, r.AllowDataMove
+		request.HotFallback = r.HotFallback
+		request.AllowDataMove = r.AllowDataMove
 	}
 	b, err := r.Agent.Backup(ctx, m.NodeID, request, func(s rpc.Step) { r.Progress(m.Hostname + ": " + s.Text) })
-	m.Snapshot, m.Down = b.Snapshot, b.Down
+	m.Snapshot = b.Snapshot
+	m.Down = b.Down
 	if b.HotReason != "" { // the agent found a risk that arose after chooseMode
 		m.Decision = Decision{HotReason: b.HotReason}
 		r.announceMode(m)

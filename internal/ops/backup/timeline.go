@@ -23,7 +23,8 @@ func (r *run) lastManifestFile() string { return filepath.Join(r.ScratchDir, "la
 
 // readHistory reads the first store that has a snapshot of the cluster.
 func (r *run) readHistory(ctx context.Context) *delta.History {
-	cluster, o := swarmdir.ClusterID(os.DirFS(r.Dir)), delta.HistoryOptions{Trusted: r.trusted, Now: time.Now()}
+	cluster := swarmdir.ClusterID(os.DirFS(r.Dir))
+	o := delta.HistoryOptions{Trusted: r.trusted, Now: time.Now()}
 	var last snapshot.Manifest
 	if data, err := textfile.Read(r.lastManifestFile()); err == nil && json.Unmarshal(data, &last) == nil {
 		o.Known = []*snapshot.Manifest{&last}

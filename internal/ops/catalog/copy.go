@@ -43,7 +43,8 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 		return nil, err
 	}
 	host.DetectFeatures(ctx, targets)
-	results, failed := []Copied{}, errlist.List(nil)
+	results := []Copied{}
+	failed := errlist.List(nil)
 	for _, to := range targets {
 		copied, err := transfer(ctx, parts, to,
 			func(ctx context.Context, name snapshot.Name) error {
@@ -69,7 +70,9 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 
 // copyVolumes adds the number of backups to the last result, or warns that it has left some behind.
 func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copied, o volumes.CopyOptions) (failed error) {
-	o.From, o.Trusted, o.Signer = c.store, c.trusted, c.host.Signer
+	o.From = c.store
+	o.Trusted = c.trusted
+	o.Signer = c.host.Signer
 	for _, o.Cluster = range clustersOf(copied) {
 		if !c.SkipVolumes && (len(refs) == 0 || refs[0] == snapshot.Latest) {
 			n, err := volumes.Copy(ctx, o)
@@ -109,11 +112,13 @@ func (p part) base() *snapshot.Manifest {
 // transfer stores each part in a destination, its snapshots before its deltas. The result is nil
 // if it was interrupted.
 func transfer(ctx context.Context, parts []part, to snapshot.Store, one func(context.Context, snapshot.Name) error, deltas func(context.Context, part) (int, error)) ([]Copied, error) {
-	results, failed := []Copied{}, errlist.List(nil)
+	results := []Copied{}
+	failed := errlist.List(nil)
 	for _, p := range parts {
 		hasBase := false
 		for i, name := range p.names {
-			r, err := Copied{Name: name, To: to.URL()}, one(ctx, name)
+			r := Copied{Name: name, To: to.URL()}
+			err := one(ctx, name)
 			hasBase = hasBase || err == nil
 			if m := slices.IndexFunc(p.accepted, func(m snapshot.Marker) bool { return m.Name == name }); m >= 0 && err == nil {
 				err = snapshot.CopyMarker(ctx, to, p.accepted[m])
@@ -165,7 +170,8 @@ func (c *Catalog) chooseAll(ctx context.Context) ([]part, error) {
 	}
 	markers = slices.DeleteFunc(markers, func(m snapshot.Marker) bool { return !m.AcceptsBreaks })
 	slices.SortStableFunc(l.Timelines, func(a, b *Timeline) int { return a.Until.Compare(b.Until) })
-	parts, good := []part{{}}, map[snapshot.Name]bool{}
+	parts := []part{{}}
+	good := map[snapshot.Name]bool{}
 	for _, t := range l.Timelines {
 		p := part{bases: t.Snapshots, accepted: markers}
 		for _, m := range t.Snapshots {

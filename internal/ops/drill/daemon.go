@@ -32,7 +32,10 @@ func startDaemon(log, path string, env []string, args ...string) (*daemon, error
 	}
 	defer out.Close()
 	cmd := exec.Command(path, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = "/", env, out, out
+	cmd.Dir = "/"
+	cmd.Env = env
+	cmd.Stdout = out
+	cmd.Stderr = out
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", path, err)
 	}
@@ -100,7 +103,8 @@ func (h *hostProcess) start() error {
 	env := []string{"PATH=" + sandbox.Path(h.spec.Dockerd), "HOME=" + memoryDir, "TMPDIR=" + temporaryDir}
 	args := e.DockerdArgs()
 	if s := h.spec.Space; s != nil { // dockerd unpacks images in its temporary directory
-		args, env = append(args, "--cgroup-parent", s.Cgroup), append(env, "DOCKER_TMPDIR="+scratchDir+"/tmp")
+		args = append(args, "--cgroup-parent", s.Cgroup)
+		env = append(env, "DOCKER_TMPDIR="+scratchDir+"/tmp")
 	}
 	if h.containerd, err = startDaemon(ctrdLog, containerd, env, e.ContainerdArgs()...); err != nil {
 		return err
@@ -116,7 +120,8 @@ const startTimeout = 2 * time.Minute
 // await returns when the daemon listens. If the daemon has exited, the error
 // contains its last log line.
 func (d *daemon) await(socket string) error {
-	late, tick := time.After(startTimeout), time.NewTicker(20*time.Millisecond)
+	late := time.After(startTimeout)
+	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		if c, err := net.Dial("unix", socket); err == nil {

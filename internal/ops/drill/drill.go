@@ -113,7 +113,8 @@ func (d *driller) run(ctx context.Context) error {
 	}
 	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() error {
 		verified, err := d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.services)
-		d.report.Volumes, d.report.verdicts = verified.Backups, verified.Verdicts
+		d.report.Volumes = verified.Backups
+		d.report.verdicts = verified.Verdicts
 		return err
 	})
 }
@@ -144,7 +145,12 @@ func (d *driller) setManifest(m *snapshot.Manifest) {
 	if d.manifest, r.Timeline = m, ""; m.Timeline != nil {
 		r.Timeline = m.Timeline.ID
 	}
-	r.Snapshot, r.Created, r.SHA256, r.Hostname, r.SnapshotEngine, r.Contents = m.Name, m.Created, m.SealedSHA256, m.Hostname, m.Engine, m.Contents
+	r.Snapshot = m.Name
+	r.Created = m.Created
+	r.SHA256 = m.SealedSHA256
+	r.Hostname = m.Hostname
+	r.SnapshotEngine = m.Engine
+	r.Contents = m.Contents
 }
 
 func (d *driller) makeHost(ctx context.Context) error {

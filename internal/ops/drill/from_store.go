@@ -60,7 +60,8 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	}
 	o := Options{Inside: []string{self, HostCommand}, Dockerd: req.Dockerd, Tool: "swarmdr " + local.Options().Version, Wait: req.Wait, Progress: req.Progress}
 	req.Snapshot.Identities = keys.Identities
-	h, source := local, ""
+	h := local
+	source := ""
 	if keys.File != "" {
 		h, err = local.WithKit(ctx, keys)
 	}
@@ -77,7 +78,11 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	if s := req.Services; s != nil {
 		recovery := restore.Options{Snapshot: req.Snapshot}
 		recovery.Snapshot.Name = cmp.Or(req.Snapshot.Name, snapshot.Latest)
-		o.Services, s.stores, s.local, s.data, s.point = s, h, local, data, recovery.DataPoint
+		o.Services = s
+		s.stores = h
+		s.local = local
+		s.data = data
+		s.point = recovery.DataPoint
 	}
 	if req.Volumes {
 		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) (volume.Verification, error) {

@@ -59,7 +59,8 @@ func startHost(ctx context.Context, argv []string, spec hostSpec) (*isolatedHost
 func (h *isolatedHost) launch(argv []string) error {
 	h.cmd = exec.Command(argv[0], argv[1:]...)
 	h.cmd.Env = []string{"PATH=" + sandbox.SystemPath}
-	h.cmd.Dir, h.cmd.Stderr = "/", &h.stderr
+	h.cmd.Dir = "/"
+	h.cmd.Stderr = &h.stderr
 	h.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: hostFlags, Setsid: true, Pdeathsig: syscall.SIGKILL}
 	in, err := h.cmd.StdinPipe()
 	if err != nil {

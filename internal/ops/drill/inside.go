@@ -18,7 +18,8 @@ func Inside(in io.Reader, out io.Writer) error {
 		return errors.New("run the drill's sandbox: this command is internal")
 	}
 	h := &hostProcess{}
-	orders, answers := json.NewDecoder(bufio.NewReader(in)), json.NewEncoder(out)
+	orders := json.NewDecoder(bufio.NewReader(in))
+	answers := json.NewEncoder(out)
 	for {
 		var o order
 		if err := orders.Decode(&o); errors.Is(err, io.EOF) {

@@ -96,7 +96,8 @@ func checkKit(ctx context.Context, k *host.Kit, store snapshot.Store) error {
 // noteInputs records what a drill has used besides the kit or the identity. local is the host
 // without the kit k, which may be nil.
 func (r *Report) noteInputs(local *host.Host, k *host.Kit, store string) {
-	o, needsKey := local.Options(), r.Contents.Autolock
+	o := local.Options()
+	needsKey := r.Contents.Autolock
 	if k != nil {
 		if needsKey {
 			_, err := k.UnlockKey(r.Contents.KeyFingerprint)
@@ -135,7 +136,8 @@ func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
 // good one. A record is not encrypted, so it leaves out the paths of the services, and why they have failed.
 func publish(ctx context.Context, h *host.Host, r Report) {
 	r.Services, r.Started = nil, nil
-	k, subject := h.Kit(), "failed"
+	k := h.Kit()
+	subject := "failed"
 	if r.Snapshot != "" && r.Snapshot.Cluster() != k.Cluster { // the drill was for another swarm
 		return
 	}

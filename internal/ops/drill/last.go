@@ -114,7 +114,8 @@ func forHealth(r *Report) *health.Drill {
 		Services: r.History, NotCovered: sanitize.Text(strings.Join(r.NotCovered, "; ")),
 	}
 	if r.Untested { // the swarm was recovered, and nothing is known against a backup
-		d.OK, d.Error = true, ""
+		d.OK = true
+		d.Error = ""
 		d.NotCovered = sanitize.Text(strings.Join(append(slices.Clone(r.NotCovered), r.Error), "; "))
 	}
 	for _, p := range r.Phases {

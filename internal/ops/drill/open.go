@@ -53,7 +53,8 @@ func (o *Opened) readJSON(text []byte) error {
 }
 
 func (o *Opened) readText(text []byte) error {
-	o.OK, o.Text = bytes.HasPrefix(text, []byte(verified)) || bytes.HasPrefix(text, []byte(legacyVerified)), text
+	o.OK = bytes.HasPrefix(text, []byte(verified)) || bytes.HasPrefix(text, []byte(legacyVerified))
+	o.Text = text
 	if !o.OK && !bytes.HasPrefix(text, []byte(failed)) {
 		return fmt.Errorf("%w: it does not begin with %s or %s", ErrMalformed, verified, failed)
 	}
@@ -78,7 +79,8 @@ func (o *Opened) readJUnit(text []byte) error {
 
 func (s *junitSuite) text() []byte {
 	var b bytes.Buffer
-	snapshot, caution := "a snapshot", ""
+	snapshot := "a snapshot"
+	caution := ""
 	for _, p := range s.Props {
 		if p.Name == "snapshot" && p.Value != "" {
 			snapshot = sanitize.Text(p.Value)

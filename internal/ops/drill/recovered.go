@@ -112,7 +112,9 @@ func (m *recovered) compare() error {
 	}
 	model := workload.New(swarm)
 	m.state = want.State
-	m.report.Services, m.services, m.report.BackedUp = new(model.Summary()), model, nil
+	m.report.Services = new(model.Summary())
+	m.services = model
+	m.report.BackedUp = nil
 	for _, s := range model.DataServices() {
 		if s.Policy != nil {
 			m.report.BackedUp = append(m.report.BackedUp, s.Name)

@@ -69,7 +69,9 @@ func (r *Report) Summary() []byte {
 	}
 	var total Compared
 	for _, c := range r.Compared {
-		total.Snapshot, total.Same, total.Newer = total.Snapshot+c.Snapshot, total.Same+c.Same, total.Newer+c.Newer
+		total.Snapshot = total.Snapshot + c.Snapshot
+		total.Same = total.Same + c.Same
+		total.Newer = total.Newer + c.Newer
 	}
 	if total.Snapshot > 0 {
 		fmt.Fprintf(&b, "objects   %d of %d restored\n", total.Same+total.Newer, total.Snapshot)

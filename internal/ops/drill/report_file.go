@@ -83,13 +83,15 @@ func OpenFile(h *host.Host, file string, signerFiles []string) (*Opened, error) 
 
 // readSigners returns at least one signer, or an error.
 func readSigners(h *host.Host, named []string) ([]string, error) {
-	files, trusted := named, []string{}
+	files := named
+	trusted := []string{}
 	if len(files) == 0 {
 		configured, err := h.TrustedSigners()
 		if err != nil {
 			return nil, err
 		}
-		files, trusted = []string{h.VerifierFile()}, configured
+		files = []string{h.VerifierFile()}
+		trusted = configured
 	}
 	for _, file := range files {
 		key, err := textfile.Read(file)

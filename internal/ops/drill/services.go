@@ -151,7 +151,8 @@ func (d *driller) tryServices(ctx context.Context) (err error) {
 
 // selected puts the tested services first, and then the services without data in the same stacks.
 func (r *rehearsal) selected() (tested []*subject, err error) {
-	all, stackOf := r.services.Services(), func(s workload.Service) string { return s.Labels[workload.StackLabel] }
+	all := r.services.Services()
+	stackOf := func(s workload.Service) string { return s.Labels[workload.StackLabel] }
 	for _, name := range r.Names {
 		if !slices.ContainsFunc(all, func(s workload.Service) bool { return s.Name == name }) {
 			return nil, host.Usagef("--service %s: the snapshot has no such service", name)
@@ -186,7 +187,8 @@ func (r *rehearsal) selected() (tested []*subject, err error) {
 
 // open removes the recovered services, before the node can get any task.
 func (r *rehearsal) open(ctx context.Context) (err error) {
-	h, source := r.stores, r.data
+	h := r.stores
+	source := r.data
 	program, err := restic.Find(ctx, h.Config.Volumes.Restic)
 	if err != nil {
 		return err
@@ -209,7 +211,8 @@ func (r *rehearsal) client() *engine.Client { return r.host.client }
 // admit decides whether a service can start, and loads its image.
 func (r *rehearsal) admit(ctx context.Context, s *subject) {
 	s.Sample = r.trial.SampleOf(s.Service)
-	isNamed, need := slices.Contains(r.Names, s.Name), r.specs[s.Name].Privilege()
+	isNamed := slices.Contains(r.Names, s.Name)
+	need := r.specs[s.Name].Privilege()
 	for _, m := range s.Mounts {
 		need = cmp.Or(need, m.OutsideNeed(s.Covers(m)))
 	}
@@ -236,9 +239,11 @@ func (r *rehearsal) admit(ctx context.Context, s *subject) {
 	if s.isBlocked {
 		return
 	}
-	r.files, r.memory = r.files-s.Bytes, r.memory-s.Reserved.MemoryBytes
+	r.files = r.files - s.Bytes
+	r.memory = r.memory - s.Reserved.MemoryBytes
 	if s.Unrequested != "" { // it still runs, because another service may need it
-		s.result.Result, s.result.Reason = health.NotTested, s.Unrequested
+		s.result.Result = health.NotTested
+		s.result.Reason = s.Unrequested
 	}
 }
 
@@ -298,13 +303,17 @@ func (r *rehearsal) create(ctx context.Context, s *subject, nodeID string) (ok b
 
 // conclude adds the results to the report. Its errors name only the services, because they are published.
 func (r *rehearsal) conclude(subjects []*subject) error {
-	names, isNamedMissing := map[string][]string{}, false
+	names := map[string][]string{}
+	isNamedMissing := false
 	for _, s := range subjects {
 		if s.supports {
 			continue
 		}
 		if b := s.Backup; b != nil && s.id != "" {
-			s.result.Backup, s.result.Hostname, s.result.DataAt, s.result.Cautions = b.Name(), b.Hostname, b.Started, s.Cautions
+			s.result.Backup = b.Name()
+			s.result.Hostname = b.Hostname
+			s.result.DataAt = b.Started
+			s.result.Cautions = s.Cautions
 			s.result.BuiltInDump = b.HasBuiltInDump()
 			s.result.DataAgeMS = r.report.Begun.Sub(b.Started).Milliseconds()
 		}

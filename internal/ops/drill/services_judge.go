@@ -44,17 +44,21 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 		s.result.Result = health.Passed
 		return
 	}
-	reason, result := err.Error(), health.Failed
+	reason := err.Error()
+	result := health.Failed
 	last, wasRejected := r.lastTaskError(ctx, s)
 	if last != "" && !errors.Is(err, errCheck) {
 		reason += ". Docker reports: " + last
 	}
 	if free, err := durable.Free(r.host.path(scratchDir)); err == nil && free < fullScratch {
-		result, reason = health.NotTested, "the scratch space is full, and "+reason
+		result = health.NotTested
+		reason = "the scratch space is full, and " + reason
 	} else if wasRejected {
-		result, reason = health.NotTested, "the sandbox cannot start it: "+last
+		result = health.NotTested
+		reason = "the sandbox cannot start it: " + last
 	}
-	s.result.Result, s.result.Reason = result, reason
+	s.result.Result = result
+	s.result.Reason = reason
 	r.printLogs(ctx, s, err)
 }
 
@@ -64,15 +68,19 @@ var errCheck = errors.New("its check command fails")
 func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout+steadyPeriod)
 	defer cancel()
-	obstacle, steady, since := errNotSteady, "", time.Now()
+	obstacle := errNotSteady
+	steady := ""
+	since := time.Now()
 	for await.Sleep(ctx, judgeInterval) == nil {
 		id, err := r.runningTask(ctx, s)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			obstacle, steady = err, ""
+			obstacle = err
+			steady = ""
 		case id != steady:
-			steady, since = id, time.Now()
+			steady = id
+			since = time.Now()
 		case time.Since(since) < steadyPeriod:
 		case s.policy.Check == nil:
 			return nil
@@ -110,7 +118,8 @@ func (r *rehearsal) lastTaskError(ctx context.Context, s *subject) (text string,
 	tasks = slices.DeleteFunc(tasks, func(t workload.Task) bool { return strings.Contains(t.Error, "meets constraints") }) // the restore has stopped it
 	slices.SortFunc(tasks, func(a, b workload.Task) int { return a.Created.Compare(b.Created) })
 	for _, t := range tasks {
-		text, wasRejected = cmp.Or(t.Error, text), wasRejected || t.State == "rejected"
+		text = cmp.Or(t.Error, text)
+		wasRejected = wasRejected || t.State == "rejected"
 	}
 	return text, wasRejected && !hasRun
 }

@@ -40,7 +40,8 @@ func prepareTasks(s *space, resolver map[string][]byte) (driver string, err erro
 		driver = "overlay2"
 	}
 	for _, name := range []string{"volumes", driver} { // the rest of the data root has secrets, and stays in memory
-		from, to := filepath.Join(scratchDir, name), filepath.Join(dataRoot, name)
+		from := filepath.Join(scratchDir, name)
+		to := filepath.Join(dataRoot, name)
 		if err := cmp.Or(os.Mkdir(from, 0o700), os.Mkdir(to, 0o700), unix.Mount(from, to, "", unix.MS_BIND, "")); err != nil {
 			return "", fmt.Errorf("mount the scratch space on %s: %w", to, err)
 		}

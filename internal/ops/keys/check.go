@@ -153,7 +153,9 @@ func (r *Report) readManifest(ctx context.Context, h *host.Host, source host.Sou
 		return err
 	}
 	c := m.Contents
-	r.Source, r.Locked, r.ClusterID = "snapshot "+string(m.Name), c.Autolock, c.ClusterID
+	r.Source = "snapshot " + string(m.Name)
+	r.Locked = c.Autolock
+	r.ClusterID = c.ClusterID
 	r.Opens = !c.Autolock || c.KeyFingerprint == key.Fingerprint()
 	if c.Autolock {
 		r.Needs = &Needs{Fingerprint: c.KeyFingerprint}

@@ -122,7 +122,8 @@ func CheckKit(ctx context.Context, h *host.Host) (*KitReport, error) {
 }
 
 func signersOf(l *kit.Ledger) []KitSigner {
-	all, endorsements := []KitSigner{}, l.Find(kit.Endorsement)
+	all := []KitSigner{}
+	endorsements := l.Find(kit.Endorsement)
 	for _, signer := range slices.Concat(l.Trusted()[1:], l.Revoked()) {
 		s := KitSigner{Signer: signer, Revoked: slices.Contains(l.Revoked(), signer)}
 		for _, r := range slices.Backward(endorsements) {
@@ -149,7 +150,8 @@ func (r *KitReport) openLatest(ctx context.Context, h *host.Host) (err error) {
 		return err
 	}
 	r.Latest = describeSnapshot(h.Kit(), opened.Manifest)
-	r.Latest.Opens, r.Latest.ReplayedTo = true, opened.Replayed
+	r.Latest.Opens = true
+	r.Latest.ReplayedTo = opened.Replayed
 	if opened.Break != nil {
 		err = fmt.Errorf("the newest part of the shipped log cannot be used: %w", opened.Break)
 	}
@@ -160,7 +162,8 @@ func describeSnapshot(k *host.Kit, m *snapshot.Manifest) *KitSnapshot {
 	s := &KitSnapshot{Name: m.Name, Hostname: m.Hostname}
 	if m.Contents.Autolock {
 		_, err := k.UnlockKey(m.Contents.KeyFingerprint)
-		s.KeyFingerprint, s.KeyStored = m.Contents.KeyFingerprint, err == nil
+		s.KeyFingerprint = m.Contents.KeyFingerprint
+		s.KeyStored = err == nil
 	}
 	return s
 }

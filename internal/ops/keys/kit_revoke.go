@@ -45,7 +45,8 @@ type Revocation struct {
 
 // Revoke makes the host's kit stop trusting the named signers. It can be repeated with the same token.
 func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, error) {
-	l, r := h.Kit().Ledger, &Revocation{Untrusted: []snapshot.Name{}}
+	l := h.Kit().Ledger
+	r := &Revocation{Untrusted: []snapshot.Name{}}
 	var keepErr, err error
 	r.Revoke, err = findSigners(o.Revoke, slices.Concat(l.Trusted()[1:], l.Revoked()))
 	if r.Keep, keepErr = findSigners(o.Keep, l.Trusted()[1:]); err != nil || keepErr != nil {

@@ -24,7 +24,8 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	if err != nil {
 		return err
 	}
-	t.host, t.gather.Key = t.host.WithUnlockKey(key), key
+	t.host = t.host.WithUnlockKey(key)
+	t.gather.Key = key
 	t.outage, err = uncheckedOutage(t.host)
 	return err
 }
@@ -43,7 +44,8 @@ func (t *Target) useWorkingManager(ctx context.Context, token string) bool {
 	if err != nil {
 		return false
 	}
-	t.host, t.gather.Key = t.host.WithUnlockKey(key), key
+	t.host = t.host.WithUnlockKey(key)
+	t.gather.Key = key
 	outage, err := uncheckedOutage(t.host)
 	if err == nil {
 		t.outage = outage

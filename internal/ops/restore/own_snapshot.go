@@ -17,7 +17,8 @@ func (t *Target) suggestOwnSnapshot(ctx context.Context, e *recovery.Evidence, r
 	if e.Snapshot == nil || e.Snapshot.OtherHost == nil || e.Snapshot.OtherHost.NodeID == "" {
 		return ""
 	}
-	was, end := e.Snapshot.OtherHost, e.Contents.Index
+	was := e.Snapshot.OtherHost
+	end := e.Contents.Index
 	trusted, err := t.host.TrustedSigners()
 	if err != nil {
 		return ""
@@ -47,7 +48,10 @@ func (t *Target) reaches(ctx context.Context, ref host.SnapshotRef, name snapsho
 	if t.snapshot.URL != "" {
 		h = h.WithStores(t.snapshot.URL)
 	}
-	ref.Name, ref.At, ref.Key, ref.Shipped = string(name), delta.PointInTime{Index: index}, t.gather.Key, true
+	ref.Name = string(name)
+	ref.At = delta.PointInTime{Index: index}
+	ref.Key = t.gather.Key
+	ref.Shipped = true
 	opened, err := h.OpenSnapshot(ctx, ref)
 	if err != nil {
 		return false

@@ -248,7 +248,8 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	if err := t.outage.TakeOver(ctx); err != nil {
 		return nil, err
 	}
-	t.data.Wait, t.data.Progress = run.Wait, run.Progress
+	t.data.Wait = run.Wait
+	t.data.Progress = run.Progress
 	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,

@@ -31,7 +31,8 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	if err != nil {
 		return nil, err
 	}
-	outage.Dir, outage.ReplacesDir = j.Plan.Evidence.Dir, true
+	outage.Dir = j.Plan.Evidence.Dir
+	outage.ReplacesDir = true
 	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need no key
 		o.Key = key
 	}

@@ -29,7 +29,8 @@ func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 			}
 			t.snapshot = opened
 		}
-		source.Notes, source.Replayed = slices.Concat(t.snapshot.Choice, t.snapshot.Warnings()), t.snapshot.Replayed
+		source.Notes = slices.Concat(t.snapshot.Choice, t.snapshot.Warnings())
+		source.Replayed = t.snapshot.Replayed
 		return t.snapshot.Manifest, t.snapshot, nil
 	}
 	return source
@@ -48,7 +49,10 @@ func resumesAsSnapshotManager(stateDir string) bool {
 
 // fetch decrypts the snapshot into a directory that contains the shipped entries too.
 func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedSnapshot, error) {
-	ref.Latest.Dir, ref.Key, ref.Shipped, ref.Directory = t.gather.Dir, t.gather.Key, true, true
+	ref.Latest.Dir = t.gather.Dir
+	ref.Key = t.gather.Key
+	ref.Shipped = true
+	ref.Directory = true
 	opened, err := t.host.OpenSnapshot(ctx, ref)
 	if err != nil {
 		return nil, err

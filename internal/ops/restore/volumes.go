@@ -14,7 +14,8 @@ import (
 // DataPoint returns the time that the restored data must precede, or the zero time for the newest backups. For a
 // named snapshot or an index, it is the time of the last recovered entry, or else of the snapshot.
 func (o Options) DataPoint(e *recovery.Evidence) time.Time {
-	s, at := e.Snapshot, o.Snapshot.At
+	s := e.Snapshot
+	at := o.Snapshot.At
 	switch {
 	case s == nil, !at.Time.IsZero(), at.Index == 0 && o.Snapshot.Name == snapshot.Latest:
 		return at.Time

@@ -27,7 +27,8 @@ func planDeltas(ctx context.Context, store snapshot.Store, snapshots *snapshot.P
 	}
 	d := &Deltas{plans: plans}
 	for _, p := range plans {
-		d.Stay, d.Old = d.Stay+p.Stay, d.Old+len(p.Old)
+		d.Stay = d.Stay + p.Stay
+		d.Old = d.Old + len(p.Old)
 		for _, small := range p.Merged {
 			d.Merged += len(small)
 		}

@@ -77,7 +77,8 @@ func (r *Report) addDataBackups(ctx context.Context, h *host.Host, model *worklo
 	ctx, cancel := context.WithTimeout(ctx, dataTimeout)
 	defer cancel()
 	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), model, nil)
-	r.DataBackups, r.DataBackupsError = slices.DeleteFunc(d.Services, func(b health.DataBackup) bool { return !r.has(b.Service) }), d.Error
+	r.DataBackups = slices.DeleteFunc(d.Services, func(b health.DataBackup) bool { return !r.has(b.Service) })
+	r.DataBackupsError = d.Error
 }
 
 func (r *Report) has(service string) bool {

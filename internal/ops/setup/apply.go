@@ -36,7 +36,8 @@ func (r *run) claimFirst(ctx context.Context) error {
 		return err
 	}
 	hadIdentity := r.kit.hasIdentity
-	r.kit, r.Answers.Kit = nil, (config.Kit{})
+	r.kit = nil
+	r.Answers.Kit = (config.Kit{})
 	if !hadIdentity {
 		return nil
 	}
@@ -197,7 +198,9 @@ func (r *run) finish(context.Context) error {
 	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
 		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Use --unlock-at-start to unlock it automatically")
 	}
-	r.result.Recipients, r.result.ConfigPath, r.result.NoAgent = cfg.Recipients, r.manager.ConfigPath, r.NoAgent
+	r.result.Recipients = cfg.Recipients
+	r.result.ConfigPath = r.manager.ConfigPath
+	r.result.NoAgent = r.NoAgent
 	r.result.Notifies = cfg.Notify.IsSet()
 	r.result.HasKit = cfg.Kit.Anchor != ""
 	if r.kit != nil {

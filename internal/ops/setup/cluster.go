@@ -58,7 +58,8 @@ func (r *run) checkCluster(ctx context.Context) error {
 // chooseShape decides on single_manager. Only the first setup of a swarm assumes that a single manager
 // is intended: later, the others may have been lost.
 func (r *run) chooseShape(ctx context.Context) error {
-	a, alone := &r.Answers, r.node.Managers == 1
+	a := &r.Answers
+	alone := r.node.Managers == 1
 	switch {
 	case a.SingleManager != nil && *a.SingleManager && !alone:
 		return host.Usagef("--single-manager: this swarm has %d managers", r.node.Managers)

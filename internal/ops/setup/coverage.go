@@ -43,8 +43,10 @@ func (r *run) findData(ctx context.Context) error {
 		return err
 	}
 	swarm.Policy.Volumes = cmp.Or(r.Answers.Volumes, swarm.Policy.Volumes)
-	r.manager.HasVolumes, r.result.Volumes = swarm.Policy.Volumes == workload.AllData, swarm.Policy.Volumes
-	need, isRequired := "", r.Answers.Volumes == workload.AllData
+	r.manager.HasVolumes = swarm.Policy.Volumes == workload.AllData
+	r.result.Volumes = swarm.Policy.Volumes
+	need := ""
+	isRequired := r.Answers.Volumes == workload.AllData
 	if r.manager.HasVolumes {
 		need = "the policy covers all data"
 	}
@@ -52,7 +54,8 @@ func (r *run) findData(ctx context.Context) error {
 		r.manager.HasVolumes = r.manager.HasVolumes || s.Requested()
 		r.result.Unprotected = r.result.Unprotected || s.Action == workload.NotRequested || s.Action == workload.Invalid
 		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
-			need, isRequired = fmt.Sprintf("%s has data of the service %s", r.node.Hostname, s.Name), true
+			need = fmt.Sprintf("%s has data of the service %s", r.node.Hostname, s.Name)
+			isRequired = true
 		}
 	}
 	if need == "" {
@@ -84,7 +87,8 @@ func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {
 			return err
 		}
 	}
-	r.manager.TaskBinds, r.manager.ProposedPaths = true, paths
+	r.manager.TaskBinds = true
+	r.manager.ProposedPaths = paths
 	return nil
 }
 

@@ -63,7 +63,8 @@ func (r *run) useKit() error {
 		return k.SettingsErr
 	}
 	if r.Answers.Kit = stored.Kit; stored.Kit.Anchor != k.Verifier() { // the managers had a newer kit
-		r.Answers.Kit.Anchor, r.Answers.Kit.Stores = k.Verifier(), nil
+		r.Answers.Kit.Anchor = k.Verifier()
+		r.Answers.Kit.Stores = nil
 	}
 	r.manager.Signers = append(r.manager.Signers, k.Ledger.Trusted()[1:]...)
 	if r.manager.IsNew() {
@@ -77,7 +78,8 @@ func (r *run) useKit() error {
 // adoptKit connects a configured manager to the kit of another manager. If this manager has a kit
 // whose stores are out of date, it takes the digests of a manager where that kit was reissued.
 func (r *run) adoptKit(ctx context.Context) {
-	own, stores := r.host.Config.Kit, r.host.Config.Stores
+	own := r.host.Config.Kit
+	stores := r.host.Config.Stores
 	if plan, err := NewPlan(r.manager, r.Answers); err == nil { // a later step reports the error
 		stores, _ = plan.stores()
 	}
@@ -132,11 +134,14 @@ func (r *run) kitOf(ctx context.Context, p rpc.Peer) (config.Kit, []config.Store
 func (r *run) updateKit(ctx context.Context) error {
 	o := kitsync.Options{Cluster: r.node.ClusterID, Key: r.manager.UnlockKey}
 	if r.Kit != nil {
-		o.Anchor, o.Identity = r.Kit.Anchor, r.Kit.Identity
+		o.Anchor = r.Kit.Anchor
+		o.Identity = r.Kit.Identity
 	} else if k, _ := r.ownKit(); k != nil && k.Verifier() == r.plan.Config.Kit.Anchor {
-		o.Anchor, o.Identity = k.Anchor, k.Identity
+		o.Anchor = k.Anchor
+		o.Identity = k.Identity
 	}
-	h, deadline := r.host.WithConfig(r.plan.Config), time.Now().Add(endorseTimeout)
+	h := r.host.WithConfig(r.plan.Config)
+	deadline := time.Now().Add(endorseTimeout)
 	asked := h.Config.TrustManagers && len(r.others) > len(r.result.WithoutAgent)
 	var state *kitsync.State
 	err := await.Until(ctx, settingsInterval, func() (done bool, err error) {
@@ -175,6 +180,7 @@ func (r *run) replaceSigner(ctx context.Context) error {
 		return cmp.Or(err, errors.New("this manager's signing key is revoked and was not replaced"))
 	}
 	r.progressf("Kit", "this manager's signing key was revoked and has been replaced")
-	r.result.Changed, r.result.WithoutAgent = true, nil
+	r.result.Changed = true
+	r.result.WithoutAgent = nil
 	return r.exchangeSigners(ctx)
 }

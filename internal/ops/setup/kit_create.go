@@ -138,7 +138,8 @@ var errKitExists = errors.New("already exists. Choose another file with --out")
 
 // checkAnchor refuses to split the managers between two kits by accident.
 func (r *kitRun) checkAnchor(ctx context.Context) error {
-	anchor, own := r.kit.Verifier(), r.host.Config.Kit.Anchor
+	anchor := r.kit.Verifier()
+	own := r.host.Config.Kit.Anchor
 	if own != "" && own != anchor && !r.o.Replace {
 		return fmt.Errorf("%w: %s has the anchor %s", ErrHasKit, r.node.Hostname, kit.Label(own))
 	}
@@ -164,7 +165,8 @@ func (r *kitRun) needsKit(hostname string) {
 }
 
 func (r *kitRun) planKit(context.Context) error {
-	cfg, exists := r.host.Config, r.kit.exists
+	cfg := r.host.Config
+	exists := r.kit.exists
 	r.kit.exists = false // so the file is encoded, and never replaced
 	file, digests, err := r.kit.file(r.o.NewKit, cfg.Stores)
 	if err != nil {

@@ -109,7 +109,9 @@ func (k *newKit) open(o NewKit, cluster string) (identity []byte, err error) {
 			}
 			data = old.Identity
 			if old.Cluster == cluster {
-				k.Kit, k.path, k.exists = old, path, true
+				k.Kit = old
+				k.path = path
+				k.exists = true
 				return data, nil
 			}
 		}
@@ -143,7 +145,8 @@ func (k *newKit) file(o NewKit, stores []config.Store) (f File, digests []string
 	next.Stores = nil
 	for _, c := range stores {
 		if o.CredentialsFile != "" {
-			c.CredentialsFile, c.Profile = o.CredentialsFile, ""
+			c.CredentialsFile = o.CredentialsFile
+			c.Profile = ""
 		}
 		s, err := host.StoreForKit(c)
 		if err != nil {

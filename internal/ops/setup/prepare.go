@@ -103,7 +103,8 @@ func (r *run) fetchSettings(ctx context.Context) (failed []error) {
 	for _, p := range r.others {
 		settings, err := r.agents.Settings(ctx, p)
 		if err == nil {
-			r.manager.Shared, r.result.SettingsFrom = settings, p.Hostname
+			r.manager.Shared = settings
+			r.result.SettingsFrom = p.Hostname
 			r.progressf("Settings", "copied from the agent on %s", p.Hostname)
 			break
 		}
@@ -180,7 +181,8 @@ func checkShellVariables(cfg config.Config) error {
 // checkKeySource refuses a command that prints the wrong key, and a file that contains anything but a
 // key. A systemd credential exists only once the agent runs.
 func (r *run) checkKeySource(ctx context.Context) error {
-	cfg, want := r.plan.Config, r.manager.UnlockKey
+	cfg := r.plan.Config
+	want := r.manager.UnlockKey
 	if config.IsCredential(cfg.UnlockKeyFile) {
 		return nil
 	}

@@ -44,7 +44,8 @@ type FileResult struct {
 // add lists a file, and reports whether it has to be written.
 func (r *Result) add(f File, preview string) bool {
 	changed := !f.IsCurrent()
-	r.Files, r.Changed = append(r.Files, FileResult{f.Path, f.Kind, changed, preview}), r.Changed || changed
+	r.Files = append(r.Files, FileResult{f.Path, f.Kind, changed, preview})
+	r.Changed = r.Changed || changed
 	return changed
 }
 

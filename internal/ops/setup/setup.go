@@ -143,7 +143,10 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	if err != nil {
 		return nil, host.UsageError{Err: err}
 	}
-	at.KeyFile, at.KeyCommand, at.Stores, at.Bucket = "", "", nil, config.Store{}
+	at.KeyFile = ""
+	at.KeyCommand = ""
+	at.Stores = nil
+	at.Bucket = config.Store{}
 	r.host = host.New(cfg, at)
 	if r.host.DockerHost() != cfg.Host {
 		r.Answers.Host = r.host.DockerHost()

@@ -82,7 +82,8 @@ func (r *run) checkWorker(ctx context.Context) error {
 	if cluster == "" {
 		return fmt.Errorf("cannot read the cluster ID from the node certificate in %s", dir)
 	}
-	r.result.Prefix, r.result.NoAgent = volumes.HostPrefix(cluster, r.node.Hostname), r.NoAgent
+	r.result.Prefix = volumes.HostPrefix(cluster, r.node.Hostname)
+	r.result.NoAgent = r.NoAgent
 	r.progressf("Engine", "%s is a worker, Docker %s", r.node.Hostname, r.node.Version)
 	r.progressf("Prefix", "%s is the only part of a store that this worker needs", r.result.Prefix)
 	return nil

@@ -45,7 +45,10 @@ func (s *session) startAudit(u *uploader) {
 		return
 	}
 	a.running = true
-	at, timeline, cache, before := *u.at, u.timeline, a.manifests, a.trusted
+	at := *u.at
+	timeline := u.timeline
+	cache := a.manifests
+	before := a.trusted
 	s.start(connectTimeout, func(ctx context.Context) func() {
 		var history *delta.History
 		trusted, err := s.Trusted()
@@ -70,7 +73,8 @@ func (s *session) startAudit(u *uploader) {
 
 // endAudit acts on a history. at is the position from before it was read.
 func (s *session) endAudit(u *uploader, h *delta.History, at position) {
-	a, own := &u.audit, s.ownLog(s.log.point)
+	a := &u.audit
+	own := s.ownLog(s.log.point)
 	s.noteTrust(a.trusted)
 	if verifier, _ := snapshot.VerifierOf(s.Signer); len(a.trusted) > 0 && !slices.Contains(a.trusted, verifier) {
 		a.err = fmt.Errorf("a recovery would reject the log that this manager ships, because it is %w", snapshot.ErrUntrusted)
@@ -79,7 +83,10 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 	t := h.Get(u.timeline)
 	if reason := s.whyUnrecoverable(t, own, at); reason != "" {
 		s.Log.Warn("the shipped log cannot be recovered, so a new snapshot will be taken", "store", u.store.URL(), "reason", reason)
-		u.at, u.timeline, u.gap, s.snapshots.requested = s.log.chainStart(), "", time.Now(), time.Now()
+		u.at = s.log.chainStart()
+		u.timeline = ""
+		u.gap = time.Now()
+		s.snapshots.requested = time.Now()
 		a.repair = min(max(2*a.repair, auditInterval), maxRepairDelay)
 		s.snapshots.retry.until = time.Now().Add(a.repair - auditInterval)
 		a.next = time.Now().Add(auditInterval / 6) // the snapshot may begin a timeline that competes with another
@@ -109,7 +116,8 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 // checkManager requests a snapshot if the manager of the newest snapshot may have been removed. It
 // does so once for each takeover, because a shipper sees later removals in its log.
 func (s *session) checkManager(a *audit, newest *snapshot.Manifest) {
-	node, checked := newest.Contents.NodeID, a.checked
+	node := newest.Contents.NodeID
+	checked := a.checked
 	if a.checked = true; checked || s.Peers == nil || node == s.nodeID() {
 		return
 	}

@@ -61,7 +61,8 @@ func (s *session) mergeDelaysNothing(p position) bool {
 // encrypt encrypts about limit bytes of the entries that follow a position. At least one such entry must
 // exist.
 func (s *session) encrypt(u *uploader, from position, merged bool, limit int) (p encryptedDelta, err error) {
-	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged, Timeline: u.timeline}, s.log.last()
+	batch := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged, Timeline: u.timeline}
+	last := s.log.last()
 	if merged {
 		s.freeMemory(from.Unmerged)
 		batch.Prev, _ = s.log.point(from.Merged)
@@ -81,7 +82,8 @@ func (s *session) encrypt(u *uploader, from position, merged bool, limit int) (p
 	p.end = s.log.positionAt(max(p.name.Last, from.Last.Index))
 	p.end.Merged = p.name.Last
 	if !merged {
-		p.end.Merged, p.end.Unmerged = from.Merged, from.Unmerged+size
+		p.end.Merged = from.Merged
+		p.end.Unmerged = from.Unmerged + size
 	}
 	s.log.findRemoval(from.Last.Index+1, min(p.name.Last, s.log.initial))
 	return p, nil

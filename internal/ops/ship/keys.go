@@ -111,7 +111,9 @@ func (s *session) useCredentials(c credentials) error {
 	if err := s.keys.sealer.Endorse(c.cert, c.key); err != nil {
 		return err
 	}
-	s.keys.written, s.keys.trust, s.keys.retry = c.written, c.trust, backoff{}
+	s.keys.written = c.written
+	s.keys.trust = c.trust
+	s.keys.retry = backoff{}
 	return nil
 }
 

@@ -52,7 +52,8 @@ func (t *tail) adopt(p position, sameHistory bool) *position {
 		return nil
 	case sameHistory && p.Leadership == t.leadership() && p.Last.Index > t.last():
 		own := t.positionAt(t.last())
-		p.Last, p.Committed = own.Last, own.Committed
+		p.Last = own.Last
+		p.Committed = own.Committed
 	}
 	return t.resume(p)
 }

@@ -94,14 +94,17 @@ func (s *session) pollPeers() {
 		return
 	}
 	begin := time.Now()
-	r.polling, r.polled = true, begin
+	r.polling = true
+	r.polled = begin
 	s.start(peerTimeout, func(ctx context.Context) func() {
 		var peers []peer
 		for _, status := range s.Peers(ctx) {
 			peers = append(peers, matchStores(status, s.uploaders))
 		}
 		return func() {
-			r.polling, r.peers, r.answered = false, peers, begin
+			r.polling = false
+			r.peers = peers
+			r.answered = begin
 			s.adoptPositions()
 		}
 	})

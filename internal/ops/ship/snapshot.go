@@ -98,13 +98,15 @@ func (s *session) snapshotReason() string {
 func (u *uploader) works() bool { return u.active && u.at != nil && u.err == nil }
 
 func (s *session) startSnapshot() {
-	n, reason := &s.snapshots, s.snapshotReason()
+	n := &s.snapshots
+	reason := s.snapshotReason()
 	if reason == "" || n.running || s.ending || !s.due(n.retry.until) {
 		return
 	}
 	n.running = true
 	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust, readers: n.wanted}
-	begin, barrier := s.log.chainStart(), n.barrier
+	begin := s.log.chainStart()
+	barrier := n.barrier
 	s.start(snapshotTimeout, func(ctx context.Context) func() {
 		// The log of an isolated manager must not become the latest snapshot.
 		if _, err := s.Leader(ctx); err != nil {
@@ -114,7 +116,8 @@ func (s *session) startSnapshot() {
 		timeline, stored, err := s.Snapshot(ctx, barrier)
 		return func() {
 			if len(stored) > 0 {
-				n.barrier, n.reason = n.barrier && !barrier, ""
+				n.barrier = n.barrier && !barrier
+				n.reason = ""
 				s.enterTimeline(timeline, begin, made.at)
 				err = errors.Join(err, s.recordSnapshot(made, stored))
 			}
@@ -136,7 +139,10 @@ func (s *session) enterTimeline(timeline string, begin *position, at time.Time) 
 
 func (s *session) recordSnapshot(made snapshots, stored []string) error {
 	n := &s.snapshots
-	n.index, n.at, n.trust, n.readers = made.index, made.at, made.trust, made.readers
+	n.index = made.index
+	n.at = made.at
+	n.trust = made.trust
+	n.readers = made.readers
 	for _, u := range s.uploaders {
 		if u.at != nil && slices.Contains(stored, u.store.URL()) && !made.at.Before(n.requested) {
 			u.gap = time.Time{}
@@ -150,7 +156,8 @@ func (s *session) endSnapshot(err error, maxDelay time.Duration) {
 	n := &s.snapshots
 	n.running = false
 	if err == nil {
-		n.err, n.retry = nil, backoff{}
+		n.err = nil
+		n.retry = backoff{}
 		return
 	}
 	if n.err == nil {

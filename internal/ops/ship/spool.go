@@ -35,7 +35,8 @@ func openSpool(ctx context.Context, root string, to Store, freeBytes int64) (*sp
 			return nil, fmt.Errorf("read the spool: %w", err)
 		}
 		if name, err := delta.ParseName(object.Name); err == nil {
-			s.waiting, s.freeBytes = append(s.waiting, delta.Stored{Name: name, Size: object.Size}), s.freeBytes-object.Size
+			s.waiting = append(s.waiting, delta.Stored{Name: name, Size: object.Size})
+			s.freeBytes = s.freeBytes - object.Size
 		}
 	}
 	return s, nil
@@ -55,7 +56,8 @@ func (s *spool) push(ctx context.Context, p encryptedDelta) error {
 	if err := delta.Put(ctx, s.dir, p.name, p.data); err != nil {
 		return err
 	}
-	s.waiting, s.freeBytes = append(s.waiting, delta.Stored{Name: p.name, Size: size}), s.freeBytes-size
+	s.waiting = append(s.waiting, delta.Stored{Name: p.name, Size: size})
+	s.freeBytes = s.freeBytes - size
 	return nil
 }
 
@@ -70,7 +72,8 @@ func (s *spool) readOldest(ctx context.Context) ([]byte, error) {
 
 func (s *spool) dropOldest(ctx context.Context) error {
 	oldest := s.waiting[0]
-	s.waiting, s.freeBytes = s.waiting[1:], s.freeBytes+oldest.Size
+	s.waiting = s.waiting[1:]
+	s.freeBytes = s.freeBytes + oldest.Size
 	return s.dir.Delete(ctx, oldest.String())
 }
 
@@ -83,7 +86,8 @@ func (s *session) uploadSpooled(u *uploader) {
 	data, err := u.spool.readOldest(s.ctx)
 	if err != nil {
 		s.Log.Error("a delta in the spool is lost; the next snapshot will close the gap", "store", u.store.URL(), "err", err)
-		u.gap, s.snapshots.requested = s.waitingSince(u), time.Now()
+		u.gap = s.waitingSince(u)
+		s.snapshots.requested = time.Now()
 		drop()
 		return
 	}
@@ -95,7 +99,8 @@ func (s *session) uploadSpooled(u *uploader) {
 // each working store has merged it, because open segments fill dockerd's disk.
 func (s *session) releaseSegments() {
 	removed, kept := s.log.Removed()
-	oldest, needed := s.log.commit(), false
+	oldest := s.log.commit()
+	needed := false
 	for _, u := range s.uploaders {
 		if u.at == nil {
 			oldest = 0

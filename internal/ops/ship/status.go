@@ -26,7 +26,8 @@ type storeTimes struct {
 }
 
 func (p *published) add(store rpc.ShippingStore, times storeTimes) {
-	p.Stores, p.times = append(p.Stores, store), append(p.times, times)
+	p.Stores = append(p.Stores, store)
+	p.times = append(p.times, times)
 }
 
 // Status returns the state of the shipper. It never blocks.
@@ -68,7 +69,8 @@ func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
 	case !u.gap.IsZero() && s.snapshots.err != nil:
 		store.Error = s.snapshots.err.Error()
 	case u.audit.err != nil:
-		store.Error, store.Unverified = u.audit.err.Error(), true
+		store.Error = u.audit.err.Error()
+		store.Unverified = true
 	case u.busy() && u.at == nil:
 		times.stalls = u.started.Add(connectStall)
 	case u.busy():

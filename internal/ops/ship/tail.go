@@ -120,7 +120,8 @@ func (t *tail) entries(first, last uint64, limit int) (all []delta.Entry, size i
 		if err != nil {
 			return nil, 0, err
 		}
-		all, size = append(all, e), size+len(e.Data)
+		all = append(all, e)
+		size = size + len(e.Data)
 	}
 	return all, size, nil
 }

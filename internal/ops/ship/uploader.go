@@ -111,7 +111,8 @@ func (s *session) connect(u *uploader) {
 
 // findHead reads from the store which timeline the log continues, and how much of the log is stored.
 func (s *session) findHead(u *uploader) {
-	cluster, begin := s.keys.cluster, s.log.chainStart()
+	cluster := s.keys.cluster
+	begin := s.log.chainStart()
 	var own delta.OwnLog
 	var head delta.Head
 	s.request(u, connectTimeout, func(ctx context.Context) error {
@@ -136,7 +137,8 @@ func (s *session) findHead(u *uploader) {
 		return err
 	}, func() {
 		found := head.Found && s.log.continues(head.After)
-		u.at, u.timeline = begin, own.Timeline
+		u.at = begin
+		u.timeline = own.Timeline
 		if found {
 			u.at = s.log.positionAt(head.After.Index)
 		}

@@ -68,7 +68,8 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 		return nil, err
 	}
 	root := cmp.Or(h.EngineSettings(ctx).DataRoot, dockerd.DefaultDataRoot)
-	result.Dir, result.SwarmDir = out, cmp.Or(h.Config.SwarmDir, filepath.Join(root, "swarm"))
+	result.Dir = out
+	result.SwarmDir = cmp.Or(h.Config.SwarmDir, filepath.Join(root, "swarm"))
 	if dir, err := filepath.Abs(source.Dir); err == nil && source.Dir != "" {
 		result.SwarmDir = dir
 	}
@@ -87,7 +88,8 @@ func describe(r recovery.Rewinding) (*Rewound, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, self := r.Proof.State, r.Proof.Log.Self()
+	now := r.Proof.State
+	self := r.Proof.Log.Self()
 	result := &Rewound{
 		NodeID: self.NodeID, Address: self.Addr, Autolock: r.Proof.NodeKey.Locked(), Changes: changes,
 		Index: then.Index, LastIndex: r.Proof.Log.LastIndex(), Objects: then.Counts(), Now: now.Counts(),

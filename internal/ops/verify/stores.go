@@ -114,7 +114,8 @@ func (v *verifier) verifyHistory(ctx context.Context, cluster string, loaded []s
 		o.Sample = func(d delta.Name) bool { return sample.Has(d.String(), now) }
 	}
 	c, err := h.Check(ctx, o)
-	r.Deltas, r.DeltasSkipped = r.Deltas+c.Read, r.DeltasSkipped+c.Skipped
+	r.Deltas = r.Deltas + c.Read
+	r.DeltasSkipped = r.DeltasSkipped + c.Skipped
 	r.Breaks = append(append(r.Breaks, h.Overlaps()...), c.Gaps...)
 	return c.Faults, err
 }
@@ -166,7 +167,8 @@ func (v *verifier) accept(ctx context.Context, breaks []snapshot.Break) error {
 	}
 	kept, err := snapshot.Protections(ctx, v.store, "")
 	snapshot.Accept(breaks, kept)
-	n, what := countUnaccepted(breaks), "forks or backward steps"
+	n := countUnaccepted(breaks)
+	what := "forks or backward steps"
 	if slices.ContainsFunc(breaks, func(b snapshot.Break) bool { return b.Grave() && b.Kind == snapshot.LogGap }) {
 		what = "gaps in the shipped log, forks or backward steps"
 	}

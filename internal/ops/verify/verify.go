@@ -50,7 +50,9 @@ type Result struct {
 }
 
 func (r *Result) describe(m *snapshot.Manifest) {
-	r.Name, r.Created, r.Contents = m.Name, m.Created, m.Contents
+	r.Name = m.Name
+	r.Created = m.Created
+	r.Contents = m.Contents
 	if m.Timeline != nil {
 		r.Timeline = m.Timeline.ID
 	}

@@ -118,10 +118,12 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	if err := r.noteRun(ctx, jobs, surveys, expiryErr == nil); err != nil {
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
-	outcomes, failed := []*Outcome{}, append(damage, expiryErr)
+	outcomes := []*Outcome{}
+	failed := append(damage, expiryErr)
 	for _, j := range jobs {
 		err := j.failure()
-		j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome)
+		j.Error = errlist.Text(err)
+		outcomes = append(outcomes, &j.Outcome)
 		if err != nil {
 			failed = append(failed, fmt.Errorf("back up %s: %w", describe(j.Service, j.Hostname), err))
 		}

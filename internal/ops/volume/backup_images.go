@@ -126,7 +126,8 @@ func (r *backupRun) storedImage(ctx context.Context, it volumes.ImageItem, image
 		if b.Subject() != workload.ImageOf(it.Service.Name) && !r.inventory.MaySupplyImage(it.Service, b.NodeID) {
 			continue
 		}
-		copies, isComplete := slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(c *volumes.Backup) bool { return c.Damaged }), true
+		copies := slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(c *volumes.Backup) bool { return c.Damaged })
+		isComplete := true
 		for i, store := range r.stores {
 			has := slices.ContainsFunc(copies, func(c *volumes.Backup) bool { return c.Store.URL() == store.URL() })
 			isComplete = isComplete && (has || !r.host.StoreConfigs()[i].IsBucket())
@@ -143,7 +144,12 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 	now := time.Now().UTC()
 	for _, c := range copies {
 		b := *c
-		b.Service, b.Image, b.Started, b.Finished, b.Settings, b.OldestDamaged = j.Service, j.template.Image, now, now, "", ""
+		b.Service = j.Service
+		b.Image = j.template.Image
+		b.Started = now
+		b.Finished = now
+		b.Settings = ""
+		b.OldestDamaged = ""
 		b.Lineage = r.inventory.Model.Lineage()
 		b.RunLog = r.runLog
 		if err := volumes.Put(ctx, c.Store, &b, r.signingKey); err != nil {

@@ -90,7 +90,8 @@ func (j *job) chooseMethod() error {
 	if len(j.allDatabases()) == 0 {
 		return nil
 	}
-	j.template.Method, j.pauses = workload.Pause, true
+	j.template.Method = workload.Pause
+	j.pauses = true
 	if j.running > 0 && j.wasTooLarge() {
 		return j.avoidPause()
 	}
@@ -140,12 +141,15 @@ func (j *job) avoidPause() error {
 		j.omitDatabases()
 		return nil
 	}
-	j.template.Method, j.template.Online, j.pauses = workload.Live, "", false
+	j.template.Method = workload.Live
+	j.template.Online = ""
+	j.pauses = false
 	if last := j.item.Backup; last != nil && last.Method == workload.Live && last.ShortPause == 0 && !j.service.ByPolicy {
 		j.template.ShortPause = 0 // an earlier version has begun these backups, and a finding reports them as unsafe
 		return nil
 	}
-	j.files, j.dumped = slices.Clone(j.found), map[workload.Data]string{}
+	j.files = slices.Clone(j.found)
+	j.dumped = map[workload.Data]string{}
 	j.omitDatabases()
 	if len(j.found) == 0 {
 		return j.gaps

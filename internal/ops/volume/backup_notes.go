@@ -93,7 +93,8 @@ func (r *backupRun) removed() map[string]time.Time {
 // outside keeps the earlier entries of the nodes that this run has not asked.
 func (r *backupRun) outside(earlier []string, surveys map[string]*survey) (all []string) {
 	for _, n := range r.nodes {
-		v, suffix := surveys[n.ID], " on "+n.Name()
+		v := surveys[n.ID]
+		suffix := " on " + n.Name()
 		for _, old := range earlier {
 			if strings.HasSuffix(old, suffix) && (!v.asked || v.err != nil) {
 				all = append(all, old)

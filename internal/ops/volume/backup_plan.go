@@ -117,7 +117,8 @@ func (r *backupRun) isSharedWithOther(s *volumes.Service, nodeID string, f node.
 }
 
 func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error {
-	s, it := j.service, j.item
+	s := j.service
+	it := j.item
 	if hold, _ := s.Hold(); (it.Awaited && len(s.Homes) > 0) || hold.IsRestoring(it.NodeID) {
 		return errAwaited
 	}
@@ -132,13 +133,15 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
 	}
-	wanted, isShared := s.Wanted(it), false
+	wanted := s.Wanted(it)
+	isShared := false
 	for _, d := range it.Data {
 		switch f := v.find(d); {
 		case !slices.Contains(wanted, d):
 			j.template.Excluded = append(j.template.Excluded, d)
 		case s.ByPolicy && r.isSharedWithOther(s, it.NodeID, f, surveys):
-			j.template.Excluded, isShared = append(j.template.Excluded, d), true
+			j.template.Excluded = append(j.template.Excluded, d)
+			isShared = true
 		case f.Err() != nil:
 			j.omit(d, j.explainRefusal(f))
 		default:
@@ -229,7 +232,9 @@ func (j *job) writableMounts(f node.Found) []workload.Mount {
 // findServers returns the directories of database servers that the task writes to. isKnown means that they belong to one
 // server, and that each mount has at most one.
 func (j *job) findServers() (servers map[workload.Data]node.Database, isKnown bool) {
-	servers, mains, count := map[workload.Data]node.Database{}, 0, 0
+	servers = map[workload.Data]node.Database{}
+	mains := 0
+	count := 0
 	for _, f := range j.found {
 		for _, d := range f.Databases {
 			if !d.Server || !isVisible(d, j.writableMounts(f)) || isInOtherMount(f, d, j.found) {

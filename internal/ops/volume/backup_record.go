@@ -58,10 +58,13 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		if !ok {
 			return b, false
 		}
-		copied.Parts, b.Key, b.Warnings = append(copied.Parts, c.Parts...), t.result.Key, append(b.Warnings, c.Warnings...)
+		copied.Parts = append(copied.Parts, c.Parts...)
+		b.Key = t.result.Key
+		b.Warnings = append(b.Warnings, c.Warnings...)
 		b.Dump, b.DumpBytes, b.DumpComplete = c.Dump, c.DumpBytes, c.DumpComplete // the dump is the last transfer
 		if t == transfers[0] && j.wantsInstant() {                                // it has all that the job wants from one instant
-			b.Instant, b.NotInstant = c.Instant, c.NotInstant
+			b.Instant = c.Instant
+			b.NotInstant = c.NotInstant
 		}
 		if t.request.Method == volumes.BaseBackup {
 			b.NotInstant = cmp.Or(b.NotInstant, c.NotInstant)
@@ -137,7 +140,8 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	j.service.Compare(j.item, b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
 	j.service.CompareReturned(j.item, b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
-		b.Suspect, b.ComparedWith = []string{"an update of the service ended its hold before its data was restored"}, good.NodeID
+		b.Suspect = []string{"an update of the service ended its hold before its data was restored"}
+		b.ComparedWith = good.NodeID
 	}
 }
 

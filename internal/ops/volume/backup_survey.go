@@ -54,7 +54,8 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 			}
 			data, _ := r.inventory.Model.DataOn(s.Name, n.ID)
 			if it := itemOf(s, workload.Home{NodeID: n.ID}); it != nil {
-				data, timeout = append(data, it.Data...), surveyTimeout
+				data = append(data, it.Data...)
+				timeout = surveyTimeout
 			}
 			for _, d := range s.Policy.Choose(data) {
 				if !slices.ContainsFunc(request.Mounts, func(m node.Mount) bool { return m.Data == d }) {
@@ -63,7 +64,8 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 			}
 		}
 		if len(request.Mounts) > 0 || r.savesImages() {
-			request.Images, v.asked = r.inventory.ImagesToFind(n.ID), true
+			request.Images = r.inventory.ImagesToFind(n.ID)
+			v.asked = true
 		}
 		surveys[n.ID] = v
 		if !n.Ready {
@@ -173,7 +175,8 @@ func (j *job) mountAbove(target string) (above workload.Data, found bool) {
 	for _, d := range j.service.Policy.Choose(j.item.InUse) {
 		for _, m := range j.service.MountsOf(d) {
 			if dir := path.Clean(m.Target); volumes.IsWithin(target, dir) && len(dir) > len(longest) {
-				above, longest = d, dir
+				above = d
+				longest = dir
 			}
 		}
 	}

@@ -118,7 +118,8 @@ func planInstants(jobs []*job) (all []*transfer) {
 				continue
 			}
 			t := newTransfer(j, workload.Pause, j.template.ShortPause, mounts...)
-			t.request.Automatic, t.request.MayStayLive = true, mayStayLive
+			t.request.Automatic = true
+			t.request.MayStayLive = mayStayLive
 			if mayStayLive {
 				t.request.Timeout = min(t.request.Timeout, maxOptionalPause)
 			}

@@ -24,7 +24,8 @@ func CheckNodes(ctx context.Context, h *host.Host, x *volumes.Inventory) ([]heal
 	if err != nil {
 		return nil, err
 	}
-	s.nodes, s.inventory = x.Model.Nodes(), x
+	s.nodes = x.Model.Nodes()
+	s.inventory = x
 	return s.checkNodes(ctx), nil
 }
 
@@ -47,7 +48,8 @@ func (s *swarm) checkNodes(ctx context.Context) []health.NodeReport {
 }
 
 func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Request) health.NodeReport {
-	result, err := node.Result{}, ErrNodeDown
+	result := node.Result{}
+	err := ErrNodeDown
 	if n.Ready {
 		result, err = s.call(ctx, n, request, func(string) {})
 	}

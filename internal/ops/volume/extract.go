@@ -126,7 +126,8 @@ func (x *extraction) download(ctx context.Context) error {
 	if err := x.root.Mkdir(extractStaging, 0o700); err != nil {
 		return err
 	}
-	tops, isWanted := map[string][]string{}, map[string]bool{}
+	tops := map[string][]string{}
+	isWanted := map[string]bool{}
 	for _, e := range x.entries {
 		isWanted[e.snapshot+e.stored] = true
 		if !isWanted[e.snapshot+path.Dir(e.stored)] {
@@ -182,7 +183,8 @@ func (x *extraction) makeDir(e File) error {
 
 // move clears the setuid and setgid bits, because the backup may come from a compromised container.
 func (x *extraction) move(e File) error {
-	from, to := path.Join(extractStaging, e.snapshot, e.stored), "."+e.Path
+	from := path.Join(extractStaging, e.snapshot, e.stored)
+	to := "." + e.Path
 	info, err := x.root.Lstat(from)
 	if err == nil && info.Mode().IsRegular() {
 		err = x.root.Chmod(from, info.Mode().Perm())
@@ -193,7 +195,8 @@ func (x *extraction) move(e File) error {
 	if _, err := x.root.Lstat(to); err == nil {
 		return fmt.Errorf("%s %w", filepath.Join(x.root.Name(), to), ErrExists)
 	}
-	x.Files, x.Bytes = x.Files+1, x.Bytes+e.Size
+	x.Files = x.Files + 1
+	x.Bytes = x.Bytes + e.Size
 	if err := x.root.Rename(from, to); err != nil {
 		return err
 	}
@@ -219,7 +222,8 @@ func (x *extraction) placeLinks(links []File) error {
 		if _, err := x.root.Stat("." + e.Path); err == nil || errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		x.Files, x.Skipped = x.Files-1, append(x.Skipped, e.Path)
+		x.Files = x.Files - 1
+		x.Skipped = append(x.Skipped, e.Path)
 		if err := x.root.Remove("." + e.Path); err != nil {
 			return err
 		}

@@ -108,7 +108,8 @@ func (t *turn) replace(ctx context.Context, abandoned string) (found string, err
 func (t *turn) isOwn(value string) bool { return strings.HasPrefix(value, t.name+" ") }
 
 func (t *turn) take(ctx context.Context) error {
-	seen, since := "", time.Now()
+	seen := ""
+	since := time.Now()
 	return await.Until(ctx, turnInterval, func() (bool, error) {
 		abandoned := ""
 		if time.Since(since) > turnTimeout {
@@ -116,7 +117,8 @@ func (t *turn) take(ctx context.Context) error {
 		}
 		found, err := t.replace(ctx, abandoned)
 		if found != seen {
-			seen, since = found, time.Now()
+			seen = found
+			since = time.Now()
 		}
 		if errors.Is(err, errOthersTurn) {
 			return false, nil

@@ -144,9 +144,11 @@ func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
 	if len(homes) == 0 {
 		homes = homesOf(s)
 	}
-	from, flag := r.From, "--from"
+	from := r.From
+	flag := "--from"
 	if r.isForeign() { // From is no node of this service
-		from, flag = "", "--on"
+		from = ""
+		flag = "--on"
 	}
 	for _, name := range []string{from, r.On} {
 		if named := slices.DeleteFunc(slices.Clone(homes), func(h workload.Home) bool { return h.Hostname != name && h.NodeID != name }); len(named) > 0 {
@@ -251,7 +253,8 @@ func (r *restorer) newStep(s *volumes.Service, home workload.Home, target worklo
 
 // checkService refuses a service that could not use the restored data.
 func checkService(step *Step) error {
-	s, b := step.service, step.Backup
+	s := step.service
+	b := step.Backup
 	renamed := func(p volumes.Part) bool {
 		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
 			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))

@@ -42,7 +42,8 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 }
 
 func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
-	s, b := step.service, step.Backup
+	s := step.service
+	b := step.Backup
 	wanted := step.home.Data
 	if s.Policy != nil {
 		wanted = s.Policy.Choose(wanted)
@@ -122,8 +123,11 @@ func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.B
 func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	b, request := f.backup, &f.request
-	request.ServiceID, request.Method, request.Timeout = step.service.ID, b.Method, r.Wait
+	b := f.backup
+	request := &f.request
+	request.ServiceID = step.service.ID
+	request.Method = b.Method
+	request.Timeout = r.Wait
 	request.Repository, request.Snapshots, request.RestoreID, request.KeepOld = b.Repository, b.SnapshotIDs(), step.restoring.ID, r.KeepOld
 	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
 		return err
@@ -226,7 +230,9 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 	var covered, blocked []workload.Data
 	for _, f := range step.fills {
 		request := f.request
-		request.Op, request.Password, request.Command = node.Check, "", nil
+		request.Op = node.Check
+		request.Password = ""
+		request.Command = nil
 		if step.Backup.Image != nil {
 			request.Images = map[string]string{step.service.ID: step.service.Image}
 		}

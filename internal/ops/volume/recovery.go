@@ -68,7 +68,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	if err != nil {
 		return nil, err
 	}
-	r.index, r.forecasts = index, nil
+	r.index = index
+	r.forecasts = nil
 	problems := map[string]error{} // a hardware key may ask for a touch each time
 	problem := func(b *volumes.Backup) error {
 		key := b.Signer + b.Repository
@@ -92,7 +93,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	}
 	for _, s := range inventory.Services {
 		for _, it := range s.Items {
-			f, isStopped := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}, len(s.Homes) == 0
+			f := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}
+			isStopped := len(s.Homes) == 0
 			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || (isStopped && !s.Requested()) {
 				continue
 			}

@@ -33,7 +33,8 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 		if err != nil {
 			return nil, err
 		}
-		request.Repository, request.Backend = b.Repository, &backend
+		request.Repository = b.Repository
+		request.Backend = &backend
 	}
 	text, err := json.Marshal(request)
 	return func() (node.Result, error) {

@@ -142,7 +142,8 @@ type removal struct {
 
 // remove lets the hosts work concurrently, and returns the backups whose records it has removed.
 func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backup, failed error) {
-	byHost, isDoomed := map[string][]*volumes.Backup{}, map[*volumes.Backup]bool{}
+	byHost := map[string][]*volumes.Backup{}
+	isDoomed := map[*volumes.Backup]bool{}
 	for _, b := range r.doomed {
 		prefix := path.Dir(b.Repository) + "/"
 		byHost[prefix], isDoomed[b] = append(byHost[prefix], b), true

@@ -118,10 +118,12 @@ func (r *restorer) planForeign(s *volumes.Service, home workload.Home) (*Step, e
 	target, err := r.targetOf(s, home)
 	renamed := b.Renamed(names)
 	if r.IntoVolume != "" && b.Dump != "" { // the part has only files
-		renamed.Dump, renamed.Method = "", workload.Live
+		renamed.Dump = ""
+		renamed.Method = workload.Live
 	}
 	step := r.newStep(s, home, target, renamed)
-	step.Skipped, step.names = skipped, names
+	step.Skipped = skipped
+	step.names = names
 	origin := []string{fmt.Sprintf("Service %s has made that backup on %s, from %s.", b.Service, b.Hostname, b.Mounts())}
 	if b.Cluster != r.self.ClusterID {
 		origin = append(origin, fmt.Sprintf("It belongs to another swarm, with the ID %s.", b.Cluster))
@@ -145,7 +147,8 @@ func (r *restorer) matchMounts(s *volumes.Service, home workload.Home, b *volume
 		p, err := r.choosePart(b)
 		return map[workload.Data]workload.Data{p.Data: home.Data[0]}, err
 	}
-	names, free := map[workload.Data]workload.Data{}, slices.Clone(home.Data)
+	names := map[workload.Data]workload.Data{}
+	free := slices.Clone(home.Data)
 	samePath := func(p volumes.Part, d workload.Data) bool { return p.Target == path.Clean(s.MountOf(d).Target) }
 	for _, fits := range []func(volumes.Part, workload.Data) bool{
 		func(p volumes.Part, d workload.Data) bool { return p.Data == d && samePath(p, d) },

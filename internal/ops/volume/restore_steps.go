@@ -126,7 +126,8 @@ func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.H
 	labels := guard
 	labels.Missing = []workload.Home{home}
 	if held {
-		labels.NodeLabel, labels.Present = hold.NodeLabel, nil
+		labels.NodeLabel = hold.NodeLabel
+		labels.Present = nil
 	}
 	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
 		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {

@@ -101,7 +101,8 @@ func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 
 func (m *Sample) describeBackup() {
 	b := m.Backup
-	m.Cautions, m.Bytes = append(m.Cautions, b.Cautions()...), b.Bytes
+	m.Cautions = append(m.Cautions, b.Cautions()...)
+	m.Bytes = b.Bytes
 	for _, p := range b.Parts {
 		if volumes.IsLoadedInto(b.Method, b.Parts, p.Data) { // a database is larger than its dump
 			m.Bytes += cmp.Or(p.Size, 2*b.Bytes)
@@ -177,7 +178,8 @@ func (t *Trial) Restore(ctx context.Context, samples []*Sample, dir string) erro
 			return err
 		}
 		original := m.service.DataService
-		original.Service, original.Homes = s.Service, s.Homes
+		original.Service = s.Service
+		original.Homes = s.Homes
 		s.DataService = original
 		names := map[workload.Data]workload.Data{}
 		for _, mount := range m.service.Mounts {

@@ -127,7 +127,8 @@ func Service(s Swarm, nameOrID string, reveal bool) (*Project, error) {
 	}
 	stack, short, found := strings.Cut(name, "_")
 	if !found || stack == "" || short == "" {
-		stack, short = "", name
+		stack = ""
+		short = name
 	}
 	x.project.Stack = stack
 	x.note("service %s belongs to no stack: docker stack deploy calls it STACK_%s and gives it labels and an alias of the stack", name, short)

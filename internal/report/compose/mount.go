@@ -67,7 +67,8 @@ func (x *exporter) volumeMount(s section, m *api.Mount) {
 // volume returns the key of a volume. The same name with other options gets
 // another entry, because a swarm knows volumes only through their mounts.
 func (x *exporter) volume(name string, o *api.Mount_VolumeOptions) string {
-	labels, driver := map[string]string(nil), &api.Driver{}
+	labels := map[string]string(nil)
+	driver := &api.Driver{}
 	own := false
 	if o != nil {
 		own = x.isOwn(o.Labels)

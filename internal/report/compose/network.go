@@ -63,7 +63,8 @@ func (x *exporter) network(id string) (key string, predefined bool) {
 		return x.unknownNetwork(id), false
 	}
 	n := x.swarm.Networks[i]
-	name, labels := n.Spec.Annotations.Name, n.Spec.Annotations.Labels
+	name := n.Spec.Annotations.Name
+	labels := n.Spec.Annotations.Labels
 	_, predefined = labels[predefinedLabel]
 	predefined = predefined || slices.Contains([]string{"host", "bridge", "none"}, name)
 	own := x.isOwn(labels) && !predefined && !n.Spec.Ingress

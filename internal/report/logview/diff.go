@@ -34,7 +34,8 @@ func NewSide(node string, state *raftlog.State, kinds []raftlog.Kind) (Side, err
 		return side, nil
 	}
 	side.state = raftlog.NewState()
-	side.state.Index, side.state.Term = state.Index, state.Term
+	side.state.Index = state.Index
+	side.state.Term = state.Term
 	for _, kind := range raftlog.Kinds() {
 		if kind == raftlog.KindTask {
 			continue
@@ -138,7 +139,8 @@ func (d *Diff) taskChanges() []taskChange {
 	for _, id := range slices.Sorted(maps.Keys(ids)) {
 		service, ok := d.After.state.Object(raftlog.KindService, id)
 		_, was := d.Before.state.Object(raftlog.KindService, id)
-		before, after := d.Before.running[id], d.After.running[id]
+		before := d.Before.running[id]
+		after := d.After.running[id]
 		if !ok || !was || before == after || (d.Stack != "" && service.Label(stackLabel) != d.Stack) {
 			continue
 		}

@@ -72,7 +72,8 @@ const valueRunes = 80
 
 func fieldText(f raftlog.FieldChange) string {
 	path := strings.Join(f.Path, ".")
-	before, after := valueText(f, f.Before, f.After), valueText(f, f.After, f.Before)
+	before := valueText(f, f.Before, f.After)
+	after := valueText(f, f.After, f.Before)
 	if before == after {
 		return path + ": changed"
 	}

@@ -141,7 +141,9 @@ func (v *viewer) walk(ctx context.Context, log *raftlog.Log, from uint64, do fun
 func (v *viewer) prepare(read raftlog.Entry) (*entry, error) {
 	e := &entry{Entry: read, time: read.Written()}
 	if e.time.IsZero() {
-		e.undated, e.time, e.before = true, read.Seen, read.Seen
+		e.undated = true
+		e.time = read.Seen
+		e.before = read.Seen
 	}
 	e.passed = v.filter.actions(&e.Entry)
 	e.show = v.filter.matches(&e.Entry, e.passed) && (e.undated || v.filter.overlaps(e.time, e.time))

@@ -54,7 +54,8 @@ func (f *Filter) contains(from, to time.Time) bool {
 
 // actions returns the positions of the actions that match.
 func (f *Filter) actions(e *raftlog.Entry) []int {
-	all, passed := f.matchesAll(), make([]int, 0, len(e.Actions))
+	all := f.matchesAll()
+	passed := make([]int, 0, len(e.Actions))
 	for i := range e.Actions {
 		if all || f.matchesAction(&e.Actions[i]) {
 			passed = append(passed, i)

@@ -208,7 +208,8 @@ func (f *follower) openNodeKey(ctx context.Context) error {
 	}
 	switch {
 	case err == nil:
-		f.keys, f.keyErr = key.DEKs(), nil
+		f.keys = key.DEKs()
+		f.keyErr = nil
 		return nil
 	case !locked || f.keys == nil:
 		return err

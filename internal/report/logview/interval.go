@@ -37,7 +37,8 @@ func (v *viewer) release(log *raftlog.Log, end time.Time) error {
 	if len(v.pending) == 0 {
 		return nil
 	}
-	run, first := v.pending, v.pending[0]
+	run := v.pending
+	first := v.pending[0]
 	v.pending = nil
 	if !first.before.IsZero() {
 		end = first.before

@@ -63,7 +63,8 @@ func byName(kinds []raftlog.Kind) func(a, b raftlog.Object) int {
 
 // compareNatural puts web.2 before web.10.
 func compareNatural(a, b string) int {
-	i, j := strings.LastIndexByte(a, '.'), strings.LastIndexByte(b, '.')
+	i := strings.LastIndexByte(a, '.')
+	j := strings.LastIndexByte(b, '.')
 	if i == j && i >= 0 && a[:i] == b[:j] && len(a) != len(b) {
 		return cmp.Compare(len(a), len(b))
 	}

@@ -79,11 +79,13 @@ func (r *pointReader) resolve(p Point) (host.Source, error) {
 	if p.Source == "" {
 		return source, nil
 	}
-	source.Dir, source.Name = "", p.Source
+	source.Dir = ""
+	source.Name = p.Source
 	_, err := os.Stat(p.Source)
 	switch {
 	case err == nil:
-		source.Dir, source.Name = p.Source, ""
+		source.Dir = p.Source
+		source.Name = ""
 	case !errors.Is(err, fs.ErrNotExist):
 		return source, fmt.Errorf("open swarm directory: %w", err)
 	case strings.HasPrefix(p.Source, "/") || strings.HasPrefix(p.Source, "."):

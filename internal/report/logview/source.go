@@ -17,7 +17,8 @@ import (
 // ShowSource shows the entries of a source. If the source is the latest snapshot and the
 // filter has a range, it reads as many snapshots and deltas as that range needs.
 func ShowSource(ctx context.Context, s *terminal.Streams, h *host.Host, source host.Source, f *Filter, form Form) (err error) {
-	from, to := delta.PointInTime{Index: f.From, Time: f.Since}, delta.PointInTime{Index: f.To, Time: f.Until}
+	from := delta.PointInTime{Index: f.From, Time: f.Since}
+	to := delta.PointInTime{Index: f.To, Time: f.Until}
 	if source.Name != snapshot.Latest || (from.IsZero() && to.IsZero()) {
 		return h.WithLog(ctx, source, func(log *host.Log) error { return Show(ctx, s, log.Log, f, form) })
 	}
@@ -36,7 +37,8 @@ func ShowSource(ctx context.Context, s *terminal.Streams, h *host.Host, source h
 		Warn: func(text string) { fmt.Fprintln(s.Err, sanitize.Text(text)) },
 		Read: func(log *raftlog.Log, timeline string, from, to uint64) error {
 			rest := *f
-			rest.From, rest.To = max(f.From, from), to
+			rest.From = max(f.From, from)
+			rest.To = to
 			form.timeline = timeline
 			return Show(ctx, s, log, &rest, form)
 		},

@@ -26,7 +26,8 @@ func (s *State) newSteps(r *health.Report) []event {
 		text := "autopilot: " + e.String()
 		lines := []string{text, "Runbook: " + membership.Runbook, "At " + formatTime(e.At) + ". " + origin(r)}
 		events = append(events, event{"step " + e.At.String() + text, Quorum, compose("swarmdr "+r.Local.Hostname+": "+text, lines)})
-		s.Step, s.changed = e.At, true
+		s.Step = e.At
+		s.changed = true
 	}
 	return events
 }

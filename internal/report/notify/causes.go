@@ -99,7 +99,8 @@ func peersOn(r *health.Report, key string) (p peers) {
 		p.isActive = p.isActive || alert.Active
 		p.comesFirst = p.comesFirst || (alert.Active && m.NodeID < self)
 		if alert.Sent {
-			p.sender, p.sent = &m, alert
+			p.sender = &m
+			p.sent = alert
 		}
 	}
 	return p

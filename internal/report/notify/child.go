@@ -55,7 +55,9 @@ func Child(argv ...string) Deliver {
 		defer cancel()
 		output := &truncatingWriter{maxBytes: 256}
 		cmd := exec.CommandContext(limited, argv[0], argv[1:]...)
-		cmd.Stdin, cmd.Stdout, cmd.WaitDelay = bytes.NewReader(input), output, time.Second
+		cmd.Stdin = bytes.NewReader(input)
+		cmd.Stdout = output
+		cmd.WaitDelay = time.Second
 		err = cmd.Run()
 		switch {
 		case err == nil:

@@ -31,7 +31,8 @@ type emergencyTransport struct{ http.RoundTripper }
 func (e emergencyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	const more = "&priority=2&retry=60&expire=3600"
 	r = r.Clone(r.Context())
-	r.Body, r.GetBody = io.NopCloser(io.MultiReader(r.Body, strings.NewReader(more))), nil
+	r.Body = io.NopCloser(io.MultiReader(r.Body, strings.NewReader(more)))
+	r.GetBody = nil
 	r.ContentLength += int64(len(more))
 	return e.RoundTripper.RoundTrip(r)
 }

@@ -95,7 +95,8 @@ func splitURL(raw string) (urls, names []string) {
 		return splitPushbullet(u)
 	}
 	if u.Scheme == "matrix" && u.RawQuery != "" && u.Fragment != "" { // an alias begins with #
-		u.RawQuery, u.Fragment = u.RawQuery+"%23"+strings.ReplaceAll(u.EscapedFragment(), "#", "%23"), ""
+		u.RawQuery = u.RawQuery + "%23" + strings.ReplaceAll(u.EscapedFragment(), "#", "%23")
+		u.Fragment = ""
 	}
 	l, ok := listOf(u.Scheme)
 	names, others := l.cut(u.RawQuery)
@@ -122,7 +123,9 @@ func splitPushbullet(u *url.URL) (urls, names []string) {
 		return []string{u.String()}, nil
 	}
 	for _, name := range names {
-		u.Path, u.RawPath, u.Fragment = "/"+name, "", ""
+		u.Path = "/" + name
+		u.RawPath = ""
+		u.Fragment = ""
 		urls = append(urls, u.String())
 	}
 	return urls, names

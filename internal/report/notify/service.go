@@ -61,7 +61,8 @@ func sendBy(service types.Service, o order) error {
 	case *zulip.Service: // Zulip refuses a message without a topic
 		s.Config.Topic = cmp.Or(s.Config.Topic, "swarmdr")
 	case *pagerduty.Service: // the library does not apply its own defaults
-		s.Config.Host, s.Config.Port = cmp.Or(s.Config.Host, "events.pagerduty.com"), cmp.Or(s.Config.Port, 443)
+		s.Config.Host = cmp.Or(s.Config.Host, "events.pagerduty.com")
+		s.Config.Port = cmp.Or(s.Config.Port, 443)
 	case *mattermost.Service:
 		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)
 	case *ntfy.Service:

@@ -149,11 +149,13 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		if len(s.Conditions) >= maxConditions && f.key != lostQuorum {
 			return nil
 		}
-		c, s.changed = Condition{Since: r.At}, true
+		c = Condition{Since: r.At}
+		s.changed = true
 	}
 	defer func() { s.Conditions[f.key] = c }()
 	if f.kind == Quorum && c.Warning { // it has become critical
-		c.Notified, c.Sender = time.Time{}, ""
+		c.Notified = time.Time{}
+		c.Sender = ""
 	}
 	c.Seen = r.At
 	c.Warning = f.kind == Warning && (c.Warning || c.Notified.IsZero()) // an alarm stays one until its all-clear
@@ -162,7 +164,9 @@ func (s *State) begin(r *health.Report, f finding) *event {
 	}
 	others := peersOn(r, f.key)
 	if c.Notified.IsZero() && others.sender != nil && (f.kind != Quorum || !others.sent.Warning) {
-		c.Notified, c.Delivered, c.Sender = r.At, true, others.sender.NodeID
+		c.Notified = r.At
+		c.Delivered = true
+		c.Sender = others.sender.NodeID
 		s.changed = true
 	}
 	if !c.isDue(r, f) || !c.isOwnTurn(r, f, others) {
@@ -172,7 +176,9 @@ func (s *State) begin(r *health.Report, f finding) *event {
 	if others.sender == nil {
 		c.Sender = ""
 	}
-	c.Notified, c.Delivered, s.changed = r.At, false, true
+	c.Notified = r.At
+	c.Delivered = false
+	s.changed = true
 	return &event{f.key, f.kind, m}
 }
 
@@ -206,7 +212,8 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 		return nil
 	}
 	gone, known := ended(r, key)
-	notified, swarm := !c.Notified.IsZero(), isOfSwarm(key)
+	notified := !c.Notified.IsZero()
+	swarm := isOfSwarm(key)
 	if !known || (notified && swarm && r.At.Sub(c.Seen) < resolveDelay) {
 		return nil
 	}

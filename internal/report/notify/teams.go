@@ -22,7 +22,8 @@ func isTeamsConnector(u *url.URL) bool {
 func teamsWorkflow(raw string) string {
 	hook, ok := strings.CutPrefix(raw, "teams+")
 	if u, err := url.Parse(raw); err == nil && u.Scheme == "teams" {
-		hook, ok = u.Query().Get("host"), true
+		hook = u.Query().Get("host")
+		ok = true
 	}
 	if u, err := url.Parse(hook); !ok || err != nil || u.Scheme != "https" || u.Host == "" {
 		return ""

@@ -38,7 +38,9 @@ func (m *matrixTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.URL.RawQuery = ""
 	}
 	if strings.Contains(r.URL.Path, "/v3/join/") { // the library sends null instead of an object
-		r.Body, r.ContentLength, r.GetBody = io.NopCloser(strings.NewReader("{}")), 2, nil
+		r.Body = io.NopCloser(strings.NewReader("{}"))
+		r.ContentLength = 2
+		r.GetBody = nil
 	}
 	if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/send/m.room.message") {
 		r.Method = http.MethodPut

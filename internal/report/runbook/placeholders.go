@@ -91,7 +91,8 @@ func (p *placeholders) addManagers(managers []health.Member) {
 			p.values["ADDRESS"], p.isReachable = host, m.Reach == "reachable"
 		case m.Self:
 		case m.Reach == "unreachable":
-			p.unreachable, flags = append(p.unreachable, name), append(flags, flag)
+			p.unreachable = append(p.unreachable, name)
+			flags = append(flags, flag)
 		case m.Reach == "reachable" && p.values["SERVING"] == "":
 			p.values["SERVING"] = flag
 		}

@@ -54,7 +54,8 @@ func (s Summary) Text(screen terminal.Screen) string {
 		blocks = append(blocks, CausesText(screen, s.Causes))
 	}
 	for _, rows := range [][]row{s.verdict(), s.managers(), s.facts(), s.configWarnings(), s.problems()} {
-		width, block := labelWidth, ""
+		width := labelWidth
+		block := ""
 		for _, r := range rows {
 			if need := len(r.label) + 2; screen.Columns == 0 || need <= screen.Columns/3 {
 				width = max(width, need)

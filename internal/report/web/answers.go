@@ -102,15 +102,20 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 	}
 	switch {
 	case q.Voters == 0 || (!q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority):
-		a.Grade, a.Short = unknown, "Unknown."
+		a.Grade = unknown
+		a.Short = "Unknown."
 	case !q.HasQuorum || (has(quorum.CodeNoLeader) && q.Status == critical):
-		a.Grade, a.Short = critical, "No."
+		a.Grade = critical
+		a.Short = "No."
 	case q.SingleManager:
-		a.Grade, a.Short = ok, "Yes, with no redundancy."
+		a.Grade = ok
+		a.Short = "Yes, with no redundancy."
 	case q.MayFail == 0 || has(quorum.CodeNoLeader):
-		a.Grade, a.Short = warning, "At risk."
+		a.Grade = warning
+		a.Short = "At risk."
 	default:
-		a.Grade, a.Short = ok, "Yes."
+		a.Grade = ok
+		a.Short = "Yes."
 	}
 	if q.Voters > 0 && (isOutage(f.code) || a.Lines[0].Text == f.headline) {
 		a.Lines[0].Text = fmt.Sprintf("%d of %s reachable, %d needed.", q.Reachable, count(q.Voters, "manager"), q.Majority)
@@ -127,9 +132,11 @@ func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) ans
 	isGood := a.Grade == ok
 	switch {
 	case isGood && len(health.ServicesIn(services, health.Unprotected)) > 0:
-		a.Grade, a.Short = warning, "Only in part,"
+		a.Grade = warning
+		a.Short = "Only in part,"
 	case isGood && i >= 0:
-		a.Grade, a.Short = warning, "Probably,"
+		a.Grade = warning
+		a.Short = "Probably,"
 		risk := "See the problem above."
 		if p := problems[i]; p.Code != f.code {
 			risk = sentenceAbout(p.Subject, text(p.Problem()))
@@ -216,7 +223,8 @@ func actionAnswer(f fault) answer {
 	}
 	switch {
 	case f.grade == ok:
-		a.Grade, a.Short = ok, "Nothing."
+		a.Grade = ok
+		a.Short = "Nothing."
 	case len(a.Lines)+len(a.Runbooks) == 0:
 		a.Lines = []line{{Text: "Run `swarmdr status` on this manager for details."}}
 	}
@@ -229,7 +237,8 @@ func staleAnswers(quorum, recovery answer) []answer {
 		if len(a.Lines) > 0 {
 			a.Lines[0].Text = "Last report: " + a.Short + " " + a.Lines[0].Text
 		}
-		a.Grade, a.Short = unknown, "Unknown."
+		a.Grade = unknown
+		a.Short = "Unknown."
 	}
 	check := fault{grade: unknown, remedy: []line{{Text: "Run `systemctl status swarmdr` on this manager."}}, runbooks: []string{"agent-down"}}
 	return []answer{quorum, recovery, actionAnswer(check)}

@@ -101,7 +101,8 @@ func findings(all []problem) (shown []finding, more int) {
 	for _, p := range all[:len(all)-more] {
 		f := finding{Grade: p.Status.String(), Word: p.Status.String(), Text: line{Text: text(p.Text)}, Code: name(p.Code), Runbook: runbookLink(p.Runbook)}
 		if p.Status == quorum.StatusOK {
-			f.Grade, f.Word = "info", "advice"
+			f.Grade = "info"
+			f.Word = "advice"
 		}
 		for _, m := range p.members[:min(len(p.members), maxRows)] {
 			f.Details = append(f.Details, line{Text: text(m.Text)})

@@ -41,7 +41,8 @@ func Handler(latest func() *health.Report) http.Handler {
 			http.Error(w, "the status page is read-only: use GET", http.StatusMethodNotAllowed)
 			return
 		}
-		report, code := latest(), http.StatusOK
+		report := latest()
+		code := http.StatusOK
 		if report == nil {
 			code = http.StatusServiceUnavailable
 		}

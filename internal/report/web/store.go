@@ -81,7 +81,8 @@ func (c clock) data(d *health.DataBackups) (t table, notes []line) {
 	t.Columns = []string{"Service", "Node", "Newest backup", "Not backed up"}
 	t.fill(len(d.Services), func(i int) []cell {
 		b := d.Services[i]
-		backup, lacks := cell{{Text: text(b.Describe(c.now))}}, cell{}
+		backup := cell{{Text: text(b.Describe(c.now))}}
+		lacks := cell{}
 		if b.Problem != "" {
 			backup = append(backup, line{Grade: warning, Text: text(b.Problem)})
 		}

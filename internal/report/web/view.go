@@ -113,12 +113,15 @@ func (v *view) sections(r *health.Report, c clock) {
 func (v *view) verdict(r *health.Report, problems []problem, c clock) {
 	v.Host, v.Version, v.At = name(cmp.Or(r.Local.Hostname, r.Local.NodeID)), name(r.Version), c.when(r.At)
 	f := faultOf(r, problems)
-	v.Grade, v.Word, v.Sentence = f.grade, f.grade, f.headline
+	v.Grade = f.grade
+	v.Word = f.grade
+	v.Sentence = f.headline
 	v.Answers = []answer{quorumAnswer(r.Quorum, f), c.recoveryAnswer(r, problems, f), actionAnswer(f)}
 	v.Stale = c.stale(r)
 	may := stop(r.Quorum)
 	if v.Stale != "" {
-		v.Word, v.Grade = "stale, was "+v.Grade, unknown
+		v.Word = "stale, was " + v.Grade
+		v.Grade = unknown
 		v.Answers = staleAnswers(v.Answers[0], v.Answers[1])
 		may = line{Grade: unknown, Text: "Whether this manager can be stopped is not known."}
 	}

@@ -44,7 +44,8 @@ func (e Evidence) diskFull() *Cause {
 	for _, f := range e.Disk.Largest {
 		c.Evidence = append(c.Evidence, units.Size(f.Size)+": "+f.Path)
 		if containerLog.MatchString(f.Path) {
-			truncate, freed = append(truncate, "truncate -s 0 "+f.Path), freed+f.Size
+			truncate = append(truncate, "truncate -s 0 "+f.Path)
+			freed = freed + f.Size
 		}
 	}
 	if e.Disk.Partial {

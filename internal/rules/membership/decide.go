@@ -51,7 +51,8 @@ func (d *decider) decide() Decision {
 		next.Wait = work
 	}
 	if d.modelErr != nil && next.Due() {
-		next.Wait, next.Stuck = "it is unknown what the step would do to the services: "+d.modelErr.Error(), true
+		next.Wait = "it is unknown what the step would do to the services: " + d.modelErr.Error()
+		next.Stuck = true
 	}
 	return next
 }
@@ -177,7 +178,9 @@ func (d *decider) notBefore(next Decision, until time.Time, why string) Decision
 		if next.Stuck {
 			why += ", and " + next.Wait
 		}
-		next.Wait, next.Until, next.Stuck = why, until, false
+		next.Wait = why
+		next.Until = until
+		next.Stuck = false
 	}
 	return next
 }

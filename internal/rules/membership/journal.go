@@ -205,7 +205,10 @@ func (j *Journal) End(outcome Outcome, failure, by string, now time.Time) {
 		return
 	}
 	e := &j.Events[len(j.Events)-1]
-	e.Outcome, e.Error, e.By, e.At = outcome, failure, by, now
+	e.Outcome = outcome
+	e.Error = failure
+	e.By = by
+	e.At = now
 	switch outcome {
 	case Failed:
 		j.Failed++
@@ -267,7 +270,8 @@ func (j *Journal) dropReplaced(id string) {
 func (j *Journal) count(match func(Event) bool) (n int, newest Event) {
 	for _, e := range j.Events {
 		if match(e) {
-			n, newest = n+1, e
+			n = n + 1
+			newest = e
 		}
 	}
 	return n, newest

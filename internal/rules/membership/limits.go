@@ -97,7 +97,8 @@ func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
 		case e.Outcome == Done || e.Acknowledged:
 			n = 0
 		case e.Outcome == Failed:
-			n, newest = n+1, e
+			n = n + 1
+			newest = e
 		}
 	}
 	return n, newest
@@ -143,7 +144,9 @@ func (d *decider) unlessAdded(next Decision) Decision {
 		return next
 	}
 	// before is the number of voters before the last retirement, 0 if the autopilot has promoted since.
-	before, added, retired := 0, false, map[string]bool{}
+	before := 0
+	added := false
+	retired := map[string]bool{}
 	for _, e := range d.Journal.Events {
 		added = added || (before > 0 && e.Voters >= before)
 		switch {

@@ -77,7 +77,8 @@ func (d *decider) confirm(n Node) Decision {
 		s.Text += ", and drain it like the others"
 		return next
 	}
-	s.AddLabels, s.Attention = map[string]string{undrainedLabel: labelSet}, true
+	s.AddLabels = map[string]string{undrainedLabel: labelSet}
+	s.Attention = true
 	s.Text += fmt.Sprintf(", but do not drain it like the others: %s. Drain %s when its tasks and their data have another node", d.explain(impact), n.Name())
 	return next
 }
@@ -105,7 +106,8 @@ func (d *decider) findDuplicateID() (manager, worker Node, found bool) {
 func (d *decider) ifDispensable(n Node, next Decision) Decision {
 	others := d.filter(func(o Node) bool { return o.alive() && o.ID != n.ID })
 	if n.Voter && (n.Leader || len(others) < quorum.Majority(len(d.voters))) {
-		next.Wait, next.Stuck = "the quorum depends on the vote of "+n.Name(), true
+		next.Wait = "the quorum depends on the vote of " + n.Name()
+		next.Stuck = true
 		return next
 	}
 	impact := d.impact(n, workload.Stop(n.ID))

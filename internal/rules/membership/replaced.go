@@ -30,7 +30,8 @@ func (d *decider) chores() []Decision {
 func (d *decider) unlabel(n Node) Decision {
 	labels := d.spareLabels(n)
 	next := step(Confirm, n.ID, "take %s off %s, which is a manager", formatLabels(labels), n.Name())
-	next.Step.DropLabels, next.Step.Unlabel = labels, true
+	next.Step.DropLabels = labels
+	next.Step.Unlabel = true
 	if d.wasUnlabelled(n) {
 		return stuck("someone has put %s back on the manager %s. Stop what sets it, then %s", formatLabels(labels), n.Name(), resumeRemedy)
 	}
@@ -86,7 +87,8 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	next := step(Adopt, back.ID, "make %s a spare, as it is back as a worker", r.Name())
 	s := next.Step
 	missing, unconfirmed := d.missingLabels(r, back)
-	s.Other, s.AddLabels = r.ID, missing
+	s.Other = r.ID
+	s.AddLabels = missing
 	restored := s.Relabel(back.Labels)
 	impactOf := func(labels workload.Change) workload.Impact {
 		if len(missing) > 0 && !d.keptDisk(r) { // the labels stay when somebody activates the node
@@ -107,7 +109,8 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 			s.AddLabels[ineligibleLabel] = labelSet
 		}
 	}
-	action, remedy := r.Name()+" gets its old labels", "Check that the data is where the task will start, then add "+formatLabels(missing)+" to node "+back.ID+" yourself"
+	action := r.Name() + " gets its old labels"
+	remedy := "Check that the data is where the task will start, then add " + formatLabels(missing) + " to node " + back.ID + " yourself"
 	if len(impact.Separated) > 0 {
 		return d.refuse(action, separation(impact), remedy)
 	}

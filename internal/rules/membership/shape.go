@@ -58,14 +58,16 @@ func (d *decider) replace(lost Node) Decision {
 	if lost.Displaced {
 		next.Step.Text = fmt.Sprintf("demote the old node %s of %s, as another node answers at its address", lost.ID, lost.Name())
 	}
-	roles, lead := []workload.Change{workload.SetRole(lost.ID, false)}, time.Duration(0)
+	roles := []workload.Change{workload.SetRole(lost.ID, false)}
+	lead := time.Duration(0)
 	if len(d.voters) <= d.Managers { // without a spare it is better to wait for the manager
 		grow := d.grow(d.eligibleSpares(), "")
 		switch {
 		case !grow.Due():
 			next = grow
 		case grow.Step.Kind == Restart:
-			next, lead = grow, min(restartLead, d.ReplaceAfter/2)
+			next = grow
+			lead = min(restartLead, d.ReplaceAfter/2)
 		default:
 			roles = append(roles, workload.SetRole(grow.Step.NodeID, true))
 		}
@@ -79,7 +81,8 @@ func (d *decider) replace(lost Node) Decision {
 	if next.Due() && !d.hasWitnesses() {
 		next.Wait = "the agents of a majority of the managers must confirm that " + lost.Name() + " is unreachable"
 	}
-	timeout, why := d.ReplaceAfter, lost.Name()+" may still return"
+	timeout := d.ReplaceAfter
+	why := lost.Name() + " may still return"
 	if d.inMaintenance(lost) {
 		timeout, lead, why = max(timeout, maintenanceTimeout), 0, lost.Name()+" is drained for maintenance"
 	}
@@ -122,7 +125,8 @@ func (d *decider) grow(spares []Node, why string) Decision {
 
 // adviseSecond leaves the second manager to an operator: no order of steps makes it safe.
 func (d *decider) adviseSecond() Decision {
-	name, warning := "NAME", ""
+	name := "NAME"
+	warning := ""
 	if spares := d.eligibleSpares(); len(spares) > 0 {
 		spare := d.bestSpare(spares)
 		name = spare.Name()

@@ -44,7 +44,8 @@ func (d *decider) whenStable(next Decision) Decision {
 	if next.Step == nil {
 		return next
 	}
-	have, needed := len(d.voters), 0
+	have := len(d.voters)
+	needed := 0
 	switch n, _ := d.Node(next.Step.NodeID); {
 	case next.Step.Kind == Retire && d.isStable(n):
 		needed = quorum.Majority(have-1) + d.Managers - quorum.Majority(d.Managers)

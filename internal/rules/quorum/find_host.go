@@ -63,9 +63,11 @@ func findDisk(f *Findings, name string, h Facts) {
 
 // findCertificate prefers the manager's own report to the certificate on its port.
 func (v View) findCertificate(f *Findings, m Voter) {
-	notBefore, notAfter := m.NotBefore, m.NotAfter
+	notBefore := m.NotBefore
+	notAfter := m.NotAfter
 	if m.Facts != nil && !m.Facts.CertificateNotAfter.IsZero() {
-		notBefore, notAfter = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
+		notBefore = m.Facts.CertificateNotBefore
+		notAfter = m.Facts.CertificateNotAfter
 	}
 	if v.At.IsZero() {
 		return

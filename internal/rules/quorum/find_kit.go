@@ -69,9 +69,11 @@ func (v View) findEscrow(f *Findings) {
 	if host == "" || v.first(func(h *Facts) bool { return h.KeyCopied || (h.hasKit() && (h.Kit.StoresKey || h.Kit.HasKey)) }) != "" {
 		return
 	}
-	status, key := StatusOK, "the unlock key"
+	status := StatusOK
+	key := "the unlock key"
 	if with(EscrowOld) != "" && with(EscrowKnown) == "" {
-		status, key = StatusWarning, "the new unlock key"
+		status = StatusWarning
+		key = "the new unlock key"
 	}
 	remedy := "Run `swarmdr kit create --identity FILE` on %[2]s. If you keep a copy elsewhere, run `swarmdr key escrow --confirm-copy` instead"
 	if v.first((*Facts).hasKit) != "" {

@@ -44,7 +44,8 @@ func findLink(f *Findings, a, b *Voter, first bool) {
 func (m *Voter) linkFacts() *Facts { return cmp.Or(m.Facts, m.PeerFacts) }
 
 func (m *Voter) sees(other *Voter) Reach {
-	own, theirs := m.linkFacts(), other.linkFacts()
+	own := m.linkFacts()
+	theirs := other.linkFacts()
 	if own == nil || (theirs != nil && (theirs.Locked || theirs.Stopped)) {
 		return Unknown
 	}

@@ -94,7 +94,8 @@ func (v View) worstShipping() (worst *Shipping, manager string) {
 	}
 	for _, s := range v.Stores {
 		if worst.Worse(s.Shipping) != worst {
-			worst, manager = s.Shipping, "this manager"
+			worst = s.Shipping
+			manager = "this manager"
 		}
 	}
 	return worst, manager

@@ -84,7 +84,8 @@ func (n network) canLead(lost func(*Voter) bool) bool {
 // margin returns how many managers can be lost, whichever they are, so that one of the others
 // can still lead. With more than maxExactVoters reachable voters it is a lower bound.
 func (n network) margin() int {
-	bound, limit := n.sureMargin(), len(n.voters)-n.majority
+	bound := n.sureMargin()
+	limit := len(n.voters) - n.majority
 	if bound >= limit || len(n.voters) > maxExactVoters {
 		return bound
 	}
@@ -156,7 +157,8 @@ func (d Verdict) explainLinks() string {
 			worst = i
 		}
 	}
-	m, broken := n.voters[worst], n.broken[worst]
+	m := n.voters[worst]
+	broken := n.broken[worst]
 	var text string
 	switch {
 	case d.View.returning(m):

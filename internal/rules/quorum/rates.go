@@ -28,7 +28,8 @@ func AddSample(samples []Sample, s Sample) []Sample {
 	}
 	if n := len(samples); n > 0 {
 		last := samples[n-1]
-		s.Leader, s.LeaderChanges = cmp.Or(s.Leader, last.Leader), last.LeaderChanges
+		s.Leader = cmp.Or(s.Leader, last.Leader)
+		s.LeaderChanges = last.LeaderChanges
 		if last.Leader != "" && s.Leader != last.Leader {
 			s.LeaderChanges++
 		}
@@ -67,7 +68,8 @@ func (r Rates) EntriesPerSecond() float64 {
 func Measure(samples []Sample) Rates {
 	var r Rates
 	for i := 1; i < len(samples); i++ {
-		a, b := samples[i-1], samples[i]
+		a := samples[i-1]
+		b := samples[i]
 		if !b.At.After(a.At) || b.Term < a.Term || b.Index < a.Index {
 			r = Rates{}
 			continue

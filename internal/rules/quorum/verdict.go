@@ -219,7 +219,8 @@ func (d Verdict) findVoters(f *Findings) {
 }
 
 func (v View) findStaleNode(f *Findings, g StaleNode) {
-	name, recent := cmp.Or(g.Name, g.ID), v.changedWithin(joinTimeout, g.Changed)
+	name := cmp.Or(g.Name, g.ID)
+	recent := v.changedWithin(joinTimeout, g.Changed)
 	switch {
 	case recent && (g.Ready || g.Name == ""):
 		f.Add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)

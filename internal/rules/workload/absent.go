@@ -21,7 +21,8 @@ func (m *Model) WithRemoved(n Node, like string) *Model {
 // Unmatched returns, as stranded, the services whose constraints match a changed node now and no
 // node afterwards. Unlike [Model.If], it also finds the services that wait for a node that is down.
 func (m *Model) Unmatched(changes ...Change) (impact Impact) {
-	after, changed := slices.Clone(m.nodes), map[int]bool{}
+	after := slices.Clone(m.nodes)
+	changed := map[int]bool{}
 	for _, c := range changes {
 		if i, ok := m.byID[c.nodeID]; ok {
 			n := after[i].Node

@@ -104,7 +104,8 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	case s.Job:
 		return nil, errors.New("the data of a job cannot be backed up")
 	case p.Dump != nil:
-		p.Method, p.DumpTimeout = Dump, cmp.Or(p.DumpTimeout, DefaultDumpTimeout)
+		p.Method = Dump
+		p.DumpTimeout = cmp.Or(p.DumpTimeout, DefaultDumpTimeout)
 	case p.MaxPause > 0:
 		p.Method = Pause
 	}
@@ -316,7 +317,8 @@ func (s Service) MountOf(d Data) (found Mount) {
 		pattern := placeholder.ReplaceAllLiteralString(m.Source, `\E.*\Q`)
 		matches, _ := regexp.MatchString(`^\Q`+pattern+`\E$`, d.Source) // an invalid pattern matches nothing
 		if n := len(placeholder.ReplaceAllString(m.Source, "")); matches && n > longest {
-			found, longest = m, n
+			found = m
+			longest = n
 		}
 	}
 	return found

@@ -173,7 +173,8 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		old, held := s.Hold()
 		g := s.guard(homes, func(h Home) bool { return !old.IsRestoring(h.NodeID) && hasData(h) })
 		if held {
-			g.NodeLabel, g.Restoring = old.NodeLabel, old.Restoring
+			g.NodeLabel = old.NodeLabel
+			g.Restoring = old.Restoring
 		}
 		if held || len(g.Missing) > 0 || (!s.Global && (grows || m.countMatching(s) > 1)) {
 			all = append(all, g)
@@ -336,7 +337,8 @@ func (m *Model) EndedHolds() (all []Held) {
 		}
 		before := *s
 		before.setHold(*s.EndedHold)
-		h, allowed := Held{ID: s.ID, Name: s.Name, Hold: *s.EndedHold, Awaited: m.awaited(&before)}, m.labeled(*s.EndedHold)
+		h := Held{ID: s.ID, Name: s.Name, Hold: *s.EndedHold, Awaited: m.awaited(&before)}
+		allowed := m.labeled(*s.EndedHold)
 		stray := slices.IndexFunc(s.slots, func(t slot) bool {
 			return !s.Global && t.NodeID != "" && !slices.ContainsFunc(allowed, func(n *node) bool { return n.ID == t.NodeID })
 		})

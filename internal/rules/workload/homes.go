@@ -14,7 +14,8 @@ func (m *Model) homes(s *service) []Home {
 	if len(s.data) == 0 {
 		return nil
 	}
-	byID, expand := map[string]Home{}, m.expander(s)
+	byID := map[string]Home{}
+	expand := m.expander(s)
 	type place struct {
 		nodeID string
 		data   Data
@@ -118,7 +119,8 @@ func (m *Model) expander(s *service) func(source string, slot int, nodeID string
 		if templates[source] == nil {
 			return source
 		}
-		node, task := map[string]any{"ID": nodeID}, map[string]any{}
+		node := map[string]any{"ID": nodeID}
+		task := map[string]any{}
 		if i, ok := m.byID[nodeID]; ok {
 			n := &m.nodes[i]
 			node["Hostname"], node["Platform"] = n.Hostname, n.object.Description.Platform

@@ -41,7 +41,9 @@ func Remove(nodeID string) Change { return Change{nodeID, func(n *Node) { *n = N
 // stays as it was.
 func Return(nodeID, newID, newHostname string) Change {
 	return Change{nodeID, func(n *Node) {
-		n.ID, n.Hostname, n.Ready = cmp.Or(newID, n.ID), cmp.Or(newHostname, n.Hostname), true
+		n.ID = cmp.Or(newID, n.ID)
+		n.Hostname = cmp.Or(newHostname, n.Hostname)
+		n.Ready = true
 	}}
 }
 

@@ -22,7 +22,8 @@ func (m *Model) Movable() map[string]int {
 			harmed[name] = true
 		}
 	}
-	movable, onWorkers := map[string]int{}, m.imagesOnWorkers()
+	movable := map[string]int{}
+	onWorkers := m.imagesOnWorkers()
 	for _, s := range m.services {
 		for _, t := range s.slots {
 			i, ok := m.byID[t.NodeID]

@@ -84,7 +84,10 @@ func (m *Model) need(s *service, matching []*node) Need {
 	if s.Global || s.Job {
 		n.Desired = len(s.slots)
 	}
-	running, homes, earlier, reason := map[string]bool{}, map[string]bool{}, map[string]bool{}, ""
+	running := map[string]bool{}
+	homes := map[string]bool{}
+	earlier := map[string]bool{}
+	reason := ""
 	for _, t := range s.slots {
 		if t.State == "running" {
 			n.Running++

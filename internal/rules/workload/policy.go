@@ -106,7 +106,8 @@ func EditPolicy(labels map[string]string, edit func(*Policy) error) (map[string]
 		return map[string]string{policyLabel: string(policy), runsLabel: string(runs)}
 	}
 	p := ParsePolicy(labels, time.Time{})
-	before, edited := encode(p), maps.Collect(maps.All(labels))
+	before := encode(p)
+	edited := maps.Collect(maps.All(labels))
 	if err := cmp.Or(p.Err, edit(&p)); err != nil {
 		return nil, err
 	}
@@ -273,7 +274,8 @@ func checkPattern(pattern string) error {
 // pattern that begins with a slash matches only at the top of the mount.
 func MatchesFile(patterns []string, name string) bool {
 	for _, pattern := range patterns {
-		parts, length := strings.Split(name, "/"), strings.Count(strings.Trim(pattern, "/"), "/")+1
+		parts := strings.Split(name, "/")
+		length := strings.Count(strings.Trim(pattern, "/"), "/") + 1
 		for i := 0; i+length <= len(parts) && (i == 0 || !path.IsAbs(pattern)); i++ {
 			if matches, _ := path.Match(strings.Trim(pattern, "/"), path.Join(parts[i:i+length]...)); matches {
 				return true

@@ -88,7 +88,8 @@ func (p Policy) decide(s Service, last *Recorded) DataService {
 	case d.Err != nil:
 		d.Action = Invalid
 	case p.Volumes == ExternalData:
-		d.Action, d.Exclusion = Exclude, "its data is backed up in another way"
+		d.Action = Exclude
+		d.Exclusion = "its data is backed up in another way"
 	}
 	return d
 }
@@ -177,7 +178,8 @@ func (p Policy) remember(s Service, last *Recorded, problem error) DataService {
 	if d.Action != BackUp {
 		return d
 	}
-	d.Remembered, d.Settings = true, last.Settings
+	d.Remembered = true
+	d.Settings = last.Settings
 	if d.IsPolicyLost() && len(d.Policy.ExcludeFiles) == 0 {
 		d.Policy.ExcludeFiles = last.ExcludeFiles
 	}

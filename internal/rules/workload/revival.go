@@ -32,7 +32,8 @@ func (m *Model) Revivals(earlier Swarm, lost func(Home) bool) map[string]Revival
 			earlier.Tasks[i].NodeID = ""
 		}
 	}
-	then, all := New(earlier), map[string]Revival{}
+	then := New(earlier)
+	all := map[string]Revival{}
 	for _, s := range then.services {
 		all[s.ID] = m.revival(s, then.homes(s), lost)
 	}
@@ -104,7 +105,9 @@ func EditSpec(spec *api.ServiceSpec, edit func(*Service)) {
 	p := cmp.Or(spec.Task.Placement, &api.Placement{})
 	s := Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints, MaxPerNode: int(p.MaxReplicas)}
 	edit(&s)
-	spec.Annotations.Labels, p.Constraints, p.MaxReplicas = s.Labels, s.Constraints, uint64(s.MaxPerNode)
+	spec.Annotations.Labels = s.Labels
+	p.Constraints = s.Constraints
+	p.MaxReplicas = uint64(s.MaxPerNode)
 	if p.Size() > 0 {
 		spec.Task.Placement = p
 	}

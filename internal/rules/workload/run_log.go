@@ -40,7 +40,8 @@ func (l RunLog) IsSame(other RunLog) bool {
 // Diverges reports whether both logs have one beginning, and are known to have gone on with different runs.
 func (l RunLog) Diverges(other RunLog) bool {
 	common := min(l.Count, other.Count)
-	own, others := l.run(common), other.run(common)
+	own := l.run(common)
+	others := other.run(common)
 	return l.IsSame(other) && own != "" && others != "" && own != others
 }
 

@@ -26,7 +26,8 @@ func (u *usage) add(s *service) {
 
 // fits reports whether the scheduler could assign one more task of s to node i if it is ready.
 func (c *cluster) fits(s *service, i int) bool {
-	n, u := &c.nodes[i], &c.used[i]
+	n := &c.nodes[i]
+	u := &c.used[i]
 	if n.Availability != Active || !s.matches(n) || slices.ContainsFunc(s.HostPorts, func(p string) bool { return slices.Contains(u.ports, p) }) {
 		return false
 	}

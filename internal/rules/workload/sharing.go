@@ -167,7 +167,8 @@ func (p *sharingPlan) leaveOut(name, nodeID, reason string) {
 	if p.Omits(name, nodeID) {
 		return
 	}
-	node, subject := p.m.nodeName(nodeID), ParseSubject(name).Describe()
+	node := p.m.nodeName(nodeID)
+	subject := ParseSubject(name).Describe()
 	if s := p.m.service(name); s != nil && s.Global && p.hasOtherHome(s, nodeID) {
 		p.Dropped = append(p.Dropped, Placed{name, nodeID})
 		p.conflict("The data of %s on %s stays in its backup, because %s. To restore it, give %[2]s its own host.", subject, node, reason)
@@ -213,7 +214,8 @@ func (u use) overlaps(other use) bool {
 	if u.Kind != Bind || other.Kind != Bind {
 		return u.Data == other.Data
 	}
-	one, two := path.Clean(u.Source)+"/", path.Clean(other.Source)+"/"
+	one := path.Clean(u.Source) + "/"
+	two := path.Clean(other.Source) + "/"
 	return strings.HasPrefix(one, two) || strings.HasPrefix(two, one)
 }
 
@@ -280,7 +282,8 @@ func (p *sharingPlan) checkTasks(h *sharedHost) {
 		if tasks == 0 || s.Job {
 			continue
 		}
-		limit, why := s.MaxPerNode, "its limit of replicas per node"
+		limit := s.MaxPerNode
+		why := "its limit of replicas per node"
 		if len(s.HostPorts) > 0 {
 			limit, why = 1, "its port "+s.HostPorts[0]
 		}

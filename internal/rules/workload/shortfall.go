@@ -106,7 +106,8 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 			m.explain(s, &f, state)
 			f.Abandoned = !f.Waits && !s.Updating && replicas < f.Expected && (held || replicas == 0) && len(m.awaited(s))+len(m.absentNodes(s)) == 0
 		case held && s.Updating:
-			f.Starting, f.Reason = true, "An update is replacing its tasks."
+			f.Starting = true
+			f.Reason = "An update is replacing its tasks."
 			f.Remedy = "Wait until the update has finished. `docker service ps " + s.Name + "` shows its progress."
 			f.Monitored = !s.UpdateStarted.IsZero() && !slices.ContainsFunc(s.slots, func(t slot) bool {
 				return t.State != "running" || t.Created.Before(s.UpdateStarted)
@@ -128,7 +129,9 @@ func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
 	expand := m.expander(s)
 	for _, t := range s.slots {
 		if d, wrong := s.misplaced(hold, t, expand); wrong && t.State == "running" {
-			found, f.Running, f.Waits = true, max(f.Running-1, 0), true
+			found = true
+			f.Running = max(f.Running-1, 0)
+			f.Waits = true
 			f.Reason = fmt.Sprintf("Replica %d runs on %s, which does not have its %s.", t.Slot, m.nodeName(t.NodeID), d)
 			f.Remedy = "Copy that data to the node, or run `swarmdr volume restore " + s.Name + " --keep-old --kit FILE`."
 		}

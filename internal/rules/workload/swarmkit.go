@@ -44,7 +44,8 @@ func dockerName(enum fmt.Stringer) string { return strings.ToLower(enum.String()
 
 func decodeNode(n *api.Node) Node {
 	d := cmp.Or(n.Description, &api.NodeDescription{})
-	platform, resources := cmp.Or(d.Platform, &api.Platform{}), cmp.Or(d.Resources, &api.Resources{})
+	platform := cmp.Or(d.Platform, &api.Platform{})
+	resources := cmp.Or(d.Resources, &api.Resources{})
 	return Node{
 		ID: n.ID, Hostname: d.Hostname, Addr: n.Status.Addr, Manager: n.Spec.DesiredRole == api.NodeRoleManager,
 		Ready: n.Status.State == api.NodeStatus_READY, Availability: dockerName(n.Spec.Availability),
@@ -67,7 +68,8 @@ func decodeService(s *api.Service) Service {
 		w.Replicas = int(r.Replicas)
 	}
 	if p := spec.Task.Placement; p != nil {
-		w.Constraints, w.MaxPerNode = p.Constraints, int(p.MaxReplicas)
+		w.Constraints = p.Constraints
+		w.MaxPerNode = int(p.MaxReplicas)
 		for _, platform := range p.Platforms {
 			w.Platforms = append(w.Platforms, Platform{OS: platform.OS, Arch: platform.Architecture})
 		}
@@ -81,7 +83,9 @@ func decodeService(s *api.Service) Service {
 			mount := Mount{Type: dockerName(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil {
 				driver := cmp.Or(v.DriverConfig, &api.Driver{})
-				mount.Driver, mount.Options, mount.Subpath = driver.Name, driver.Options, v.Subpath
+				mount.Driver = driver.Name
+				mount.Options = driver.Options
+				mount.Subpath = v.Subpath
 				w.MisplacedLabels = w.MisplacedLabels || HasBackupLabel(v.Labels)
 			}
 			w.Mounts = append(w.Mounts, mount)

@@ -143,7 +143,8 @@ func (l *Ledger) Revoked() (signers []string) {
 // Trusted returns the anchor, and then the signers to which a chain of endorsements leads from it.
 // A chain does not pass through a revoked signer.
 func (l *Ledger) Trusted() []string {
-	revoked, trusted := l.Revoked(), []string{l.Anchor}
+	revoked := l.Revoked()
+	trusted := []string{l.Anchor}
 	for i := 0; i < len(trusted); i++ {
 		for _, r := range slices.Backward(l.Records) {
 			if r.Kind == Endorsement && r.Signer == trusted[i] && !slices.Contains(trusted, r.Subject) && !slices.Contains(revoked, r.Subject) {

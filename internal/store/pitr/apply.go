@@ -72,11 +72,13 @@ func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([
 		return nil, nil
 	}
 	if otherKey {
-		cluster.UnlockKeys, cluster.Spec.EncryptionConfig = kept.UnlockKeys, kept.Spec.EncryptionConfig
+		cluster.UnlockKeys = kept.UnlockKeys
+		cluster.Spec.EncryptionConfig = kept.Spec.EncryptionConfig
 		o.Notes = append(o.Notes, "the unlock key changed between the snapshot and this point in time, so an extra entry resets the key and autolock to their values in the snapshot")
 	}
 	if otherCA {
-		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
+		cluster.RootCA = kept.RootCA
+		cluster.Spec.CAConfig = kept.Spec.CAConfig
 		o.Notes = append(o.Notes, "the CA changed between the snapshot and this point in time, so an extra entry resets it to the snapshot's CA. Workers that trust the later CA must rejoin")
 	}
 	if !otherKey && !otherCA { // the object keeps fields from a newer Docker Engine

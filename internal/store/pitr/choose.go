@@ -139,7 +139,8 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 	if err != nil {
 		return nil, err
 	}
-	c, newest := o.chain, t.Snapshot.Contents
+	c := o.chain
+	newest := t.Snapshot.Contents
 	nothingSince := base.Name == t.Snapshot.Name || (c.Last.Term > newest.Term && t.Snapshot.Committed != nil) || (c.Last.Term == newest.Term && c.Last.Index >= newest.Index)
 	if c.Complete || (c.Break == nil && t.At.Index == 0 && nothingSince) {
 		return o, nil
@@ -265,7 +266,8 @@ func (o *Opened) PositionAt(log *raftlog.Log, t time.Time) (raftlog.Position, er
 		return p, err
 	}
 	if errors.Is(err, raftlog.ErrNotInLog) { // the log was just compacted, and the leader's clock was ahead
-		p.Last, err = o.Manifest.Contents.Index, nil
+		p.Last = o.Manifest.Contents.Index
+		err = nil
 	}
 	p.Index = p.Last
 	return p, err

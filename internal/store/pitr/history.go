@@ -181,7 +181,8 @@ func (w *walk) readChain(ctx context.Context, o *Opened) error {
 	for _, text := range o.Warnings() {
 		w.Warn(text)
 	}
-	w.last, w.time = o.chain.Last, o.chain.Time
+	w.last = o.chain.Last
+	w.time = o.chain.Time
 	w.done = o.chain.Complete || w.To.Precedes(w.last.Index+1, w.time)
 	return nil
 }

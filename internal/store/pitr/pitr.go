@@ -122,7 +122,9 @@ func (r *Reader) extend(ctx context.Context, o *Opened) error {
 	if err != nil {
 		return err
 	}
-	o.chain, o.Break, o.Log = c, c.Break, o.own
+	o.chain = c
+	o.Break = c.Break
+	o.Log = o.own
 	if c.Ambiguous {
 		o.Notes = append(o.Notes, fmt.Sprintf("an older swarmdr shipped several histories after %s without their timelines, so this may be the wrong one", o.Manifest.Name))
 	}

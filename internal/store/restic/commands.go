@@ -54,7 +54,9 @@ func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Sna
 	for _, pattern := range files.Exclude {
 		args = append(args, "--exclude", pattern)
 	}
-	begin, unread, removed := time.Now().Add(-time.Second), "", false
+	begin := time.Now().Add(-time.Second)
+	unread := ""
+	removed := false
 	err = r.runUnlocked(ctx, call{
 		args: slices.Concat(args, []string{"--"}, files.Paths), out: r.summary(&s),
 		errs: &lineWriter{handle: func(line []byte) {

@@ -167,7 +167,8 @@ func (r *Repository) execute(ctx context.Context, c call) error {
 		cmd.Stdin = c.in
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, stopTimeout
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = stopTimeout
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
 	defer runtime.UnlockOSThread()
 	err := cmd.Start()
@@ -226,7 +227,8 @@ func passFile(cmd *exec.Cmd, flag string, data []byte) error {
 
 // reportWritten reports how much a process has written, because restic 0.14 restores without progress.
 func (r *Repository) reportWritten(pid int) (stop func()) {
-	ticker, done := time.NewTicker(progressInterval), make(chan struct{})
+	ticker := time.NewTicker(progressInterval)
+	done := make(chan struct{})
 	go func() {
 		for {
 			select {

@@ -114,7 +114,8 @@ func (p profile) keys() (credentials.Value, error) {
 
 // parseProfiles returns the values before the first [section], and those of each section.
 func parseProfiles(text string) (top profile, profiles map[string]profile) {
-	top, profiles = profile{}, map[string]profile{}
+	top = profile{}
+	profiles = map[string]profile{}
 	current := top
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
@@ -136,7 +137,9 @@ func parseProfiles(text string) (top profile, profiles map[string]profile) {
 func parseCSV(text string) profile {
 	for _, separator := range ",;\t" {
 		r := csv.NewReader(strings.NewReader(text))
-		r.Comma, r.FieldsPerRecord, r.LazyQuotes = separator, -1, true
+		r.Comma = separator
+		r.FieldsPerRecord = -1
+		r.LazyQuotes = true
 		rows, _ := r.ReadAll() // no rows if the text is not CSV
 		rows = slices.DeleteFunc(rows, func(row []string) bool { return strings.TrimSpace(strings.Join(row, "")) == "" })
 		header := slices.IndexFunc(rows, func(row []string) bool {
@@ -145,7 +148,9 @@ func parseCSV(text string) profile {
 		if header < 0 || header == len(rows)-1 {
 			continue
 		}
-		p, names, values := profile{}, rows[header], rows[header+1]
+		p := profile{}
+		names := rows[header]
+		values := rows[header+1]
 		for i := range min(len(names), len(values)) {
 			p.set(names[i], values[i])
 		}

@@ -56,7 +56,9 @@ func (l listing) objects(ctx context.Context) iter.Seq2[snapshot.Object, error] 
 // run buffers the first page, to decide whether later pages can be streamed.
 func (l listing) run(ctx context.Context, yield func(snapshot.Object) bool) error {
 	var held []snapshot.Object
-	count, last, streaming := 0, l.after, false
+	count := 0
+	last := l.after
+	streaming := false
 	for o, err := range l.unchecked(ctx) {
 		if err != nil {
 			return err
@@ -67,7 +69,8 @@ func (l listing) run(ctx context.Context, yield func(snapshot.Object) bool) erro
 				return fmt.Errorf("the server listed %s after %s", o.Name, last)
 			}
 		}
-		last, held = o.Name, append(held, o)
+		last = o.Name
+		held = append(held, o)
 		count++
 		if count == l.page {
 			streaming = l.s.sorts(ctx, l.prefix)

@@ -44,7 +44,8 @@ func (s *Store) probeMode(ctx context.Context, prefix string, write func(*upload
 		if !mode.NoChecksum && !s.checksums() {
 			continue
 		}
-		key, f := fmt.Sprint(prefix, i), features{Single: mode, Multipart: mode}
+		key := fmt.Sprint(prefix, i)
+		f := features{Single: mode, Multipart: mode}
 		err = s.testUpload(ctx, key, f).writeAndRead(write)
 		if maybeUnsupported(err) || status(err) == http.StatusPreconditionFailed || errors.Is(err, ErrChecksum) {
 			continue

@@ -122,7 +122,8 @@ func (u *upload) adapt(refusal error) bool {
 }
 
 func (u *upload) putObject() error {
-	mode, sum := u.features.Single, sha256.Sum256(u.buf)
+	mode := u.features.Single
+	sum := sha256.Sum256(u.buf)
 	o := u.putOptions()
 	mode.addChecksum(o.UserMetadata, sum[:])
 	mode.addCondition(&o)

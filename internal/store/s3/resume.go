@@ -50,7 +50,9 @@ func (u *upload) discard(err error) error {
 		err = u.abort()
 	}
 	u.release()
-	u.id, u.stored, u.resumed = "", nil, false
+	u.id = ""
+	u.stored = nil
+	u.resumed = false
 	if missing(err) {
 		return nil
 	}
@@ -84,7 +86,8 @@ func (s *Store) uploads(ctx context.Context, prefix string, each func(minio.Obje
 		if !page.IsTruncated || (page.NextKeyMarker == key && page.NextUploadIDMarker == id) {
 			return nil
 		}
-		key, id = page.NextKeyMarker, page.NextUploadIDMarker
+		key = page.NextKeyMarker
+		id = page.NextUploadIDMarker
 	}
 }
 

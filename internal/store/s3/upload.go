@@ -131,7 +131,8 @@ func (u *upload) sendPart() error {
 		done.ChecksumSHA256 = base64.StdEncoding.EncodeToString(sum[:])
 	}
 	u.all.Write(sum[:])
-	u.parts, u.buf = append(u.parts, done), u.buf[:0]
+	u.parts = append(u.parts, done)
+	u.buf = u.buf[:0]
 	return nil
 }
 

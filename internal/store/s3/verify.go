@@ -34,7 +34,8 @@ func verified(body io.ReadCloser, want, etag, partSize string, firstPartIs func(
 	}
 	size, err := strconv.Atoi(partSize)
 	if parts == "1" {
-		size, err = math.MaxInt, nil
+		size = math.MaxInt
+		err = nil
 	}
 	if inParts && (err != nil || size <= 0) {
 		return body
@@ -85,7 +86,8 @@ func (v *verifier) add(p []byte) {
 func (v *verifier) next() {
 	v.all.Write(v.part.Sum(nil))
 	v.part.Reset()
-	v.read, v.n = 0, v.n+1
+	v.read = 0
+	v.n = v.n + 1
 }
 
 func (v *verifier) end() error {

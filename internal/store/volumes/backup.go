@@ -445,7 +445,8 @@ var (
 func parse(signed []byte) (*Backup, error) {
 	header, rest, _ := bytes.Cut(signed, []byte("\n"))
 	ok := slices.Contains([]string{recordHeader, strictHeader, layeredHeader}, string(header)+"\n")
-	b, decoder := &Backup{signed: signed}, json.NewDecoder(bytes.NewReader(rest))
+	b := &Backup{signed: signed}
+	decoder := json.NewDecoder(bytes.NewReader(rest))
 	if !ok || decoder.Decode(b) != nil {
 		return nil, errMalformed
 	}

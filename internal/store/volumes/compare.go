@@ -28,7 +28,9 @@ func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
 func (it *Item) NoteUsage(b *Backup, begun time.Time) {
 	for i, p := range b.Parts {
 		old, found := it.Backup.usage(p.Data)
-		p.Idle, p.UsedSince, p.UsedUntil = !slices.Contains(it.InUse, p.Data), old.UsedSince, old.UsedUntil
+		p.Idle = !slices.Contains(it.InUse, p.Data)
+		p.UsedSince = old.UsedSince
+		p.UsedUntil = old.UsedUntil
 		if !p.Idle {
 			p.UsedUntil = b.Started
 		}
@@ -66,11 +68,13 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 	}
 	switch {
 	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup):
-		b.Suspect, b.ComparedWith = it.Backup.Suspect, it.Backup.ComparedWith
+		b.Suspect = it.Backup.Suspect
+		b.ComparedWith = it.Backup.ComparedWith
 		b.Shrunk = it.Backup.Shrunk
 		return
 	case len(restored) == 0 && s.hasLeftData(it):
-		b.Suspect, b.ComparedWith = []string{fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", it.Left.Hostname, b.Hostname)}, it.Left.NodeID
+		b.Suspect = []string{fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", it.Left.Hostname, b.Hostname)}
+		b.ComparedWith = it.Left.NodeID
 		return
 	}
 	good := cmp.Or(it.Good, it.Left)
@@ -187,7 +191,8 @@ func shrunk(base, b *Backup, p Part) string {
 	old, found := base.Part(p.Data)
 	total := b.Bytes
 	if p.AsBefore != nil && !slices.Equal(base.ExcludedFiles, b.ExcludedFiles) {
-		p.Files, p.Size = p.AsBefore.Files, p.AsBefore.Size
+		p.Files = p.AsBefore.Files
+		p.Size = p.AsBefore.Size
 		total = b.bytesAsBefore()
 	} else if p.Transient != nil && old.Transient != nil {
 		old.Measurement = old.without(*old.Transient)
@@ -200,14 +205,20 @@ func shrunk(base, b *Backup, p Part) string {
 	} else if hasOnlyWAL && (base.Dump == "" || b.Dump == "") { // an earlier version has not measured it apart
 		return ""
 	}
-	what, before, now := p.Data.String(), old.Size, p.Size
+	what := p.Data.String()
+	before := old.Size
+	now := p.Size
 	switch {
 	case !found:
 		return ""
 	case base.Dump != "" && b.Dump != "" && (p.Dumped != "" || old.Snapshot == ""):
-		what, before, now = "the dump", cmp.Or(base.DumpBytes, base.Bytes), b.DumpBytes
+		what = "the dump"
+		before = cmp.Or(base.DumpBytes, base.Bytes)
+		now = b.DumpBytes
 	case old.FileSystem == "" && base.Dump == "" && b.Dump == "": // an earlier version has recorded only the total
-		what, before, now = "the data", base.Bytes, total
+		what = "the data"
+		before = base.Bytes
+		now = total
 	case p.Database == Redis && now > emptyRedis: // it rewrites its log, which then shrinks to the size of the data
 		return ""
 	case isLessThanHalf(old.Files, p.Files, minComparedFiles):

@@ -47,7 +47,8 @@ func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	byRepository, failed := map[string][]*Backup{}, errlist.List(nil)
+	byRepository := map[string][]*Backup{}
+	failed := errlist.List(nil)
 	for _, text := range source.Warnings {
 		failed.Add(errors.New(text))
 	}
@@ -87,7 +88,8 @@ func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Back
 	}
 	for _, original := range all {
 		b := *original
-		b.Repository, b.Key = repository, cmp.Or(key, b.Key)
+		b.Repository = repository
+		b.Key = cmp.Or(key, b.Key)
 		if !state.has(&b) {
 			continue // it has expired meanwhile
 		}

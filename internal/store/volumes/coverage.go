@@ -215,7 +215,8 @@ func (b *Backup) HasWhole(p Part, d workload.Data) bool {
 	case p.Kind != workload.Bind, d.Kind != workload.Bind, !p.HasFiles():
 		return false
 	}
-	inner, outer := path.Clean(d.Source), path.Clean(p.Source)
+	inner := path.Clean(d.Source)
+	outer := path.Clean(p.Source)
 	return IsWithin(inner, outer) && !workload.MatchesFile(b.ExcludedFiles, strings.TrimPrefix(inner[len(outer):], "/"))
 }
 

@@ -165,7 +165,8 @@ func (x *Index) entriesOf(name string) []*entry {
 
 func (x *Index) load(ctx context.Context, service string, onlyNewest bool, fits func(*Backup) bool) ([]*Backup, error) {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(x.series)), func(key string) bool { return service != "" && !strings.HasPrefix(key, service+"/") })
-	found, ignored := make([][]*Backup, len(keys)), make([][]string, len(keys))
+	found := make([][]*Backup, len(keys))
+	ignored := make([][]string, len(keys))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxRequests)
 	for i, key := range keys {
@@ -264,7 +265,8 @@ func (x *Index) Password(ctx context.Context, b *Backup, with *snapshot.Identiti
 // Put completes the IDs of a backup's restic snapshots, signs its record, stores it, and reads it back.
 // It returns ErrNotStored if the node has written to another store.
 func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (err error) {
-	b.Parts, b.Store = slices.Clone(b.Parts), s
+	b.Parts = slices.Clone(b.Parts)
+	b.Store = s
 	complete := map[string]string{}
 	for _, id := range b.snapshotFields() {
 		if complete[*id] == "" {

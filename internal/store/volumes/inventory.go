@@ -272,13 +272,15 @@ func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
 			continue
 		}
 		for _, b := range x.Newest(s.Name) {
-			there, other := s.itemWith(b), x.LastGood(b)
+			there := s.itemWith(b)
+			other := x.LastGood(b)
 			p, _ := b.usage(d)
 			if there == it || (there != nil && slices.Contains(there.InUse, d)) || other == nil || other == it.Good || x.isSuperseded(s, b, d) {
 				continue
 			}
 			if p.UsedUntil.After(own.UsedUntil) {
-				left, own = other, p
+				left = other
+				own = p
 			}
 		}
 	}

@@ -138,7 +138,8 @@ func (v *Verdict) Add(needs ...Need) {
 			n.State = Unprotected
 		}
 		if slices.Index(order, n.State) > slices.Index(order, v.State) {
-			v.State, v.Reason = n.State, n.Reason
+			v.State = n.State
+			v.Reason = n.Reason
 			v.Note = ""
 		}
 		if c := n.Coverage; c != nil && n.State != Excluded {

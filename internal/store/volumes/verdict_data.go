@@ -18,7 +18,8 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 	for _, it := range x.itemsToAssess(s) {
 		c := x.CoverageOf(s, it)
 		n := x.dataNeed(s, it, c, e)
-		n.Subject, n.Coverage = workload.ParseSubject(s.Name), &c
+		n.Subject = workload.ParseSubject(s.Name)
+		n.Coverage = &c
 		n.IsObsolete = it.isSettled && s.Policy != nil
 		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && c.MovedFrom == "")
 		all = append(all, n)
@@ -59,7 +60,8 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 		n = x.backupNeed(s, it.Backup, c)
 	}
 	if n.State == Protected && c.Problem != "" {
-		n.State, n.Reason = NotKnown, "its backups may not be what its settings request: "+c.Problem
+		n.State = NotKnown
+		n.Reason = "its backups may not be what its settings request: " + c.Problem
 	}
 	return n
 }
@@ -109,7 +111,8 @@ func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 
 // unsupportedNeeds covers the files that no backup can contain: those in anonymous and in remote volumes.
 func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need) {
-	policy, decision := x.Model.Policy(), x.Model.Decide(s)
+	policy := x.Model.Policy()
+	decision := x.Model.Decide(s)
 	if decision.Action == workload.Exclude {
 		if len(s.Remote()) > 0 {
 			return []Need{{State: Excluded, Reason: decision.Exclusion}}

@@ -87,7 +87,8 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 
 // doubtAbout returns a need with only its state and its reason.
 func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport) Need {
-	s, b := it.Service, it.Backup
+	s := it.Service
+	b := it.Backup
 	image := "its image " + s.Image
 	if len(x.platformsOf(s, nil)) > 1 {
 		image += " for " + it.Platform

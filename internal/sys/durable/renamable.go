@@ -81,7 +81,8 @@ func CanExchange(dir string) (err error) {
 	if err := CheckRenamable(dir); err != nil {
 		return err
 	}
-	one, other := filepath.Join(parent, ".swarmdr-try-1"), filepath.Join(parent, ".swarmdr-try-2")
+	one := filepath.Join(parent, ".swarmdr-try-1")
+	other := filepath.Join(parent, ".swarmdr-try-2")
 	for _, try := range []string{one, other} { // a killed run may have left them
 		if err := os.Mkdir(try, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 			return err

@@ -104,7 +104,8 @@ func parseAlive(text []byte) (map[string]string, error) {
 		return nil, errors.New("the message is not a state")
 	}
 	header, rest, err := msgp.ReadMapStrIntfBytes(text[1:], nil)
-	alive, count := map[string]string{}, 0
+	alive := map[string]string{}
+	count := 0
 	_, _ = fmt.Sscan(fmt.Sprint(header["Nodes"]), &count) // it is signed or unsigned, by its size
 	for ; count > 0 && err == nil; count-- {
 		var member map[string]any

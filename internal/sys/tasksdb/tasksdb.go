@@ -115,7 +115,8 @@ func (m meta) check(f io.ReaderAt, size int64) error {
 	if m.pages > uint64(size)/m.pageSize {
 		return errors.New("it is truncated")
 	}
-	todo, seen := []uint64{m.root}, map[uint64]bool{}
+	todo := []uint64{m.root}
+	seen := map[uint64]bool{}
 	if m.freelist != math.MaxUint64 {
 		todo = append(todo, m.freelist)
 	}
@@ -153,7 +154,8 @@ func childPages(page []byte, isFreelist bool) (children []uint64, ok bool) {
 	if page == nil {
 		return nil, false
 	}
-	kind, count := order.Uint16(page[8:]), int(order.Uint16(page[10:]))
+	kind := order.Uint16(page[8:])
+	count := int(order.Uint16(page[10:]))
 	if isFreelist {
 		return nil, kind == freelistPage
 	}
@@ -167,7 +169,8 @@ func childPages(page []byte, isFreelist bool) (children []uint64, ok bool) {
 			continue
 		}
 		isBucket := order.Uint32(e)&1 != 0
-		value, size := uint64(order.Uint32(e[4:]))+uint64(order.Uint32(e[8:])), uint64(order.Uint32(e[12:]))
+		value := uint64(order.Uint32(e[4:])) + uint64(order.Uint32(e[8:]))
+		size := uint64(order.Uint32(e[12:]))
 		if value+size > uint64(len(e)) || (isBucket && size < 8) {
 			return nil, false
 		}

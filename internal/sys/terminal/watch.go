@@ -86,7 +86,8 @@ func readUntilQuit(ctx context.Context, in *os.File, quit func()) {
 func draw(out *os.File, text string, colour bool) error {
 	width, height, err := term.GetSize(int(out.Fd()))
 	if err != nil || width <= 0 || height <= 0 {
-		width, height = 80, 24
+		width = 80
+		height = 24
 	}
 	_, err = io.WriteString(out, frameOf(text, Screen{Columns: width, Colour: colour}, height))
 	return err

@@ -34,7 +34,8 @@ func Normalize(data []byte) []byte {
 // Decode is Normalize for files whose values may be any text. It does not guess among Latin-1 and
 // similar encodings: such a file is an *EncodingError.
 func Decode(data []byte) ([]byte, error) {
-	text, number := Normalize(data), 0
+	text := Normalize(data)
+	number := 0
 	for line := range bytes.Lines(text) {
 		number++
 		if !utf8.Valid(line) {

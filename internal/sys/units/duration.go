@@ -146,7 +146,8 @@ func DescribeDuration(d time.Duration) string {
 	var terms []string
 	for _, u := range durationUnits {
 		if n := d / u.length; n != 0 && u.length <= Day {
-			terms, d = append(terms, words.Count(int64(max(n, -n)), u.word, u.word+"s")), d%u.length
+			terms = append(terms, words.Count(int64(max(n, -n)), u.word, u.word+"s"))
+			d = d % u.length
 		}
 	}
 	return sign + strings.Join(terms, " ")

@@ -47,16 +47,19 @@ func DescribeSize(n int64) string {
 func BinarySize(n int64) string {
 	names := []string{"B", "KiB", "MiB", "GiB"}
 	for len(names) > 1 && n != 0 && n%1024 == 0 {
-		n, names = n/1024, names[1:]
+		n = n / 1024
+		names = names[1:]
 	}
 	return fmt.Sprintf("%d%s", n, names[0])
 }
 
 // Size rounds to a decimal unit: "512 B", "1.5 GB", "250 MB".
 func Size[N int | int64 | uint64](n N) string {
-	f, names := float64(n), []string{"B", "kB", "MB", "GB", "TB"}
+	f := float64(n)
+	names := []string{"B", "kB", "MB", "GB", "TB"}
 	for len(names) > 1 && f >= 1000 {
-		f, names = f/1000, names[1:]
+		f = f / 1000
+		names = names[1:]
 	}
 	if n < 1000 || f >= 100 {
 		return fmt.Sprintf("%.0f %s", f, names[0])

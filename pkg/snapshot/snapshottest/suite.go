@@ -50,7 +50,8 @@ func testReady(t *testing.T, s snapshot.Store) {
 
 func testPutGet(t *testing.T, s snapshot.Store) {
 	for _, size := range []int{0, 1, 1 << 20} {
-		name, want := fmt.Sprintf("c/n/%d", size), bytes.Repeat([]byte("x"), size)
+		name := fmt.Sprintf("c/n/%d", size)
+		want := bytes.Repeat([]byte("x"), size)
 		put(t, s, name, want)
 		if got := get(t, s, name); !bytes.Equal(got, want) {
 			t.Errorf("%s: got %d bytes", name, len(got))

@@ -161,7 +161,8 @@ func sharedAs(path string) (name string) {
 			continue
 		}
 		if dir := strings.ReplaceAll(fields[1], `\040`, " "); volumes.IsWithin(path, dir) && len(dir) >= len(longest) {
-			longest, name = dir, ""
+			longest = dir
+			name = ""
 			if workload.IsSharedFileSystem(fields[2]) {
 				name = digest(fields[0] + filepath.Join("/", path[len(dir):]))
 			}

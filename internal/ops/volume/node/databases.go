@@ -150,8 +150,11 @@ func (f *Found) searchUpTo(limit int, except, patterns []string) {
 		f.Larger = left == 0
 		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return slices.Contains(except, filepath.Join(f.Path, dir.path, e.Name())) })
 		if d, ok := recognizeDir(entries); ok && dir.database < 0 {
-			d.Path, d.Alone, d.Reflinks = dir.path, dir.alone, reflinks
-			dir.database, f.Databases = len(f.Databases), append(f.Databases, d)
+			d.Path = dir.path
+			d.Alone = dir.alone
+			d.Reflinks = reflinks
+			dir.database = len(f.Databases)
+			f.Databases = append(f.Databases, d)
 		}
 		for _, e := range entries {
 			name := filepath.Join(dir.path, e.Name())

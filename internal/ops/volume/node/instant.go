@@ -234,7 +234,8 @@ func (in *instant) stayLive(ctx context.Context, cause error) error {
 // recordUploads sets the copies. Of the template, it uses Instant and NotInstant. live is as for measure.
 func (in *instant) recordUploads(template volumes.Contents, live time.Time) error {
 	in.toEachStore(context.Background(), func(_ context.Context, r *repository, contents *volumes.Contents) error {
-		contents.Instant, contents.NotInstant = template.Instant, template.NotInstant
+		contents.Instant = template.Instant
+		contents.NotInstant = template.NotInstant
 		for _, c := range in.roots {
 			in.addParts(contents, c.source, c.uploads[r].Snapshot)
 		}

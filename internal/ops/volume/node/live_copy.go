@@ -116,7 +116,8 @@ func (b *backup) uploadSince(ctx context.Context, r *repository, c *liveCopy, pa
 	b.reportProgress(r.Repository, "copying "+c.Data.String())
 	files := c.files()
 	files.Parent = parent.ID
-	withoutTorn, torn := files, 0
+	withoutTorn := files
+	torn := 0
 	withoutTorn.Exclude = append([]string{}, files.Exclude...)
 	for path, e := range c.before.entries {
 		if ctime, isTorn := parent.Torn[restic.Printed(path)]; isTorn && ctime == e.ctime {
@@ -126,7 +127,8 @@ func (b *backup) uploadSince(ctx context.Context, r *repository, c *liveCopy, pa
 	}
 	switch {
 	case parent.ID == "", parent.unchecked, torn > maxTorn, torn > 0 && c.isFile, b.rereads:
-		files.Parent, files.Reread = "", true
+		files.Parent = ""
+		files.Reread = true
 	case torn > 0:
 		if stored, err = r.Backup(ctx, withoutTorn, "swarmdr"); err != nil {
 			return stored, fmt.Errorf("copy %s: %w", c.Data, err)

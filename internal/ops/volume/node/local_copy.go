@@ -194,7 +194,8 @@ func commandLines(args []string) (batches [][]string) {
 	size := maxBytes
 	for _, arg := range args {
 		if size += len(arg) + pointerBytes; size > maxBytes {
-			batches, size = append(batches, nil), len(arg)
+			batches = append(batches, nil)
+			size = len(arg)
 		}
 		batches[len(batches)-1] = append(batches[len(batches)-1], arg)
 	}
@@ -262,7 +263,8 @@ func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Sna
 // copyLocally uses GNU cp, which keeps links, holes and all attributes.
 func copyLocally(ctx context.Context, dir string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", "--reflink=auto"}, args...)...)
-	cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Dir = dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
 	defer runtime.UnlockOSThread()
 	out, err := cmd.CombinedOutput()

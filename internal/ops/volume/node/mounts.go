@@ -33,7 +33,8 @@ func (table mountTable) locate(path string) (device, inner string) {
 	for _, m := range table {
 		if volumes.IsWithin(path, m.point) && len(m.point) >= len(longest) {
 			longest = m.point
-			device, inner = m.device, filepath.Join(m.root, path[len(m.point):])
+			device = m.device
+			inner = filepath.Join(m.root, path[len(m.point):])
 		}
 	}
 	return device, inner

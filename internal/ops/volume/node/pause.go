@@ -172,7 +172,8 @@ func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
 	}
 	deadline := time.Now().Add(guardTimeout)
 	_ = await.Until(always, guardInterval, func() (bool, error) {
-		isCancelled, isLate := ctx.Err() != nil, time.Now().After(deadline)
+		isCancelled := ctx.Err() != nil
+		isLate := time.Now().After(deadline)
 		err = n.clean(always)
 		isDone := isCancelled || (len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0))
 		if err != nil {

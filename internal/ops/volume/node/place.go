@@ -175,7 +175,8 @@ func merge(from, to string) error {
 	}
 	var rest []string
 	for _, name := range names {
-		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		source := filepath.Join(from, name)
+		target := filepath.Join(to, name)
 		if exists := pathExists(target); !exists || !isDir(source) || !isDir(target) {
 			if exists { // an empty directory for a file, or an interrupted copy
 				_ = os.Remove(target)

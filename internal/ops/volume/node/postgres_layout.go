@@ -70,7 +70,8 @@ func (s *postgresServer) readAddress() error {
 	}
 	s.inner = lines[dirLine]
 	s.port = lines[portLine]
-	socket, address := lines[socketLine], lines[addressLine]
+	socket := lines[socketLine]
+	address := lines[addressLine]
 	switch {
 	case filepath.IsAbs(socket), strings.HasPrefix(socket, "@"):
 		s.host = socket

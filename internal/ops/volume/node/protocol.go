@@ -279,7 +279,8 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	var stderr strings.Builder
-	cmd.Stderr, cmd.WaitDelay = cmp.Or[io.Writer](cmd.Stderr, &stderr), exitTimeout
+	cmd.Stderr = cmp.Or[io.Writer](cmd.Stderr, &stderr)
+	cmd.WaitDelay = exitTimeout
 	cmd.Cancel = func() error { return in.Close() }
 	if err := errors.Join(inErr, outErr); err != nil {
 		return nil, err
@@ -320,7 +321,8 @@ func (n Node) Serve(ctx context.Context, in *bufio.Reader, out io.Writer) error 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mutex sync.Mutex
-	lines, w := json.NewEncoder(out), &worker{Node: n}
+	lines := json.NewEncoder(out)
+	w := &worker{Node: n}
 	w.step = func(format string, args ...any) {
 		mutex.Lock()
 		defer mutex.Unlock()

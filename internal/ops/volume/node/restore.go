@@ -93,7 +93,8 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	}
 	for _, d := range w.Except {
 		if inner, err := resolve(d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
-			t.others, t.emptied = append(t.others, inner), append(t.emptied, inner[len(t.path)+1:])
+			t.others = append(t.others, inner)
+			t.emptied = append(t.emptied, inner[len(t.path)+1:])
 		}
 	}
 	t.prefetched = t.Snapshot != "" && j[t.prefetchDir()] == t.Snapshot && pathExists(t.prefetchDir())
@@ -246,7 +247,8 @@ func (t target) isUsedBy(m engine.ContainerMount) bool {
 
 // awaitContainers waits until obstacle returns nil for the running containers.
 func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Container) error) error {
-	deadline, reported := time.Now().Add(w.Timeout), ""
+	deadline := time.Now().Add(w.Timeout)
+	reported := ""
 	return await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
 		all, err := w.Engine.Containers(ctx)
 		if err != nil {

@@ -99,7 +99,9 @@ func (w *worker) survey(ctx context.Context) error {
 			}
 			if err == nil {
 				has, _ := hasData(s.path, s.own...) // the copy reports an error
-				f.Path, f.File, f.Empty = s.path, s.isFile, !has
+				f.Path = s.path
+				f.File = s.isFile
+				f.Empty = !has
 				f.search(s.own, w.ExcludeFiles)
 				f.summarize()
 			}
@@ -117,7 +119,8 @@ func (w *worker) describeContainers(ctx context.Context) error {
 			continue
 		}
 		task, taskErr := w.describeTask(ctx, c)
-		w.result.Tasks, err = append(w.result.Tasks, task), errors.Join(err, taskErr)
+		w.result.Tasks = append(w.result.Tasks, task)
+		err = errors.Join(err, taskErr)
 	}
 	return errors.Join(err, w.findImages(ctx, containers))
 }
@@ -158,7 +161,8 @@ func expandSlots(d workload.Data, names []string) (all []workload.Data) {
 var IsAnonymous = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
 
 func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, error) {
-	task, hasBind := Task{ServiceID: c.ServiceID}, false
+	task := Task{ServiceID: c.ServiceID}
+	hasBind := false
 	for _, m := range c.Mounts {
 		hasBind = hasBind || m.Volume == ""
 		if !IsAnonymous(m.Volume) {

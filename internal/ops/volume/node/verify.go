@@ -74,7 +74,8 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 // readSample reads the next objects in the order of their names, and compares them with their hashes.
 // Their number depends on the time since the last sample, so the schedule needs no setting.
 func (w *worker) readSample(ctx context.Context, r *repository) error {
-	last, now := w.lastSample(r), time.Now()
+	last := w.lastSample(r)
+	now := time.Now()
 	if !w.ReadData && last.Snapshots > fewSnapshots && now.Sub(last.At).Abs() < sampleInterval {
 		return nil
 	}

@@ -243,7 +243,8 @@ type location struct {
 }
 
 func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
-	l, options := location{path: m.Source, onHost: true}, m.Options
+	l = location{path: m.Source, onHost: true}
+	options := m.Options
 	if m.Kind == workload.Volume {
 		v, err := w.Engine.Volume(ctx, m.Source)
 		l = (location{})

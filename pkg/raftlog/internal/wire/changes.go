@@ -92,15 +92,21 @@ type differ struct {
 }
 
 func (d *differ) begin(reveal bool) {
-	d.show, d.full, d.err = printer{reveal: reveal, careful: true}, printer{reveal: true, careful: true}, nil
-	d.path, d.all, d.names, d.texts = d.path[:0], d.all[:0], d.names[:0], d.texts[:0]
+	d.show = printer{reveal: reveal, careful: true}
+	d.full = printer{reveal: true, careful: true}
+	d.err = nil
+	d.path = d.path[:0]
+	d.all = d.all[:0]
+	d.names = d.names[:0]
+	d.texts = d.texts[:0]
 }
 
 // message compares some fields of two messages. top is true for the outermost
 // messages, which are not checked yet.
 func (d *differ) message(m *Message, some Fields, before, after []byte, top bool) {
 	var fewA, fewB [fewFields]run
-	a, b := d.runs(m, fewA[:0], before, top), d.runs(m, fewB[:0], after, top)
+	a := d.runs(m, fewA[:0], before, top)
+	b := d.runs(m, fewB[:0], after, top)
 	unknown := false
 	for d.err == nil && len(a)+len(b) > 0 {
 		number := lowest(a, b)
@@ -205,7 +211,8 @@ func (d *differ) values(f *field, x, y *Field, hasX, hasY bool) {
 	if hasX == hasY && f.kind == kindString && bytes.Equal(x.Data, y.Data) {
 		return
 	}
-	d.a, d.b = d.a[:0], d.b[:0]
+	d.a = d.a[:0]
+	d.b = d.b[:0]
 	if hasX {
 		d.a = d.full.value(d.a, f, x.Varint, x.Data)
 	}
@@ -271,7 +278,8 @@ func (d *differ) addChange(name string, before, after []byte) {
 // changes builds the result. All changes share one text and one list of names.
 func (d *differ) changes() []Change {
 	changes := make([]Change, len(d.all))
-	names, texts := slices.Clone(d.names), string(d.texts)
+	names := slices.Clone(d.names)
+	texts := string(d.texts)
 	var from changeEnd
 	for i, to := range d.all {
 		path := names[from.names:to.names:to.names]

@@ -18,9 +18,13 @@ func (d *differ) maps(f *field, before, after []byte) {
 		case order == 0:
 			x, y, a, b, hasX, hasY = a[0], b[0], a[1:], b[1:], true, true
 		case order < 0:
-			x, a, hasX = a[0], a[1:], true
+			x = a[0]
+			a = a[1:]
+			hasX = true
 		default:
-			y, b, hasY = b[0], b[1:], true
+			y = b[0]
+			b = b[1:]
+			hasY = true
 		}
 		unknown = unknown || x.unknown || y.unknown
 		d.entries(f, &x, &y, hasX, hasY)
@@ -62,7 +66,8 @@ func (d *differ) entryMessages(f *field, x, y *entry, hasX, hasY bool) {
 		}
 		return
 	}
-	before, after := d.entryText(f, x, hasX), d.entryText(f, y, hasY)
+	before := d.entryText(f, x, hasX)
+	after := d.entryText(f, y, hasY)
 	if !bytes.Equal(before, after) {
 		d.addChange("", before, after)
 	}
@@ -87,7 +92,8 @@ func (d *differ) element(f *field, x, y *Field) {
 }
 
 func (d *differ) lists(f *field, before, after []byte) {
-	a, b := f.elements(before), f.elements(after)
+	a := f.elements(before)
+	b := f.elements(after)
 	if len(a) != len(b) {
 		d.unmatched(f, a, b)
 		return
@@ -151,7 +157,8 @@ func (d *differ) match(f *field, a, b []Field) (matchA, matchB []bool) {
 		key := d.key(f, &b[i])
 		places[key] = append(places[key], i)
 	}
-	matchA, matchB = make([]bool, len(a)), make([]bool, len(b))
+	matchA = make([]bool, len(a))
+	matchB = make([]bool, len(b))
 	for i := range a {
 		key := d.key(f, &a[i])
 		if at := places[key]; len(at) > 0 {
@@ -173,7 +180,8 @@ func (d *differ) key(f *field, w *Field) string {
 // variables compares environment variables by name. If only their order differs,
 // it adds the whole list as one change.
 func (d *differ) variables(f *field, before, after []byte) {
-	a, b := f.elements(before), f.elements(after)
+	a := f.elements(before)
+	b := f.elements(after)
 	places := map[string][]int{}
 	for i := range b {
 		name := variableName(f, b[i].Data)

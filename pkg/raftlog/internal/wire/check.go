@@ -43,7 +43,8 @@ func (w *walk) fail(offset, at int) int {
 // call. It checks their bounds only at the end.
 func (w *walk) message(m *Message, raw []byte, at int) int {
 	var stack [maxDepth]frame
-	depth, begin := 0, at
+	depth := 0
+	begin := at
 	for {
 		for at < len(raw) {
 			begin = at
@@ -70,7 +71,8 @@ func (w *walk) message(m *Message, raw []byte, at int) int {
 			}
 			stack[depth] = frame{m, len(raw)}
 			depth++
-			m, raw = m.children[o.child], raw[:end]
+			m = m.children[o.child]
+			raw = raw[:end]
 		}
 		if at > len(raw) {
 			return w.fail(begin, cutOff)
@@ -113,7 +115,8 @@ func (w *walk) field(m *Message, o op, raw []byte, at int) int {
 		return bad
 	}
 	if o.step == stepStdDuration && !fitsInt64(secondsAndNanos(raw[at:end])) {
-		w.offset, w.what = at, "duration out of range"
+		w.offset = at
+		w.what = "duration out of range"
 		return badTag
 	}
 	return end
@@ -166,7 +169,8 @@ func (w *walk) rare(m *Message, raw []byte, begin int) (o op, at int) {
 	case wire == wireBytes && f.list && f.scalar():
 		return op{step: stepDone}, packedEnd(raw, at)
 	}
-	w.offset, w.what = begin, "field has the wrong wire type"
+	w.offset = begin
+	w.what = "field has the wrong wire type"
 	return o, badTag
 }
 

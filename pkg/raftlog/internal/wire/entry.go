@@ -50,7 +50,8 @@ func readEntry(raw []byte, at, end int) (e entry, ok bool) {
 		case 1:
 			e.key = raw[p.begin:next]
 		case 2:
-			e.value, e.valued = raw[p.begin:next], true
+			e.value = raw[p.begin:next]
+			e.valued = true
 		}
 		at = next
 	}

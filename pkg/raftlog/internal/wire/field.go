@@ -91,7 +91,8 @@ func next(raw []byte) (f Field, at int) {
 	if at < 0 {
 		return f, at
 	}
-	f.Number, f.Wire = numberOf(tag), int(tag&7)
+	f.Number = numberOf(tag)
+	f.Wire = int(tag & 7)
 	if f.Number <= 0 {
 		return f, badTag
 	}

@@ -16,9 +16,11 @@ func head(raw []byte, at int) (tag, begin, end int) {
 		}
 		return tag, at + 1, end
 	}
-	n, begin := int(raw[at+1]), at+2
+	n := int(raw[at+1])
+	begin = at + 2
 	if n >= 0x80 && begin < len(raw) {
-		n, begin = n&0x7f|int(raw[begin])<<7, begin+1
+		n = n&0x7f | int(raw[begin])<<7
+		begin = begin + 1
 	}
 	if tag&7 != wireBytes || n >= 1<<14 || begin+n > len(raw) {
 		return rareHead(raw, at)

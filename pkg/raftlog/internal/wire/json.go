@@ -144,7 +144,8 @@ func (p *printer) absent(dst []byte, m *Message, after, before int) []byte {
 func (p *printer) single(dst []byte, f *field, wire int, data []byte) []byte {
 	v := uint64(0)
 	if wire != wireBytes {
-		v, data = number(wire, data), nil
+		v = number(wire, data)
+		data = nil
 	}
 	if f.kind == kindStdDuration && !p.careful && !f.fits(data) {
 		return p.setUntidy(dst)

@@ -91,7 +91,8 @@ func (p *printer) wrapper(dst []byte, m *Message, raw []byte) []byte {
 // any renders the payload as bytes, because only the plugin knows its type. A
 // missing payload is null.
 func (p *printer) any(dst []byte, m *Message, raw []byte) []byte {
-	url, payload := last(raw, anyURL), last(raw, anyValue)
+	url := last(raw, anyURL)
+	payload := last(raw, anyValue)
 	dst = append(dst, '{')
 	if len(url.Data) > 0 {
 		dst = append(appendString(append(dst, `"@type":`...), url.Data), ',')

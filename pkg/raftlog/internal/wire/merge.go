@@ -21,7 +21,9 @@ func (m *Message) Merge(raw, before, after []byte) []byte {
 }
 
 func (m *Message) merge(raw, before, after []byte) []byte {
-	merged, old, changed := byNumber(raw), byNumber(before), byNumber(after)
+	merged := byNumber(raw)
+	old := byNumber(before)
+	changed := byNumber(after)
 	for number := range m.fields {
 		f := m.field(number)
 		switch {
@@ -69,7 +71,8 @@ func sortRun(raw []byte, number int) (rest []byte) {
 		if err != nil || f.Number != number {
 			break
 		}
-		entries, rest = append(entries, rest[:len(rest)-len(next)]), next
+		entries = append(entries, rest[:len(rest)-len(next)])
+		rest = next
 	}
 	slices.SortFunc(entries, bytes.Compare)
 	copy(raw, slices.Concat(entries...))

@@ -28,7 +28,8 @@ func files() []string {
 // leading dot that descriptors use. It skips files that cannot be read; [Type]
 // then returns nil for messages that need them.
 func registered() (map[string]*descriptor.DescriptorProto, map[string]*descriptor.EnumDescriptorProto) {
-	messages, enums := map[string]*descriptor.DescriptorProto{}, map[string]*descriptor.EnumDescriptorProto{}
+	messages := map[string]*descriptor.DescriptorProto{}
+	enums := map[string]*descriptor.EnumDescriptorProto{}
 	for _, name := range files() {
 		file := readDescriptor(proto.FileDescriptor(name))
 		prefix := "." + file.GetPackage() + "."

@@ -26,7 +26,9 @@ func (m *Message) runs(few []run, raw []byte) []run {
 }
 
 func (m *Message) split(runs []run, raw []byte) (sorted []run, ok bool) {
-	inOrder, begin, previous := true, 0, 0
+	inOrder := true
+	begin := 0
+	previous := 0
 	var members uint64
 	for at := 0; at < len(raw); {
 		tag, value, end := head(raw, at)
@@ -46,7 +48,8 @@ func (m *Message) split(runs []run, raw []byte) (sorted []run, ok bool) {
 			runs[len(runs)-1].raw = raw[begin:end]
 		} else {
 			inOrder = inOrder && previous < number
-			begin, previous = at, number
+			begin = at
+			previous = number
 			runs = append(runs, run{number, f, raw[at:end]})
 		}
 		at = end

@@ -135,7 +135,8 @@ func plainPrefix(text []byte) int {
 func plainEight(text []byte) bool {
 	const ones, high = 0x0101010101010101, 0x8080808080808080
 	x := binary.LittleEndian.Uint64(text)
-	quote, slash := x^(ones*'"'), x^(ones*'\\')
+	quote := x ^ (ones * '"')
+	slash := x ^ (ones * '\\')
 	special := x | (x - ones*0x20) | (quote - ones) | (slash - ones)
 	return special&high == 0
 }

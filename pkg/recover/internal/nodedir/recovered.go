@@ -154,7 +154,8 @@ func (r Recovered) fillRebuilt(dst string) error {
 		return err
 	}
 	self := r.Proof.Log.Self()
-	settings, settingsAddr := r.Source, self.Addr
+	settings := r.Source
+	settingsAddr := self.Addr
 	if r.NodeID != "" {
 		if self, err = r.becomeOtherVoter(dst, state); err != nil {
 			return err
@@ -162,13 +163,15 @@ func (r Recovered) fillRebuilt(dst string) error {
 		r.Repairs.Rekey = r.NodeID
 	}
 	if r.Settings != nil {
-		settings, settingsAddr = r.Settings, self.Addr
+		settings = r.Settings
+		settingsAddr = self.Addr
 	}
 	if err := r.Repairs.Apply(state); err != nil {
 		return err
 	}
 	rebuilt := *state
-	rebuilt.Index, rebuilt.HighestTerm = max(state.Index, r.Index), max(state.HighestTerm, r.Term)
+	rebuilt.Index = max(state.Index, r.Index)
+	rebuilt.HighestTerm = max(state.HighestTerm, r.Term)
 	self.Addr = r.Address
 	if err := raftlog.WriteRebuilt(dst, &rebuilt, self, r.Proof.NodeKey.DEKs()); err != nil {
 		return err

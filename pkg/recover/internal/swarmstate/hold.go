@@ -62,6 +62,8 @@ func (h holds) task(t *api.Task) {
 		return
 	}
 	if !slices.Contains(h.labels[t.NodeID], g.NodeLabel) || (g.Limit > 0 && t.Status.State < api.TaskStateRunning) {
-		t.Status.State, t.Status.Message, t.Status.Err = api.TaskStateRejected, "task rejected by swarmdr, which holds the service", ""
+		t.Status.State = api.TaskStateRejected
+		t.Status.Message = "task rejected by swarmdr, which holds the service"
+		t.Status.Err = ""
 	}
 }

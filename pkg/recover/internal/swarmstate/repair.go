@@ -60,7 +60,8 @@ func relabel(n, from *api.Node) {
 			labels[name] = value
 		}
 	}
-	n.Spec.Annotations.Labels, n.Spec.Availability = labels, from.Spec.Availability
+	n.Spec.Annotations.Labels = labels
+	n.Spec.Availability = from.Spec.Availability
 }
 
 // Actions returns the changes to the state. index is the raft index that changed objects get.
@@ -71,9 +72,11 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 			changes = append(changes, raftlog.Action{Op: raftlog.Remove, Object: o})
 		}
 	}
-	objects, holds := st.OfKind(raftlog.KindNode), newHolds(r.Guards)
+	objects := st.OfKind(raftlog.KindNode)
+	holds := newHolds(r.Guards)
 	if r.Timeline.ID != "" {
-		objects, r.Timeline.ForkIndex = append(objects, st.OfKind(raftlog.KindCluster)...), st.Index
+		objects = append(objects, st.OfKind(raftlog.KindCluster)...)
+		r.Timeline.ForkIndex = st.Index
 	}
 	if len(r.Guards) > 0 {
 		objects = append(objects, st.OfKind(raftlog.KindService)...)
@@ -123,7 +126,8 @@ func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) 
 		holds.service(v)
 	case *api.Task:
 		if v.ServiceID != "" && v.Status.State == api.TaskStateRunning && slices.Contains(r.Restarted, v.NodeID) {
-			v.Status.State, v.Status.Message = api.TaskStateFailed, "its node was restarted for a recovery"
+			v.Status.State = api.TaskStateFailed
+			v.Status.Message = "its node was restarted for a recovery"
 		}
 		holds.task(v)
 	}

@@ -35,9 +35,12 @@ func keepKeys(st, now *raftlog.State) error {
 		return err
 	}
 	kept := then.Copy()
-	kept.RootCA, kept.UnlockKeys = today.RootCA, today.UnlockKeys
-	kept.Spec.CAConfig, kept.Spec.EncryptionConfig = today.Spec.CAConfig, today.Spec.EncryptionConfig
-	kept.NetworkBootstrapKeys, kept.EncryptionKeyLamportClock = today.NetworkBootstrapKeys, today.EncryptionKeyLamportClock
+	kept.RootCA = today.RootCA
+	kept.UnlockKeys = today.UnlockKeys
+	kept.Spec.CAConfig = today.Spec.CAConfig
+	kept.Spec.EncryptionConfig = today.Spec.EncryptionConfig
+	kept.NetworkBootstrapKeys = today.NetworkBootstrapKeys
+	kept.EncryptionKeyLamportClock = today.EncryptionKeyLamportClock
 	kept.BlacklistedCertificates = today.BlacklistedCertificates
 	if reflect.DeepEqual(then, kept) {
 		return nil // keep an unchanged object as dockerd wrote it

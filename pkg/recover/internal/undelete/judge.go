@@ -16,7 +16,8 @@ import (
 func (d *decision) judge(ctx context.Context, o *Item) {
 	key := objectKey{o.Kind, o.OldID}
 	if d.existsInTarget(o.Kind, o.OldID) {
-		o.Fate, o.ID = FateExists, o.OldID
+		o.Fate = FateExists
+		o.ID = o.OldID
 		d.ids[key] = o.ID
 		return
 	}
@@ -26,9 +27,11 @@ func (d *decision) judge(ctx context.Context, o *Item) {
 		o.Fate = FateRecreated
 		d.ids[key] = o.ID
 	case o.unnamed:
-		o.Fate, o.Why = FateOmitted, "a job would run again; to create it, use --service "+o.Name
+		o.Fate = FateOmitted
+		o.Why = "a job would run again; to create it, use --service " + o.Name
 	case why != "":
-		o.Fate, o.Why = FateRefused, why
+		o.Fate = FateRefused
+		o.Why = why
 		d.gone[key] = o.Name
 	default:
 		o.Fate = FateCreate
@@ -36,7 +39,8 @@ func (d *decision) judge(ctx context.Context, o *Item) {
 			o.Why = "the job will run again"
 		}
 		if r, ok := d.revivals[o.OldID]; ok && o.Kind == raftlog.KindService {
-			o.Placement, o.Held = &r, r.Guard != nil
+			o.Placement = &r
+			o.Held = r.Guard != nil
 		}
 	}
 }
@@ -56,7 +60,8 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 		return err.Error()
 	}
 	o.Unsaid = unsupported
-	id, held := d.targetID(o.Kind, o.Name), false
+	id := d.targetID(o.Kind, o.Name)
+	held := false
 	if s, ok := o.value.(*api.Service); ok {
 		if _, placed := d.revivals[o.OldID]; placed { // the revival has its earlier hold
 			workload.EditSpec(&s.Spec, (*workload.Service).Unhold)
@@ -79,7 +84,8 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 	if len(differs) > 0 {
 		return fmt.Sprintf("an object with that name exists (%s) and differs in %s", id, strings.Join(differs, ", "))
 	}
-	o.ID, o.Held = id, held
+	o.ID = id
+	o.Held = held
 	return ""
 }
 

@@ -54,7 +54,9 @@ type objectKey struct {
 }
 
 func (d *decision) listTarget(ctx context.Context) error {
-	d.existing, d.ids, d.gone = map[raftlog.Kind][]Object{}, map[objectKey]string{}, map[objectKey]string{}
+	d.existing = map[raftlog.Kind][]Object{}
+	d.ids = map[objectKey]string{}
+	d.gone = map[objectKey]string{}
 	kinds := undeletable()
 	if len(d.o.State.OfKind(raftlog.KindVolume)) > 0 { // cluster volumes need Docker 23.0 or later
 		kinds = append(kinds, raftlog.KindVolume)

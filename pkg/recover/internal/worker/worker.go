@@ -158,7 +158,8 @@ func ReadRemotes(dir string) (known []Remote, err error) {
 func (o Options) relay(ctx context.Context, known, want []Remote) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, findTimeout, fault.ErrTimeout)
 	defer cancel()
-	from, to := o.unreachableAddrs(ctx, addrsOf(known)), addrsOf(want)
+	from := o.unreachableAddrs(ctx, addrsOf(known))
+	to := addrsOf(want)
 	o.Progress(fmt.Sprintf("redirecting the worker from %v to %v", from, to))
 	err := o.Relay(ctx, from, to, func() (bool, error) {
 		now, err := ReadRemotes(o.Dir)
