@@ -99,7 +99,7 @@ var flagGroups = []struct{ name, flags string }{
 	{"history", "cluster timeline"},
 	{"managers", "manager tlscacert tlscert tlskey"},
 	{"recovery", "accept-loss advertise-addr as behind discard-tail fenced manager-addr method new-id no-setup promote " +
-		"prove-failover rebalance remove replace rewind-to share-credentials skip-checks survivor verify-failover"},
+		"rebalance remove replace rewind-to share-credentials skip-checks survivor verify-failover"},
 }
 
 func cliDocument(root *cobra.Command) string {

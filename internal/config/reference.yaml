@@ -147,6 +147,13 @@ volumes:
     # within keeps every snapshot that is at most this much older than the
     # newest verified one.
     # within: 36h
+  # expire_removed is how long the backups of a removed service stay; default:
+  # until `volume remove`.
+  # expire_removed: 90d
+  # read_period is the time in which this node reads all its stored data once,
+  # to find damage; default: 30 days. A provider may charge for these
+  # downloads.
+  # read_period: 180d
 
 # recipients are the age public keys that snapshots are encrypted to.
 # recipients: [age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq]
