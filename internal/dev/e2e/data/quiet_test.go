@@ -200,7 +200,7 @@ func playEvents(r *quietRig) {
 
 	r.Check(os.Remove(r.VolumeDir("m1", "shop") + "/broken"))
 	r.Succeed("m3", "swarmdr volume backup shop")
-	plan, _ := r.Shell("m1", "swarmdr volume restore db --kit "+r.kit)
+	plan, _ := r.Shell("m1", "swarmdr volume restore db --kit "+r.kit+" 2>&1")
 	r.Succeed("m1", "swarmdr volume restore db --kit "+r.kit+" "+regexp.MustCompile(`--confirm \w+`).FindString(plan))
 	r.WantFiles(r.VolumeDir("m2", "db"), rows)
 	r.awaitMessages("resolved", 2)
