@@ -98,14 +98,14 @@ func TestQueueIsBounded(t *testing.T) {
 		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
 		n.Update(report(t, []string{"0s", "quorum=critical"}))
 		for i := range 500 {
-			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=critical", fmt.Sprintf("fail=s%d:1", i)}))
+			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=critical", fmt.Sprintf("missed=s%d:1", i)}))
 			n.Update(report(t, []string{fmt.Sprint(61+2*i, "s"), "quorum=critical", fmt.Sprint("runs=s", i)}))
 		}
 		to.fail(nil)
 		time.Sleep(time.Hour)
 		titles := to.messages()
 		all := strings.Join(titles, "\n")
-		if len(titles) < 60 || len(titles) > 66 || !strings.Contains(all, "s499 succeeds") || !strings.Contains(all, "critical") {
+		if len(titles) < 60 || len(titles) > 66 || !strings.Contains(all, "s499 ran") || !strings.Contains(all, "critical") {
 			t.Errorf("%d messages: %s", len(titles), all)
 		}
 		stop()

@@ -81,7 +81,8 @@ func TestOldMessageDoesNotBlockANewOne(t *testing.T) {
 		p := &postOffice{errs: map[string]error{"schedule": errDown}}
 		n, stop := start(t, p.options(t))
 		defer stop()
-		n.Update(report(t, []string{"0s", "fail=hot:1", "quorum=critical"}))
+		n.Update(report(t, []string{"0s", "fail=hot:1"}))
+		n.Update(report(t, []string{"1s", "fail=hot:1", "quorum=critical"}))
 		time.Sleep(5 * time.Minute)
 		n.Update(report(t, []string{"5m", "fail=hot:1", "quorum=critical"}))
 		p.want(t, "a: swarmdr m1: critical: the sentence of critical !", "b: swarmdr m1: critical")

@@ -72,11 +72,8 @@ func TestOneMessageForTheSwarm(t *testing.T) {
 			a.pass(time.Hour, failsOn("m3", "m1"))
 			a.pass(time.Hour, failsOn("m1", "m2"))
 		},
-		"all fail at once": func(a *agents) { a.pass(time.Hour, failsOn("m1", "m2", "m3")) },
-		"the store is unavailable": func(a *agents) {
-			a.pass(time.Hour, storeFails)
-			a.pass(5*time.Minute, failsOn("m2"))
-		},
+		"all fail at once":         func(a *agents) { a.pass(time.Hour, failsOn("m1", "m2", "m3")) },
+		"the store is unavailable": func(a *agents) { a.pass(time.Hour, storeFails) },
 		"the sender reboots": func(a *agents) {
 			a.pass(time.Hour, isSuspect)
 			a.down = "m1"
