@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// exitStore is the exit code of a command whose store has failed.
-	exitStore = 6
 	// maxStoreDelay is short, because an attempt costs little while the store is unavailable.
 	maxStoreDelay = 5 * time.Minute
 	retryInterval = 2 * time.Second
@@ -46,7 +44,7 @@ func (a *Agent) retryAt(c config.Schedule, s schedule.Status) time.Time {
 		return time.Time{}
 	}
 	delay := health.RetryDelay(s.Failures - 1)
-	if s.Last.Exit == exitStore {
+	if s.Last.Exit == health.ExitStore {
 		delay = min(delay, maxStoreDelay)
 	}
 	return s.Last.Begin.Add(s.Last.Took + delay)
@@ -58,7 +56,7 @@ func isRetried(run []string, exit int) bool {
 	if strings.HasPrefix(command, "backup ") {
 		return strings.Contains(command, " --mode hot ")
 	}
-	return strings.HasPrefix(command, "volume backup ") || exit == exitStore
+	return strings.HasPrefix(command, "volume backup ") || exit == health.ExitStore
 }
 
 // healSchedules ends the failures whose work has succeeded in another way, and retries the others.

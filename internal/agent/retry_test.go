@@ -22,10 +22,10 @@ func TestRetryDelays(t *testing.T) {
 		{"backup --mode hot", 1, 1, false, 30 * time.Second},
 		{"backup --mode=hot", 1, 3, false, 2 * time.Minute},
 		{"volume backup", 1, 99, false, time.Hour},
-		{"volume backup", exitStore, 99, false, 5 * time.Minute},
-		{"snapshot verify latest", exitStore, 1, false, 30 * time.Second},
+		{"volume backup", health.ExitStore, 99, false, 5 * time.Minute},
+		{"snapshot verify latest", health.ExitStore, 1, false, 30 * time.Second},
 		{"snapshot verify latest", 5, 1, false, 0},
-		{"backup --all", exitStore, 1, false, 0},
+		{"backup --all", health.ExitStore, 1, false, 0},
 		{"volume backup", 1, 1, true, 0},
 	} {
 		a := &Agent{}

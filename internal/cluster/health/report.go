@@ -256,6 +256,9 @@ func (s Schedule) Runbook() string {
 	return "backup-failing"
 }
 
+// ExitStore is the Run.Exit of a command whose store has failed.
+const ExitStore = 6
+
 // Run is one run of a schedule. Skipped explains why this agent had nothing to do.
 type Run struct {
 	Slot    time.Time     `json:"slot"`

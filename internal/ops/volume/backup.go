@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -92,7 +91,6 @@ func BackUp(ctx context.Context, h *host.Host, o BackupOptions) ([]*Outcome, err
 func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error) {
 	defer s.reportWarnings()
 	r := &backupRun{BackupOptions: o, swarm: s, id: rand.Text()}
-	r.cache = health.RecordCache(s.host)
 	if o.ReadData {
 		r.cache.MaxAge = 0
 	}

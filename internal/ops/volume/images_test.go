@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 func TestImageBackups(t *testing.T) {
@@ -299,6 +302,16 @@ func testImageRetention(w *world) {
 	if got := w.backups("_image.web"); len(got) != 2 || got[1].Image.Name != "app:1" {
 		w.Errorf("want only the last two images, got %v after %q", got, w.steps)
 	}
+
+	// The older one stays as long as a snapshot from its time, and then expires without another deployment.
+	w.editImageRecords("web", makeOld)
+	manifest := filepath.Join(w.store, snapshot.NewName(w.cluster, "n1", w.backups("_image.web")[1].Started).Manifest())
+	require.WriteFile(w.T, manifest, "{}")
+	w.wantSaves(0)
+	w.wantBackups("_image.web", 2)
+	require.NoError(w, os.Remove(manifest))
+	w.wantSaves(0)
+	w.wantBackups("_image.web", 1)
 }
 
 // namingEngine exports each image with the name of another one.

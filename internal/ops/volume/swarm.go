@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -44,7 +45,6 @@ type swarm struct {
 	// other nodes are reached through their agents.
 	logins map[string]string
 
-	// cache is zero unless the command uses it.
 	cache volumes.Cache
 
 	// confides means that the operator gets the error output of commands.
@@ -81,6 +81,7 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 		return nil, err
 	}
 	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, confides: true, now: time.Now}
+	s.cache = health.RecordCache(h)
 	if s.self, err = client.Status(ctx); err != nil {
 		return nil, err
 	}

@@ -258,6 +258,7 @@ func (w *world) want(dir string, want files) {
 
 func (w *world) open() *swarm {
 	s := &swarm{host: w.host, editor: w, manager: w, self: engine.Status{ClusterID: w.cluster}, logins: map[string]string{}}
+	s.cache = health.RecordCache(w.host)
 	s.now = func() time.Time { return time.Now().Add(w.elapsed) }
 	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
 		return w.nodes[n.ID].Send(ctx, request, onStep)

@@ -1,11 +1,13 @@
 package notify
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Groups of codes that have common causes.
@@ -45,7 +47,8 @@ func explains(r *health.Report, cause, f finding) bool {
 		return among(quorum.CodeDataStale)
 	case quorum.CodeSchedule:
 		command := cause.subject + " "
-		return (strings.HasPrefix(command, "backup ") && among(needSnapshot...)) ||
+		return (cause.isStoreFailure && among(healedByBackup...)) ||
+			(strings.HasPrefix(command, "backup ") && among(needSnapshot...)) ||
 			(strings.HasPrefix(command, "volume backup ") && among(quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup)) ||
 			(strings.HasPrefix(command, "drill ") && among(quorum.CodeDrill, quorum.CodeDrillFailed))
 	}
@@ -74,6 +77,42 @@ func silence(r *health.Report, all []finding, wants func(Kind) bool) {
 			}
 		}
 	}
+}
+
+// failingNodes is the key of the one finding for the nodes on which the backups of all services fail.
+const failingNodes = critical + quorum.CodeDataFailed + " "
+
+// groupByNode adds that finding if a node has several such services, because they most likely fail for one reason.
+func groupByNode(r *health.Report, all []finding) []finding {
+	failureOf := map[string]*finding{}
+	for i, f := range all {
+		if f.code == quorum.CodeDataFailed && !f.isSilenced {
+			failureOf[f.subject] = &all[i]
+		}
+	}
+	servicesOn := map[string][]string{}
+	for _, b := range r.Data.All() {
+		if b.Requested && b.Hostname != "" {
+			servicesOn[b.Hostname] = append(servicesOn[b.Hostname], b.Service)
+		}
+	}
+	maps.DeleteFunc(servicesOn, func(_ string, services []string) bool {
+		return len(services) < 2 || slices.ContainsFunc(services, func(name string) bool { return failureOf[name] == nil })
+	})
+	nodes := slices.Sorted(maps.Keys(servicesOn))
+	if len(nodes) == 0 {
+		return all
+	}
+	group := *failureOf[servicesOn[nodes[0]][0]]
+	group.key = failingNodes
+	group.text = "warning: the backups of all services on " + words.ListSome(nodes, 5) + " fail\n" + strings.TrimPrefix(group.text, "warning: ")
+	for _, services := range servicesOn {
+		for _, name := range services {
+			failureOf[name].isSilenced = true
+			group.heals = group.heals && failureOf[name].heals
+		}
+	}
+	return append(all, group)
 }
 
 // peers is what the other agents know of one problem.

@@ -19,8 +19,8 @@ type finding struct {
 	text, runbook string
 	// code and subject are as in quorum.Finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
-	// heals means that the agent is about to try again.
-	heals bool
+	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
+	heals, isStoreFailure bool
 	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning.
 	isSilenced, isUrgentCause bool
 }
@@ -94,7 +94,8 @@ func scheduleFindings(r *health.Report, s health.Schedule) []finding {
 	if s.Failures > 0 {
 		all = append(all, finding{
 			key: failing + s.Name, kind: Failure, text: failure(s), runbook: s.Runbook(), code: quorum.CodeSchedule, subject: s.Command,
-			heals: mayBeAccounted(r, s) || (!s.Retry.IsZero() && s.Failures <= health.QuietRetries),
+			heals:          mayBeAccounted(r, s) || (!s.Retry.IsZero() && s.Failures <= health.QuietRetries),
+			isStoreFailure: s.Last != nil && s.Last.Exit == health.ExitStore,
 		})
 	}
 	if s.Missed > 0 && s.Failures == 0 {
@@ -140,6 +141,9 @@ func ended(r *health.Report, key string) (gone, known bool) {
 	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
 	if key == autopilotKey && len(autopilotFindings(r)) > 0 { // older versions had one key for all advice
 		return true, true
+	}
+	if key == failingNodes && slices.ContainsFunc(r.Problems(), func(f quorum.Finding) bool { return f.Code == quorum.CodeDataFailed }) {
+		return false, false
 	}
 	if of, ok := strings.CutPrefix(key, critical); ok {
 		code, subject, _ := strings.Cut(of, " ")

@@ -119,6 +119,7 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 	notified := s.newSteps(r)
 	now := findings(r)
 	silence(r, now, wants)
+	now = groupByNode(r, now)
 	s.alerts = map[string]health.Alert{}
 	for _, f := range now {
 		if e := s.begin(r, f); e != nil {

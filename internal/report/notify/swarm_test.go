@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // agents simulates three managers. Each check sees the alerts that the others had after their previous one.
@@ -61,6 +62,13 @@ func storeFails(name string, r *health.Report) {
 	r.Data.Findings.Add(quorum.StatusWarning, quorum.CodeDataFailed, "db", "it has failed on %s", name)
 }
 
+func nodesFail(_ string, r *health.Report) {
+	for service, node := range map[string]string{"a": "w1", "b": "w1", "c": "w2", "d": "w2"} {
+		r.Data.Services = append(r.Data.Services, health.DataBackup{Coverage: volumes.Coverage{Service: service, Hostname: node, Requested: true}})
+		r.Data.Findings.Add(quorum.StatusWarning, quorum.CodeDataFailed, service, "access is denied")
+	}
+}
+
 func isSuspect(_ string, r *health.Report) {
 	r.Data.Findings.Add(quorum.StatusWarning, quorum.CodeDataSuspect, "db", "it is suspect")
 }
@@ -74,6 +82,14 @@ func TestOneMessageForTheSwarm(t *testing.T) {
 		},
 		"all fail at once":         func(a *agents) { a.pass(time.Hour, failsOn("m1", "m2", "m3")) },
 		"the store is unavailable": func(a *agents) { a.pass(time.Hour, storeFails) },
+		"two nodes cannot write":   func(a *agents) { a.pass(time.Hour, nodesFail) },
+		"the bucket is full": func(a *agents) {
+			a.pass(time.Hour, func(name string, r *health.Report) {
+				nodesFail(name, r)
+				r.Schedules[0].Failures = 1
+				r.Schedules[0].Last = &health.Run{Exit: health.ExitStore}
+			})
+		},
 		"the sender reboots": func(a *agents) {
 			a.pass(time.Hour, isSuspect)
 			a.down = "m1"
