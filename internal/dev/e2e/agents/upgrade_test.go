@@ -15,18 +15,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// lastRelease is the commit from which TestUpgrade upgrades.
-const lastRelease = "d41151aa"
-
-func buildLastRelease(t *testing.T) string {
-	if exec.Command("git", "cat-file", "-e", lastRelease).Run() != nil {
-		tier.Missing(t, "the history of the repository, up to commit "+lastRelease)
+func buildRelease(t *testing.T, commit string) string {
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		tier.Missing(t, "the history of the repository, up to commit "+commit)
 	}
 	dir := t.TempDir()
-	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, lastRelease, dir, e2e.Root)
+	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, commit, dir, e2e.Root)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", lastRelease, err, out)
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}
 	return filepath.Join(dir, "swarmdr")
 }
@@ -35,8 +32,14 @@ func buildLastRelease(t *testing.T) string {
 // host, an old and a new manager make backups of the whole swarm.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	for _, commit := range []string{"d41151aa", "ad237dbe"} {
+		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
+	}
+}
+
+func upgradeFrom(t *testing.T, commit string) {
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
-	old, hosts := buildLastRelease(t), []string{"m1", "m2", "m3", "w1"}
+	old, hosts := buildRelease(t, commit), []string{"m1", "m2", "m3", "w1"}
 	v.Programs = map[string]string{"m1": old, "m2": old, "m3": old, "w1": old}
 	v.Configure("")
 	a := v.Agents()
@@ -75,14 +78,15 @@ func TestUpgrade(t *testing.T) {
 	v.Must("drill", "--volumes", "--identity", v.Identity())
 	v.Must(v.Confirmed("far", "--keep-old", "--at", before)...)
 	v.WantFiles(dir, want)
+	v.Must("volume", "backup")
 }
 
-// TestUpgradeDuringRecovery kills a recovery of the last release, which restored data and replaced workers after
+// TestUpgradeDuringRecovery kills a recovery of commit d41151aa, which restored data and replaced workers after
 // its last step. This version must finish it with the same command.
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	old := buildLastRelease(t)
+	old := buildRelease(t, "d41151aa")
 	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
 		t.Run(step, func(t *testing.T) {
 			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
