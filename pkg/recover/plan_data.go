@@ -31,9 +31,12 @@ type DataBackup struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Image is set if the backup has this image of the service, and not its data. The node may run the service.
 	Image string `json:"image,omitempty"`
-	// Data is what the backup has of the node's own disks. A journal omits it.
-	Data []workload.Data `json:"-"`
+	// Local may be nil. A journal omits it.
+	Local *LocalData `json:"-"`
 }
+
+// LocalData is what a backup has of its node's own disks.
+type LocalData []workload.Data
 
 var (
 	restoreDataStep = Step{Kind: StepRestoreData, Text: "restore the data of the services from their backups"}

@@ -47,8 +47,8 @@ func (p *Plan) planSharing(model *workload.Model) {
 	}
 	stored := map[workload.Placed][]workload.Data{}
 	for _, b := range p.Evidence.backups {
-		if b.Image == "" {
-			stored[workload.Placed{Service: b.Service, NodeID: b.NodeID}] = b.Data
+		if b.Local != nil {
+			stored[workload.Placed{Service: b.Service, NodeID: b.NodeID}] = *b.Local
 		}
 	}
 	p.Services.Sharing = model.Share(hosts, stored)

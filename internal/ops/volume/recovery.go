@@ -107,7 +107,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
 			default:
-				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped, Data: localData(f.Backup)})
+				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped, Local: new(localData(f.Backup))})
 			}
 			r.forecasts = append(r.forecasts, f)
 		}
@@ -115,7 +115,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	return chosen, nil
 }
 
-func localData(b *volumes.Backup) (all []workload.Data) {
+func localData(b *volumes.Backup) (all recovery.LocalData) {
 	for _, p := range b.Parts {
 		if !p.Shared {
 			all = append(all, p.Data)
