@@ -31,8 +31,11 @@ import (
 func TestCostOfHistory(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	costs := map[int]map[string]cost{}
-	for _, services := range []int{30, 300} {
-		t.Run(fmt.Sprint(services), func(t *testing.T) { costs[services] = measureCosts(newCostWorld(t, services)) })
+	for services, minimum := range map[int]tier.Tier{30: tier.E2E, 300: tier.Soak} {
+		t.Run(fmt.Sprint(services), func(t *testing.T) {
+			tier.Need(t, minimum)
+			costs[services] = measureCosts(newCostWorld(t, services))
+		})
 	}
 	for services, c := range costs {
 		if c[backUpAll].requests > 2*c[backUpNew].requests || c[backUpOne].requests > 200 {

@@ -92,7 +92,9 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 		if !found || (!s.compares(p) && !s.compares(old)) {
 			continue
 		}
-		if !isRestored {
+		if isRestored {
+			base = base.withoutChanged()
+		} else {
 			b.Suspect = append(b.Suspect, replaced(old, p))
 		}
 		reason := shrunk(base, b, p)
@@ -111,6 +113,17 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 	if len(shrunkFiles) == len(b.Suspect) {
 		b.Shrunk = shrunkFiles
 	}
+}
+
+// withoutChanged returns a copy that counts only the files that a restore is sure to have. A file that has changed during a
+// live copy may have been created after it.
+func (b *Backup) withoutChanged() *Backup {
+	sure := *b
+	sure.Parts = slices.Clone(b.Parts)
+	for i, p := range sure.Parts {
+		sure.Parts[i].Files = max(p.Files-p.Changed, 0)
+	}
+	return &sure
 }
 
 // hasLeftData reports whether the service has left data that matters on another node.

@@ -55,3 +55,14 @@ func TestRedisShrinksItsLog(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredLiveCopyMayLackChangedFiles(t *testing.T) {
+	good := &Backup{Contents: Contents{Parts: []Part{{Measurement: Measurement{FileSystem: "a", Files: 106, Changed: 101}}}}}
+	for restore, isSuspect := range map[string]bool{"": true, "id@name": false} {
+		b := &Backup{Contents: Contents{Parts: []Part{{Measurement: Measurement{FileSystem: "a", Files: 9, Restore: restore}}}}}
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, func(string) *Backup { return good })
+		if (len(b.Suspect) > 0) != isSuspect {
+			t.Errorf("after the restore %q, the backup has the reasons %q", restore, b.Suspect)
+		}
+	}
+}
