@@ -129,6 +129,9 @@ func TestSetupWithoutPackage(t *testing.T) {
 		_, err := h.run("docker", "node", "ls")
 		return err
 	})
+
+	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[1])...)
+	h.follow(t, "! systemctl cat swarmdr && ! command -v swarmdr && test -e /etc/swarmdr/unlock-key")
 }
 
 func (h agentHost) wantSetupHarmless(t *testing.T) {
