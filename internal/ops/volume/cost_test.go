@@ -91,7 +91,7 @@ type costWorld struct {
 
 func newCostWorld(t *testing.T, services int) *costWorld {
 	w := &costWorld{world: newWorld(t, "n0", "n1", "n2"), costs: map[string]cost{}}
-	server := s3test.Fake(t)
+	server := s3test.LargeFake(t)
 	stores := []config.Store{{URL: "s3://" + server.Bucket(t) + "/p", Endpoint: w.count(server.Endpoint), CredentialsFile: server.CredentialsFile}}
 	w.host.Config.Stores = stores
 	for _, n := range w.nodes {

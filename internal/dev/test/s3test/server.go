@@ -143,8 +143,19 @@ func Rclone(t testing.TB, protocol string) *Server {
 // Fake runs gofakes3 in this process. It has no locks and ignores credentials.
 func Fake(t testing.TB) *Server {
 	t.Helper()
+	return serveFake(t, s3mem.New())
+}
+
+// LargeFake is like Fake, for one bucket with many objects.
+func LargeFake(t testing.TB) *Server {
+	t.Helper()
+	return serveFake(t, &indexed{Backend: s3mem.New()})
+}
+
+func serveFake(t testing.TB, backend gofakes3.Backend) *Server {
+	t.Helper()
 	s := newServer(t, "http")
-	fake := httptest.NewUnstartedServer(gofakes3.New(s3mem.New()).Server())
+	fake := httptest.NewUnstartedServer(gofakes3.New(backend).Server())
 	fake.Config.ErrorLog = log.New(io.Discard, "", 0) // it writes some headers twice
 	fake.Start()
 	t.Cleanup(fake.Close)
