@@ -40,6 +40,8 @@ func TestApplication(t *testing.T) {
 	flags = a.lose(t, 3)
 	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep -e '--worker "+name+"='")
 	a.recoverWith(t, flags+" --share-credentials")
+	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(3)+" '")
+	a.hosts[0].await(t, "a snapshot has the new worker", "swarmdr log state nodes --snapshot latest --kit "+kitPath+" | grep "+a.name(3))
 	a.wantProtected(t)
 	a.hosts[3].follow(t, "grep :9000 /etc/swarmdr/config.yaml")
 }
@@ -59,7 +61,7 @@ func TestApplicationWithoutLabels(t *testing.T) {
 	flags := a.lose(t, 0, 1, 2, 3)
 
 	bare := a.hosts[0]
-	said := bare.follow(t, "swarmdr drill --services --logs --kit "+kitPath)
+	said := bare.follow(t, "swarmdr drill --services --pull --logs --kit "+kitPath)
 	for _, name := range []string{"db", "files", "proxy", "registry", "web"} {
 		wantContains(t, said, "shop_"+name+": passed")
 	}
