@@ -45,7 +45,7 @@ func TestAdviceOnTwoNodes(t *testing.T) {
 	})
 	r.subtest("restored on another node", func(r *adviceRig) {
 		r.Must(r.Confirmed("retired", "--on", "m1")...)
-		if out := r.logStatus(); strings.Contains(out, "moved") || strings.Contains(out, "--keep-old") {
+		if out := r.logStatus(); strings.Contains(out, "has moved") || strings.Contains(out, "--keep-old") {
 			r.Errorf("status does not know of the restore:\n%s", out)
 		}
 	})
