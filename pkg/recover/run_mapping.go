@@ -19,7 +19,7 @@ type joinedHost struct {
 // joinedHosts leaves out the workers that could not be joined, or whose step comes later.
 func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	for _, h := range r.plan().Mapping {
-		if h.Worker && (r.journal.hasFailed(StepReplaceWorker, h) || !r.journal.IsDone(slices.Index(r.plan().Steps, h.replaceStep()))) {
+		if h.Worker && (r.journal.hasFailedToReplace(h) || !r.journal.IsDone(slices.Index(r.plan().Steps, h.replaceStep()))) {
 			continue
 		}
 		d, err := r.mappedDaemon(h)
@@ -50,7 +50,7 @@ func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
 	if err != nil {
 		return err
 	}
-	if r.journal.hasFailed(StepReplaceWorker, h) {
+	if r.journal.hasFailedToReplace(h) {
 		r.late = append(r.late, nodeID)
 	}
 	d.Name = h.Name
@@ -112,7 +112,7 @@ func (r *run) restoreData(ctx context.Context) error {
 // setUp fails only for this host, from which the others get their settings.
 func (r *run) setUp(ctx context.Context, s Step) error {
 	h, _ := find(r.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
-	if r.o.SetUp == nil || r.journal.hasFailed(StepReplaceWorker, h) {
+	if r.o.SetUp == nil || r.journal.hasFailedToReplace(h) {
 		return nil
 	}
 	if h.IsHere() {
@@ -128,7 +128,7 @@ func (r *run) setUp(ctx context.Context, s Step) error {
 func (r *run) setUpTogether(ctx context.Context, next MappedHost) {
 	hosts := slices.DeleteFunc(slices.Clone(r.plan().Mapping), func(h MappedHost) bool {
 		i := slices.Index(r.plan().Steps, h.setUpStep())
-		isLeft := i >= 0 && !r.journal.IsDone(i) && !h.IsHere() && !r.journal.hasFailed(StepReplaceWorker, h)
+		isLeft := i >= 0 && !r.journal.IsDone(i) && !h.IsHere() && !r.journal.hasFailedToReplace(h)
 		return h.Option != next.Option && (!isLeft || !r.o.ConcurrentSetUp)
 	})
 	errs := make([]error, len(hosts))
@@ -180,8 +180,8 @@ func (r *run) replaceProblems(ctx context.Context, kind StepKind, isOld func(Pro
 	return r.saveProblems(ctx, append(others, problems...))
 }
 
-func (j *Journal) hasFailed(kind StepKind, h MappedHost) bool {
-	return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == kind && p.Node == h.subject() })
+func (j *Journal) hasFailedToReplace(h MappedHost) bool {
+	return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == StepReplaceWorker && p.Node == h.subject() })
 }
 
 // reopenFailed makes a repeated run do the first step that has left a Problem again, and the later steps for

@@ -92,11 +92,11 @@ func (w *world) wantStateInSnapshot(want string) {
 	}
 }
 
-// editImageRecords signs the records of a service's image again.
-func (w *world) editImageRecords(service string, edit func(*volumes.Backup)) {
+// editWebImageRecords signs the records of the image of service web again.
+func (w *world) editWebImageRecords(edit func(*volumes.Backup)) {
 	key, err := w.host.Signer()
 	require.NoError(w, err)
-	for _, b := range w.backups(workload.ImageOf(service).String()) {
+	for _, b := range w.backups(workload.ImageOf("web").String()) {
 		require.NoError(w, volumes.Delete(w.Context(), b))
 		edit(b)
 		require.NoError(w, volumes.Put(w.Context(), b.Store, b, key))
@@ -181,7 +181,7 @@ func testImagePlatforms(w *world) {
 	w.buildImage("n2", "app:1", "app"+nodetest.ARM)
 	w.deployImage("web", "app:1", "n1")
 	w.wantSaves(1)
-	w.editImageRecords("web", makeOld)
+	w.editWebImageRecords(makeOld)
 	w.change(func() { w.preferred = "n2" })
 	w.scale("web", 2)
 	w.wantStatus("web=unprotected no-image-backup")
@@ -258,7 +258,7 @@ func testUncheckedImage(w *world) {
 	w.buildImage("n1", "app:1", "first")
 	w.deployImage("web", "app:1", "n1")
 	w.wantSaves(1)
-	w.editImageRecords("web", func(b *volumes.Backup) {
+	w.editWebImageRecords(func(b *volumes.Backup) {
 		b.Image = &volumes.Image{Name: b.Image.Name, Fingerprint: b.Image.Fingerprint[:24], Recipients: b.Image.Recipients}
 	})
 	w.wantStatus("web=unknown no-image-backup")
@@ -297,14 +297,14 @@ func testImageRetention(w *world) {
 	w.updateWebImage("app:1")
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
-	w.editImageRecords("web", makeOld)
+	w.editWebImageRecords(makeOld)
 	w.releaseImage("3")
 	if got := w.backups("_image.web"); len(got) != 2 || got[1].Image.Name != "app:1" {
 		w.Errorf("want only the last two images, got %v after %q", got, w.steps)
 	}
 
 	// The older one stays as long as a snapshot from its time, and then expires without another deployment.
-	w.editImageRecords("web", makeOld)
+	w.editWebImageRecords(makeOld)
 	manifest := filepath.Join(w.store, snapshot.NewName(w.cluster, "n1", w.backups("_image.web")[1].Started).Manifest())
 	require.WriteFile(w.T, manifest, "{}")
 	w.wantSaves(0)

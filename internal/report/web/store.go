@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -93,10 +92,10 @@ func (c clock) data(d *health.DataBackups) (t table, notes []line) {
 			backup = append(backup, line{Grade: warning, Text: text(w)})
 		}
 		if len(b.Missing) > 0 {
-			lacks = append(lacks, line{Grade: warning, Text: text(volumes.ListData(b.Missing))})
+			lacks = append(lacks, line{Grade: warning, Text: text(b.ListMissing())})
 		}
 		if len(b.Excluded) > 0 {
-			lacks = append(lacks, line{Text: text(volumes.ListData(b.Excluded)) + " (not requested)", Quiet: true})
+			lacks = append(lacks, line{Text: text(b.ListExcluded()) + " (not requested)", Quiet: true})
 		}
 		return []cell{{{Text: name(b.Service)}}, {{Text: firstKnown(b.Hostname, b.NodeID)}}, backup, lacks}
 	})

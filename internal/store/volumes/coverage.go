@@ -66,6 +66,12 @@ func (c Coverage) GetsNoBackups() bool {
 // IsUnprotected is like GetsNoBackups, unless the operator has chosen that.
 func (c Coverage) IsUnprotected() bool { return c.GetsNoBackups() && c.Exclusion == "" }
 
+// ListMissing names the Missing data.
+func (c Coverage) ListMissing() string { return ListData(c.Missing) }
+
+// ListExcluded names the Excluded data.
+func (c Coverage) ListExcluded() string { return ListData(c.Excluded) }
+
 // hasUntriedData reports whether data is missing that the newest backup has not omitted for a reason.
 func (c Coverage) hasUntriedData() bool {
 	return slices.ContainsFunc(c.Missing, func(d workload.Data) bool {

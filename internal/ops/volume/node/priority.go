@@ -61,7 +61,7 @@ func (w *worker) admit(ctx context.Context) (inBackground bool, release func(), 
 	if err := errors.Join(unix.Sysinfo(&info), durable.MkdirAll(statePath(w.Host, "volume-locks"))); err != nil {
 		return false, nil, err
 	}
-	slot, err := takeSlot(ctx, statePath(w.Host, "volume-locks/restic-"), maxRestics(uint64(info.Totalram)*uint64(info.Unit)))
+	slot, err := takeSlot(ctx, statePath(w.Host, "volume-locks/restic-"), maxRestics(info.Totalram*uint64(info.Unit)))
 	return w.yields(), func() { slot.Close() }, err
 }
 
