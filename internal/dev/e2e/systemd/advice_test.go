@@ -34,5 +34,6 @@ func TestAdviceToSetUp(t *testing.T) {
 		manager.await(t, "the finding ends", "! "+status+c.advice)
 	}
 	manager.follow(t, "swarmdr agent run volumes", "swarmdr agent run hot")
-	wantContains(t, manager.follow(t, "swarmdr status || true"), "1 of 1 service")
+	manager.await(t, "status is green", "swarmdr status")
+	manager.follow(t, status+"'last backup of files: '")
 }
