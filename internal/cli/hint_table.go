@@ -313,6 +313,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
 		{node.ErrHasData, exitRefused, "add --keep-old, which renames the existing data first"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
+		{node.ErrLinkNotAllowed, exitRefused, ""},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
 		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups, and --from NODE uses those of another node"},

@@ -103,7 +103,8 @@ func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 	}
 	if s.IsIncluded() {
 		add(func(_ workload.Node, f node.Found, _, _ bool) bool {
-			return (!f.Empty && f.Path != "") || errors.Is(f.Err(), node.ErrNotAllowed)
+			isRefused := errors.Is(f.Err(), node.ErrNotAllowed) || errors.Is(f.Err(), node.ErrLinkNotAllowed)
+			return (!f.Empty && f.Path != "") || isRefused
 		})
 		return
 	}

@@ -161,7 +161,9 @@ func testBindPaths(v *e2e.VolumeRig) {
 	v.CreateBare("outside", bind(outside))
 	v.CreateBare("escape", bind(allowed+"/escape"))
 	for _, name := range []string{"outside", "escape"} {
-		v.Fails("volumes.bind_paths", "volume", "backup", name)
+		if out, said, code := v.Try("m1", "volume", "backup", name); code != 3 || !strings.Contains(said, "volumes.bind_paths") {
+			v.Errorf("the backup of %s has the exit code %d, want a refusal that names volumes.bind_paths: %s%s", name, code, out, said)
+		}
 		wantBackups(v, name, 0)
 	}
 

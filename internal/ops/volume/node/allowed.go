@@ -79,8 +79,8 @@ func explainLink(l location, err error) error {
 	if !l.isLinked() || !errors.Is(err, ErrNotAllowed) {
 		return err
 	}
-	return fmt.Errorf("a symbolic link leads it to %s, which that host does not allow. Check who has made the link. If it is right, run `swarmdr setup --bind-path %s` there",
-		l.path, sanitize.ShellWord(l.path))
+	return fmt.Errorf("a symbolic link leads it to %s, and %w. Check who has made the link. If it is right, run `swarmdr setup --bind-path %s` there",
+		l.path, ErrLinkNotAllowed, sanitize.ShellWord(l.path))
 }
 
 // findMount reports whether a container has asked for the data, and whether one has what is at its path now. These

@@ -217,6 +217,8 @@ var (
 	ErrHasData = errors.New("a restore does not overwrite existing data")
 	// ErrNotAllowed means that the configuration of the node does not allow a bind mount.
 	ErrNotAllowed = errors.New("it is not below a directory in volumes.bind_paths of that host")
+	// ErrLinkNotAllowed takes the place of ErrNotAllowed if the path leads through a symbolic link.
+	ErrLinkNotAllowed = errors.New("volumes.bind_paths of that host does not allow that")
 	// ErrUnreadable means that restic has failed during a restore, which may work from another store.
 	ErrUnreadable = errors.New("restic cannot restore the backup")
 	// ErrAbsent means that a volume or a path does not exist.
@@ -231,7 +233,7 @@ var (
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
-	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong,
+	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong, "link-not-allowed": ErrLinkNotAllowed,
 }
 
 type remoteError struct {
