@@ -41,7 +41,9 @@ func TestApplication(t *testing.T) {
 	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep -e '--worker "+name+"='")
 	a.recoverWith(t, flags+" --share-credentials")
 	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(3)+" '")
+	require.WriteFile(t, a.hosts[0].path(kitPath), a.kit)
 	a.hosts[0].await(t, "a snapshot has the new worker", "swarmdr log state nodes --snapshot latest --kit "+kitPath+" | grep "+a.name(3))
+	a.hosts[0].follow(t, "rm "+kitPath)
 	a.wantProtected(t)
 	a.hosts[3].follow(t, "grep :9000 /etc/swarmdr/config.yaml")
 }
@@ -359,7 +361,7 @@ func (a *application) recoverWithKills(t *testing.T, flags string) {
 	var struck []recovery.StepKind
 	for _, line := range []string{
 		`^\[.*as a worker`, `^\[.*constraints`, ": holding the service", ": moving .* into place", ": loading", ": connecting the service",
-		`^\[.*backups of this host`, `^\[.*backups of ` + a.name(3),
+		`^\[.*backups of this host`, `^\[.*backups of ` + a.name(1), // the other hosts are set up together
 	} {
 		first.follow(t, fmt.Sprintf(`{ : >out; %s >>out 2>&1 & until grep -qE '%s' out; do kill -0 $! || { cat out; exit 1; }; sleep 0.02; done; kill -9 $!; wait; cat out; }`, run, line))
 		j, err := recovery.OpenJournal(first.path("/var/lib/swarmdr/state"))
