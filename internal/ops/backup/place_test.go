@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
@@ -24,6 +25,7 @@ func mebibytes(n uint64) snapshot.DiskSpace {
 // fullDisk returns a directory on a file system with less than minFreeSpace free.
 func fullDisk(t *testing.T) string {
 	t.Helper()
+	tier.NeedRoot(t)
 	dir := t.TempDir()
 	require.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"))
 	t.Cleanup(func() {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"golang.org/x/sys/unix"
@@ -27,6 +28,7 @@ func put(t *testing.T, s *file.Store, name string) error {
 // TestUnmounted checks that no new store is created at the mount point of a disk
 // that is not mounted, even if there are files.
 func TestUnmounted(t *testing.T) {
+	tier.NeedRoot(t)
 	stateDir, below := t.TempDir(), t.TempDir()
 	dir := filepath.Join(below, "store")
 	if err := put(t, remembered(dir, t.TempDir()), "c/n/1"); err != nil { // by another host

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 func TestCanExchange(t *testing.T) {
@@ -32,6 +33,7 @@ func TestCanExchange(t *testing.T) {
 // A directory that is mounted over itself has the same device as its parent. So does a directory in an
 // overlay's lower layer.
 func TestCheckRenamable(t *testing.T) {
+	tier.NeedRoot(t)
 	root := t.TempDir()
 	path := func(name string) string { return filepath.Join(root, name) }
 	for _, name := range []string{"plain", "bound", "lower/swarm", "upper/own", "work", "merged"} {
