@@ -1,10 +1,16 @@
 package history_test
 
 import (
-	"os"
+	"context"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/moby/moby/client"
@@ -56,7 +62,7 @@ func removeAndUndelete(t *testing.T, c e2e.SwarmCase) {
 	if now := x.deployed("shop"); len(now.Services)+len(now.Secrets)+len(now.Configs)+len(now.Networks) > 0 {
 		t.Errorf("a plan has made %v", now)
 	}
-	x.killAmid("create service", args, plan.Token)
+	x.killAmidServices(args, plan.Token)
 	done := x.undelete(append(args, "--confirm", plan.Token)...)
 	if fates := fates(done); fates["created"]+fates["back"] != 11 || fates["created"] == 0 || fates["back"] == 0 {
 		t.Errorf("done: %v", done.Objects)
@@ -124,18 +130,38 @@ func (x *exportTest) undelete(args ...string) e2e.Undeleted {
 	return u
 }
 
-// killAmid kills a run when it announces the creation of the first matching object.
-func (x *exportTest) killAmid(words string, args []string, token string) {
+// killAmidServices kills a run after it has created one service. A proxy holds back the request for the next
+// one, because the run might otherwise end before the signal arrives.
+func (x *exportTest) killAmidServices(args []string, token string) {
 	x.Helper()
-	killed := false
-	_, err := x.RunWatching("m1", append([]string{"recover", "undelete", "--confirm", token}, args...), func(line string, run *os.Process) {
-		if !killed && strings.HasPrefix(line, words) {
-			killed = run.Kill() == nil
+	socket := x.path("holding.sock")
+	listener, err := net.Listen("unix", socket)
+	x.Check(err)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "docker"})
+	proxy.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", strings.TrimPrefix(x.Node("m1").DockerHost(), "unix://"))
+	}}
+	var creations atomic.Int32
+	held := make(chan struct{}, 1)
+	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/services/create") && creations.Add(1) == 2 {
+			held <- struct{}{}
+			<-x.Context().Done()
+			return
 		}
-	})
-	if err == nil || !killed {
-		x.Fatalf("it was not killed at %q: %v", words, err)
+		proxy.ServeHTTP(w, r)
+	})}
+	go func() { _ = server.Serve(listener) }()
+	defer server.Close()
+
+	run := x.Begin("m1", append([]string{"recover", "undelete", "--host", "unix://" + socket, "--confirm", token}, args...)...)
+	select {
+	case <-held:
+	case err := <-run.Ended:
+		x.Fatalf("the run has ended before its second service: %v\n%s", err, &run.Said)
 	}
+	x.Check(run.Cmd.Process.Kill())
+	run.End()
 }
 
 // testConflict creates a different secret with the name of a removed secret.
