@@ -43,9 +43,8 @@ func TestCostOfHistory(t *testing.T) {
 		}
 	}
 	if small, large := costs[30][backUpAll], costs[300][backUpAll]; len(costs) == 2 {
-		// The bytes depend on the number of checks, and so on how long the run takes.
 		t.Logf("ten times the services download %.1f times as much", float64(large.bytes)/float64(small.bytes))
-		if large.requests > 12*small.requests {
+		if large.requests > 12*small.requests || large.bytes > 12*small.bytes {
 			t.Errorf("30 services cost %+v, and 300 cost %+v", small, large)
 		}
 	}
