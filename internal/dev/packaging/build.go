@@ -20,7 +20,7 @@ func (r *Release) build(ctx context.Context, arch, program string) error {
 	}
 	ldflags := "-s -w -X github.com/swarmdr/swarmdr/internal/cli.version=" + r.Version
 	_, err := r.run(ctx, r.Source, []string{"GOARCH=" + arch},
-		"go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", program, command)
+		"go", "build", "-trimpath", "-tags", "grpcnotrace", "-buildvcs=false", "-ldflags", ldflags, "-o", program, command)
 	return err
 }
 
