@@ -70,11 +70,24 @@ func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
 	if err := printOldNodes(w, q); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\nThis host takes the place of %s. To give each node a host, fill in the new addresses:\n\n  swarmdr recover plan%s%s\n\n"+
+	fmt.Fprintf(w, "\nThis host takes the place of %s.\n", sanitize.Text(q.Self.Name))
+	printFirstLogins(w, q.Open())
+	_, err := fmt.Fprintf(w, "\nTo give each node a host, fill in the new addresses:\n\n  swarmdr recover plan%s%s\n\n"+
 		"Nodes with the same address share one host, which may be this one. Leave out a worker that still runs.\n"+
 		"Each host needs Docker Engine, swarmdr and restic. The command confirms that the old managers stay off.\n",
-		sanitize.Text(q.Self.Name), sanitize.Text(missing), repeatFlags(c, c))
+		sanitize.Text(missing), repeatFlags(c, c))
 	return err
+}
+
+// printFirstLogins writes the commands that let ssh learn the host keys. Without them, the next plan would be refused.
+func printFirstLogins(w io.Writer, nodes []recovery.OldNode) {
+	if len(nodes) == 0 {
+		return
+	}
+	fmt.Fprint(w, "\nFirst log in to each other host as yourself, and compare its fingerprint with the one on its console:\n\n")
+	for _, n := range nodes {
+		fmt.Fprintf(w, "  ssh %s true\n", shellQuote(loginUser()+"@"+placeholderOf(n)))
+	}
 }
 
 // hostDialog turns the answers to a question into flags of `recover plan`.

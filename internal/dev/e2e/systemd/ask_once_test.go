@@ -62,17 +62,14 @@ func (a *application) recoverAsPrinted(t *testing.T) {
 			t.Errorf("the list lacks %s", old[i])
 		}
 	}
-	command := printedLine(t, asked, "swarmdr recover plan --as")
 	for i, name := range old {
-		command = strings.Replace(command, "ADDRESS_"+strings.ToUpper(name), a.address(i), 1)
+		asked = strings.ReplaceAll(asked, "ADDRESS_"+strings.ToUpper(name), a.address(i))
 	}
-
-	// The user has never logged in to these hosts.
-	refusal := first.follow(t, asAdmin("! sudo "+command))
-	first.follow(t, "test ! -e /root/.ssh/known_hosts && test ! -e ~admin/.ssh/known_hosts")
-	for i := 1; i < len(a.hosts); i++ {
-		wantContains(t, refusal, "Run `ssh admin@"+a.address(i)+" true` without sudo")
-		first.follow(t, asAdmin("ssh -o StrictHostKeyChecking=accept-new admin@"+a.address(i)+" true"))
+	command := printedLine(t, asked, "swarmdr recover plan --as")
+	a.wantUnknownKeysRefused(t, command)
+	for _, login := range regexp.MustCompile(`(?m)^ +ssh .* true`).FindAllString(asked, -1) {
+		// The option stands for the user's answer to ssh's question.
+		first.follow(t, asAdmin(strings.Replace(login, "ssh", "ssh -o StrictHostKeyChecking=accept-new", 1)))
 	}
 
 	a.timeUntilAnswer(t, "four hosts", func() {
@@ -82,6 +79,15 @@ func (a *application) recoverAsPrinted(t *testing.T) {
 	})
 	a.wantAnswers(t)
 	a.logSteps(t)
+}
+
+// wantUnknownKeysRefused plays a user who skips the printed logins. That changes nothing, so the recovery does not need it.
+func (a *application) wantUnknownKeysRefused(t *testing.T, command string) {
+	refusal := a.hosts[0].follow(t, asAdmin("! sudo "+command))
+	a.hosts[0].follow(t, "test ! -e /root/.ssh/known_hosts && test ! -e ~admin/.ssh/known_hosts")
+	for i := 1; i < len(a.hosts); i++ {
+		wantContains(t, refusal, "Run `ssh admin@"+a.address(i)+" true` without sudo")
+	}
 }
 
 // timeUntilAnswer logs when the application answers with its old data, counted from the beginning of work.
