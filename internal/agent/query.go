@@ -130,7 +130,7 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	_ = os.Mkdir(health.RecordCache(h).Dir, 0o700) // the records can be downloaded without it
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
-	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)
+	d := health.WatchDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)
 	d.Services = d.Services[:min(len(d.Services), maxEntries)]
 	d.Protection = d.Protection[:min(len(d.Protection), maxEntries)]
 	d.Findings = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)]

@@ -83,6 +83,16 @@ func (b DataBackup) Describe(now time.Time) string {
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
 func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
+	return readDataBackups(ctx, h, cluster, model, check, volumes.Cache{})
+}
+
+// WatchDataBackups is ReadDataBackups for a check that is repeated every few minutes. It lists a large store only after
+// a run of backups, and otherwise once an hour.
+func WatchDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
+	return readDataBackups(ctx, h, cluster, model, check, RecordCache(h))
+}
+
+func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker, listings volumes.Cache) *DataBackups {
 	d := &DataBackups{At: time.Now(), Policy: model.Policy().Volumes}
 	services := model.DataServices()
 	d.Restored = model.Policy().Runs.LastRestored()
@@ -101,7 +111,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
 	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
-		if newest, err = newestDataBackups(ctx, h, cluster, model, d.At); err != nil {
+		if newest, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
 			d.Error = err.Error()
 		}
 	}
@@ -137,7 +147,7 @@ func RecordCache(h *host.Host) volumes.Cache {
 }
 
 // newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
-func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, read time.Time) ([]*volumes.Backup, error) {
+func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, read time.Time, listings volumes.Cache) ([]*volumes.Backup, error) {
 	stores, trusted, err := openStores(h)
 	switch {
 	case err != nil:
@@ -148,7 +158,8 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		return nil, errors.New("the cluster ID is not known")
 	}
 	found, err := queryStores(stores, func(s snapshot.Store) ([]*volumes.Backup, error) {
-		index, err := RecordCache(h).Read(ctx, []snapshot.Store{s}, cluster, trusted)
+		listed := listings.Listings(s, cluster, model.Policy().Runs.Ended)
+		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
 			return nil, err
 		}
@@ -156,6 +167,9 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		newest, err := index.Newest(ctx, "", time.Time{})
 		for _, text := range index.Warnings {
 			slog.Warn(text)
+		}
+		if err == nil {
+			listed.Save(newest)
 		}
 		return newest, err
 	})

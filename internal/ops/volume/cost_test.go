@@ -38,7 +38,7 @@ func TestCostOfHistory(t *testing.T) {
 		})
 	}
 	for services, c := range costs {
-		if c[backUpAll].requests > 2*c[backUpNew].requests || c[backUpOne].requests > 200 {
+		if c[backUpAll].requests > 2*c[backUpNew].requests || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
 			t.Errorf("%d services: %+v", services, c)
 		}
 	}
@@ -53,9 +53,10 @@ func TestCostOfHistory(t *testing.T) {
 type cost struct{ requests, bytes int64 }
 
 const (
-	backUpNew = "volume backup, new store"
-	backUpAll = "volume backup"
-	backUpOne = "volume backup SERVICE"
+	backUpNew  = "volume backup, new store"
+	backUpAll  = "volume backup"
+	backUpOne  = "volume backup SERVICE"
+	checkAgain = "the agent's next check"
 )
 
 func measureCosts(w *costWorld) map[string]cost {
@@ -81,7 +82,14 @@ func measureCosts(w *costWorld) map[string]cost {
 		}
 	})
 	model := w.inventory().Model
-	w.measure("the agent's check", func() { health.ReadDataBackups(w.Context(), w.host, w.cluster, model, nil) })
+	check := func() {
+		d := health.WatchDataBackups(w.Context(), w.host, w.cluster, model, nil)
+		if d.Error != "" || len(d.Services) != len(w.dirs) || d.Services[0].At.IsZero() {
+			w.Errorf("the agent finds %d services: %s", len(d.Services), d.Error)
+		}
+	}
+	w.measure("the agent's check after a run", check)
+	w.measure(checkAgain, check)
 	return w.costs
 }
 
