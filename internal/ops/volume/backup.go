@@ -103,6 +103,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	}
 	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
+	r.noteMachines(surveys)
 	if len(jobs) > 0 {
 		r.logRun(ctx)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -63,7 +62,8 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 				}
 			}
 		}
-		if len(request.Mounts) > 0 || r.savesImages() {
+		isSelf := n.ID == r.self.NodeID && len(services) > 0 // a copy of the swarm may have only this node
+		if len(request.Mounts) > 0 || r.savesImages() || isSelf {
 			request.Images = r.inventory.ImagesToFind(n.ID)
 			v.asked = true
 		}

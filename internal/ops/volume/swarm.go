@@ -56,10 +56,11 @@ type swarm struct {
 	// included, if set, replaces the included data of the policy.
 	included []string
 
-	// refreshed is when nodes, runs and inventory were read.
+	// refreshed is when nodes, runs, machines and inventory were read.
 	refreshed time.Time
 	nodes     []workload.Node
 	runs      workload.RunLog
+	machines  workload.Machines
 	// inventory knows no backups until readBackups has set index and newest.
 	inventory *volumes.Inventory
 	index     *volumes.Index
@@ -104,6 +105,7 @@ func (s *swarm) refresh(ctx context.Context) error {
 	s.refreshed = time.Now()
 	w, err := s.editor.Workloads(ctx)
 	s.runs = w.Policy.Runs.Log
+	s.machines = w.Policy.Runs.Machines
 	if s.included != nil {
 		w.Policy = workload.Policy{Include: s.included}
 	}

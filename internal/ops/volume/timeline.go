@@ -51,12 +51,22 @@ func (s *swarm) limitToOwn(index *volumes.Index) {
 	index.FollowSwarm(s.inventory.Model.Lineage(), s.runs, s.refreshed)
 }
 
+// noteMachines notices a node that has moved to another machine.
+func (r *backupRun) noteMachines(surveys map[string]*survey) {
+	found := map[string]string{}
+	for id, v := range surveys {
+		found[id] = v.Machine
+	}
+	r.machines = r.machines.With(r.inventory.Model.Lineage().Own().ID, r.nodes, found, time.Now())
+}
+
 // logRun adds a run to the swarm's log. If that fails, its backups belong to every copy of the swarm.
 func (r *backupRun) logRun(ctx context.Context) {
 	var log workload.RunLog
 	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
 		log = p.Runs.Log.With(r.inventory.Model.Lineage().Own().ID, r.id, time.Now())
 		p.Runs.Log = log
+		p.Runs.Machines = r.machines
 		return nil
 	})
 	if err == nil { // noteRun reports a policy that cannot be changed
@@ -120,7 +130,7 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 	if err != nil {
 		return nil, nil, fmt.Errorf("no backup of a volume is removed: %w", err)
 	}
-	claims, err := index.Claims(all, history, gone, s.now())
+	claims, err := index.Claims(all, history, s.machines, gone, s.now())
 	return all, claims, err
 }
 

@@ -22,6 +22,7 @@ func TestTimelines(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"copy": testCopyOfSwarm, "same repository": testCopyWithSameRepository, "recovery": testRecoveryContinues, "removal": testCopyRemoves,
 		"manual copy": testManualCopy, "manual copy before any backup": testEarlyManualCopy, "removed policy": testRunsAfterRemovedPolicy,
+		"manual copy that backs up first": testManualCopyFirst, "moved node": testMovedNode,
 		"untrusted copy": testUntrustedCopy, "unreadable record": testUnreadableRecord, "unreadable store": testUnreadableStore,
 	} {
 		tests[name] = func(t *testing.T) {
@@ -128,6 +129,29 @@ func testManualCopy(w *world) {
 	w.confirmRemoval(RemoveOptions{Gone: []string{snapshot.InitialTimeline}}, 1)
 	w.wantRecords(3)
 	w.wantRestored("tuesday", RestoreOptions{Timeline: snapshot.InitialTimeline})
+}
+
+func testManualCopyFirst(w *world) {
+	w.deployApp()
+	w.backUpAs("monday")
+	c := w.cloneVMs()
+	c.backUpAs("copy 1")
+	c.backUpAs("copy 2")
+	w.wantRecords(2) // the common backup, and the newest of the copy
+	w.wantRestored("monday", RestoreOptions{})
+}
+
+// A swarm that has really moved looks like a copy whose original stays silent.
+func testMovedNode(w *world) {
+	w.deployApp()
+	w.backUpAs("monday")
+	moved := w.cloneVMs()
+	moved.backUpAs("tuesday")
+	w.wantRecords(2)
+	moved.elapsed = afterRivalPeriod
+	moved.backUpAs("next week")
+	w.wantRecords(1)
+	moved.wantRestored("next week", RestoreOptions{})
 }
 
 func testEarlyManualCopy(w *world) {

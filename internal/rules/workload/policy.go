@@ -62,7 +62,9 @@ type Runs struct {
 	Outside []string `json:"outside,omitempty"`
 	// Pause is not empty while a backup may pause a task.
 	Pause string `json:"pause,omitempty"`
-	Log   RunLog `json:"log,omitzero"`
+	// Log and Machines tell a manual copy of the swarm from the original.
+	Log      RunLog   `json:"log,omitzero"`
+	Machines Machines `json:"machines,omitzero"`
 	// Ended is when the last run of backups ended. Accounted is the same for the last run of all services that had no
 	// error but those which Failures and the records show.
 	Ended     time.Time `json:"ended,omitzero"`

@@ -23,7 +23,7 @@ type Claims struct {
 	ancestors []string
 	// newest has the timeline that would restore a backup, by the name of the backup.
 	newest map[string]string
-	// forked is when the snapshots show a fork without a recovery, or zero. Both sides of it have the same lineage.
+	// forked is when the snapshots or the machines show a fork without a recovery, or zero. Both sides have one lineage.
 	// forkParent is the timeline that was left, while it may be running.
 	forked     time.Time
 	forkParent string
@@ -33,7 +33,7 @@ type Claims struct {
 
 // Claims takes the backups of all timelines. gone are timelines whose other swarms are known to have ended. It
 // may return ErrTimelineUnknown and delta.ErrNoTimeline.
-func (x *Index) Claims(all []*Backup, history *delta.History, gone []string, now time.Time) (*Claims, error) {
+func (x *Index) Claims(all []*Backup, history *delta.History, machines workload.Machines, gone []string, now time.Time) (*Claims, error) {
 	own := x.lineage
 	c := &Claims{own: own, newest: map[string]string{}}
 	found := findTimelines(own, all, history)
@@ -55,6 +55,12 @@ func (x *Index) Claims(all []*Backup, history *delta.History, gone []string, now
 		c.forked = alike[0].Started
 		if isRecent(c.forked) && !slices.Contains(gone, alike[0].Parent) {
 			c.forkParent = alike[0].Parent
+		}
+	}
+	if machines.Timeline == own.Own().ID && machines.Moved.After(c.forked) {
+		c.forked = machines.Moved
+		if isRecent(c.forked) && !slices.Contains(gone, own.Own().ID) {
+			c.forkParent = own.Own().ID
 		}
 	}
 	for _, b := range all {

@@ -74,7 +74,7 @@ func TestClaims(t *testing.T) {
 		got := unknown
 		x := &Index{}
 		x.Follow(c.own)
-		if claims, err := x.Claims(append(c.others, old), &delta.History{Timelines: c.history}, nil, hour(c.now)); !errors.Is(err, ErrTimelineUnknown) {
+		if claims, err := x.Claims(append(c.others, old), &delta.History{Timelines: c.history}, workload.Machines{}, nil, hour(c.now)); !errors.Is(err, ErrTimelineUnknown) {
 			require.NoError(t, err)
 			got = claims.Of(old)
 		}

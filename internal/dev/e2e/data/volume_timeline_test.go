@@ -98,16 +98,20 @@ func TestManualCopy(t *testing.T) {
 	backUp(v, "monday")
 	clone.Kill("m1")
 	v.Succeed("m1", fmt.Sprintf("rm -r %[2]s/swarm && cp -a %[1]s/swarm %[2]s", v.Node("m1").DataRoot(), clone.Node("m1").DataRoot()))
-	backUp(v, "tuesday")
 	clone.Start("m1")
 	clone.WaitFor("a task in the copy", func() bool { return clone.Tasks("m1") > 0 })
 	clone.Write(filepath.Join(clone.VolumeDir("m1", "shop"), "orders"), "copy")
 	clone.Must("volume", "backup")
-	backUp(clone, "copy")
-
-	_, said, _ := v.Try("m1", "volume", "restore", "shop", "--into-volume", "check", "--identity", v.Identity())
-	if got := v.Read(filepath.Join(v.VolumeDir("m1", "check"), "orders")); got != "tuesday" || !strings.Contains(said, "has not made the newest backups") {
-		t.Errorf("the real swarm has restored %q:\n%s", got, said)
+	for _, day := range []string{"monday", "tuesday"} {
+		if day != "monday" { // at first, only the copy has backed up since the fork
+			backUp(v, day)
+		}
+		backUp(clone, "copy")
+		backUp(clone, "copy")
+		_, said, _ := v.Try("m1", "volume", "restore", "shop", "--into-volume", day, "--identity", v.Identity())
+		if got := v.Read(filepath.Join(v.VolumeDir("m1", day), "orders")); got != day || !strings.Contains(said, "has not made the newest backups") {
+			t.Errorf("the real swarm has restored %q in place of %q:\n%s", got, day, said)
+		}
 	}
 }
 

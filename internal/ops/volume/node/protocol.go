@@ -156,6 +156,7 @@ type Result struct {
 	Tasks   []Task               `json:"tasks,omitempty"`
 	Images  []volumes.FoundImage `json:"images,omitempty"`
 	Outside []Container          `json:"outside,omitempty"`
+	Machine string               `json:"machine,omitempty"`
 	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.

@@ -90,6 +90,7 @@ func (w *worker) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.result.Machine = w.identifyMachine(ctx)
 	for _, m := range w.Mounts {
 		for _, d := range expandSlots(m.Data, names) {
 			s, err := w.findSource(ctx, d, containers)
