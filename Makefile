@@ -69,10 +69,15 @@ race:
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
 # Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with three swarms each.
+# Then the quick tests that use restic run again, with a current restic in place of Debian's.
 ONLY ?= .
 IN   ?= ./...
+WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
 e2e: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -p 2 -parallel 3 -timeout 120m -run '$(ONLY)' $(IN)
+ifeq ($(IN),./...)
+	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
+endif
 
 # Requests through the routing mesh after two recoveries, on Debian's own kernel in QEMU.
 guest: build

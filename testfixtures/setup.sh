@@ -50,13 +50,13 @@ server() { # NAME PACKAGE VERSION
 	rmdir "$work"
 }
 
-# Debian 12's rclone has no "serve s3". The build of conda-forge saves minutes of compiling.
-rclone_server() { # VERSION
-	if [ ! -x "$servers/rclone" ] && command -v micromamba >/dev/null; then
-		micromamba create -q -y -p "$servers/.rclone" -c conda-forge "rclone=$1" >&2
-		ln -sf .rclone/bin/rclone "$servers/rclone"
+# The build of conda-forge saves minutes of compiling.
+newer_than_debian() { # NAME PACKAGE VERSION
+	if [ ! -x "$servers/$1" ] && command -v micromamba >/dev/null; then
+		micromamba create -q -y -p "$servers/.$1" -c conda-forge "$1=$3" >&2
+		ln -sf ".$1/bin/$1" "$servers/$1"
 	fi
-	server rclone github.com/rclone/rclone "v$1"
+	server "$1" "$2" "v$3"
 }
 
 # Debian lacks these databases. Without micromamba, their tests report them as missing.
@@ -127,7 +127,8 @@ for what in "$@"; do
 	e2e)
 		./engines.sh "${SWARMDR_ENGINES:-/var/cache/swarmdr/engines}" >&2
 		server minio github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
-		rclone_server 1.73.3
+		newer_than_debian rclone github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
+		newer_than_debian restic github.com/restic/restic/cmd/restic 0.18.1
 		database etcd etcd=3.4.16
 		database mongodb mongodb=5.3.2 # later versions have no client
 		database mysql mysql-server=9.6 mysql-client=9.6

@@ -1,6 +1,8 @@
 package nodetest
 
 import (
+	"cmp"
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -12,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format needs it
@@ -19,22 +22,39 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 )
 
 const initVariable = "SWARMDR_TEST_RESTIC_INIT"
 
-// fastRestic returns a script that runs restic, but creates repositories with a cheap key. Each run of
+var findRestic = sync.OnceValues(func() (restic.Program, error) { return restic.Find(context.Background(), "") })
+
+// fastRestic returns a script that runs the restic in PATH, but creates repositories with a cheap key. Each run of
 // restic would otherwise spend half a second on scrypt.
 func fastRestic(t testing.TB) string {
 	tier.Need(t, tier.Quick)
-	program, err := exec.LookPath("restic")
+	program, err := findRestic()
 	if err != nil {
 		tier.Missing(t, "apt-get install restic")
 	}
+	return wrapRestic(t, program)
+}
+
+// CurrentRestic returns a value for volumes.restic that runs the current version, which make e2e installs.
+func CurrentRestic(t testing.TB) string {
+	tier.Need(t, tier.E2E)
+	program, err := restic.Find(t.Context(), cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")+"/restic")
+	if err != nil {
+		tier.Missing(t, "a current restic: make setup")
+	}
+	return wrapRestic(t, program)
+}
+
+func wrapRestic(t testing.TB, program restic.Program) string {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "restic")
-	script := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in\nversion) echo restic 0.14.0;;\n*' init') %s=1 exec '%s' \"$@\";;\n*) exec '%s' \"$@\";;\nesac\n", initVariable, self, program)
+	script := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in\nversion) echo restic %s;;\n*' init') %s=1 exec '%s' \"$@\";;\n*) exec '%s' \"$@\";;\nesac\n", program.Version, initVariable, self, program.Path)
 	// Another test could fork while this process has the file open for writing, which makes it busy.
 	write := exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, path, script)
 	require.NoError(t, write.Run())
