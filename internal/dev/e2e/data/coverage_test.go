@@ -132,6 +132,8 @@ func TestEachManagerCutOff(t *testing.T) {
 	a.StartAgent(f.Managers()...)
 	for _, name := range f.Managers() {
 		f.Check(f.Lab.Partition(name))
+		// The partition must outlast its detection and the 30 s by which a message is delayed, on both sides. The test also
+		// counts the messages that must not be sent, so it cannot wait for a condition.
 		time.Sleep(80 * time.Second)
 		f.Check(f.Lab.Heal())
 		f.WantAllUp()
