@@ -254,14 +254,18 @@ func (e *Evidence) alive() []string {
 // revivable names the unreachable peers whose dockerd processes run with their old log.
 func (e *Evidence) revivable(abandoned []string) []string {
 	var names []string
+	isAbandoned := func(name, nodeID string) bool {
+		return slices.Contains(abandoned, name) || slices.Contains(abandoned, nodeID)
+	}
 	for _, m := range e.Managers {
 		unreachable := slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID && !p.Alive })
-		if unreachable && !e.isCutOff(m) && m.revivable() && !e.hasExpired(m.NodeID) && !slices.Contains(abandoned, m.Name) && !slices.Contains(abandoned, m.NodeID) {
+		mayReturn := unreachable && !e.isCutOff(m) && m.revivable() && !e.hasExpired(m.NodeID)
+		if mayReturn && !isAbandoned(m.Name, m.NodeID) {
 			names = append(names, m.Name)
 		}
 	}
 	for _, p := range e.Peers {
-		if p.revivable() && !e.isNamed(p.NodeID) && !e.hasExpired(p.NodeID) && !slices.Contains(abandoned, p.Hostname) && !slices.Contains(abandoned, p.NodeID) {
+		if p.revivable() && !e.isNamed(p.NodeID) && !e.hasExpired(p.NodeID) && !isAbandoned(p.Hostname, p.NodeID) {
 			names = append(names, p.Hostname)
 		}
 	}

@@ -64,8 +64,9 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 // certain to be available for their tasks.
 func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[string][]workload.Requirement) []workload.Requirement {
 	for _, p := range e.Peers {
+		isGone := e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && !e.Replaces(p.NodeID)
 		for _, r := range byNode[p.NodeID] {
-			if e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && !e.Replaces(p.NodeID) && r.Kind == workload.Image && !slices.Contains(own, r) {
+			if isGone && r.Kind == workload.Image && !slices.Contains(own, r) {
 				own = append(own, r)
 			}
 		}

@@ -82,7 +82,11 @@ func readStableServing(ctx context.Context, d NamedDaemon, clusterID string) *Se
 // lists no leader or no majority.
 func readServing(ctx context.Context, d NamedDaemon, clusterID string) *Serving {
 	st, err := d.Daemon.Status(ctx)
-	if err != nil || !st.Control || (clusterID != "" && st.ClusterID != "" && st.ClusterID != clusterID) {
+	if err != nil || !st.Control {
+		return nil
+	}
+	isOtherSwarm := clusterID != "" && st.ClusterID != "" && st.ClusterID != clusterID
+	if isOtherSwarm {
 		return nil
 	}
 	nodes, err := d.Daemon.Nodes(ctx)

@@ -174,7 +174,9 @@ func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
 // external CA.
 func (r *run) explainMissingCA(err error, st Status) error {
 	c := r.plan().Evidence.Certificate
-	if !errors.Is(err, ErrTimeout) || (!c.ExternalCA && !c.AsksOutside) || st.State != StatePending || st.NodeID != "" {
+	usesExternalCA := c.ExternalCA || c.AsksOutside
+	awaitsCertificate := st.State == StatePending && st.NodeID == ""
+	if !errors.Is(err, ErrTimeout) || !usesExternalCA || !awaitsCertificate {
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrCAUnavailable, err)

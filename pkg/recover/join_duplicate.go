@@ -32,7 +32,8 @@ func (p *Plan) duplicateOf(nodes []Node, n Node) (worker string) {
 // isVoteOf reports whether the vote of n is at the address of the other node, which is unavailable.
 func (n Node) isVoteOf(other Node) bool {
 	host, _ := hostport.Split(n.Addr)
-	return n.Voter && host != "" && other.ID != n.ID && other.Host == host && !other.Ready
+	sharesHost := host != "" && other.ID != n.ID && other.Host == host
+	return n.Voter && sharesHost && !other.Ready
 }
 
 // resolveDuplicates repeats the join of a manager whose vote a worker holds: the manager

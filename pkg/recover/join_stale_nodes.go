@@ -17,7 +17,8 @@ const namelessTimeout = 30 * time.Second
 // interrupted join as a manager leaves, but a join under way looks the same. A node that
 // was evicted is a worker and down.
 func (n Node) isNameless() bool {
-	return n.Hostname == "" && (n.Manager || n.Down) && !n.Voter && !n.Ready
+	isInactive := !n.Voter && !n.Ready
+	return n.Hostname == "" && isInactive && (n.Manager || n.Down)
 }
 
 // isFailedJoin reports whether the node is left from an earlier join of the dockerd that is now the

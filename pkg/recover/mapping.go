@@ -109,7 +109,8 @@ func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 // queryWorkers finds the node that each new worker replaces, and asks its dockerd.
 func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 	named = slices.DeleteFunc(slices.Clone(named), func(d NamedDaemon) bool { // this host needs no name for its own node
-		return d.Shares != nil && d.Shares.Name == "" && e.Snapshot != nil && !e.isOtherHost() && e.Snapshot.Manager.hasName(d.Name)
+		sharesThisHost := d.Shares != nil && d.Shares.Name == ""
+		return sharesThisHost && e.Snapshot != nil && !e.isOtherHost() && e.Snapshot.Manager.hasName(d.Name)
 	})
 	e.NewWorkers = make([]Manager, len(named))
 	var wg sync.WaitGroup

@@ -73,7 +73,9 @@ func (m members) awaitJoined(ctx context.Context, j joining) (st Status, err err
 		case pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout):
 			return false, fmt.Errorf("%s: %w", j.name, ErrStuck)
 		}
-		return st.State == StateActive && ((n.Voter && n.Reachable) || (j.isWorker && n.Ready)), nil
+		isReachableVoter := n.Voter && n.Reachable
+		isReadyWorker := j.isWorker && n.Ready
+		return st.State == StateActive && (isReachableVoter || isReadyWorker), nil
 	})
 	return st, err
 }

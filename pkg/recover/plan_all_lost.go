@@ -156,7 +156,8 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 	ours := own != nil && (own.ClusterID == "" || own.ClusterID == c.ClusterID)
 	given := slices.Contains(o.Behind, e.thisHost()) || (own != nil && slices.Contains(o.Behind, own.NodeID))
 	given = given || (e.isOtherVoter() && slices.Contains(o.Behind, e.Hostname)) // a stopped dockerd reports no host name
-	if ours && !given && (own.Term > c.Term || (own.Term == c.Term && own.Index > c.Index)) {
+	isNewer := ours && (own.Term > c.Term || (own.Term == c.Term && own.Index > c.Index))
+	if isNewer && !given {
 		return fmt.Errorf("%w: %s on %s (node %s) ends at index %d of term %d, and the snapshot at index %d of term %d. Recover from that directory, without a snapshot",
 			ErrBehind, e.Dir, e.thisHost(), own.NodeID, own.Index, own.Term, c.Index, c.Term)
 	}

@@ -19,7 +19,11 @@ func (e *Evidence) fencedElsewhere(fenced []string) []string {
 // runsHere reports whether the voter that this host becomes answers from this host's own dockerd. The
 // run checks again after it has stopped that dockerd.
 func (e *Evidence) runsHere() bool {
-	return e.isOtherVoter() && (e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && (e.hangs || e.Engine.NodeID != "")))
+	if !e.isOtherVoter() {
+		return false
+	}
+	mayRunNode := e.hangs || e.Engine.NodeID != ""
+	return e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && mayRunNode)
 }
 
 var errSharedID = errors.New("two hosts cannot share a node ID")

@@ -38,7 +38,10 @@ func isBroken(e *Evidence, o PlanOptions) bool {
 	if e.Serving == nil {
 		return false
 	}
-	if n, ok := e.Serving.node(e.Serving.Self); e.DirError != "" || e.Damage != nil || len(o.Replace) > 0 || !ok || !n.Reachable || !e.Leads {
+	n, ok := e.Serving.node(e.Serving.Self)
+	participates := ok && n.Reachable && e.Leads
+	isDirIntact := e.DirError == "" && e.Damage == nil
+	if !participates || !isDirIntact || len(o.Replace) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(e.Managers, func(m Manager) bool { return e.lacksVoter(m.Name) })
@@ -84,7 +87,9 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	b := Broken{Hostname: e.Hostname, NodeID: e.Serving.Self, Addr: cmp.Or(n.Addr, e.Contents.Address), Here: true}
 	requested := slices.Contains(o.Replace, e.Hostname) || slices.Contains(o.Replace, n.ID)
 	duplicate := e.duplicateOf(n)
-	if n.Voter && n.Reachable && e.Leads && e.DirError == "" && e.Damage == nil && !requested {
+	participates := n.Voter && n.Reachable && e.Leads
+	isDirIntact := e.DirError == "" && e.Damage == nil
+	if participates && isDirIntact && !requested {
 		return nil, nil
 	}
 	if err := errors.Join(e.refuseClock(), e.refuseClone(n, duplicate)); err != nil {

@@ -121,7 +121,8 @@ func (e *Evidence) hasExamined(p Peer) bool {
 func (m Manager) resembles(p Peer) bool {
 	addr, _ := hostport.Split(p.Addr)
 	u, err := url.Parse(m.Host)
-	hasAddress := (err == nil && u.Hostname() == addr) || m.Status.Addr == addr || (len(m.Addrs) > 0 && isHere(p.Addr, m.Addrs))
+	urlHasAddress := err == nil && u.Hostname() == addr
+	hasAddress := urlHasAddress || m.Status.Addr == addr || (len(m.Addrs) > 0 && isHere(p.Addr, m.Addrs))
 	return hasAddress || m.Status.Hostname == p.Hostname
 }
 

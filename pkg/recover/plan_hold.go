@@ -7,7 +7,11 @@ import (
 
 // holdable reports whether the peer's agent will stop its dockerd for a recovery of the node self.
 func (p Peer) holdable(self string) bool {
-	return !p.Alive && !p.Replaced() && p.Agent != nil && !p.Agent.Leads && (p.Agent.Hold == nil || p.Agent.Hold.From == self)
+	if p.Alive || p.Replaced() || p.Agent == nil {
+		return false
+	}
+	isHeldByOther := p.Agent.Hold != nil && p.Agent.Hold.From != self
+	return !p.Agent.Leads && !isHeldByOther
 }
 
 // isCutOff reports whether the manager's dockerd runs, is unlocked and has no leader, but is
@@ -22,7 +26,10 @@ func (e *Evidence) isCutOff(m Manager) bool {
 // restarting it may bring the manager back.
 func (p Peer) revivable() bool {
 	a := p.Agent
-	return !p.Alive && !p.Replaced() && a != nil && a.EngineError == "" && (a.Engine.State == StateLocked || a.Engine.State == StateError)
+	if p.Alive || p.Replaced() || a == nil {
+		return false
+	}
+	return a.EngineError == "" && (a.Engine.State == StateLocked || a.Engine.State == StateError)
 }
 
 func (p *Plan) holdSteps() []Step {

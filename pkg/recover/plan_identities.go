@@ -144,7 +144,11 @@ func (p *Plan) planConstraints() {
 // must be held first.
 func (p *Plan) mayRewrite(s workload.Service) bool {
 	held := slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.ServiceID == s.ID })
-	return !s.Job && (p.Situation != StaleNodes || held || len(s.LocalData()) == 0 || (!s.Global && s.Replicas == 0))
+	if s.Job {
+		return false
+	}
+	isScaledToZero := !s.Global && s.Replicas == 0
+	return p.Situation != StaleNodes || held || len(s.LocalData()) == 0 || isScaledToZero
 }
 
 // identity is zero for a new host, and in the journals of releases that kept no IDs.

@@ -110,7 +110,9 @@ func (c *cleanup) nothingToDo() error {
 func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	var gone []Node
 	for _, n := range c.Nodes {
-		if n.Down && !n.Reachable && ((n.Manager && !n.Voter) || successor(c.Nodes, n).ID != "") {
+		isUnavailable := n.Down && !n.Reachable
+		isStale := n.Manager && !n.Voter
+		if isUnavailable && (isStale || successor(c.Nodes, n).ID != "") {
 			gone = append(gone, n)
 		}
 	}
@@ -215,7 +217,8 @@ func (c *cleanup) suggestion() string {
 		options = append(options, "To add one, use --promote "+c.nameOf(c.Nodes[i])+".")
 	}
 	for _, n := range slices.Backward(c.Nodes) {
-		if n.Voter && n.Reachable && !n.Leader && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
+		isFollower := n.Voter && n.Reachable && !n.Leader
+		if isFollower && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
 			options = append(options, "To remove one, run `docker node demote "+n.ID+"` ("+n.label()+"). Tasks that need a manager then move without their local data.")
 			break
 		}

@@ -58,7 +58,11 @@ type RollbackOptions struct {
 // Revocable reports whether Rollback can undo the recovery, according to its journal.
 func (j *Journal) Revocable() bool {
 	swapped, err := j.swapped()
-	return err == nil && swapped && !j.Plan.serves() && !j.hasJoined() && (j.Undo == nil || j.Undo.Finished.IsZero())
+	if err != nil || !swapped {
+		return false
+	}
+	isRolledBack := j.Undo != nil && !j.Undo.Finished.IsZero()
+	return !j.Plan.serves() && !j.hasJoined() && !isRolledBack
 }
 
 func (j *Journal) hasJoined() bool {

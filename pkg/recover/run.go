@@ -120,7 +120,11 @@ func (r *run) runSteps(ctx context.Context) error {
 // if the swarm lost its leader permanently.
 func (r *run) runStep(ctx context.Context, s Step) error {
 	err := r.runStepOnce(ctx, s)
-	if err == nil || ctx.Err() != nil || !r.journal.isDone(StepRevive) || !r.journal.Recovered().IsZero() || !r.survivorFailed(ctx, err) {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	mayRetry := r.journal.isDone(StepRevive) && r.journal.Recovered().IsZero()
+	if !mayRetry || !r.survivorFailed(ctx, err) {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("starting dockerd on this host before continuing (%v)", err))
