@@ -138,8 +138,9 @@ func (s *search) foreignFork(f fork, now time.Time) snapshot.Timeline {
 	}
 	_, whole := s.entries[1]
 	t.Follows = f.parent.Follows.Add(time.Millisecond)
+	sharesNothing := whole && f.Index == 0 && len(s.times) > 0
 	switch {
-	case whole && f.Index == 0 && len(s.times) > 0 && (s.times[0].After(f.parent.Until) || s.times[0].After(f.parent.Snapshots[0].Created)):
+	case sharesNothing && (s.times[0].After(f.parent.Until) || s.times[0].After(f.parent.Snapshots[0].Created)):
 		t.Cause, t.Started = CauseEmptyLog, s.times[0] // ending its parent would make it the latest timeline
 	case s.own.forced > f.Index && f.parent.compareEnds(s.own) != Diverges && s.own.forced > f.parent.Last:
 		t.Cause, t.Follows = CauseForced, s.follows(t.Started)

@@ -146,7 +146,11 @@ func (o *HistoryOptions) updateCache(entries []snapshot.Entry) {
 
 func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (all []*snapshot.Manifest, err error) {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e snapshot.Entry) bool {
-		return !e.Manifest || !e.Archive || e.Bad || (!o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew)))
+		if !e.Manifest || !e.Archive || e.Bad {
+			return true
+		}
+		isFromFuture := !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew))
+		return isFromFuture
 	})
 	slices.SortStableFunc(entries, func(a, b snapshot.Entry) int { return b.Name.Time().Compare(a.Name.Time()) })
 	// Each round selects the snapshots to read based on the good snapshots found so far, so that
@@ -280,7 +284,9 @@ func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []st
 func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted []string) error {
 	var reach, leadership uint64 // of the latest leadership so far
 	for _, d := range t.deltas {
-		if leadership > 0 && d.Leadership >= leadership && (d.Leadership > leadership || d.First > reach+1) && len(t.junctions) < maxRequests {
+		startsLeadership := d.Leadership > leadership
+		followsGap := d.Leadership == leadership && d.First > reach+1
+		if leadership > 0 && (startsLeadership || followsGap) && len(t.junctions) < maxRequests {
 			header, err := loadHeader(ctx, s, d.Name, trusted)
 			if errors.Is(err, snapshot.ErrStore) {
 				return err

@@ -126,7 +126,8 @@ func (l OwnLog) cannotReach(w witness) bool {
 	if l.Committed.Term == w.Term || l.Node == w.node {
 		skew = time.Second
 	}
-	return l.Current || l.Committed.Term > w.Term || (l.RaftID != "" && l.RaftID == w.raftID) || l.Written.After(w.written.Add(skew))
+	isSameMember := l.RaftID != "" && l.RaftID == w.raftID
+	return l.Current || l.Committed.Term > w.Term || isSameMember || l.Written.After(w.written.Add(skew))
 }
 
 // Continued returns the timeline whose newest entries the log has, or nil. If several match, it
@@ -173,8 +174,11 @@ func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *sn
 		return err
 	}
 	members := dir.State.Members
-	own.Current = (m.Mode == snapshot.Hot && !m.Unmarked) ||
-		(len(members) == 1 && members[0].RaftID == dir.Log.Self().RaftID && dir.Log.HardState().Vote == members[0].RaftID && dir.Log.HardState().Term == own.Leadership)
+	hardState := dir.Log.HardState()
+	hasWriteBarrier := m.Mode == snapshot.Hot && !m.Unmarked
+	isOnlyMember := len(members) == 1 && members[0].RaftID == dir.Log.Self().RaftID
+	leadsAlone := isOnlyMember && hardState.Vote == members[0].RaftID && hardState.Term == own.Leadership
+	own.Current = hasWriteBarrier || leadsAlone
 	m.Committed = &snapshot.Committed{Index: own.Committed.Index, Term: own.Committed.Term, Written: own.Written}
 	if digest, _ := own.Committed.Digest.MarshalText(); own.Committed.Digest != (Digest{}) {
 		m.Committed.SHA256 = string(digest)

@@ -91,7 +91,8 @@ func ParseName(object string) (Name, error) {
 		n.From, errs[3] = time.Parse(timeLayout, parts[3])
 		n.Until, errs[4] = time.Parse(timeLayout, parts[4])
 		_, errs[5] = hex.DecodeString(n.Digest)
-		if errors.Join(errs[:]...) == nil && 0 < n.First && n.First <= n.Last && len(n.Digest) == 2*nameDigestBytes && n.String() == object {
+		hasValidRange := 0 < n.First && n.First <= n.Last
+		if errors.Join(errs[:]...) == nil && hasValidRange && len(n.Digest) == 2*nameDigestBytes && n.String() == object {
 			return n, nil
 		}
 	}

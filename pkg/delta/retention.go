@@ -211,8 +211,11 @@ func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 		touches := func(d Stored) bool {
 			return d.First <= index+1 && (index < d.Last || (index == d.Last && m.Committed != nil))
 		}
-		if !slices.ContainsFunc(deltas, touches) || (base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
-			sameEra(verified[base], m) && outlasts(verified, base, i)) {
+		if !slices.ContainsFunc(deltas, touches) {
+			continue
+		}
+		isReachable := base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance)
+		if isReachable && sameEra(verified[base], m) && outlasts(verified, base, i) {
 			continue
 		}
 		base, reach = i, Reach(m, deltas)

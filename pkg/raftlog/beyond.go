@@ -110,7 +110,9 @@ func frameAt(data []byte) (fr frame, length int, ok bool) {
 	flags := byte(field >> 56)
 	pad := uint64(flags & 7)
 	padded := flags == 0x80|byte(pad) && pad != 0
-	if size == 0 || (flags != 0 && !padded) || (size+pad)%8 != 0 || size+pad > uint64(len(data)-headerBytes) {
+	hasValidFlags := flags == 0 || padded
+	isAligned := (size+pad)%8 == 0
+	if size == 0 || !hasValidFlags || !isAligned || size+pad > uint64(len(data)-headerBytes) {
 		return frame{}, 0, false
 	}
 	fr, ok = parseRecord(data[headerBytes : headerBytes+size])

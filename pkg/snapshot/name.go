@@ -42,7 +42,9 @@ func ParseName(s string) (Name, error) {
 
 func isID(s string) bool {
 	other := strings.IndexFunc(s, func(r rune) bool {
-		return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && r != '.'
+		isDigit := '0' <= r && r <= '9'
+		isLetter := ('A' <= r && r <= 'Z') || ('a' <= r && r <= 'z')
+		return !isDigit && !isLetter && r != '.'
 	})
 	return s != "" && s[0] != '.' && other < 0
 }

@@ -265,8 +265,9 @@ func (c Candidate) day() day { return day{c.kind(), c.Name.Time().UTC().Format(t
 // daily or hourly rule, because such a policy is meant to thin out the days.
 func (p Policy) daysOf(all []Kept) map[day]bool {
 	days := map[day]bool{}
+	keepsDays := p.Daily > 0 || p.Hourly > 0
 	for _, c := range all {
-		if (p.Daily > 0 || p.Hourly > 0) && len(c.Reasons) > 0 && !c.Leaving && !c.Future {
+		if keepsDays && len(c.Reasons) > 0 && !c.Leaving && !c.Future {
 			days[c.day()] = true
 		}
 	}

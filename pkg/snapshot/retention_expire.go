@@ -98,7 +98,9 @@ func (e *expiry) staleManagers(plan *Plan) map[string]bool {
 	for _, k := range plan.Keep {
 		now := e.entries[k.Name]
 		manager := k.Name.manager()
-		if stale[manager] || (now.Manifest && now.Size == k.Size && (!now.Bad || !k.Verified)) {
+		becameBad := now.Bad && k.Verified
+		isIntact := now.Manifest && now.Size == k.Size && !becameBad
+		if stale[manager] || isIntact {
 			continue
 		}
 		stale[manager] = true

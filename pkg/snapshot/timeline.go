@@ -66,7 +66,10 @@ func NewTimelineID() string { return strings.ToLower(rand.Text()[:timelineIDLeng
 
 // IsTimelineID reports whether id is InitialTimeline, or has the form of a NewTimelineID.
 func IsTimelineID(id string) bool {
-	return id == InitialTimeline || (len(id) == timelineIDLength && isID(id) && !strings.Contains(id, ".") && id == strings.ToLower(id))
+	if id == InitialTimeline {
+		return true
+	}
+	return len(id) == timelineIDLength && isID(id) && !strings.Contains(id, ".") && id == strings.ToLower(id)
 }
 
 // RecoveryOf returns the timeline in the TimelineLabel of a cluster. ok is false without a valid
@@ -85,7 +88,12 @@ func (p *VerifiedDir) LastRecovery() (t Timeline, ok bool) {
 }
 
 func (t *Timeline) validate() error {
-	if t != nil && (!IsTimelineID(t.ID) || t.ID == InitialTimeline || (t.Parent != "" && !IsTimelineID(t.Parent))) {
+	if t == nil {
+		return nil
+	}
+	hasValidID := IsTimelineID(t.ID) && t.ID != InitialTimeline
+	hasValidParent := t.Parent == "" || IsTimelineID(t.Parent)
+	if !hasValidID || !hasValidParent {
 		return fmt.Errorf("%q with the parent %q is not a timeline", t.ID, t.Parent)
 	}
 	return nil

@@ -124,7 +124,7 @@ func (b *builder) addField(m *Message, at place, d *descriptor.FieldDescriptorPr
 			return false
 		}
 	}
-	f.always = f.kind == kindMessage && !f.list && !f.isMap && f.oneof == 0 && !gogoproto.IsNullable(d)
+	f.always = f.isSingleMessage() && f.oneof == 0 && !gogoproto.IsNullable(d)
 	f.markSecret(at, m.form)
 	if f.isMap && f.secret && f.name == "labels" {
 		shown := f
@@ -133,6 +133,9 @@ func (b *builder) addField(m *Message, at place, d *descriptor.FieldDescriptorPr
 	}
 	return m.add(f)
 }
+
+// isSingleMessage reports whether the field holds one message, as opposed to a list or a map of them.
+func (f *field) isSingleMessage() bool { return f.kind == kindMessage && !f.list && !f.isMap }
 
 // entry returns the message for the entries of a map, nil for other fields.
 func (b *builder) entry(d *descriptor.FieldDescriptorProto) *descriptor.DescriptorProto {
@@ -187,7 +190,9 @@ func kindOf(d *descriptor.FieldDescriptorProto) kind {
 
 // add refuses lists and maps of types that no message of swarmkit has.
 func (m *Message) add(f field) bool {
-	if (f.list && (f.kind == kindFloat || f.kind == kindStdDuration)) || (f.isMap && f.kind != kindString && f.kind != kindMessage) {
+	isUnsupportedList := f.list && (f.kind == kindFloat || f.kind == kindStdDuration)
+	isUnsupportedMap := f.isMap && f.kind != kindString && f.kind != kindMessage
+	if isUnsupportedList || isUnsupportedMap {
 		return false
 	}
 	for len(m.fields) <= f.number {

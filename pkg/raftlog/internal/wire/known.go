@@ -37,8 +37,9 @@ func secondsAndNanos(raw []byte) (seconds, nanos int64) {
 }
 
 func validDuration(seconds, nanos int64) bool {
-	return seconds >= -maxSeconds && seconds <= maxSeconds && nanos > -1e9 && nanos < 1e9 &&
-		(seconds <= 0 || nanos >= 0) && (seconds >= 0 || nanos <= 0)
+	inRange := seconds >= -maxSeconds && seconds <= maxSeconds && nanos > -1e9 && nanos < 1e9
+	signsDiffer := (seconds > 0 && nanos < 0) || (seconds < 0 && nanos > 0)
+	return inRange && !signsDiffer
 }
 
 func (p *printer) timestamp(dst, raw []byte) []byte {

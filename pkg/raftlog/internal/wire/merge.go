@@ -28,7 +28,7 @@ func (m *Message) merge(raw, before, after []byte) []byte {
 		f := m.field(number)
 		switch {
 		case f == nil || bytes.Equal(old[number], changed[number]):
-		case f.kind == kindMessage && !f.list && !f.isMap && merged[number] != nil && changed[number] != nil:
+		case f.isSingleMessage() && merged[number] != nil && changed[number] != nil:
 			inner := f.child.merge(Bytes(raw, number), Bytes(before, number), Bytes(after, number))
 			head := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(number)<<3|wireBytes), uint64(len(inner)))
 			merged[number] = append(head, inner...)

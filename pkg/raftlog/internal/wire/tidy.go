@@ -39,7 +39,9 @@ func (m *Message) split(runs []run, raw []byte) (sorted []run, ok bool) {
 		f := m.field(number)
 		again := number == previous
 		if f != nil {
-			if (again && !f.list && !f.isMap) || members&f.member() != 0 || !f.contained(tag&7, raw[value:end]) {
+			repeatsSingleField := again && !f.list && !f.isMap
+			repeatsOneof := members&f.member() != 0
+			if repeatsSingleField || repeatsOneof || !f.contained(tag&7, raw[value:end]) {
 				return runs, false
 			}
 			members |= f.member()
