@@ -123,7 +123,8 @@ func (e Evidence) dataRootMoved() *Cause {
 }
 
 func (e Evidence) engineError() *Cause {
-	if (e.lastError() == "" && e.State != Inactive && e.State != Failed) || e.Dir == "" || e.running() || e.State == Locked {
+	hasFailed := e.lastError() != "" || e.State == Inactive || e.State == Failed
+	if !hasFailed || e.Dir == "" || e.running() || e.State == Locked {
 		return nil
 	}
 	c := &Cause{Text: "dockerd has failed, and swarmdr does not know the cause.", Evidence: e.quote("")}

@@ -112,7 +112,8 @@ func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
 	retried, _ := d.Journal.count(func(r Event) bool { return r.Kind == e.Kind && r.NodeID == e.NodeID && r.At.After(e.At) })
-	return e.Outcome == Done || e.Applied || confirmed > 0 || (n.lastStepIs(e.Kind) && retried == 0)
+	labelShowsIt := n.lastStepIs(e.Kind) && retried == 0
+	return e.Outcome == Done || e.Applied || confirmed > 0 || labelShowsIt
 }
 
 func (e Event) changesRole() bool {
@@ -123,7 +124,10 @@ func (e Event) changesRole() bool {
 func (d *decider) wasDemoted(n Node) bool {
 	untouched := n.lastStepIs(Promote) || n.lastStepIs(Confirm) // so a later attempt to demote it had no effect
 	_, e := d.Journal.count(func(e Event) bool {
-		return e.NodeID == n.ID && e.changesRole() && (e.Kind == Promote || !untouched || d.tookEffect(e))
+		if e.NodeID != n.ID || !e.changesRole() {
+			return false
+		}
+		return e.Kind == Promote || !untouched || d.tookEffect(e)
 	})
 	return e.Kind == Promote && !e.Acknowledged && !n.Manager && d.tookEffect(e)
 }

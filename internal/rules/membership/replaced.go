@@ -143,11 +143,16 @@ func (r Replaced) IsBackAs(n Node) bool {
 // canRejoin is false while the host's dockerd is down: somebody may have stopped it on purpose. After
 // a failed promotion it has more likely crashed.
 func (r Replaced) canRejoin(agent *Report) bool {
-	return agent != nil && agent.Acts && !agent.Busy && (agent.Engine != "" || r.Evicted)
+	isAvailable := agent != nil && agent.Acts && !agent.Busy
+	return isAvailable && (agent.Engine != "" || r.Evicted)
 }
 
 // AnswersAs reports whether a certificate with that node ID at the host's address shows that the host
 // is back. After a failed promotion the host may have any manager's certificate.
 func (r Replaced) AnswersAs(nodeID string) bool {
-	return nodeID != "" && (nodeID == r.ID || nodeID == r.DuplicateID || (r.Evicted && slices.Contains(r.Witnesses, nodeID)))
+	if nodeID == "" {
+		return false
+	}
+	isOwn := nodeID == r.ID || nodeID == r.DuplicateID
+	return isOwn || (r.Evicted && slices.Contains(r.Witnesses, nodeID))
 }

@@ -19,7 +19,10 @@ func (v View) IsHealthy(n Node) bool {
 		return false
 	}
 	_, cut := v.find(func(o Node) bool {
-		return o.ID != n.ID && o.alive() && (!n.reaches(o) || (o.Agent != nil && !o.reaches(n)))
+		if o.ID == n.ID || !o.alive() {
+			return false
+		}
+		return !n.reaches(o) || (o.Agent != nil && !o.reaches(n))
 	})
 	return !cut
 }

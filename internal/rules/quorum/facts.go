@@ -112,7 +112,11 @@ type Kit struct {
 
 // IsComplete reports whether the stores have all that the kit needs from a manager with this key.
 func (k *Kit) IsComplete(key KeyState) bool {
-	return k != nil && k.Trusted && k.HasSettings && (k.HasKey || !k.StoresKey || key != KeyOpens)
+	if k == nil {
+		return false
+	}
+	lacksKey := k.StoresKey && key == KeyOpens && !k.HasKey
+	return k.Trusted && k.HasSettings && !lacksKey
 }
 
 // EscrowState reports whether the configured unlock key has a known escrow.

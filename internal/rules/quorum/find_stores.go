@@ -40,7 +40,9 @@ type Store struct {
 
 // IsDisplaced reports whether the latest snapshot is ambiguous, or not of this manager's timeline.
 func (s Store) IsDisplaced() bool {
-	return s.Recovered || (s.Fork != nil && !s.Fork.Settled) || (s.Conflict != nil && s.Conflict.Displaces)
+	hasUnsettledFork := s.Fork != nil && !s.Fork.Settled
+	hasDisplacingConflict := s.Conflict != nil && s.Conflict.Displaces
+	return s.Recovered || hasUnsettledFork || hasDisplacingConflict
 }
 
 // Conflict is another timeline of the cluster that is live in a store.

@@ -154,7 +154,8 @@ func (d Verdict) Runbook() string {
 	worst := Finding{}
 	for _, f := range d.Findings {
 		moved := f.Runbook == "new-addresses" && f.Status > StatusOK
-		if moved || f.Code == CodeSwarmReplaced || f.Code == CodeLocked || (f.Code == CodeDisk && f.Status == StatusCritical) {
+		diskFull := f.Code == CodeDisk && f.Status == StatusCritical
+		if moved || diskFull || f.Code == CodeSwarmReplaced || f.Code == CodeLocked {
 			return f.Runbook
 		}
 		if f.Runbook != "" && f.Status > worst.Status {

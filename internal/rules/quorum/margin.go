@@ -52,7 +52,13 @@ func (m *Voter) lostSession() bool {
 // returning reports whether m has lost its session only because it has just been restarted.
 func (v View) returning(m *Voter) bool {
 	f := m.linkFacts()
-	return m.lostSession() && (v.restarting(*m) || (f != nil && (f.Stopped || v.changedWithin(sessionTimeout, f.UpSince))))
+	if !m.lostSession() {
+		return false
+	}
+	if v.restarting(*m) {
+		return true
+	}
+	return f != nil && (f.Stopped || v.changedWithin(sessionTimeout, f.UpSince))
 }
 
 // canLead reports whether some manager has links to a majority, itself included, once the lost

@@ -71,7 +71,10 @@ func (d Verdict) leaderProvesQuorum() bool {
 
 // leaderless reports whether no manager leads or can lead. Open ports alone are not a quorum.
 func (d Verdict) leaderless() bool {
-	return (d.View.LeaderKnown && d.Leader == "") || (!d.View.LeaderKnown && d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false }))
+	if d.View.LeaderKnown {
+		return d.Leader == ""
+	}
+	return d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false })
 }
 
 func (d Verdict) status() Status {

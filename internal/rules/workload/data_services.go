@@ -138,7 +138,10 @@ func (m *Model) DataOn(serviceName, nodeID string) (all []Data, allowed bool) {
 func (d Data) Matches(other Data) bool {
 	before, _, _ := strings.Cut(d.Source, AnySlot)
 	rest, ok := strings.CutPrefix(other.Source, before)
-	for n := 1; ok && d.Kind == other.Kind && n <= len(rest) && rest[n-1] >= '0' && rest[n-1] <= '9'; n++ {
+	if !ok || d.Kind != other.Kind {
+		return d == other
+	}
+	for n := 1; n <= len(rest) && rest[n-1] >= '0' && rest[n-1] <= '9'; n++ {
 		if strings.ReplaceAll(d.Source, AnySlot, rest[:n]) == other.Source {
 			return true
 		}

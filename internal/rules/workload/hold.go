@@ -176,7 +176,8 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 			g.NodeLabel = old.NodeLabel
 			g.Restoring = old.Restoring
 		}
-		if held || len(g.Missing) > 0 || (!s.Global && (grows || m.countMatching(s) > 1)) {
+		couldMove := func() bool { return !s.Global && (grows || m.countMatching(s) > 1) }
+		if held || len(g.Missing) > 0 || couldMove() {
 			all = append(all, g)
 		}
 	}

@@ -101,7 +101,9 @@ func (m *Model) awaited(s *service) []Home {
 	}
 	return slices.DeleteFunc(hold.Missing, func(h Home) bool {
 		i, exists := m.byID[h.NodeID]
-		return !hold.IsRestoring(h.NodeID) && (ids[h.NodeID] || (names[h.Hostname] && (!exists || !m.nodes[i].Ready)))
+		isGoneOrDown := !exists || !m.nodes[i].Ready
+		isReplaced := ids[h.NodeID] || (names[h.Hostname] && isGoneOrDown)
+		return !hold.IsRestoring(h.NodeID) && isReplaced
 	})
 }
 

@@ -118,8 +118,10 @@ func (m *Model) If(changes ...Change) Impact {
 // stays reports whether a task survives a change of its node. Swarmkit enforces constraints
 // only on active nodes (manager/orchestrator/constraintenforcer).
 func (s *service) stays(before, after *node) bool {
-	return after.Ready && after.Availability != Drain && after.ID == before.ID &&
-		(after.Availability != Active || constraint.NodeMatches(s.constraints, after.object))
+	if !after.Ready || after.Availability == Drain || after.ID != before.ID {
+		return false
+	}
+	return after.Availability != Active || constraint.NodeMatches(s.constraints, after.object)
 }
 
 // separated returns the nodes that have the data of tasks which may start elsewhere. A node
@@ -132,8 +134,11 @@ func (m *Model) separated(s *service, moving []*slot, after *cluster, changed ma
 	for _, t := range moving {
 		for i := range m.nodes {
 			before := &m.nodes[i]
-			takes := (t.NodeID != "" && !changed[i]) ||
-				(changed[i] && after.nodes[i].Ready && (t.NodeID != "" || !before.takesTasks() || !s.matches(before)))
+			isAssigned := t.NodeID != ""
+			takes := isAssigned
+			if changed[i] {
+				takes = after.nodes[i].Ready && (isAssigned || !before.takesTasks() || !s.matches(before))
+			}
 			if takes && t.home != "" && before.ID != t.home && after.fits(s, i) {
 				homes = append(homes, t.home)
 				break

@@ -104,8 +104,10 @@ func newService(spec Service, tasks []*Task) *service {
 	slices.SortFunc(tasks, func(a, b *Task) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
 	ranOn := map[int][]string{} // by slot, the newest first
 	hasNewer := map[int]bool{}
+	isReplicatedWithData := len(s.data) > 0 && !s.Global && !s.Job
 	for _, t := range tasks {
-		if len(s.data) > 0 && !s.Global && !s.Job && !hasNewer[t.Slot] && t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned") {
+		missedShutdown := t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned")
+		if isReplicatedWithData && !hasNewer[t.Slot] && missedShutdown {
 			s.abandoned = append(s.abandoned, t)
 		}
 		hasNewer[t.Slot] = true

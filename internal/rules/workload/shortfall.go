@@ -39,10 +39,16 @@ func (m *Model) GlobalNodes() []string {
 // absentNodes returns the names of the expected nodes that are down, and have no task of a
 // global service for that reason.
 func (m *Model) absentNodes(s *service) (names []string) {
+	if !s.Global {
+		return nil
+	}
 	for i := range m.nodes {
 		n := &m.nodes[i]
-		if s.Global && n.Expected && !n.Ready && n.Availability != Drain && s.matches(n) &&
-			m.hasHost(Home{NodeID: n.ID, Hostname: n.Hostname}) && !slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == n.ID }) {
+		isAbsent := n.Expected && !n.Ready && n.Availability != Drain
+		if !isAbsent || !s.matches(n) || !m.hasHost(Home{NodeID: n.ID, Hostname: n.Hostname}) {
+			continue
+		}
+		if !slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == n.ID }) {
 			names = append(names, n.Name())
 		}
 	}
@@ -104,7 +110,9 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		case held && m.explainMisplaced(s, &f):
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
-			f.Abandoned = !f.Waits && !s.Updating && replicas < f.Expected && (held || replicas == 0) && len(m.awaited(s))+len(m.absentNodes(s)) == 0
+			inProgress := f.Waits || s.Updating
+			lacksReplicas := replicas < f.Expected && (held || replicas == 0)
+			f.Abandoned = !inProgress && lacksReplicas && len(m.awaited(s))+len(m.absentNodes(s)) == 0
 		case held && s.Updating:
 			f.Starting = true
 			f.Reason = "An update is replacing its tasks."
