@@ -166,7 +166,10 @@ func (l *Listing) HasForks() bool {
 func (l *Listing) TimelineOf(name snapshot.Name) *Timeline {
 	m := l.Manifests[name]
 	for _, t := range l.Timelines {
-		if t.Cluster == name.Cluster() && ((m != nil && t.ID == m.TimelineID()) || (m == nil && !l.HasForks())) {
+		if t.Cluster != name.Cluster() {
+			continue
+		}
+		if (m != nil && t.ID == m.TimelineID()) || (m == nil && !l.HasForks()) {
 			return t
 		}
 	}

@@ -173,9 +173,9 @@ func earlierResult(ctx context.Context, o snapshot.ResealOptions) (*snapshot.Man
 		return nil, err
 	}
 	m, _, err := snapshot.Load(ctx, o.To, name, []string{verifier})
+	hasSameSource := err == nil && m.Resealed != nil && m.Resealed.SealedSHA256 == o.Manifest.SealedSHA256
 	// Manifests do not distinguish between passphrases.
-	if err == nil && m.Resealed != nil && m.Resealed.SealedSHA256 == o.Manifest.SealedSHA256 &&
-		slices.Equal(m.Recipients, o.Recipients.Names()) && !o.Recipients.IsPassphrase() {
+	if hasSameSource && slices.Equal(m.Recipients, o.Recipients.Names()) && !o.Recipients.IsPassphrase() {
 		return m, snapshot.Check(ctx, o.To, m)
 	}
 	return nil, nil // snapshot.Reseal reports that the name is taken

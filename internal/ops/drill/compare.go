@@ -72,7 +72,8 @@ func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	for _, f := range changes {
 		path := strings.Join(f.Path, ".")
 		isTimeline := want.Kind == raftlog.KindCluster && path == "spec.annotations.labels."+snapshot.TimelineLabel
-		if !isTimeline && (!newer || (!f.Churn && (!drained || !byDrill(f.Path)))) {
+		isExpected := newer && (f.Churn || (drained && byDrill(f.Path)))
+		if !isTimeline && !isExpected {
 			fields = append(fields, path)
 		}
 	}

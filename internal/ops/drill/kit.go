@@ -123,10 +123,12 @@ func (r *Report) noteInputs(local *host.Host, k *host.Kit, store string) {
 func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
 	i := host.IndexInKit(k.Stores, config.Store{URL: store})
 	isBucket := config.Store{URL: store}.IsBucket()
-	if (i < 0 && len(o.Stores) > 0) || (isBucket && o.Bucket.Endpoint != "") {
+	isOtherStore := i < 0 && len(o.Stores) > 0
+	kitLacksKey := i >= 0 && k.Stores[i].AccessKey == ""
+	if isOtherStore || (isBucket && o.Bucket.Endpoint != "") {
 		inputs = append(inputs, "a store address that is not in the kit")
 	}
-	if isBucket && (o.Bucket.CredentialsFile != "" || (i >= 0 && k.Stores[i].AccessKey == "") || (i < 0 && len(o.Stores) > 0)) {
+	if isBucket && (o.Bucket.CredentialsFile != "" || kitLacksKey || isOtherStore) {
 		inputs = append(inputs, "bucket credentials that are not in the kit")
 	}
 	return inputs

@@ -51,12 +51,14 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		if h.IsHere() {
 			c.dockerd.Status.DataRoot = filepath.Dir(p.Evidence.Dir)
 		}
-		if (len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://")) || (isSSH(c.url) && o.Plan.SetUp != nil && o.Plan.SetUp(h)) {
+		getsSetUp := func() bool { return o.Plan.SetUp != nil && o.Plan.SetUp(h) }
+		getsData := len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://")
+		if getsData || (isSSH(c.url) && getsSetUp()) {
 			if c.inspect, err = t.data.Inspection(ctx, c.url, c.dockerd.Status.DataRoot, c.restores); err != nil {
 				return err
 			}
 		}
-		if h.Worker && o.Plan.SetUp != nil && o.Plan.SetUp(h) {
+		if h.Worker && getsSetUp() {
 			c.notes = t.checkWorkerStores(ctx, p, h, o)
 		}
 		checks = append(checks, c)

@@ -23,7 +23,13 @@ func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 	hasKit := t.Kit() != nil
 	hasAgent := (setup.CanRunAgent() && hasKit) || exists(t.host.Config.Agent.Socket)
 	return func(h recovery.MappedHost) bool {
-		return !o.NoSetup && ((h.IsHere() && hasKit) || (!h.IsHere() && !h.Member && hasAgent && isSSH(t.urlOf(h))))
+		if o.NoSetup {
+			return false
+		}
+		if h.IsHere() {
+			return hasKit
+		}
+		return !h.Member && hasAgent && isSSH(t.urlOf(h))
 	}
 }
 
@@ -69,7 +75,9 @@ func credentialsAdvice(h recovery.MappedHost) string {
 // stores if they need no credentials or the user has asked for that.
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
 	s, err := t.oldSettings(ctx, p, h)
-	if err != nil || !h.Worker || (!o.ShareCredentials && (s == nil || s.Stores != nil)) {
+	lacksOwnStores := s != nil && s.Stores == nil
+	wantsManagersStores := h.Worker && (o.ShareCredentials || lacksOwnStores)
+	if err != nil || !wantsManagersStores {
 		return s, err
 	}
 	stores, err := t.managersStores()

@@ -27,7 +27,8 @@ func (t *Target) isHere(m host.Manager, advertise string) bool {
 	}
 	addr, _ := netip.ParseAddr(u.Hostname()) // a name matches no address
 	isOwn := slices.ContainsFunc(t.gather.Addrs, func(own netip.Addr) bool { return own.Unmap() == addr })
-	return cmp.Or(u.Port(), "22") == "22" && u.Path == "" && (isOwn || u.Hostname() == "localhost" || u.Hostname() == advertise)
+	namesThisHost := isOwn || u.Hostname() == "localhost" || u.Hostname() == advertise
+	return namesThisHost && cmp.Or(u.Port(), "22") == "22" && u.Path == ""
 }
 
 // assignHosts sets the managers and the workers of the recovery. The first node that names a host joins on it, and the

@@ -41,7 +41,8 @@ func (s *session) startAudit(u *uploader) {
 	if !u.active {
 		*a = audit{next: time.Now().Add(auditInterval)}
 	}
-	if a.running || s.ending || !u.works() || !u.gap.IsZero() || len(u.spool.waiting) > 0 || !s.due(a.next) {
+	isSettled := u.works() && u.gap.IsZero() && len(u.spool.waiting) == 0
+	if a.running || s.ending || !isSettled || !s.due(a.next) {
 		return
 	}
 	a.running = true

@@ -44,8 +44,9 @@ func (s *session) encryptNext(u *uploader, from position) (encryptedDelta, error
 
 func (s *session) mergeIsDue(p position) bool {
 	removed, kept := s.log.Removed()
-	return s.log.last()-p.Merged >= mergeEntries || p.Unmerged >= mergeBytes ||
-		time.Since(s.log.seen(p.Merged+1)) >= mergeAge || (removed > 0 && p.Merged < kept)
+	isLarge := s.log.last()-p.Merged >= mergeEntries || p.Unmerged >= mergeBytes
+	hasLostUnmerged := removed > 0 && p.Merged < kept
+	return isLarge || time.Since(s.log.seen(p.Merged+1)) >= mergeAge || hasLostUnmerged
 }
 
 // mergeDelaysNothing reports whether a merged delta can take the place of a small one. A merged delta

@@ -88,7 +88,8 @@ func (s *session) confirmLeadership() {
 func (s *session) pollPeers() {
 	r := &s.role
 	needsPeers := func(u *uploader) bool {
-		return (s.lacks(u) || !u.gap.IsZero()) && (!s.leads() || u.at == nil || u.err != nil)
+		mayBeBehind := s.lacks(u) || !u.gap.IsZero()
+		return mayBeBehind && (!s.leads() || u.at == nil || u.err != nil)
 	}
 	if s.Peers == nil || r.polling || !slices.ContainsFunc(s.uploaders, needsPeers) || !s.due(r.polled.Add(peerInterval)) {
 		return
@@ -142,7 +143,8 @@ func (s *session) adoptPosition(u *uploader, theirs rpc.ShippingStore) {
 	if u.timeline != timeline {
 		// The peer's dockerd may have been down since before a recovery, or the peer may be a standby
 		// that has not seen the new timeline yet.
-		if (u.at != nil && (!theirs.Active || (u.active && s.leads()))) || s.log.recoveredAfter(at.Last.Index, timeline) {
+		keepsOwn := u.at != nil && (!theirs.Active || (u.active && s.leads()))
+		if keepsOwn || s.log.recoveredAfter(at.Last.Index, timeline) {
 			return
 		}
 		u.at, u.timeline, s.timeline = nil, timeline, timeline
@@ -167,7 +169,11 @@ func (s *session) storeIsAhead(u *uploader) bool {
 // for a follower after the swarm was idle.
 func (s *session) awaitsPeers() bool {
 	r := &s.role
-	return r.polling && !s.ending && (r.answered.IsZero() || (!s.leads() && r.polled.Sub(r.answered) > 4*peerTimeout))
+	if !r.polling || s.ending {
+		return false
+	}
+	isOutdated := r.polled.Sub(r.answered) > 4*peerTimeout
+	return r.answered.IsZero() || (!s.leads() && isOutdated)
 }
 
 // assignRole makes an uploader active unless a peer with higher priority ships to its store.
@@ -185,7 +191,11 @@ func (s *session) assignRole(u *uploader) {
 
 func (s *session) yieldsTo(p peer, u *uploader) bool {
 	theirs, shared := p.stores[u]
-	return shared && theirs.Error == "" && (p.Leader || p.NodeID < s.nodeID()) && !s.lags(p.ShippingStatus)
+	if !shared || theirs.Error != "" {
+		return false
+	}
+	hasPriority := p.Leader || p.NodeID < s.nodeID()
+	return hasPriority && !s.lags(p.ShippingStatus)
 }
 
 // lags reports whether a peer lacked entries that it should have had when it answered.

@@ -57,7 +57,8 @@ func (s *session) publish() {
 func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
 	store := rpc.ShippingStore{ID: u.id, URL: u.store.URL(), Active: u.active, Timeline: u.timeline, Conflict: u.audit.conflict}
 	times := storeTimes{waiting: s.waitingSince(u)}
-	if u.gap.IsZero() && u.timeline != "" && len(u.spool.waiting) == 0 && (!u.active || s.log.removal <= s.snapshots.index) {
+	owesSnapshot := u.active && s.log.removal > s.snapshots.index
+	if u.gap.IsZero() && u.timeline != "" && len(u.spool.waiting) == 0 && !owesSnapshot {
 		store.Position = u.at
 	}
 	if !u.active && s.storeIsAhead(u) {

@@ -67,12 +67,19 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 	}
 	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
 		it := itemOf(s, j.item.Home)
-		if s == j.service || it == nil || s.Policy == nil || (!s.Policy.Automatic && s.Policy.Method == workload.Live) {
+		if s == j.service || it == nil || s.Policy == nil {
+			return false
+		}
+		if !s.Policy.Automatic && s.Policy.Method == workload.Live {
 			return false
 		}
 		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {
-			return contains(f.Data, other) && contains(other, database) && writes(s, other) &&
-				(!contains(other, f.Data) || !writes(j.service, f.Data) || !s.Policy.Automatic)
+			writesDatabase := contains(f.Data, other) && contains(other, database) && writes(s, other)
+			if !writesDatabase {
+				return false
+			}
+			isCloser := !contains(other, f.Data)
+			return isCloser || !writes(j.service, f.Data) || !s.Policy.Automatic
 		})
 	})
 }

@@ -110,7 +110,11 @@ func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 	}
 	isUnknown := len(s.Items) == 0
 	add(func(n workload.Node, f node.Found, isSlot, _ bool) bool {
-		return f.Err() == nil && (f.Kind == workload.Volume || isSlot) && (isUnknown || (!f.Empty && !r.isInUse(n.ID, f.Data)))
+		if f.Err() != nil {
+			return false
+		}
+		isVolumeOrSlot := f.Kind == workload.Volume || isSlot
+		return isVolumeOrSlot && (isUnknown || (!f.Empty && !r.isInUse(n.ID, f.Data)))
 	})
 	if len(s.Items) == 0 {
 		add(func(_ workload.Node, f node.Found, _, allowed bool) bool { return allowed && !f.Empty })

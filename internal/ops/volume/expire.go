@@ -117,7 +117,11 @@ func sharpLosses(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 // continues reports whether the job's new backup succeeds b. A host may have got a new node ID, or a
 // new host may have taken its name.
 func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
-	return b.Service == j.Service && (b.Method == workload.Save || b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository || r.inventory.IsPredecessor(b, j.item.Home))
+	if b.Service != j.Service {
+		return false
+	}
+	return b.Method == workload.Save || b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository ||
+		r.inventory.IsPredecessor(b, j.item.Home)
 }
 
 // chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A

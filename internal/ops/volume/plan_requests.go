@@ -111,7 +111,10 @@ func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.B
 	}
 	best := step.Backup
 	for _, other := range all {
-		isCandidate := other.service == step.service && !step.isDump() && !other.isDump() && step.service.IsReplicaData(d) && other.Backup.Covers(d)
+		if other.service != step.service || step.isDump() || other.isDump() {
+			continue
+		}
+		isCandidate := step.service.IsReplicaData(d) && other.Backup.Covers(d)
 		if isCandidate && (!best.Covers(d) || usedUntil(other.Backup).After(usedUntil(best))) {
 			best = other.Backup
 		}

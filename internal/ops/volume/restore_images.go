@@ -72,7 +72,11 @@ func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 	// The restart policy may allow no task after those that have failed for lack of the image.
 	for _, need := range r.inventory.Model.Needs() {
 		own := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return s.Service != need.Name })
-		if _, isNew := loaded.Load(need.Image); isNew && len(own) > 0 && need.Running == 0 && need.Has(workload.NotRunning) && !need.Has(workload.IsHeld) {
+		_, isNew := loaded.Load(need.Image)
+		if !isNew || len(own) == 0 {
+			continue
+		}
+		if need.Running == 0 && need.Has(workload.NotRunning) && !need.Has(workload.IsHeld) {
 			fail(own, r.editor.EditService(ctx, need.ID, func(s *workload.Service) { s.Restarts++ }))
 		}
 	}

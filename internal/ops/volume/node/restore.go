@@ -242,7 +242,8 @@ func (t target) isUsedBy(m engine.ContainerMount) bool {
 	isInside := volumes.IsWithin(path, t.path) && !isWithinAny(path, t.others)
 	isAbove := m.Writable && volumes.IsWithin(t.path, path) && !workload.IsSystemPath(m.Path)
 	isComplete := t.resumed && !t.repeats && !pathExists(t.stagingDir())
-	return m.Volume == t.Source || m.Path == t.Source || isInside || (isAbove && !isComplete)
+	isTarget := m.Volume == t.Source || m.Path == t.Source
+	return isTarget || isInside || (isAbove && !isComplete)
 }
 
 // awaitContainers waits until obstacle returns nil for the running containers.

@@ -27,7 +27,9 @@ func (t target) canPrefetch(containers []engine.Container) bool {
 			return m.Writable && volumes.IsWithin(parent, path)
 		})
 	})
-	return t.HasFiles() && t.path != "" && !t.resumed && !t.File && !isMountPoint(t.path) && pathExists(parent) && !(t.onHost && isReachable)
+	isFreshDirRestore := t.HasFiles() && t.path != "" && !t.resumed && !t.File
+	isExposed := t.onHost && isReachable
+	return isFreshDirRestore && !isMountPoint(t.path) && pathExists(parent) && !isExposed
 }
 
 // fetch changes no mount.
