@@ -125,7 +125,8 @@ func (a *Agent) backUpPending(ctx context.Context) error {
 	var last, restored time.Time
 	return await.Until(ctx, resumeInterval, func() (bool, error) {
 		r := a.Newest()
-		if r == nil || r.Data == nil || !r.Data.At.After(last) || !r.IsFirstAgent() || slices.ContainsFunc(r.Schedules, isBackingUpVolumes) {
+		hasNewReport := r != nil && r.Data != nil && r.Data.At.After(last)
+		if !hasNewReport || !r.IsFirstAgent() || slices.ContainsFunc(r.Schedules, isBackingUpVolumes) {
 			return false, nil
 		}
 		newest, _ := r.Ages()

@@ -75,7 +75,8 @@ func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
 	}
 	for _, f := range d.forecasts {
 		_, hasHost := p.HostOf(f.NodeID)
-		if !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save && (hasHost || p.Evidence.Snapshot != nil) {
+		staysInBackup := !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save
+		if staysInBackup && (hasHost || p.Evidence.Snapshot != nil) {
 			names = append(names, f.Service+" on "+f.Backup.Hostname)
 		}
 	}

@@ -84,10 +84,11 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		if err := printJournal(s.Out, j, flags, journalFormat{json: o.json(), omitDone: true}); err != nil {
 			return err
 		}
-		if t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
+		suggestsSetup := !o.noSetup && !o.json()
+		if suggestsSetup && t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && len(t.Config().Recipients) == 0 {
 			fmt.Fprintln(s.Err, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
 		}
-		if names := hostsWithoutSetup(&j.Plan); t.Kit() != nil && !o.noSetup && !o.json() && setupErr == nil && len(names) > 0 {
+		if names := hostsWithoutSetup(&j.Plan); suggestsSetup && t.Kit() != nil && setupErr == nil && len(names) > 0 {
 			fmt.Fprintf(s.Out, "\nTo resume the backups there, run `swarmdr setup` on %s.\n", sanitize.Text(words.List(names)))
 		}
 		return cmp.Or(setupErr, err)

@@ -22,7 +22,11 @@ func isWorker(ctx context.Context, h *host.Host) bool {
 		return false
 	}
 	st, err := client.Status(ctx)
-	return err == nil && st.State == engine.StateActive && !st.ControlAvailable && len(st.Remotes) > 0 && st.Remotes[st.NodeID] == ""
+	if err != nil || st.State != engine.StateActive {
+		return false
+	}
+	knowsOnlyOtherManagers := len(st.Remotes) > 0 && st.Remotes[st.NodeID] == ""
+	return !st.ControlAvailable && knowsOnlyOtherManagers
 }
 
 // printWorker exits with code 3 unless the host is set up as a worker: the check of a demoted manager

@@ -55,7 +55,8 @@ func (c *Config) checkAutopilot(addProblem func(field, text string)) {
 		addProblem("autopilot.replace_after", "expected at least 10s, and preferably longer than a reboot takes")
 	}
 	key, _, found := strings.Cut(a.Spares, "=")
-	if !found || key == "" || key == c.ZoneLabel || strings.ContainsAny(a.Spares, " \t") || strings.Contains(a.Spares, "==") {
+	isMalformed := !found || key == "" || strings.ContainsAny(a.Spares, " \t") || strings.Contains(a.Spares, "==")
+	if isMalformed || key == c.ZoneLabel {
 		addProblem("autopilot.spares", fmt.Sprintf("%q: expected a dedicated node label, such as role=spare", a.Spares))
 	}
 	if c.Agent.Listen == "" {

@@ -127,7 +127,9 @@ func (l *lister) add(path, name string, value any) {
 		s.Line = f.line
 	}
 	i := slices.IndexFunc(variables[name], func(variable string) bool { return os.Getenv(variable) != "" })
-	if i >= 0 && (value == "" || name == "host") && (name != "stores.endpoint" || !l.ownServer) {
+	variableWins := value == "" || name == "host"
+	ignoresVariable := name == "stores.endpoint" && l.ownServer
+	if i >= 0 && variableWins && !ignoresVariable {
 		value, s.Source, s.Line = os.Getenv(variables[name][i]), "$"+variables[name][i], 0
 	}
 	if v := reflect.ValueOf(value); (v.Kind() != reflect.Bool && v.IsZero()) || (v.Kind() == reflect.Slice && v.Len() == 0) {

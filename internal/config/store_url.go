@@ -38,7 +38,10 @@ var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 // default port, or the case of scheme and host. It does not change an invalid store URL.
 func CleanURL(raw string) string {
 	u, err := url.Parse(raw)
-	if err != nil || u.Scheme == "" || u.Opaque != "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || u.Scheme == "" || u.Opaque != "" {
+		return raw
+	}
+	if u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return raw
 	}
 	host := u.Host

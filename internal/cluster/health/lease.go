@@ -85,8 +85,10 @@ func (f *survey) work() *quorum.Work {
 	work := f.lease.work(time.Now())
 	led := slices.ContainsFunc(f.view.Voters, func(v quorum.Voter) bool { return v.Leader })
 	for _, v := range f.view.Voters {
-		if v.Facts == nil || !v.Facts.Stopped || (v.ID != f.self && led && v.Reach == quorum.Reachable) {
-			continue // the manager is up again, so its report is out of date
+		reportsStopped := v.Facts != nil && v.Facts.Stopped
+		isUpAgain := v.ID != f.self && led && v.Reach == quorum.Reachable // so its report is out of date
+		if !reportsStopped || isUpAgain {
+			continue
 		}
 		work = cmp.Or(work, &quorum.Work{Text: "a cold backup"})
 		work.Node = v.ID

@@ -63,7 +63,8 @@ func (a *assessment) run() {
 func (a *assessment) findNode(n NodeReport) {
 	var services []string
 	for _, b := range a.Services {
-		if b.NodeID == n.ID && b.Requested && !b.Unchanged && (b.Problem == "" || !b.At.IsZero()) {
+		failsWithoutBackup := b.Problem != "" && b.At.IsZero()
+		if b.NodeID == n.ID && b.Requested && !b.Unchanged && !failsWithoutBackup {
 			services = append(services, b.Service)
 		}
 	}

@@ -113,7 +113,9 @@ func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline)
 	s.Recovered = t == nil && (own.ID == own.Recovery || own.Cause == delta.CauseForced)
 	for _, other := range h.Unended() {
 		// The findings for a recovery and for a fork already cover the timeline that was left.
-		left := s.Recovered || (s.Fork != nil && other.ID == own.Parent && (t == nil || !other.Until.After(own.Started)))
+		isForkParent := s.Fork != nil && other.ID == own.Parent
+		bothContinued := t != nil && other.Until.After(own.Started)
+		left := s.Recovered || (isForkParent && !bothContinued)
 		if displaces := t == nil || t != latest; other != t && !left && (displaces || time.Since(other.Until) < conflictPeriod) {
 			s.Conflict = conflictWith(s.URL, other, displaces)
 		}

@@ -175,7 +175,10 @@ func (m *manager) lasting() (records []*kit.Record) {
 	trusted := m.all.Trusted()
 	kept := m.stores[0].ledger
 	for _, r := range m.all.Records {
-		if r.Kind != kit.SettingsOf && r.Kind != kit.Drill && (m.counts(trusted, r) || (kept != nil && slices.Contains(kept.Records, r))) {
+		if r.Kind == kit.SettingsOf || r.Kind == kit.Drill {
+			continue
+		}
+		if m.counts(trusted, r) || (kept != nil && slices.Contains(kept.Records, r)) {
 			records = append(records, r)
 		}
 	}

@@ -58,7 +58,9 @@ func (r BackupRequest) Validate() error {
 func isWord(s string) bool {
 	const signs = "-_.+/=:"
 	for _, r := range s {
-		if (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune(signs, r) {
+		isDigit := '0' <= r && r <= '9'
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		if !isDigit && !isLetter && !strings.ContainsRune(signs, r) {
 			return false
 		}
 	}

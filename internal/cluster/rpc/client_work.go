@@ -53,7 +53,8 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 		}
 		alive()
 		line, err := parseAnswer(lines.Bytes())
-		if err != nil || line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil {
+		isResult := line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil
+		if err != nil || isResult {
 			return line, err
 		}
 		if line.Step != nil && onStep != nil {

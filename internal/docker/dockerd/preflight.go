@@ -102,8 +102,11 @@ func (s Settings) checkLiveRestore(reported bool) error {
 
 // checkDataRoot compares the swarm directory of the next start with dir.
 func (s Settings) checkDataRoot(dir string) error {
+	if dir == "" || s.Argv == nil || s.DataRootGuessed {
+		return nil
+	}
 	next := filepath.Join(s.DataRoot, "swarm")
-	if dir == "" || s.Argv == nil || s.DataRootGuessed || isSame(dir, next) || isSame(filepath.Dir(dir), s.DataRoot) {
+	if isSame(dir, next) || isSame(filepath.Dir(dir), s.DataRoot) {
 		return nil
 	}
 	setting := "data-root"

@@ -45,7 +45,9 @@ func (w *words) String() string {
 func isUnsafe(r rune) bool { return !isWord(r) && !strings.ContainsRune("-./:=,@%+", r) }
 
 func isWord(r rune) bool {
-	return r == '_' || ('0' <= r && r <= '9') || ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+	isDigit := '0' <= r && r <= '9'
+	isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+	return r == '_' || isDigit || isLetter
 }
 
 func deployCommand(stack string) string {

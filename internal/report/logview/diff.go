@@ -141,7 +141,10 @@ func (d *Diff) taskChanges() []taskChange {
 		_, was := d.Before.state.Object(raftlog.KindService, id)
 		before := d.Before.running[id]
 		after := d.After.running[id]
-		if !ok || !was || before == after || (d.Stack != "" && service.Label(stackLabel) != d.Stack) {
+		if !ok || !was || before == after {
+			continue
+		}
+		if d.Stack != "" && service.Label(stackLabel) != d.Stack {
 			continue
 		}
 		all = append(all, taskChange{service.Name, id, before, after})

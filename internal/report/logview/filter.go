@@ -77,9 +77,16 @@ func (f *Filter) matches(e *raftlog.Entry, passed []int) bool {
 
 func (f *Filter) matchesAction(a *raftlog.Action) bool {
 	o := &a.Object
-	return f.matchesKind(string(o.Kind)) && (f.Op == "" || f.Op == a.Op) && f.matchesName(o.Name) &&
-		strings.HasPrefix(o.ID, f.ID) && (f.Stack == "" || o.Label(stackLabel) == f.Stack)
+	if !f.matchesKind(string(o.Kind)) || !f.matchesOp(a.Op) {
+		return false
+	}
+	if !f.matchesName(o.Name) || !strings.HasPrefix(o.ID, f.ID) {
+		return false
+	}
+	return f.Stack == "" || o.Label(stackLabel) == f.Stack
 }
+
+func (f *Filter) matchesOp(op raftlog.Op) bool { return f.Op == "" || f.Op == op }
 
 func (f *Filter) matchesKind(kind string) bool {
 	return len(f.Kinds) == 0 || slices.Contains(f.Kinds, kind)
@@ -96,6 +103,8 @@ func (f *Filter) matchesName(name string) bool {
 // matchesMember compares the ID with the raft ID and the node ID. A member has
 // neither a name nor a stack.
 func (f *Filter) matchesMember(c *raftlog.ConfChange) bool {
-	return f.matchesKind(KindMember) && (f.Op == "" || f.Op == c.Op) && f.Name == "" && f.Stack == "" &&
-		(strings.HasPrefix(fmt.Sprintf("%x", c.Member.RaftID), f.ID) || strings.HasPrefix(c.Member.NodeID, f.ID))
+	if !f.matchesKind(KindMember) || !f.matchesOp(c.Op) || f.Name != "" || f.Stack != "" {
+		return false
+	}
+	return strings.HasPrefix(fmt.Sprintf("%x", c.Member.RaftID), f.ID) || strings.HasPrefix(c.Member.NodeID, f.ID)
 }

@@ -200,12 +200,15 @@ func (c clock) recoveryPoint(r *health.Report) answer {
 	newest := slices.MaxFunc(good, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
 	snapshot := line{Text: "to the snapshot of", When: c.when(newest.At)}
 	s := r.WorstShipping()
-	switch {
-	case s == nil:
+	if s == nil {
 		return reply(ok, "Yes,", snapshot)
+	}
+	failsWithoutBacklog := s.Error != "" && s.Unshipped == 0
+	hasShippedNothing := s.Index == 0 && s.Unshipped > 0
+	switch {
 	case s.Displaced:
 		return reply(critical, "Only with --timeline.", line{Text: "The store has another live timeline."})
-	case s.Unverified || (s.Error != "" && s.Unshipped == 0) || (s.Index == 0 && s.Unshipped > 0):
+	case s.Unverified || failsWithoutBacklog || hasShippedNothing:
 		return reply(warning, "Yes, at least", snapshot, line{Text: "Later writes may be missing."})
 	case s.Unshipped == 0:
 		return reply(ok, "Yes,", line{Text: "up to the last write."})

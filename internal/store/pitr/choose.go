@@ -141,7 +141,9 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 	}
 	c := o.chain
 	newest := t.Snapshot.Contents
-	nothingSince := base.Name == t.Snapshot.Name || (c.Last.Term > newest.Term && t.Snapshot.Committed != nil) || (c.Last.Term == newest.Term && c.Last.Index >= newest.Index)
+	endsInLaterTerm := c.Last.Term > newest.Term && t.Snapshot.Committed != nil
+	reachesNewest := c.Last.Term == newest.Term && c.Last.Index >= newest.Index
+	nothingSince := base.Name == t.Snapshot.Name || endsInLaterTerm || reachesNewest
 	if c.Complete || (c.Break == nil && t.At.Index == 0 && nothingSince) {
 		return o, nil
 	}

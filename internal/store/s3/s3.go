@@ -173,7 +173,7 @@ func endpoint(raw string) (host string, secure bool, err error) {
 		raw = "https://" + raw
 	}
 	u, err := url.Parse(raw)
-	if err != nil || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || !isPlainURL(u) || strings.Trim(u.Path, "/") != "" {
 		return "", false, errors.New("malformed endpoint: expected HOST[:PORT] or http[s]://HOST[:PORT]")
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {

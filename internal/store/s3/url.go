@@ -26,7 +26,7 @@ const virtualHost = `^(.+)\.(s3(?:[.-][a-z0-9-]+)?\.(?:amazonaws\.com|backblazeb
 // sets. Its errors quote neither password nor query.
 func ParseURL(raw string) (Options, error) {
 	u, err := url.Parse(raw)
-	if err != nil || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || !isPlainURL(u) {
 		return Options{}, errMalformedURL
 	}
 	path := strings.Trim(u.Path, "/")
@@ -43,6 +43,11 @@ func ParseURL(raw string) (Options, error) {
 	}
 	bucket, prefix, _ := strings.Cut(path, "/")
 	return Options{Endpoint: u.Scheme + "://" + u.Host, EndpointInURL: true, Bucket: bucket, Prefix: prefix}, nil
+}
+
+// isPlainURL reports whether u has a host, and no user, query or fragment.
+func isPlainURL(u *url.URL) bool {
+	return u.Host != "" && u.User == nil && u.RawQuery == "" && u.Fragment == ""
 }
 
 func namesServer(u *url.URL) bool {

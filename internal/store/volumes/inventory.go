@@ -275,7 +275,9 @@ func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
 			there := s.itemWith(b)
 			other := x.LastGood(b)
 			p, _ := b.usage(d)
-			if there == it || (there != nil && slices.Contains(there.InUse, d)) || other == nil || other == it.Good || x.isSuperseded(s, b, d) {
+			isInUseThere := there != nil && slices.Contains(there.InUse, d)
+			hasOtherBackup := other != nil && other != it.Good
+			if there == it || isInUseThere || !hasOtherBackup || x.isSuperseded(s, b, d) {
 				continue
 			}
 			if p.UsedUntil.After(own.UsedUntil) {

@@ -72,7 +72,9 @@ func (e *EncodingError) Error() string {
 func utf16Order(data []byte) binary.ByteOrder {
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		ascii := func(at int) bool { c := order.Uint16(data[at:]); return c > 0 && c < utf8.RuneSelf }
-		if (len(data) >= 2 && order.Uint16(data) == 0xFEFF) || (len(data) >= 4 && ascii(0) && ascii(2)) {
+		hasByteOrderMark := len(data) >= 2 && order.Uint16(data) == 0xFEFF
+		startsWithASCII := len(data) >= 4 && ascii(0) && ascii(2)
+		if hasByteOrderMark || startsWithASCII {
 			return order
 		}
 	}
