@@ -125,7 +125,7 @@ func forHealth(r *Report) *health.Drill {
 }
 
 // carryForward sets History, so that a drill of other services, or of none, does not erase a result. It then sets
-// AtRisk. The arguments are those of Known.
+// AtRisk. See Known for the arguments.
 func (r *Report) carryForward(local, h *host.Host, agent *health.Drill) {
 	own := &health.Drill{}
 	for _, s := range r.Started {

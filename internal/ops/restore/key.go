@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// useStoredKey takes the unlock key of the snapshot from the kit's records. A run that is resumed
-// with the token needs the key in its journal, whichever snapshot is the latest by now.
+// useStoredKey loads the unlock key of the snapshot from the kit's records. A run that is resumed with the token
+// needs the key in its journal, whichever snapshot is the latest by now.
 func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token string) (err error) {
 	if ref.Name == "" || !t.host.HasStoredKeys() {
 		return nil

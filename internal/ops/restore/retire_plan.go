@@ -106,7 +106,7 @@ func splitAddress(text string) (ip, port string, err error) {
 	return "", "", host.Usagef("--new-addr %q: expected the IP address of the new host, or IP:PORT", text)
 }
 
-// joinAddress takes a missing port from the address old.
+// joinAddress returns IP:PORT. If port is empty, it uses the port of the address old.
 func joinAddress(ip, port, old string) string {
 	_, oldPort, _ := net.SplitHostPort(old)
 	return net.JoinHostPort(ip, cmp.Or(port, oldPort))

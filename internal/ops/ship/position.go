@@ -4,7 +4,8 @@ import "github.com/swarmdr/swarmdr/internal/cluster/rpc"
 
 type position = rpc.ShippingPosition
 
-// reaches compares as raft does: the later leadership wins, then the longer log.
+// reaches reports whether p is at or beyond a position. It compares as raft does: the later leadership wins, then
+// the longer log.
 func reaches(p *position, leadership, index uint64) bool {
 	return p.Leadership > leadership || (p.Leadership == leadership && p.Last.Index >= index)
 }

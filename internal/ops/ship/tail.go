@@ -63,7 +63,8 @@ func (t *tail) update() error {
 	return err
 }
 
-// findRemoval runs on standbys too: the manager that ships a removal may be the one removed.
+// findRemoval records the last entry in a range that may have removed a manager. It runs on standbys too: the
+// manager that ships a removal may be the one removed.
 func (t *tail) findRemoval(first, last uint64) {
 	for index := max(first, t.removal+1); index <= last; index++ {
 		if raw, err := t.Entry(index); err != nil || raw.Type != raftpb.EntryConfChange {

@@ -81,7 +81,7 @@ func (s *session) request(u *uploader, timeout time.Duration, work func(context.
 	})
 }
 
-// setError logs only when a failure begins and ends.
+// setError records the result of a request, and updates the backoff. It logs only when a failure begins and ends.
 func (s *session) setError(u *uploader, err error) {
 	switch {
 	case err != nil && u.err == nil:
@@ -99,7 +99,8 @@ func (s *session) setError(u *uploader, err error) {
 	}
 }
 
-// connect prepares a standby too, so that it can take over with one request.
+// connect checks that the store is ready, and reads its ID. A standby connects too, so that it can take over with
+// one request.
 func (s *session) connect(u *uploader) {
 	id := ""
 	s.request(u, connectTimeout, func(ctx context.Context) error {
@@ -218,7 +219,7 @@ func (s *session) waitingSince(u *uploader) time.Time {
 	return since
 }
 
-// earliest ignores a zero time.
+// earliest returns the earlier of two times, ignoring a zero time.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// requestComparableSizes makes each transfer whose exclusions have changed also measure its data with the earlier ones.
-// A transfer that serves several jobs has excluded only what all of them have.
+// requestComparableSizes makes each transfer whose exclusions have changed also measure its data with the earlier
+// exclusions. A transfer that serves several jobs has used only the exclusions common to all of them.
 func requestComparableSizes(needs map[*job][]*transfer) {
 	before := map[*transfer][]string{}
 	for j, transfers := range needs {

@@ -63,7 +63,8 @@ func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*s
 	}), nil
 }
 
-// planImage returns nil if there is nothing to do. Services with the same image share one copy.
+// planImage returns the job that backs up an image, or nil if there is nothing to do. Services with the same image
+// share one copy.
 func (r *backupRun) planImage(ctx context.Context, it volumes.ImageItem, planned []*job) *job {
 	var image volumes.Image
 	switch {

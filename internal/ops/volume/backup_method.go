@@ -15,7 +15,8 @@ import (
 // ErrTooLargeToPause means that a database has no safe method that needs no decision of the operator.
 var ErrTooLargeToPause = errors.New("its database cannot be copied within the limit of the pause")
 
-// enableRedisLog begins with the running server, because Redis ignores dump.rdb if it starts with an append-only file enabled.
+// enableRedisLog is the advice for enabling the append-only file. It changes the running server first, because
+// Redis ignores dump.rdb if it starts with an append-only file enabled.
 const enableRedisLog = "To change that, first run `redis-cli config set appendonly yes` in its container. " +
 	"Wait until `redis-cli info persistence` shows aof_rewrite_in_progress:0, and only then add `--appendonly yes` to the service's command. " +
 	"With that option alone, Redis starts empty."
@@ -91,7 +92,8 @@ func (j *job) allDatabases() (all []node.Database) {
 	return all
 }
 
-// chooseMethod prefers a short pause, which needs no password and keeps all files of a server.
+// chooseMethod sets the backup method of a job with databases. It prefers a short pause, which needs no password
+// and keeps all files of a server.
 func (j *job) chooseMethod() error {
 	j.template.ShortPause = j.service.Policy.ShortPause
 	if len(j.allDatabases()) == 0 {
@@ -105,8 +107,8 @@ func (j *job) chooseMethod() error {
 	return nil
 }
 
-// considerInstant gives data without a recognized database its instant too, under the policy for all data. That must
-// not pause a service whose label forbids it.
+// considerInstant requests a point-in-time copy of data without a recognized database, if the policy covers all
+// data. It does not if that could pause a service whose label forbids pauses.
 func (r *backupRun) considerInstant(j *job) {
 	if len(j.allDatabases()) > 0 || !r.coversAll() {
 		return
@@ -123,7 +125,8 @@ func (r *backupRun) considerInstant(j *job) {
 	j.triesInstant = !slices.ContainsFunc(r.inventory.Services, neverPauses)
 }
 
-// wasTooLarge avoids a pause that the last backup has tried in vain, unless the data has shrunk.
+// wasTooLarge reports whether the last backup found the data too large for the pause, and the data has not shrunk
+// since.
 func (j *job) wasTooLarge() bool {
 	last := j.item.Backup
 	if last == nil || last.ShortPause != j.template.ShortPause {
@@ -182,7 +185,8 @@ func sizeOfAll(all []node.Database) (size int64) {
 	return size
 }
 
-// planOnline needs one task that writes to exactly one server. Other databases keep their pause.
+// planOnline switches the job to a built-in dump, and reports whether it could. That needs one task that writes to
+// exactly one server. Other databases are still copied during a pause.
 func (j *job) planOnline() bool {
 	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
 	others := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return d.Server })

@@ -144,7 +144,8 @@ func (r *backupRun) transfer(ctx context.Context, n workload.Node, t *transfer) 
 	}
 }
 
-// checkResult keeps a node from having its manager sign for other data than was requested.
+// checkResult rejects a result with data that was not requested, so that a node cannot make its manager sign such
+// data.
 func checkResult(request node.Request, result node.Result) error {
 	ok := len(result.Copies) > 0
 	for _, c := range result.Copies {
@@ -159,7 +160,8 @@ func checkResult(request node.Request, result node.Result) error {
 	return nil
 }
 
-// awaitTransfers also refuses data that a restore has begun to replace, which must not become the newest backup.
+// awaitTransfers waits for the transfers of a job, and returns their errors. It also fails if a restore has begun
+// to replace the data, which must not become the newest backup.
 func (r *backupRun) awaitTransfers(ctx context.Context, j *job, transfers []*transfer) (failed error) {
 	for _, t := range transfers {
 		<-t.done
@@ -175,7 +177,8 @@ func (r *backupRun) awaitTransfers(ctx context.Context, j *job, transfers []*tra
 	return err
 }
 
-// verify runs even if all jobs have failed, because damage may be the cause. It may return restic.ErrDamaged.
+// verify has a node check its repositories. It runs even if all jobs have failed, because damage may be the cause.
+// It may return restic.ErrDamaged.
 func (r *backupRun) verify(ctx context.Context, n workload.Node, jobs []*job) (node.Result, error) {
 	request := node.Request{Op: node.Verify, Cluster: r.self.ClusterID, Hostname: n.Name(), ReadData: r.ReadData, Commands: map[string]volumes.Commands{}}
 	for _, j := range jobs {

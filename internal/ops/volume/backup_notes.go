@@ -21,8 +21,8 @@ const (
 	maxNoteBytes = 1200
 )
 
-// noteRun records in the swarm what no record shows, for the findings of all managers. hasExpired means that the retention
-// has not failed.
+// noteRun stores in the swarm the results that no backup record shows, so that all managers can report them.
+// hasExpired means that the retention has not failed.
 func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string]*survey, hasExpired bool) error {
 	if ctx.Err() != nil {
 		return nil //nolint:nilerr // the jobs report the interruption
@@ -90,7 +90,8 @@ func (r *backupRun) removed() map[string]time.Time {
 	return all
 }
 
-// outside keeps the earlier entries of the nodes that this run has not asked.
+// outside lists the containers that run outside the swarm. It keeps the earlier entries for the nodes that this run
+// has not asked, or whose survey failed.
 func (r *backupRun) outside(earlier []string, surveys map[string]*survey) (all []string) {
 	for _, n := range r.nodes {
 		v := surveys[n.ID]

@@ -95,8 +95,9 @@ var (
 	errOnlyShared = errors.New("another node backs up the same shared files")
 )
 
-// isSharedWithOther reports whether another node backs up the same directory of a shared file system: the first that may.
-// If that one may not supply the data of the service, it is the first on which the service itself uses the directory.
+// isSharedWithOther reports whether another node backs up the same directory of a shared file system. The first
+// node that uses the directory does. If that node may not supply the data of the service, the first node on which
+// the service itself uses the directory does.
 func (r *backupRun) isSharedWithOther(s *volumes.Service, nodeID string, f node.Found, surveys map[string]*survey) bool {
 	if f.Shared == "" {
 		return false

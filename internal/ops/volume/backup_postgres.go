@@ -12,7 +12,8 @@ import (
 
 func isPostgres(d node.Database) bool { return d.Name == node.PostgreSQL }
 
-// planBaseBackup needs one task. The mounts without PostgreSQL keep their instant.
+// planBaseBackup switches the job to a base backup, and reports whether it could. That needs exactly one running
+// task. The mounts without PostgreSQL still get a point-in-time copy.
 func (j *job) planBaseBackup() bool {
 	isServed := func(f node.Found) bool { return slices.ContainsFunc(j.databases[f.Data], isPostgres) }
 	if !slices.ContainsFunc(j.found, isServed) || j.running != 1 || j.template.Method != workload.Pause {
@@ -51,7 +52,8 @@ func (j *job) served() []node.Found {
 	})
 }
 
-// hasPostgresShrunk ignores the WAL of the last backup, so that its swings cause no pause.
+// hasPostgresShrunk reports whether the PostgreSQL data has shrunk by more than a quarter since the last backup. It
+// ignores the WAL of that backup, so that variations in its size cause no pause.
 func (j *job) hasPostgresShrunk(last *volumes.Backup) bool {
 	var before, now int64
 	for _, f := range j.found {
@@ -63,7 +65,8 @@ func (j *job) hasPostgresShrunk(last *volumes.Backup) bool {
 	return now < before*3/4
 }
 
-// explainFailure returns the error of a transfer. That of a base backup lasts, because a retry would begin with a pause.
+// explainFailure returns the error of a transfer. It marks the failure of a base backup as permanent, because a
+// retry would begin with a pause.
 func (j *job) explainFailure(t *transfer) error {
 	if t.err == nil || t.request.Method != volumes.BaseBackup {
 		return t.err

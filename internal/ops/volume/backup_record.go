@@ -126,7 +126,7 @@ func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsi
 	}
 }
 
-// compare completes a record with what follows from the earlier ones.
+// compare completes a record from the earlier records, and marks it as suspect if it differs too much.
 func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	if j.service.Remembered && j.dump == nil && j.item.Backup != nil {
 		b.Commands = j.item.Backup.Commands
@@ -171,8 +171,8 @@ func (r *backupRun) findOldestDamaged(ctx context.Context, j *job, wasDamaged bo
 	return name, err
 }
 
-// put stores the copy that each store has. A directory may be on this manager alone, so it is no error
-// that it lacks the copy of another node, if a store has one.
+// put writes to each store the record of the copy that the store has. A directory store may exist on this manager
+// alone, so it may lack the copy of another node, provided that some store has a copy.
 func (r *backupRun) put(ctx context.Context, j *job, copies []volumes.Backup) (failed error) {
 	var absent error
 	for i, store := range r.stores {

@@ -21,8 +21,8 @@ var ErrShrink = errors.New("the retention would remove more than half of the bac
 // keepLarger is how long a backup stays after the next one has lost much of its data.
 const keepLarger = 14 * 24 * time.Hour
 
-// expire applies the retention to each service and node that has a new, complete backup. So the backups of a lost host
-// stay, and those of a removed service stay unless the configuration expires them.
+// expire applies the retention to each service and node that has a new, complete backup. So the backups of a lost
+// host stay. The backups of a removed service stay unless the configuration expires them.
 func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	keep := cmp.Or(r.host.Config.Volumes.Retention, r.host.Config.Retention)
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil })
@@ -84,7 +84,7 @@ func without(all, some []*volumes.Backup) []*volumes.Backup {
 	return slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return isLeftOut[b] })
 }
 
-// withoutLocked returns nothing after an error.
+// withoutLocked returns the backups whose records are not locked. After an error it returns none.
 func withoutLocked(ctx context.Context, all []*volumes.Backup) (free []*volumes.Backup, err error) {
 	for _, b := range all {
 		if locked, err := volumes.IsLocked(ctx, b); err != nil {

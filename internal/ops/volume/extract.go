@@ -78,7 +78,7 @@ func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) 
 	return x.Extracted, errors.Join(err, x.removeStaging(), durable.SyncFileSystem(dir))
 }
 
-// removePlaced lets the same command succeed later, because that overwrites nothing.
+// removePlaced removes the files extracted so far. Extract overwrites nothing, so they would make a retry fail.
 func (x *extraction) removePlaced() (failed error) {
 	for _, name := range x.placed {
 		failed = errors.Join(failed, x.root.RemoveAll(name))

@@ -162,7 +162,8 @@ func (f *Files) list(ctx context.Context) (err error) {
 	return err
 }
 
-// keep also takes a pattern literally, because the names of uploads contain brackets.
+// keep drops the entries that match no pattern. It also tries each pattern as a literal path, because the names of
+// uploaded files may contain brackets.
 func (f *Files) keep(patterns []string) error {
 	matches := func(e File, pattern string) bool {
 		return workload.MatchesFile([]string{path.Clean(pattern), restic.Literal(path.Clean(pattern))}, e.Path[1:]) || pattern == "/"

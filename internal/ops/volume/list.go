@@ -18,7 +18,7 @@ type Listing struct {
 	Backups []*volumes.Backup
 	// TimelineOf returns the ID of a backup's timeline.
 	TimelineOf func(*volumes.Backup) string
-	// Timeline is that of the swarm, and Foreign counts the backups that are not part of it. Both need a manager.
+	// Timeline is the swarm's timeline, and Foreign counts the backups outside it. Both need a manager.
 	Timeline string
 	Foreign  int
 	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
@@ -64,7 +64,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 	return l, nil
 }
 
-// backupsOf includes every timeline.
+// backupsOf returns the backups of the named services, or of all services, from every timeline.
 func backupsOf(ctx context.Context, index *volumes.Index, services []string) (all []*volumes.Backup, err error) {
 	if len(services) == 0 {
 		return index.Everything(ctx, "")
@@ -82,7 +82,7 @@ func backupsOf(ctx context.Context, index *volumes.Index, services []string) (al
 	return all, nil
 }
 
-// summarize takes backups in the order of Index.All.
+// summarize groups backups into series. They must be in the order of Index.All.
 func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
 	for i, b := range backups {
 		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID || s.index.Includes(b) != s.index.Includes(backups[i-1]) {

@@ -146,7 +146,7 @@ func (t *turn) keep(ctx context.Context, renewed time.Time) error {
 	return nil
 }
 
-// release leaves the value to time out if it fails.
+// release gives up the turn. If that fails, the turn times out.
 func (t *turn) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), turnRenewal)
 	defer cancel()

@@ -132,7 +132,7 @@ func homesOf(s *volumes.Service) (homes []workload.Home) {
 	return homes
 }
 
-// itemOf takes a result of homesOf.
+// itemOf returns the service's data on the node of home, or nil.
 func itemOf(s *volumes.Service, home workload.Home) *volumes.Item {
 	it, _ := find(s.Items, func(it *volumes.Item) bool { return it.NodeID == home.NodeID })
 	return it

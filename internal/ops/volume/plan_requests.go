@@ -199,8 +199,9 @@ func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
 	return dropped
 }
 
-// supersedes reports whether the copy of outer in s is a newer one of a path inside it than another step has. The mounts
-// of a database stay together while their service gets backups. So do those of another instant, unless s is from a later run.
+// supersedes reports whether the copy of outer in s replaces the older copy of d, a path inside outer, in the step
+// inner. The mounts of a database stay together while their service gets backups. So do the mounts of any other
+// point-in-time copy, unless s is from a later run.
 func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
 	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
 		return false
@@ -268,7 +269,8 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 	return nil
 }
 
-// restoreCommand prefers the label, because the user may have corrected it since the backup.
+// restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded
+// command, because the user may have corrected the label since the backup.
 func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
 	if online, isOnline := node.OnlineMethod(step.Backup.Online); isOnline {
 		return workload.ParseCommand(online.Restore)

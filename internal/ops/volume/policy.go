@@ -63,7 +63,8 @@ func (s *swarm) changePolicy(ctx context.Context, c PolicyChange) (PolicyResult,
 	return result, nil
 }
 
-// checkSettings accepts an error that a service had before, so that a change can be made in spite of it.
+// checkSettings refuses a policy that makes the settings of a service invalid. It accepts settings that were
+// invalid before, so that they do not block a change.
 func (s *swarm) checkSettings(before, after workload.Policy) (failed error) {
 	for _, service := range s.inventory.Model.WithPolicy(after).DataServices() {
 		if service.Err != nil && workload.Resolve(service.Service, before, nil).Err == nil {

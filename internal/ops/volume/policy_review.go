@@ -21,7 +21,8 @@ type policyReview struct {
 	evidence volumes.Evidence
 }
 
-// newPolicyReview needs the backups only for a change, because they continue settings that the swarm has lost.
+// newPolicyReview surveys the nodes for a review. For a change it also reads the backups, because they preserve
+// settings that the swarm has lost.
 func (s *swarm) newPolicyReview(ctx context.Context, isChange bool) *policyReview {
 	const storeTimeout = 20 * time.Second
 	if isChange && len(s.host.StoreConfigs()) > 0 {

@@ -192,7 +192,8 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	return s.newRestorer(ctx, o).recover(ctx, p, nodeIDs)
 }
 
-// recover leaves the release of the running services to the recovery.
+// recover restores the images and the data that the plan has chosen. It leaves the release of the running services
+// to the caller.
 func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
 	if len(r.inventory.Services)+len(p.Services.Images) == 0 {
@@ -279,8 +280,8 @@ func homeOn(s *volumes.Service, nodeIDs ...string) (workload.Home, bool) {
 	return workload.Home{}, false
 }
 
-// recoveryStep returns nil if nothing is left to do. It also does for a held service without a node, which the
-// recovery itself reports.
+// recoveryStep returns the step that restores b on a node, or nil if nothing is left to do. It also returns nil for
+// a held service without a node, which the recovery itself reports.
 func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recovery.DataBackup, nodeID string) *Step {
 	s := r.inventory.Service(b.Service)
 	if s == nil {
@@ -288,7 +289,7 @@ func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recover
 	}
 	h, _ := p.HostOf(b.NodeID)
 	home, found := homeOn(s, nodeID, b.NodeID)
-	if h.Shares != nil && len(s.Homes) > 0 { // the home on the new node is that of another old node
+	if h.Shares != nil && len(s.Homes) > 0 { // the home on the new node belongs to another old node
 		home, found = homeOn(s, b.NodeID)
 	}
 	hold, _ := s.Hold()

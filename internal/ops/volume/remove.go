@@ -132,7 +132,8 @@ func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
 	})
 }
 
-// removal is the part doomed of all the backups of all timelines, as readClaims returns them.
+// removal describes the backups to remove. doomed is a subset of all, which has the backups of all timelines as
+// readClaims returns them.
 type removal struct {
 	all, doomed []*volumes.Backup
 	progress    func(string)

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// replacesTask reports whether the task that loads the dump differs from those of the service.
+// replacesTask reports whether the task that loads the dump differs from the service's normal tasks.
 func (s *Step) replacesTask() bool { return s.Isolates || s.unchecked }
 
 // loadDumps loads the dumps of one service. An isolated or unchecked task is then replaced by one with the networks, the

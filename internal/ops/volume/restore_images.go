@@ -21,8 +21,8 @@ func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Bac
 	}
 }
 
-// recoveredImageStep takes the name of the backup that the plan has chosen. The host that has replaced the node may
-// have another platform, and then gets the backup for that one.
+// recoveredImageStep returns the step that loads the image backup which the plan has chosen by name. If the
+// replacement host has another platform, it gets the backup for its own platform.
 func (r *restorer) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
 	step := r.imageStep(s, n, r.index.Find(ctx, name))
 	if step.Backup == nil {
@@ -53,7 +53,8 @@ func (r *restorer) imageSteps(name string) (steps []*Step) {
 	return steps
 }
 
-// loadImages leaves each step with an error, or done if its node has lacked the image.
+// loadImages loads the image of each step. It records an error in the step, or marks the step as done if its node
+// lacked the image.
 func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 	var loaded sync.Map
 	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {

@@ -41,8 +41,9 @@ func (r *restorer) sharersOf(step *Step) []*volumes.Service {
 	})
 }
 
-// editSharers records a restore in them too, because a half-restored volume must not release them. A
-// service keeps an unfinished restore of its own, unless the step has all its data and so replaces it.
+// editSharers records a restore in the services that share its data, because a half-restored volume must not
+// release them. A service keeps an unfinished restore of its own, unless the step has all its data and so replaces
+// that restore.
 func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
 	for _, s := range r.sharersOf(step) {
 		home, _ := step.awaits(s)
@@ -59,7 +60,7 @@ func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workl
 	return err
 }
 
-// allowSharers allows those on the node whose data is complete there.
+// allowSharers lets the services that share data with a step start on its node, if their data is complete there.
 func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
 	restored := r.restored[step.node.ID]
 	var unfinished []*Step

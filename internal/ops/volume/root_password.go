@@ -25,7 +25,7 @@ func rootPasswordCommands(service string) string {
 		" --secret-add %[1]s-root --env-add MYSQL_ROOT_PASSWORD_FILE=/run/secrets/%[1]s-root %[1]s`", service)
 }
 
-// explainRefusedDump replaces the exit code of a refused dump by the ways out.
+// explainRefusedDump replaces the exit code of a refused dump with an error that lists the remedies.
 func (j *job) explainRefusedDump() {
 	if lacksRootPassword(&j.template, j.err) {
 		j.err = fmt.Errorf("%w, and a dump is impossible, because %w. Allow a longer pause with %s. Or supply the password with %s. Then run `swarmdr volume backup %s`",

@@ -15,7 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// readHistory returns the timelines of the snapshots in all stores. After an error, it has those of the other stores.
+// readHistory returns the timelines of the snapshots in all stores. If a store fails, it still returns the
+// timelines in the other stores.
 func readHistory(ctx context.Context, h *host.Host, cluster string, period time.Duration) (_ *delta.History, failed error) {
 	stores, err := h.Stores()
 	if err != nil {
@@ -123,7 +124,7 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 	all = append(all, index.UntrustedCopies()...)
 	var period time.Duration
 	isInherited := func(b *volumes.Backup) bool { return index.Includes(b) && index.IsInherited(b) }
-	if slices.ContainsFunc(all, isInherited) { // the snapshots of a copy hide those of the same manager
+	if slices.ContainsFunc(all, isInherited) { // a copy's snapshots hide the same manager's other snapshots
 		period = delta.RivalPeriod
 	}
 	history, err := readHistory(ctx, s.host, s.self.ClusterID, period)

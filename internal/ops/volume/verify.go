@@ -115,7 +115,7 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 	return result, failed
 }
 
-// evidenceOf is for a swarm that was read from a log, so that no node can be asked.
+// evidenceOf returns the evidence for a swarm that was read from a log, whose nodes cannot be queried.
 func evidenceOf(index *volumes.Index) volumes.Evidence {
 	return volumes.Evidence{StoreFailed: len(index.Warnings) > 0}
 }
@@ -224,7 +224,8 @@ func inMemory(size int64, work func(dir string) error) error {
 // scratchMount is a directory that every host has, and that restic does not need.
 const scratchMount = "/sys/fs"
 
-// onDisk also removes what a killed run has left.
+// onDisk runs work in an empty directory below scratch, and then removes the directory. It first removes what a
+// killed run has left.
 func onDisk(ctx context.Context, scratch string, work func(dir string) error) error {
 	lock, err := durable.LockFile(ctx, filepath.Join(scratch, "swarmdr-drill.lock"))
 	if err != nil {

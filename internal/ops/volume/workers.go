@@ -13,7 +13,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// homeOfWorker also finds a home that an interrupted run has moved to the new host.
+// homeOfWorker returns the home of a service on the named worker, even if an interrupted run has moved it to the
+// new host.
 func homeOfWorker(s *volumes.Service, name string) (workload.Home, bool) {
 	return find(homesOf(s), func(h workload.Home) bool {
 		b := itemOf(s, h).Backup
@@ -42,8 +43,8 @@ func (r *restorer) previewWorkers(ctx context.Context, s *volumes.Service) (step
 	return steps, r.confirm(actions)
 }
 
-// replaceWorker can be repeated. It holds all services with data on the old node first: one that is pinned by
-// host name would start on the new host at once, with an empty volume.
+// replaceWorker replaces a lost worker with the host w, and is idempotent. It first holds all services with data on
+// the old node: a service that is pinned by host name would start on the new host at once, with an empty volume.
 func (r *restorer) replaceWorker(ctx context.Context, service string, w host.Manager) error {
 	st, err := w.Client.Status(ctx)
 	if err != nil {

@@ -24,7 +24,8 @@ const taskBindsDir = "volume-binds/"
 
 func (l location) isLinked() bool { return l.named != l.path }
 
-// marker applies to one name of one path, so that it allows no link that is made later.
+// marker returns the name of the file that records the path as allowed. It covers one name of one path, so that it
+// does not allow a link that is created later.
 func (l location) marker() string {
 	if l.isLinked() {
 		return taskBindsDir + digest(l.named+"\x00"+l.path)

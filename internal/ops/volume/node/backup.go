@@ -25,8 +25,8 @@ type source struct {
 	workload.Data
 	location
 	isFile bool
-	// These are set in a root. databases has absolute paths. patterns are those of Request.ExcludeFiles that apply,
-	// and shielded are the databases in which they could match.
+	// These are set in a root. databases has absolute paths. patterns are the entries of Request.ExcludeFiles that
+	// apply, and shielded are the databases in which they could match.
 	databases          map[string]bool
 	patterns, shielded []string
 	// own are the places inside path that have swarmdr's own files.
@@ -210,7 +210,7 @@ func (b *backup) checkPaths() error {
 	return nil
 }
 
-// eachStore goes on without the stores for which work fails.
+// eachStore calls work for each store, and drops from the backup the stores for which work fails.
 func (b *backup) eachStore(work func(*repository) error) {
 	b.repositories = slices.DeleteFunc(slices.Clone(b.repositories), func(r *repository) bool {
 		err := work(r)

@@ -16,7 +16,8 @@ type changes struct {
 	bytes int64
 }
 
-// changesOf returns all of now if the root was not uploaded.
+// changesOf returns the entries of now that the live copy lacks or has in an outdated state. If the root was not
+// uploaded, it returns all entries.
 func (b *backup) changesOf(c *liveCopy, now listing) changes {
 	now = c.withRepairedAsUploaded(now)
 	found := changes{now: now}
@@ -55,7 +56,8 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 	return found
 }
 
-// withRepairedAsUploaded returns a listing in which the repaired directories have what the upload has of c.before.
+// withRepairedAsUploaded returns now, with the entries in the repaired directories replaced by the entries of
+// c.before that were uploaded.
 func (c *liveCopy) withRepairedAsUploaded(now listing) listing {
 	if len(c.repaired) == 0 {
 		return now
@@ -71,7 +73,7 @@ func (c *liveCopy) withRepairedAsUploaded(now listing) listing {
 	return now
 }
 
-// onlyLogs reports whether all changes are those of log files, or of a directory that has got or lost one.
+// onlyLogs reports whether every change is to a log file, or to a directory that has gained or lost a log file.
 func (c *liveCopy) onlyLogs(found changes) bool {
 	rotatedIn := map[string]bool{}
 	for _, pair := range [][2]listing{{c.before, found.now}, {found.now, c.before}} {

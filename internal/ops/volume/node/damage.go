@@ -104,8 +104,8 @@ func (r *repository) objects(ctx context.Context, dir string) (names []string, e
 	return names, context.Cause(ctx)
 }
 
-// checkHash accepts a missing object, because a paused copy may forget its first pass meanwhile. restic reports a
-// missing pack.
+// checkHash verifies the hash of an object. It accepts a missing object, because a paused copy may remove its first
+// pass meanwhile. restic reports a missing pack.
 func (r *repository) checkHash(ctx context.Context, name string) error {
 	if err := volumes.CopyObject(ctx, io.Discard, r.store, name); !errors.Is(err, snapshot.ErrNotExist) {
 		return err

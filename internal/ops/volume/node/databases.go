@@ -99,7 +99,8 @@ func recognizeFile(path string, info os.FileInfo) (string, error) {
 // maxUnread limits the size of a result.
 const maxUnread = 100
 
-// noteUnread ignores an entry that was removed, replaced or truncated during the search.
+// noteUnread records an entry that could not be read, unless it was removed, replaced or truncated during the
+// search.
 func (f *Found) noteUnread(name string, err error) {
 	isChange := slices.ContainsFunc([]error{io.EOF, os.ErrNotExist, syscall.ENOTDIR, syscall.ELOOP}, func(e error) bool { return errors.Is(err, e) })
 	if err != nil && !isChange && len(f.Unread) < maxUnread {

@@ -41,7 +41,7 @@ func (b *backup) hidesMount(root source, pattern string) bool {
 	})
 }
 
-// addDatabases leaves out a database that is excluded as a whole.
+// addDatabases records the databases in inner, except any that is excluded as a whole.
 func (s *source) addDatabases(inner source) {
 	found := Found{Path: inner.path}
 	found.search(inner.own, nil)

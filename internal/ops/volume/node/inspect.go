@@ -52,7 +52,7 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	return nil
 }
 
-// outermostTargets leaves out the volumes that do not exist yet.
+// outermostTargets returns the targets that are not inside another target. It omits volumes that do not exist yet.
 func outermostTargets(targets []target) (outer []target) {
 	for _, t := range nest(append([]target(nil), targets...)) {
 		isInside := len(outer) > 0 && volumes.IsWithin(t.path, outer[len(outer)-1].path)
@@ -63,7 +63,8 @@ func outermostTargets(targets []target) (outer []target) {
 	return outer
 }
 
-// ownSettings leaves out the stores of a manager, because the kit has them.
+// ownSettings returns the settings that a replacement for this host needs. It omits the stores of a manager,
+// because the kit has them.
 func (w *worker) ownSettings() volumes.NodeSettings {
 	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths, TaskBinds: w.Host.Config.Volumes.TaskBinds}
 	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {

@@ -94,7 +94,8 @@ func skipNone(*liveCopy) bool { return false }
 
 func (c *liveCopy) isDoubtful() bool { return c.before.entries[c.path].doubtful }
 
-// copyIdle needs no pause, because no container can write. Only a process on the host can.
+// copyIdle copies mounts that no container can write to, which normally needs no pause. Only a process on the host
+// can change them.
 func (in *instant) copyIdle(ctx context.Context) error {
 	if err := in.listAll(); err != nil {
 		return err

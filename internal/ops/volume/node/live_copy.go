@@ -55,7 +55,8 @@ func (b *backup) parentFile(r *repository, root source) string {
 	return statePath(b.Host, parentsDir+"/"+name+".json")
 }
 
-// uploadLive needs c.before. If it returns without an error, some stores may have failed.
+// uploadLive uploads a root while its writers run. c.before must be set. Some stores may have failed even if it
+// returns no error.
 func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 	if err := await.Sleep(ctx, time.Until(c.before.settledAt())); err != nil {
 		return err
@@ -155,7 +156,8 @@ func (e entry) identity(path string) identity {
 	return identity{restic.Printed(path), e.ctime, e.size}
 }
 
-// compare finds out what an upload really has. A file that never changed is missing if its directory was away.
+// compare checks an upload against the listing, to find the torn and the missing files. Even an unchanged file is
+// missing if its directory was moved away during the upload.
 func (c *liveCopy) compare(ctx context.Context, r *repository) error {
 	missing := make(map[identity]int, len(c.before.entries))
 	for path, e := range c.before.entries {
@@ -251,7 +253,7 @@ func (w *worker) abandon(r *repository, id string) {
 	}
 }
 
-// abandoned returns the beginnings of the IDs.
+// abandoned returns the ID prefixes of the restic snapshots that abandon has noted.
 func (w *worker) abandoned(r *repository) (ids []string) {
 	entries, _ := os.ReadDir(w.abandonedDir(r)) // there may be none
 	for _, e := range entries {

@@ -40,7 +40,7 @@ func (l *localCopy) isWhole(s source) bool {
 	return len(l.uploads) == 0 || (s.isFile && isCopied)
 }
 
-// pauseForLocalCopy may return errCannotStage.
+// pauseForLocalCopy copies the changes locally during a pause, and then uploads them. It may return errCannotStage.
 func (in *instant) pauseForLocalCopy(ctx context.Context) error {
 	return in.withLocalCopies(ctx, func(all []*localCopy) error {
 		in.toEachStore(ctx, func(ctx context.Context, r *repository, c *volumes.Contents) error {
@@ -166,7 +166,8 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 	return nil
 }
 
-// dirsToCreate returns the changed directories, those of the mounts, and all above them and above the changed files.
+// dirsToCreate returns the changed directories, the directories of the mounts, and all ancestors of these and of
+// the changed files.
 func (l *localCopy) dirsToCreate(sources []source) []string {
 	dirs := map[string]bool{l.path: true}
 	add := func(path string) {

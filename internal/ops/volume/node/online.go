@@ -10,7 +10,7 @@ type Online struct {
 	Caution string
 }
 
-// OnlineMethod takes a Database.Name.
+// OnlineMethod returns the built-in dump for a Database.Name.
 func OnlineMethod(name string) (o Online, exists bool) {
 	o, exists = map[string]Online{
 		PostgreSQL: {Commands: volumes.Commands{Restore: postgresLogin + postgresRestore}}, // for the dumps of earlier versions

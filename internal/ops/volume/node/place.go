@@ -20,7 +20,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// parentOfStaging is a directory itself and not its parent, because it may be a mount point.
+// parentOfStaging returns the directory that contains the staging directory. For a directory target that is the
+// target itself and not its parent, because the target may be a mount point.
 func (t target) parentOfStaging() string {
 	if t.File {
 		return filepath.Dir(t.path)

@@ -205,7 +205,8 @@ func (b *baseBackup) hasChangesBeside() bool {
 	return !b.isUnchanged(false)
 }
 
-// uploadWALAndChanges sets the copies.
+// uploadWALAndChanges uploads the WAL, and the changes of the other files as they were during a pause. It sets the
+// copies in the result.
 func (b *baseBackup) uploadWALAndChanges(ctx context.Context) error {
 	err := b.withLocalCopies(ctx, func(all []*localCopy) error {
 		server := all[slices.IndexFunc(all, func(l *localCopy) bool { return l.path == b.server.root.path })]
@@ -277,7 +278,7 @@ func (b *baseBackup) checkSlot() error {
 	return err
 }
 
-// uploadWAL sets the copies.
+// uploadWAL uploads the WAL without a pause, and sets the copies in the result.
 func (b *baseBackup) uploadWAL(ctx context.Context) (err error) {
 	name := stagedDir + "/postgres-" + digest(b.server.dir)
 	record := name + ".json"
@@ -295,7 +296,8 @@ func (b *baseBackup) uploadWAL(ctx context.Context) (err error) {
 	return b.stageAndUpload(ctx, dir, nil)
 }
 
-// stageAndUpload takes a directory for stage. If there are local copies, it is part of one.
+// stageAndUpload writes the staged files to dir, and uploads the later snapshot to each store. If there are local
+// copies, dir is inside one of them.
 func (b *baseBackup) stageAndUpload(ctx context.Context, dir string, locals []*localCopy) error {
 	if err := b.stage(dir); err != nil {
 		return err

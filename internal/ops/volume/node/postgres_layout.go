@@ -34,7 +34,8 @@ const (
 	mapFile     = "tablespace_map"
 )
 
-// findPostgres ignores the directories of stopped servers, which an upgrade leaves behind.
+// findPostgres returns the only running server in the roots. It ignores the directories of stopped servers, which
+// an upgrade leaves behind.
 func findPostgres(roots []source) (*postgresServer, error) {
 	var running []*postgresServer
 	for _, root := range roots {

@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// postgresShell takes the host, the port and the options. psql exits at the end of its input, so its session ends
-// with this process, even after a SIGKILL.
+// postgresShell is a script that runs psql. Its arguments are the host, the port and the options. psql exits at the
+// end of its input, so its session ends with this process, even after a SIGKILL.
 const postgresShell = postgresLogin + `unset PGSSLMODE PGREQUIRESSL PGSSLNEGOTIATION PGSSLROOTCERT PGGSSENCMODE PGCHANNELBINDING PGREQUIREAUTH PGREQUIREPEER
 export PGHOST="$1" PGPORT="$2" PGOPTIONS="$3" PGAPPNAME=swarmdr PGCLIENTENCODING=SQL_ASCII PGCONNECT_TIMEOUT=30
 exec psql --no-password --no-psqlrc --quiet --tuples-only --no-align --set ON_ERROR_STOP=1 --dbname postgres`
@@ -99,7 +99,7 @@ func (s *postgresSession) ask(query string, values ...any) error {
 	return nil
 }
 
-// keepAlive has no answer, so it may be called during ask.
+// keepAlive sends a statement that prints nothing, so it may be called during ask.
 func (s *postgresSession) keepAlive() { s.send("SET lock_timeout = 0") }
 
 func (s *postgresSession) send(statement string) {

@@ -24,7 +24,7 @@ func (w *worker) yields() bool {
 	return (w.Op == Backup || w.Op == Verify || w.Op == Forget) && !w.isPausing.Load()
 }
 
-// setPausing must enclose each pause.
+// setPausing records whether a task is paused, and adjusts the unit's weights. Call it before and after each pause.
 func (w *worker) setPausing(isPausing bool) {
 	w.isPausing.Store(isPausing)
 	w.weighUnit()

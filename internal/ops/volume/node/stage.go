@@ -32,7 +32,7 @@ func (t target) canPrefetch(containers []engine.Container) bool {
 	return isFreshDirRestore && !isMountPoint(t.path) && pathExists(parent) && !isExposed
 }
 
-// fetch changes no mount.
+// fetch downloads the files of the targets ahead of a restore. It changes no mount.
 func (w *worker) fetch(ctx context.Context) error {
 	targets, j, err := w.lockTargets(ctx)
 	if err != nil {

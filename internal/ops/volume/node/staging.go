@@ -135,7 +135,7 @@ func hasReflinks(dir string) bool {
 
 func lockOf(record string) string { return strings.TrimSuffix(record, ".json") + ".lock" }
 
-// removeStaged needs the lock of the record.
+// removeStaged removes a staged copy and its record. The caller must hold the lock of the record.
 func (n Node) removeStaged(record string) error {
 	dirs, err := durable.ReadJSON[[]string](statePath(n.Host, record), "staged copies")
 	if dirs == nil || err != nil {

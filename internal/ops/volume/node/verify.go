@@ -29,7 +29,7 @@ const (
 	sampleInterval = time.Hour
 )
 
-// lastSample begins another period if there is none, or if it cannot be read.
+// lastSample returns the stored sample of a repository. If that is missing or unreadable, it starts a new period.
 func (w *worker) lastSample(r *repository) sample {
 	stored, _ := durable.ReadJSON[sample](w.noteFile(r, "sample"), "sample")
 	return *cmp.Or(stored, &sample{At: time.Now()})
