@@ -41,7 +41,8 @@ type fork struct {
 	foreign  uint64 // see firstForeign
 }
 
-// timeline takes the label of the last recovery in the log. It returns the zero value for an empty history.
+// timeline returns the timeline of the log, or the zero value for an empty history. label is the label of the last
+// recovery in the log.
 func (s *search) timeline(ctx context.Context, label snapshot.Timeline, now time.Time) snapshot.Timeline {
 	related := s.after(label.ID)
 	found := s.match(ctx, related)

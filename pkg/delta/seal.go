@@ -57,8 +57,8 @@ type Sealer struct {
 	packer  *zstd.Encoder
 }
 
-// NewSealer takes a signer from snapshot.GenerateSigner. It may return ErrPassphrase, or an error for
-// a malformed signer.
+// NewSealer returns a Sealer for a node. signer comes from snapshot.GenerateSigner. It may return ErrPassphrase, or
+// an error for a malformed signer.
 func NewSealer(cluster, node string, to *snapshot.Recipients, signer string) (*Sealer, error) {
 	if to.IsPassphrase() {
 		return nil, ErrPassphrase

@@ -45,7 +45,7 @@ func (h *History) Spans(ctx context.Context, t *Timeline) ([]Span, error) {
 	return spansOf(ctx, h.store, LogOf(base), all)
 }
 
-// spansOf takes all merged deltas of the log.
+// spansOf returns the spans of a log. all must have every merged delta of the log; spansOf lists the others.
 func spansOf(ctx context.Context, s snapshot.Store, log string, all []Stored) (_ []Span, err error) {
 	slices.SortFunc(all, byFirst)
 	merged := newMerges(all, PointInTime{})
@@ -78,7 +78,7 @@ func listUnmerged(ctx context.Context, s snapshot.Store, log string, from uint64
 	return small, 0, nil
 }
 
-// joinSpans takes deltas that are sorted byFirst.
+// joinSpans joins consecutive deltas into spans. The deltas must be sorted with byFirst.
 func joinSpans(all []Stored) []Span {
 	var spans []Span
 	for _, d := range all {

@@ -29,7 +29,7 @@ type NamedDaemon struct {
 	// apart from lost+found. It returns fs.ErrNotExist if the path is missing. It is nil if the host cannot be asked.
 	IsEmptyDir func(ctx context.Context, path string) (bool, error)
 	// Shares is set for one of GatherOptions.Workers whose host takes the place of another node too. With a snapshot,
-	// Name may then be that of a manager, which loses its vote.
+	// Name may then name a manager, which loses its vote.
 	Shares *SharedHost
 }
 

@@ -72,7 +72,7 @@ func (s Status) dirOtherThan(dir string) string {
 	return own
 }
 
-// isSameFile also recognizes a directory below a bind mount.
+// isSameFile reports whether two paths lead to the same file or directory, even through a bind mount.
 func isSameFile(a, b string) bool {
 	x, errX := os.Stat(a)
 	y, errY := os.Stat(b)

@@ -81,7 +81,8 @@ const (
 // ErrAmbiguousHost is returned by Gather for SnapshotSource.Infer.
 var ErrAmbiguousHost = errors.New("this host could take the place of several managers")
 
-// chooseVoter returns no evidence if nothing speaks for one voter.
+// chooseVoter returns the voter that this host becomes, and the evidence for that choice. by is empty if nothing
+// identifies one voter.
 func (e *Evidence) chooseVoter(o GatherOptions, addrs []netip.Addr) (voter raftlog.Member, by string, err error) {
 	var unnamed []raftlog.Member
 	var names []string

@@ -211,7 +211,7 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	return present
 }
 
-// checkVolume looks at the files, because dockerd also knows a volume that is empty.
+// checkVolume returns whether a volume has data. It looks at the files, because dockerd lists empty volumes too.
 func (h inspector) checkVolume(ctx context.Context, name string) presence {
 	volumes := filepath.Join(h.dataRoot, "volumes")
 	if h.checkPath(ctx, filepath.Join(volumes, name, "opts.json")) == present { // its device is mounted only while it is in use

@@ -93,7 +93,7 @@ func (e *Evidence) swapsID(id string) bool {
 	return e.isOtherHost() && (id == e.Contents.NodeID || id == e.Snapshot.OtherHost.NodeID)
 }
 
-// daemonOf returns the zero value if the options lack the host.
+// daemonOf returns the dockerd of a host, or the zero value if the options lack the host.
 func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 	named := o.Managers
 	switch {
@@ -132,7 +132,7 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 	wg.Wait()
 }
 
-// workersNamed leaves out a ready node if another one with that name is not.
+// workersNamed returns the nodes with a host name or node ID. If some of them are not ready, it returns only these.
 func (e *Evidence) workersNamed(named Manager) []Worker {
 	all := slices.Clone(e.Workers)
 	if named.Shares != nil && e.Snapshot != nil {
@@ -197,7 +197,7 @@ func (e *Evidence) hasNode(id string) bool {
 	return slices.ContainsFunc(e.Workers, func(w Worker) bool { return w.NodeID == id })
 }
 
-// mapping leaves out the managers that keep working.
+// mapping returns the hosts of Evidence.mapping, without the managers that keep working.
 func (p *Plan) mapping() []MappedHost {
 	return slices.DeleteFunc(p.Evidence.mapping(), func(h MappedHost) bool { return p.serves() && !h.Worker && !p.joins(h.NodeID) })
 }

@@ -61,8 +61,9 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 	return m.followNode(ctx, old.ID, workload.Node{ID: to, Hostname: n.Hostname}, true)
 }
 
-// share is replace for a node that has a place of its own. That node keeps its labels, and becomes active if the old one
-// was. The holds keep waiting for the old node, so that a restore can tell its data from that of the others.
+// share is like replace, for a target node that already has a place of its own. That node keeps its labels, and
+// becomes active if the old node was. The holds keep waiting for the old node, so that a restore can distinguish
+// the old node's data from the data of the other nodes.
 func (m members) share(ctx context.Context, old Node, to string) error {
 	manager, s, err := m.list(ctx)
 	if err != nil {
@@ -124,7 +125,7 @@ func (m members) isAwaited(ctx context.Context, nodeID string) (bool, error) {
 	}), err
 }
 
-// changeConstraints takes the changes by service ID.
+// changeConstraints updates the constraints of the services. all has the changes by service ID.
 func (m members) changeConstraints(ctx context.Context, all map[string]workload.ConstraintChanges) error {
 	return m.editServices(ctx, func(s workload.Service) func(*workload.Service) {
 		changes := all[s.ID]

@@ -75,7 +75,7 @@ func (e *Evidence) brokenManagers(o PlanOptions) ([]Broken, error) {
 	return all, nil
 }
 
-// brokenHere returns nothing if this host's manager participates in raft.
+// brokenHere returns this host's manager if it has to join again, and nothing if it participates in raft.
 func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	n, ok := e.Serving.node(e.Serving.Self)
 	if !ok && e.DirError != "" {

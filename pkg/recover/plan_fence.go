@@ -161,7 +161,7 @@ const (
 		" Rename its old swarm directory before you run `swarmdr recover unfence` on that host."
 )
 
-// describeReturn takes whether the manager's node object stays.
+// describeReturn describes what happens if a fenced manager comes back. keepsID means that its node object stays.
 func (e *Evidence) describeReturn(f Fence, keepsID bool) string {
 	m, isNamed := find(e.Managers, func(m Manager) bool { return m.NodeID == f.NodeID })
 	unexamined := returnsRejected

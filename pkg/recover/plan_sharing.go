@@ -39,7 +39,7 @@ func (p *Plan) sharedHosts() (all [][]string) {
 	return all
 }
 
-// planSharing needs the guards.
+// planSharing plans the services on hosts that replace several nodes, and adjusts the guards, which must be set.
 func (p *Plan) planSharing(model *workload.Model) {
 	hosts := p.sharedHosts()
 	if len(hosts) == 0 {

@@ -16,7 +16,8 @@ type joinedHost struct {
 	now   Status
 }
 
-// joinedHosts leaves out the workers that could not be joined, or whose step comes later.
+// joinedHosts returns the hosts of the mapping with their status. It omits the workers that could not be joined, or
+// whose step comes later.
 func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	for _, h := range r.plan().Mapping {
 		if h.Worker && (r.journal.hasFailedToReplace(h) || !r.journal.IsDone(slices.Index(r.plan().Steps, h.replaceStep()))) {
@@ -43,7 +44,8 @@ func (r *run) mappedDaemon(h MappedHost) (NamedDaemon, error) {
 	return d, nil
 }
 
-// replaceWorker leaves a failure to the operator, because the rest of the swarm needs its data too.
+// replaceWorker joins the host that replaces a lost worker. It records a failure as a Problem and lets the run
+// continue, because the rest of the swarm needs its data too.
 func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
 	h, _ := r.plan().HostOf(nodeID)
 	d, err := r.mappedDaemon(h)
@@ -109,7 +111,8 @@ func (r *run) restoreData(ctx context.Context) error {
 	return r.replaceProblems(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
 }
 
-// setUp fails only for this host, from which the others get their settings.
+// setUp sets up the backups on a host. A failure is an error only on this host, from which the others get their
+// settings. On other hosts it is a Problem.
 func (r *run) setUp(ctx context.Context, s Step) error {
 	h, _ := find(r.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
 	if r.o.SetUp == nil || r.journal.hasFailedToReplace(h) {

@@ -26,7 +26,7 @@ type Serving struct {
 	Strays []string `json:"strays,omitempty"`
 }
 
-// tally counts the voters, and those of them that are reachable.
+// tally counts the voters and the reachable voters.
 type tally struct{ voters, reachable int }
 
 func (s *Serving) tally() tally {

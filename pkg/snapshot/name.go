@@ -18,8 +18,8 @@ const (
 // that names of one manager sort by age.
 type Name string
 
-// NewName composes a name. The IDs are those of swarmkit: letters and digits, with the prefix "FIPS."
-// for a cluster in FIPS mode.
+// NewName composes a name from swarmkit's IDs: letters and digits, with the prefix "FIPS." for a cluster in FIPS
+// mode.
 func NewName(clusterID, nodeID string, at time.Time) Name {
 	return Name(clusterID + "/" + nodeID + "/" + at.UTC().Format(timeLayout))
 }

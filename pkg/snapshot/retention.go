@@ -274,8 +274,7 @@ func (p Policy) daysOf(all []Kept) map[day]bool {
 	return days
 }
 
-// add takes one manager's snapshots, newest first, and adds them to the plan
-// oldest first.
+// add adds one manager's snapshots to the plan, oldest first.
 func (p *Plan) add(newestFirst []Kept, days map[day]bool) *ShrinkError {
 	all, good := &tally{}, map[string]*tally{} // by signer
 	for _, c := range slices.Backward(newestFirst) {

@@ -34,7 +34,7 @@ type Repairs struct {
 	Relabel Relabel
 	// Timeline, if it has an ID, begins with the repairs. They complete its ForkIndex and Recovery.
 	Timeline snapshot.Timeline
-	// Ancestors are the timelines whose backups of volumes it continues. The default is those of the state.
+	// Ancestors are the timelines whose backups of volumes it continues. The default is the timelines of the state.
 	Ancestors workload.Lineage
 }
 
@@ -44,8 +44,8 @@ type timelineLabel struct {
 	Ancestors workload.Lineage `json:"ancestors"`
 }
 
-// Relabel gives a node the labels and the availability of the node From, or those of a new node
-// if From is empty. The data labels of holds stay where they are.
+// Relabel gives a node the labels and the availability of the node From, or the defaults for a new node if From is
+// empty. The data labels of holds stay where they are.
 type Relabel struct{ NodeID, From string }
 
 func relabel(n, from *api.Node) {
