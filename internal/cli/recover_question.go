@@ -94,7 +94,7 @@ func printFirstLogins(w io.Writer, nodes []recovery.OldNode) {
 type hostDialog struct {
 	*prompter
 	c *cobra.Command
-	// urls are those of the other hosts.
+	// urls has the URLs of the other hosts.
 	urls []string
 }
 

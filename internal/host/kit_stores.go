@@ -76,7 +76,7 @@ func spellings(s kit.Store) []kit.Store {
 
 func addressOf(s kit.Store) config.Store { return config.Store{URL: s.URL, Endpoint: s.Endpoint} }
 
-// IndexInKit returns the index of a store among those of a kit, or -1.
+// IndexInKit returns the index of a store among the stores of a kit, or -1.
 func IndexInKit(stores []kit.Store, c config.Store) int {
 	return slices.IndexFunc(stores, func(s kit.Store) bool { return addressOf(s).SameAs(c) })
 }

@@ -130,7 +130,7 @@ func (e *monitorEngine) Quorum(ctx context.Context) (quorum.View, error) {
 	return v, err
 }
 
-// OutsideGossip takes three requests, so an agent repeats it less often than its checks.
+// OutsideGossip caches its result: it costs three requests, so an agent repeats it less often than its checks.
 func (e *monitorEngine) OutsideGossip(ctx context.Context, self string) ([]quorum.GossipNode, error) {
 	const interval = 30 * time.Second
 	if e.cacheTTL == 0 {

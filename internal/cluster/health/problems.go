@@ -111,8 +111,8 @@ func (d *Drill) OnHost() string {
 	return " on " + d.Host
 }
 
-// Protection returns the verdict for each service, or nil if the services are not known. It adds the needs that depend
-// on the snapshots, the schedules and the drills to those of Data.
+// Protection returns the verdict for each service, or nil if the services are not known. To the needs in Data, it
+// adds the needs that depend on the snapshots, the schedules and the drills.
 func (r *Report) Protection() []Protection {
 	if r.Data == nil {
 		return nil

@@ -204,7 +204,7 @@ func (a *assessment) findOutside() {
 	}
 }
 
-// findRemoved takes the newest backups.
+// findRemoved reports removed services that still have backups. newest has the newest backups.
 func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	var services []string
 	var bytes int64

@@ -24,8 +24,8 @@ func (m *manager) kitRecipients() []string {
 	return strings.Split(records[i].Subject, "\n")
 }
 
-// noteRecipients records the recipients of the kit's identity. If that is kept elsewhere, or if the kit is older than
-// these records, it assumes those of the configuration.
+// noteRecipients records the recipients of the kit's identity. If the identity is kept elsewhere, or if the kit is
+// older than these records, it assumes the configured recipients.
 func (m *manager) noteRecipients(author kit.Author) error {
 	names := m.recipients.Names()
 	known := m.kitRecipients()

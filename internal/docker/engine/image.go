@@ -29,7 +29,7 @@ func (c *Client) CheckImage(ctx context.Context, image, credentials string) erro
 // Image is an image on dockerd's host.
 type Image struct {
 	ID string
-	// Fingerprint is that of imagearchive.Config, and Platform is as in workload.Platform.Name.
+	// Fingerprint is as in imagearchive.Config, and Platform is as in workload.Platform.Name.
 	Fingerprint, Platform string
 	// Size is in bytes.
 	Size int64
@@ -124,7 +124,7 @@ func (c *Client) LoadImage(ctx context.Context, from io.Reader) (id string, err 
 	return id, err
 }
 
-// PullImage takes credentials as CheckImage does.
+// PullImage pulls an image. See CheckImage for the form of the credentials.
 func (c *Client) PullImage(ctx context.Context, name, credentials string) error {
 	return c.call(ctx, "pull image "+name, transferTimeout, func(ctx context.Context) error {
 		progress, err := c.api.ImagePull(ctx, name, client.ImagePullOptions{RegistryAuth: credentials})

@@ -41,7 +41,7 @@ func (s section) text(key, value string) {
 	}
 }
 
-// duration takes nil for none. A duration that is too large for Go stays in the spec.
+// duration adds a duration, unless it is nil. A duration that is too large for Go stays in the spec.
 func (s section) duration(key string, value *time.Duration) {
 	if value != nil {
 		s.add(key, text(value.String()))

@@ -61,8 +61,9 @@ func (d *decider) followReplaced(r Replaced) Decision {
 	return Decision{}
 }
 
-// remove keeps the node while a service is pinned to its ID, as the host can still return under
-// that ID. That chance is gone once the host has joined as a new node.
+// remove returns the step that removes the node of a replaced host. It refuses while a service is pinned to the
+// node's ID, as the host can still return under that ID. That chance is gone once the host has joined as a new
+// node.
 func (d *decider) remove(r Replaced, joined bool) Decision {
 	pinned := d.services().Unmatched(newID(r.ID))
 	if !pinned.IsZero() && !joined {
@@ -72,7 +73,8 @@ func (d *decider) remove(r Replaced, joined bool) Decision {
 	return d.accept(next, pinned, unpinRemedy(r.Name())+", once you have checked that the host still has the data")
 }
 
-// rejoin computes the impact for a node without labels, because adopt restores them only afterwards.
+// rejoin returns the step that makes a replaced host join as a worker. It computes the impact for a node without
+// labels, because adopt restores them only afterwards.
 func (d *decider) rejoin(r Replaced) Decision {
 	model := d.services().WithRemoved(workload.Node{ID: r.ID, Hostname: r.Hostname, Addr: r.IP, Availability: r.Availability}, d.Self)
 	if impact := separation(model.If(newID(r.ID))); !impact.IsZero() {

@@ -30,7 +30,8 @@ func (d *decider) impact(n Node, changes ...workload.Change) workload.Impact {
 // newID returns the change in which a host rejoins as a new node.
 func newID(nodeID string) workload.Change { return workload.Return(nodeID, "new", "") }
 
-// separation leaves out the tasks that only stop.
+// separation returns the part of an impact in which tasks are separated from their data. It omits the tasks that
+// only stop.
 func separation(i workload.Impact) workload.Impact { return workload.Impact{Separated: i.Separated} }
 
 // explain describes what would happen to the services.

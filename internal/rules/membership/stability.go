@@ -33,7 +33,8 @@ func (n Node) reaches(other Node) bool {
 
 func (d *decider) isStable(n Node) bool { return n.Healthy >= d.ReplaceAfter }
 
-// wasAbsent looks back far enough to span the wait between two retirements.
+// wasAbsent reports whether a voter was absent recently. It looks back far enough to span the wait between two
+// retirements.
 func (d *decider) wasAbsent(n Node) bool {
 	return n.LastAbsent > 0 && n.LastAbsent < max(2*d.ReplaceAfter+d.Cooldown, minAbsenceAge)
 }

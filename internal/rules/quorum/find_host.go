@@ -6,7 +6,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// findLocked ignores the report of a manager that participates in raft: it has been unlocked since.
+// findLocked reports a locked manager. It skips a manager that participates in raft, which must have been unlocked
+// since its report.
 func (v View) findLocked(f *Findings, m Voter) {
 	if m.Facts.Locked && m.Reach != Reachable && !v.restarting(m) {
 		f.Add(StatusWarning, CodeLocked, m.name(), "%s is locked and is waiting for the unlock key", m.name())

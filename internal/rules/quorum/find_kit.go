@@ -98,7 +98,8 @@ func (v View) findKit(f *Findings) {
 	}
 }
 
-// findAnchors names all kits, because it is unknown which one the operator keeps.
+// findAnchors reports managers that maintain different recovery kits. It names all kits, because it is unknown
+// which one the operator keeps.
 func (v View) findAnchors(f *Findings) {
 	var anchors []string
 	hosts := map[string][]string{}

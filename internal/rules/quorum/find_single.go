@@ -25,7 +25,8 @@ func (v View) findSingle(f *Findings) {
 	}
 }
 
-// backupAge lets the backups of a sole manager become stale even if nothing schedules them.
+// backupAge returns the age of the backups. A sole manager gets a default interval, so that its backups become
+// stale even if nothing schedules them.
 func (v View) backupAge() Age {
 	a := v.Backup
 	if v.IsSingle() {

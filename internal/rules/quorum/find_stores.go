@@ -68,7 +68,7 @@ type Fork struct {
 	Settled bool `json:"settled,omitempty"`
 }
 
-// Worse prefers a conflict that displaces this swarm. Each may be nil.
+// Worse returns the worse of two conflicts: one that displaces this swarm. Either may be nil.
 func (c *Conflict) Worse(other *Conflict) *Conflict {
 	if c == nil || (other != nil && other.Displaces && !c.Displaces) {
 		return other

@@ -64,7 +64,7 @@ func (d Verdict) undecided() bool {
 	return d.Voters == 0 || (!d.HasQuorum && d.Reachable+d.Unchecked >= d.Majority)
 }
 
-// leaderProvesQuorum is true even if some voters timed out.
+// leaderProvesQuorum reports whether a known leader shows that there is a quorum, even if some voters timed out.
 func (d Verdict) leaderProvesQuorum() bool {
 	return d.View.LeaderKnown && d.Leader != "" && d.Reachable+d.Unchecked >= d.Majority
 }

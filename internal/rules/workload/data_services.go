@@ -30,7 +30,7 @@ func (m *Model) Decide(s Service) DataService {
 // Exclusion returns DataService.Exclusion for any service.
 func (m *Model) Exclusion(s Service) string { return m.Decide(s).Exclusion }
 
-// WithRecorded returns a model whose decisions can fall back to the newest backups, which it takes by
+// WithRecorded returns a model whose decisions can fall back to the newest backups, which are keyed by
 // Subject.String. It also has the included data of a policy that was removed.
 func (m *Model) WithRecorded(newest map[string]*Recorded) *Model {
 	sources := slices.Clone(m.policy.Include)
@@ -75,7 +75,7 @@ func (m *Model) IsSteady(name string, before time.Time) bool {
 // HasService reports whether the swarm has a service with this name.
 func (m *Model) HasService(name string) bool { return m.service(name) != nil }
 
-// service also finds included data. It may return nil.
+// service returns the service or the included data with this name, or nil.
 func (m *Model) service(name string) *service {
 	if i, found := slices.BinarySearchFunc(m.services, name, func(s *service, name string) int { return cmp.Compare(s.Name, name) }); found {
 		return m.services[i]

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Name returns the platform of a node as that of an image, such as linux/amd64. It returns "" if that is not known.
+// Name returns the platform of a node in the notation for images, such as linux/amd64. It returns "" if the
+// platform is not known.
 func (p Platform) Name() string {
 	arch := goArch(p.Arch)
 	switch {

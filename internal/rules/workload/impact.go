@@ -148,7 +148,7 @@ func (m *Model) separated(s *service, moving []*slot, after *cluster, changed ma
 	return homes
 }
 
-// appendAffected takes one node ID for each task.
+// appendAffected appends the affected tasks of a service, if there are any. nodeIDs has one entry for each task.
 func (m *Model) appendAffected(all []Affected, s *service, nodeIDs []string) []Affected {
 	if len(nodeIDs) == 0 {
 		return all

@@ -26,7 +26,8 @@ type Fork struct {
 // Lineage is InitialTimeline, followed by the timeline of each recovery that has led to a swarm.
 type Lineage []Fork
 
-// ParseLineage takes the labels of the cluster object. It returns nil if the swarm was never recovered.
+// ParseLineage reads the lineage from the labels of the cluster object. It returns nil if the swarm was never
+// recovered.
 func ParseLineage(labels map[string]string) Lineage {
 	text, isSet := labels[timelineLabel]
 	if !isSet {

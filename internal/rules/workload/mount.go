@@ -82,7 +82,7 @@ func isLocalDevice(options map[string]string) bool {
 	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !IsSystemPath(options["device"])
 }
 
-// IsSharedFileSystem takes a type as mount(8) does.
+// IsSharedFileSystem reports whether a file system type, as mount(8) names it, is a network or cluster file system.
 func IsSharedFileSystem(kind string) bool {
 	return slices.Contains([]string{
 		"nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "gfs2", "ocfs2", "beegfs",

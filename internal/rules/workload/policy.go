@@ -37,8 +37,8 @@ type Policy struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Include has the volumes and the absolute paths that are backed up although no service mounts them.
 	Include []string `json:"include,omitempty"`
-	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME, or for those of
-	// a drill. They may contain passwords.
+	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME, or for a drill
+	// label. They may contain passwords.
 	Set []string `json:"set,omitempty"`
 
 	Runs Runs `json:"-"`
@@ -88,7 +88,7 @@ const (
 	runsLabel   = "runs"
 )
 
-// ParsePolicy takes the labels of PolicyConfig and the time of its creation, or their zero values.
+// ParsePolicy reads the policy from the labels and the creation time of PolicyConfig. Both may be zero values.
 func ParsePolicy(labels map[string]string, created time.Time) (p Policy) {
 	if json.Unmarshal([]byte(cmp.Or(labels[policyLabel], "{}")), &p) != nil {
 		p = Policy{Err: fmt.Errorf("the policy in the config %s is damaged. Run `docker config rm %[1]s`, and set it again", PolicyConfig)}
@@ -239,7 +239,7 @@ func (p Policy) ExcludesTarget(service, target string) bool {
 	return slices.Contains(p.Exclude, TargetRule(service, target))
 }
 
-// ExcludesImage takes a reference. The rule may lack its tag and its digest.
+// ExcludesImage reports whether the policy excludes an image reference. A rule may omit the tag and the digest.
 func (p Policy) ExcludesImage(image string) bool {
 	return p.Volumes == ExternalData || slices.ContainsFunc(p.excluded("image"), func(name string) bool {
 		return image == name || strings.HasPrefix(image, name+":") || strings.HasPrefix(image, name+"@")

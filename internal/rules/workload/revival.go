@@ -55,7 +55,7 @@ func (m *Model) revival(s *service, homes []Home, lost func(Home) bool) Revival 
 	return r
 }
 
-// hasHost is false also for a node whose host has joined again under another ID.
+// hasHost reports whether the node of a home is in the swarm, and its host has not rejoined under another ID.
 func (m *Model) hasHost(h Home) bool {
 	i, listed := m.byID[h.NodeID]
 	return listed && (m.nodes[i].Ready || !slices.ContainsFunc(m.nodes, func(n node) bool { return n.Ready && n.Hostname == h.Hostname }))

@@ -36,8 +36,9 @@ func (s Sharing) Omits(service, nodeID string) bool {
 	return slices.Contains(s.LeftOut, Placed{service, nodeID}) || slices.Contains(s.Dropped, Placed{service, nodeID})
 }
 
-// Share takes the node IDs for each shared host. The first node of a host gives it its role, and wins each conflict.
-// stored has the data in the backups, apart from that of shared file systems.
+// Share plans the recovery of several nodes on one host. hosts has the node IDs for each shared host. The first
+// node of a host determines its role, and wins each conflict. stored has the data in the backups, except data on
+// shared file systems.
 func (m *Model) Share(hosts [][]string, stored map[Placed][]Data) Sharing {
 	p := &sharingPlan{m: m, stored: stored, hostOf: map[string]*sharedHost{}}
 	p.Repinned = map[string]map[string]string{}
@@ -162,7 +163,7 @@ func (p *sharingPlan) checkConstraints(s *service) {
 	}
 }
 
-// leaveOut takes a clause with the reason.
+// leaveOut records that the data of a service on a node is not restored. reason is a clause that follows "because".
 func (p *sharingPlan) leaveOut(name, nodeID, reason string) {
 	if p.Omits(name, nodeID) {
 		return

@@ -128,7 +128,8 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 	return all
 }
 
-// explainMisplaced does not count the tasks that run without the data of their replica.
+// explainMisplaced reports whether tasks run without the data of their replica. It subtracts them from f.Running,
+// and sets the reason and the remedy.
 func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
 	hold, _ := s.Hold()
 	if len(hold.Slots) == 0 {

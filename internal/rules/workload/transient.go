@@ -15,13 +15,14 @@ var (
 	isTransientFile   = regexp.MustCompile(`(?i)(^|/)\.?(caches?|tmp|temp|sessions?)/|(^|/)sess_[^/]*$|\.(tmp|cache)$`).MatchString
 )
 
-// IsTransientMount reports whether the name of some data, or its path in the container, is that of logs, a cache, or
+// IsTransientMount reports whether the name of some data, or its path in the container, indicates logs, a cache, or
 // temporary or session data.
 func IsTransientMount(d Data, target string) bool {
 	return isTransientTarget(target) || isTransientSource(path.Base(d.Source))
 }
 
-// IsTransientFile takes a path that is relative to its mount. It leaves out logs, which their contents must confirm.
+// IsTransientFile reports whether a path, relative to its mount, indicates transient data. It does not match logs,
+// which must be confirmed by their contents.
 func IsTransientFile(name string) bool { return isTransientFile(name) }
 
 // Compares reports whether the settings let the data of a service at a path in its containers make a backup suspect.

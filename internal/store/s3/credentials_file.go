@@ -112,7 +112,7 @@ func (p profile) keys() (credentials.Value, error) {
 	return v, fileProblem("none found: expected the lines aws_access_key_id = ... and aws_secret_access_key = ...")
 }
 
-// parseProfiles returns the values before the first [section], and those of each section.
+// parseProfiles returns the values before the first [section], and the values in each section.
 func parseProfiles(text string) (top profile, profiles map[string]profile) {
 	top = profile{}
 	profiles = map[string]profile{}

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// ErrTimelineUnknown means that the backups of a swarm cannot be told from those of a copy of it.
+// ErrTimelineUnknown means that the backups of a swarm cannot be distinguished from the backups of its copy.
 var ErrTimelineUnknown = errors.New("no backup of a volume is removed, because the timeline of this swarm is not known")
 
 // Claims decides which backups of a swarm may still be needed by another swarm with the same cluster ID.

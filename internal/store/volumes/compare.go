@@ -198,8 +198,9 @@ const (
 	emptyRedis = 200
 )
 
-// shrunk compares dumps with dumps, because the files of a database vary more than its contents. If the exclusions
-// have changed and the node has not measured the data with the earlier ones, what is newly excluded counts as lost.
+// shrunk describes how a part has shrunk sharply since base, or returns "". It compares dumps with dumps, because
+// the files of a database vary more than its contents. If the exclusions have changed and the node has not measured
+// the data with the earlier ones, what is newly excluded counts as lost.
 func shrunk(base, b *Backup, p Part) string {
 	old, found := base.Part(p.Data)
 	total := b.Bytes

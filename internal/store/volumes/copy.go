@@ -72,7 +72,7 @@ func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	return copied, failed.Err()
 }
 
-// copyBackups takes the backups in one repository.
+// copyBackups copies backups that are all in the same repository.
 func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Backup) (copied int, err error) {
 	key, err := o.reencrypt(ctx, source, all[0])
 	if err != nil {

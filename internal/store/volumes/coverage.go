@@ -110,8 +110,8 @@ func (x *Inventory) itemsToAssess(s *Service) []*Item {
 	return []*Item{{Home: workload.Home{Data: s.LocalData()}}}
 }
 
-// asSettled returns an item as it is, unless a restore has filled its node since its newest backup, or the settings accept
-// that backup. It has then neither moved without its data, nor is that data suspect.
+// asSettled returns the item unchanged, unless a restore has filled its node since its newest backup, or the
+// settings accept that backup. In those cases, the result counts neither as moved without its data nor as suspect.
 func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
 	isRestored := !at.IsZero() && (it.Backup == nil || !it.Backup.Started.After(at))

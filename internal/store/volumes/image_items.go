@@ -27,7 +27,7 @@ type FoundImage struct {
 // ImageItem is the image of a service for one platform, if no outside registry is known to have it.
 type ImageItem struct {
 	Service workload.Service
-	// Platform is that of the nodes. It is empty if it is not known.
+	// Platform is the platform of the nodes. It is empty if it is not known.
 	Platform string
 	// Found is the image on Node. It is nil if no node can supply it.
 	Found *FoundImage
@@ -102,7 +102,7 @@ type report struct {
 	node workload.Node
 }
 
-// Images takes what the nodes have found, by node ID. It returns an item for each platform that a service uses.
+// Images returns an item for each platform that a service uses. found has the images on the nodes, by node ID.
 func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
 	for _, s := range x.Model.Services() {
 		if x.isInRegistry(s) {
@@ -119,7 +119,8 @@ func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
 	return all
 }
 
-// reportsOf leaves out what a node was not asked for, and an image for another platform unless it runs by emulation.
+// reportsOf returns what the nodes have reported about the image of a service. It omits unrequested reports, and
+// images for another platform unless they run by emulation.
 func (x *Inventory) reportsOf(s workload.Service, found map[string][]FoundImage) (all []report) {
 	for _, n := range x.nodes {
 		for _, f := range found[n.ID] {
@@ -135,7 +136,8 @@ func (x *Inventory) reportsOf(s workload.Service, found map[string][]FoundImage)
 	return all
 }
 
-// platformsOf returns those of the nodes with tasks. For a stopped service, it returns those that have its image.
+// platformsOf returns the platforms of the nodes with tasks. For a stopped service, it returns the platforms of the
+// nodes that have its image.
 func (x *Inventory) platformsOf(s workload.Service, reports []report) (all []string) {
 	for _, n := range x.nodes {
 		if slices.Contains(x.Model.NodesOf(s.Name), n.ID) {

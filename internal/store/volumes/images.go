@@ -25,7 +25,7 @@ type Image struct {
 	Checked bool `json:"checked,omitempty"`
 }
 
-// IsSameImage compares two fingerprints. Those of release ad237dbe are only the beginning of today's.
+// IsSameImage compares two fingerprints. Release ad237dbe wrote only a prefix of the current fingerprint.
 func IsSameImage(a, b string) bool {
 	const earlierLength = 24
 	if len(a) > len(b) {

@@ -44,7 +44,7 @@ type Item struct {
 	isSettled bool
 }
 
-// NewInventory takes the result of Index.Newest, or of several indexes.
+// NewInventory builds the inventory of a swarm. newest is the result of Index.Newest, for one or more indexes.
 func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 	x := &Inventory{newest: map[string][]*Backup{}, nodes: model.Nodes()}
 	recorded := map[string]*workload.Recorded{}
@@ -118,7 +118,8 @@ func (b *Backup) recorded() *workload.Recorded {
 	return r
 }
 
-// labels infers them from the method if an earlier version has written the record.
+// labels returns the backup labels of the record. For a record from an earlier version, it infers them from the
+// method.
 func (b *Backup) labels() map[string]string {
 	switch {
 	case len(b.Labels) > 0:

@@ -91,8 +91,8 @@ func (l *Listings) list(ctx context.Context, prefix string) ([]snapshot.Object, 
 	return objects, nil
 }
 
-// Save keeps large listings for the next check. It takes the backups that they have shown. If one of these is damaged,
-// the next check asks the store again, so that a repair shows at once.
+// Save keeps large listings for the next check. found has the backups that they list. If one of these is damaged,
+// the next check queries the store again, so that a repair shows at once.
 func (l *Listings) Save(found []*Backup) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// Follow limits Newest and All to the backups of one swarm: those of its own timeline, and those that each ancestor
-// had made before the swarm left it.
+// Follow limits Newest and All to the backups of one swarm: the backups in its own timeline, and the backups made
+// in each ancestor before the swarm left that ancestor.
 func (x *Index) Follow(l workload.Lineage) { x.FollowSwarm(l, workload.RunLog{}, time.Time{}) }
 
 // FollowSwarm is like Follow, but also leaves out the backups that a manual copy of the swarm has made in the same
@@ -24,7 +24,7 @@ func (x *Index) FollowSwarm(l workload.Lineage, runs workload.RunLog, read time.
 	x.runsRead = read
 }
 
-// isFromManualCopy reports whether a run has made a backup that is not in the swarm's log, and that should be.
+// isFromManualCopy reports whether b comes from a run that the swarm's run log should list, but does not.
 func (x *Index) isFromManualCopy(b *Backup) bool {
 	if x.runs.Diverges(b.RunLog) {
 		return true
@@ -57,7 +57,8 @@ func (b *Backup) isPartOf(l workload.Lineage) bool {
 	return l.Contains(b.lineageIn(l).Own().ID, b.Started)
 }
 
-// lineageIn places a record without timelines in the last timeline of l that such a release had begun by then.
+// lineageIn returns the lineage of a record. A record from a release without timelines belongs to the last timeline
+// of l that such a release had begun when the backup started.
 func (b *Backup) lineageIn(l workload.Lineage) workload.Lineage {
 	if len(b.Lineage) > 0 {
 		return b.Lineage

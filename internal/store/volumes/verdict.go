@@ -169,7 +169,7 @@ func (v Verdict) String() string {
 	}
 }
 
-// earliest ignores the zero time.
+// earliest returns the earliest of the times, ignoring zero times.
 func earliest(times ...time.Time) (first time.Time) {
 	for _, t := range times {
 		if first.IsZero() || (!t.IsZero() && t.Before(first)) {

@@ -173,7 +173,7 @@ func listTargets(mounts []workload.Mount) string {
 	return words.List(targets)
 }
 
-// isDatabaseImage only decides about a note, because the names of images mislead.
+// isDatabaseImage matches the names of database images. It is used only for a note, because names can mislead.
 var isDatabaseImage = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly|postgres(ql)?|postgis|mysql|mariadb|mongo(db)?|etcd)(:[^/]*|@.*)?$`).MatchString
 
 // emptyNote returns Verdict.Note for a service whose backups have no file. A database may keep all in memory, as Redis

@@ -114,7 +114,7 @@ func unitLength(name string) (time.Duration, error) {
 	return 0, errDuration
 }
 
-// multiply takes a match of number, and drops the fraction of the product.
+// multiply returns decimal times unit, without the fraction. decimal must be a match of the pattern number.
 func multiply(decimal string, unit int64) *big.Int {
 	whole, fraction, _ := strings.Cut(decimal, ".")
 	n, _ := new(big.Int).SetString(whole+fraction, 10)
