@@ -236,3 +236,9 @@ func (s *swarm) isService(name string) bool {
 func stepsOf(progress func(string), service, hostname string) func(string) {
 	return func(text string) { progress(fmt.Sprintf("%s on %s: %s", service, hostname, text)) }
 }
+
+// itemOf returns the service's data on the node of home, or nil.
+func itemOf(s *volumes.Service, home workload.Home) *volumes.Item {
+	it, _ := find(s.Items, func(it *volumes.Item) bool { return it.NodeID == home.NodeID })
+	return it
+}

@@ -132,12 +132,6 @@ func homesOf(s *volumes.Service) (homes []workload.Home) {
 	return homes
 }
 
-// itemOf returns the service's data on the node of home, or nil.
-func itemOf(s *volumes.Service, home workload.Home) *volumes.Item {
-	it, _ := find(s.Items, func(it *volumes.Item) bool { return it.NodeID == home.NodeID })
-	return it
-}
-
 // homesToRestore returns the homes that the service waits for or has just got, or else all.
 func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
 	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
