@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -56,7 +55,7 @@ func (r *run) verifyGossip(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return strings.HasPrefix(p.Reason, outsideGossip) })
+	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.kind() == problemOutsideGossip })
 	return r.saveProblems(ctx, append(others, split...))
 }
 
@@ -71,7 +70,7 @@ func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []strin
 	for begin, announced := time.Now(), false; ; {
 		nodes, err := merger.Outside(ctx)
 		nodes = slices.DeleteFunc(nodes, func(n Node) bool {
-			return slices.ContainsFunc(c.known, func(p Problem) bool { return p.Node == n.Hostname && strings.HasPrefix(p.Reason, noOverlay) })
+			return slices.ContainsFunc(c.known, func(p Problem) bool { return p.Node == n.Hostname && p.kind() == problemNoOverlay })
 		})
 		problems, ids = nil, nil
 		for i, failure := range introduceAll(ctx, merger, nodes, keys) {
@@ -125,7 +124,7 @@ func (c gossipCheck) keys() (keys [][]byte, err error) {
 }
 
 func (c gossipCheck) problem(ctx context.Context, n Node, failure error) Problem {
-	p := Problem{Node: n.Hostname, Reason: outsideGossip, Remedy: fmt.Sprintf("Check that 7946/tcp and 7946/udp are open between %s and the managers. ", n.Hostname)}
+	p := Problem{Kind: problemOutsideGossip, Node: n.Hostname, Reason: outsideGossip, Remedy: fmt.Sprintf("Check that 7946/tcp and 7946/udp are open between %s and the managers. ", n.Hostname)}
 	nodes, _ := c.manager.Nodes(ctx) // the advice is useful without the address too
 	leader, _ := find(nodes, func(n Node) bool { return n.Leader })
 	command := "swarmdr recover worker --managers " + cmp.Or(leader.Addr, "ADDRESS")

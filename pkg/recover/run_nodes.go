@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
@@ -55,10 +54,10 @@ func (r *run) verifyNotDown(ctx context.Context) error {
 			return restartErr
 		}
 	}
-	problems := r.uncheckedProblems(nodeDown, nodes)
+	problems := r.uncheckedProblems(problemNodeDown, nodes)
 	for _, n := range nodes {
 		if r.staysDown(n) {
-			problems = append(problems, Problem{Node: n.Hostname, Reason: nodeDown, Remedy: fmt.Sprintf(
+			problems = append(problems, Problem{Kind: problemNodeDown, Node: n.Hostname, Reason: nodeDown, Remedy: fmt.Sprintf(
 				"Check that %s can reach port 2377 of the leader. %s", n.Hostname, restartAdvice(n.Hostname))})
 		}
 	}
@@ -102,11 +101,11 @@ func (r *run) withRestartLease(ctx context.Context, manager Daemon, restart func
 	return r.withLease(ctx, manager, restart)
 }
 
-// uncheckedProblems returns the journal's problems without those that start with reason. The problem
+// uncheckedProblems returns the journal's problems without the problems of one kind. The problem
 // of an unreachable manager stays, because it cannot be checked.
-func (r *run) uncheckedProblems(reason string, nodes []Node) []Problem {
+func (r *run) uncheckedProblems(kind string, nodes []Node) []Problem {
 	return slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return strings.HasPrefix(p.Reason, reason) &&
+		return p.kind() == kind &&
 			!slices.ContainsFunc(nodes, func(n Node) bool { return n.Hostname == p.Node && r.plan().recovers(n) && !n.Reachable })
 	})
 }

@@ -50,7 +50,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		return err
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) })
-	problems := r.uncheckedProblems(noOverlay, nodes)
+	problems := r.uncheckedProblems(problemNoOverlay, nodes)
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr)
@@ -64,7 +64,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 			return err
 		}
 		if name := nodes[i].Hostname; reason != "" {
-			problems = append(problems, Problem{Node: name, Reason: reason, Remedy: fmt.Sprintf(
+			problems = append(problems, Problem{Kind: problemNoOverlay, Node: name, Reason: reason, Remedy: fmt.Sprintf(
 				"Check that no firewall or other program blocks port 7946 on %s. %s", name, restartAdvice(name))})
 		}
 	}

@@ -20,6 +20,34 @@ type Problem struct {
 	Remedy  string `json:"remedy"`
 	// Step is set if a step has failed. A repeated run tries it again.
 	Step StepKind `json:"step,omitempty"`
+	// Kind identifies the check that has found a problem of a node, so that a repeated check can
+	// replace it. It is empty for other problems, and in the journals of earlier releases.
+	Kind string `json:"kind,omitempty"`
+}
+
+// The values of Problem.Kind. They are stored in journals and never change.
+const (
+	problemNodeDown      = "node-down"
+	problemNoOverlay     = "no-overlay"
+	problemOldAddresses  = "old-addresses"
+	problemOutsideGossip = "outside-gossip"
+)
+
+// kind returns Kind. Earlier releases stored none, so it falls back to the text that they wrote.
+func (p Problem) kind() string {
+	switch {
+	case p.Kind != "":
+		return p.Kind
+	case strings.HasPrefix(p.Reason, nodeDown):
+		return problemNodeDown
+	case strings.HasPrefix(p.Reason, noOverlay):
+		return problemNoOverlay
+	case p.Reason == oldAddresses:
+		return problemOldAddresses
+	case strings.HasPrefix(p.Reason, outsideGossip):
+		return problemOutsideGossip
+	}
+	return ""
 }
 
 // holdServices holds services in a swarm with a quorum.
@@ -156,7 +184,7 @@ func (p *Plan) workerProblems(swarm workload.Swarm, excused []string) (problems 
 	}
 	for _, n := range swarm.Nodes {
 		if slices.Contains(excused, n.ID) && (n.Expected || busy[n.ID]) {
-			problems = append(problems, Problem{Node: n.Name(), Reason: oldAddresses, Remedy: fmt.Sprintf(
+			problems = append(problems, Problem{Kind: problemOldAddresses, Node: n.Name(), Reason: oldAddresses, Remedy: fmt.Sprintf(
 				"Run `swarmdr recover worker --managers %s` on %s. If that host is lost, run `docker node rm --force %s`.",
 				strings.Join(p.NewAddresses(), ","), n.Name(), n.ID)})
 		}
@@ -203,7 +231,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	excused = append(excused, restarting...) // their services must not move if their dockerd restarts
 	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return (p.Service != "" && p.Step == "") || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
+		return (p.Service != "" && p.Step == "") || p.kind() == problemOldAddresses || p.kind() == problemOutsideGossip
 	})
 	problems = slices.Concat(problems, workers, split)
 	hasFailed := func(service string) bool {
