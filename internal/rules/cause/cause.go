@@ -91,6 +91,7 @@ type Control struct{ Stop, Start []string }
 
 // Config is what dockerd will use at its next start.
 type Config struct {
+	// Error is the syntax error in File, if there is one.
 	File, Error string
 	// LiveRestore is set in File or, with LiveRestoreFlag, on the command line.
 	LiveRestore, LiveRestoreFlag bool

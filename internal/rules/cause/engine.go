@@ -55,7 +55,7 @@ func (e Evidence) setOption(name, value string) string {
 
 func (e Evidence) configInvalid() *Cause {
 	evidence := e.quote("unable to configure the Docker daemon")
-	if e.Config.Error != "" && (len(evidence) == 0 || strings.Contains(e.Config.Error, ", line ")) {
+	if e.Config.Error != "" { // it names the line, so it is better evidence than dockerd's log
 		evidence = []string{e.Config.Error}
 	}
 	if len(evidence) == 0 || e.Config.File == "" {
