@@ -212,6 +212,7 @@ type details struct{ verbose, hidden bool }
 // with returns text, followed by its cause if that is to be shown. A changed ssh host key is always
 // shown, because the operator must decide whether to trust the host.
 func (d *details) with(text, cause string) string {
+	// The evidence is stored as JSON, so only the text of the error is available.
 	if d.verbose || strings.Contains(cause, engine.ErrHostKeyChanged.Error()) {
 		return text + ": " + cause
 	}
