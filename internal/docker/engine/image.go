@@ -37,7 +37,7 @@ type Image struct {
 	Repositories []string
 }
 
-// Image takes a reference or an ID. It returns nil if the host has no such image.
+// Image returns the image with a reference or an ID, or nil if the host has no such image.
 func (c *Client) Image(ctx context.Context, name string) (found *Image, err error) {
 	err = c.call(ctx, "inspect image "+name, callTimeout, func(ctx context.Context) error {
 		r, err := c.api.ImageInspect(ctx, name)

@@ -31,8 +31,9 @@ type Claims struct {
 	rivals []*Backup
 }
 
-// Claims takes the backups of all timelines. gone are timelines whose other swarms are known to have ended. It
-// may return ErrTimelineUnknown and delta.ErrNoTimeline.
+// Claims determines which backups other swarms may still need. all has the backups of all timelines. gone lists the
+// timelines whose other swarms are known to have ended. It may return ErrTimelineUnknown and
+// delta.ErrNoTimeline.
 func (x *Index) Claims(all []*Backup, history *delta.History, machines workload.Machines, gone []string, now time.Time) (*Claims, error) {
 	own := x.lineage
 	c := &Claims{own: own, newest: map[string]string{}}
