@@ -23,6 +23,7 @@ type search struct {
 	// readLog sets these.
 	entries map[uint64]loggedEntry
 	times   []time.Time // of the writes
+	indexes []uint64    // of the same writes
 }
 
 type loggedEntry struct {
@@ -137,6 +138,10 @@ func (s *search) foreignFork(f fork, now time.Time) snapshot.Timeline {
 	if first := slices.IndexFunc(s.times, f.parent.Until.Add(time.Millisecond).Before); first >= 0 {
 		t.Started = s.times[first]
 	}
+	// The parent may have gone on beside the log, so its last write can be later than the fork.
+	if first, _ := slices.BinarySearch(s.indexes, f.foreign); f.foreign != 0 && first < len(s.times) && s.times[first].Before(t.Started) {
+		t.Started = s.times[first]
+	}
 	_, whole := s.entries[1]
 	t.Follows = f.parent.Follows.Add(time.Millisecond)
 	sharesNothing := whole && f.Index == 0 && len(s.times) > 0
@@ -170,6 +175,7 @@ func (s *search) readLog() {
 		s.entries[e.Index] = loggedEntry{PointOf(e), e.Type == raftpb.EntryNormal && len(e.Data) > 0}
 		if at := e.Written(); !at.IsZero() {
 			s.times = append(s.times, at.UTC())
+			s.indexes = append(s.indexes, e.Index)
 		}
 	}
 }

@@ -135,11 +135,21 @@ func (l OwnLog) cannotReach(w witness) bool {
 // another timeline.
 func (h *History) Continued(own OwnLog) (furthest *Timeline) {
 	for _, t := range h.Timelines {
-		if (furthest == nil || t.Last >= furthest.Last) && t.Compare(own) == Continues {
+		if (furthest == nil || t.Last >= furthest.Last) && t.Compare(own) == Continues && !h.isAbandoned(t) {
 			furthest = t
 		}
 	}
 	return furthest
+}
+
+// isAbandoned reports whether two managers have noticed one fork at once, and the history went on in the other
+// timeline. Any later log has the newest entries of t, even after it was rolled back and has left that history.
+func (h *History) isAbandoned(t *Timeline) bool {
+	goesFurther := func(other *Timeline) bool {
+		isSameFork := other.Parent == t.Parent && other.ForkIndex == t.ForkIndex && other.Started.Equal(t.Started)
+		return isSameFork && other.Last > t.Last
+	}
+	return slices.ContainsFunc(h.Timelines, goesFurther) && !slices.Contains(h.Unended(), t)
 }
 
 // Duplicates returns the other timelines that seem live, although the log of t has their entries.

@@ -111,6 +111,17 @@ func (w *world) promised() (all []*state) {
 	return all
 }
 
+// tally counts the restores of all seeds. The oracle allows a refusal in many situations, so it would otherwise accept a
+// product that refuses in all of them.
+type tally struct{ restores, refusals int }
+
+func (t *tally) add(err error) {
+	t.restores++
+	if err != nil {
+		t.refusals++
+	}
+}
+
 // restored is the result of a restore.
 type restored struct {
 	*pitr.Opened
@@ -127,6 +138,7 @@ func (r restored) String() string {
 // restore does what `recover --snapshot latest` does.
 func (w *world) restore(at delta.PointInTime, timeline string) (r restored, err error) {
 	ctx := w.Context()
+	defer func() { w.tally.add(err) }()
 	found, err := delta.FindPoint(ctx, w.store, snapshot.Latest, at, snapshot.FindOptions{Timeline: timeline, Now: time.Now()})
 	if err != nil {
 		return r, err
@@ -274,9 +286,6 @@ func (w *world) checkTime(at *state, timeline string) {
 		return
 	}
 	if err != nil {
-		if len(live) > 1 && w.skew > 0 {
-			return
-		}
 		w.Fatalf("NOT RESTORED by time: %s at %s in timeline %q: %v", at, clock(t), timeline, err)
 	}
 	defer r.Close()

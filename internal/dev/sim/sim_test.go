@@ -34,6 +34,8 @@ var (
 
 const (
 	quickSeeds, soakSeeds = 70, 5000
+	// maxRefusals is in percent of all restores. The seeds 1 to 200 have 15, because most runs have a copy or a rollback.
+	maxRefusals = 20
 
 	// An episode has a period of faults (storm) before and after its incident. The quiet period (calm)
 	// that follows is long enough for an audit, a repair and a write that shows a timeline to be live.
@@ -61,16 +63,22 @@ func TestSimulation(t *testing.T) {
 		all = append(all, *firstSeed+i)
 	}
 	if *seeds == 0 && count == quickSeeds {
-		all = append(all, 1097, 1516, 1577, 700031, 930166, 930681, 930784, 931196, 931646) // each has found a bug
+		all = append(all, 1097, 1516, 1577, 700031, 930166, 930681, 930784, 931196, 931646, 970165, 970481) // each has found a bug
+		all = append(all, 930221, 931139, 931536, 931897)                                   // each has a refusal that the oracle must allow
 	}
+	var total tally
 	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
-			synctest.Test(t, func(t *testing.T) { newWorld(t, seed).run() })
+			synctest.Test(t, func(t *testing.T) { newWorld(t, seed, &total).run() })
 		})
 		if !ok {
 			t.Errorf("to repeat it: go test ./internal/dev/sim -seed %d -seeds 1 -events", seed)
 		}
+	}
+	t.Logf("%d of %d restores were refused", total.refusals, total.restores)
+	if count >= quickSeeds && 100*total.refusals > maxRefusals*total.restores {
+		t.Errorf("more than %d %% of the restores were refused", maxRefusals)
 	}
 }
 
@@ -89,6 +97,7 @@ type world struct {
 	swarms []*swarm // in the order of their creation
 	real   *swarm
 	serial int
+	tally  *tally
 	// damaged is true if objects were deleted, and the shippers have not had time to detect that.
 	damaged bool
 
@@ -98,8 +107,8 @@ type world struct {
 	autolock     bool
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), root: t.TempDir(), cluster: "simulated", store: snapshottest.NewMem()}
+func newWorld(t *testing.T, seed uint64, total *tally) *world {
+	w := &world{T: t, tally: total, Rand: rand.New(rand.NewPCG(seed, 0)), root: t.TempDir(), cluster: "simulated", store: snapshottest.NewMem()}
 	w.skew, w.compactAfter, w.autolock = pick(w, 0, 0, 2*time.Second, 10*time.Second), pick[uint64](w, 12, 30, 1000), w.oneIn(8)
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
