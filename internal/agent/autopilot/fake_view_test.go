@@ -262,6 +262,10 @@ func (v fakeView) NodeID() (string, error) {
 }
 
 func (v fakeView) IsManager() bool {
+	// A round that a probe has woken would otherwise repeat just when the next probe begins, and their order would vary.
+	if v.s.around != nil {
+		time.Sleep(7 * time.Microsecond)
+	}
 	v.s.mu.Lock()
 	defer v.s.mu.Unlock()
 	return v.self.voter

@@ -335,7 +335,9 @@ func (w *world) repair() {
 	for _, h := range w.machines {
 		if !h.listed && !h.down {
 			h.id, h.listed, h.spec = h.id+"+", true, swarm.NodeSpec{Role: swarm.NodeRoleWorker, Availability: swarm.NodeAvailabilityActive}
-			w.allowPromotion(h, h.id)
+			if w.evicted[h] {
+				w.allowPromotion(h, h.id)
+			}
 		}
 		setLabel(h, ineligibleLabel, "")
 		if !h.voter {

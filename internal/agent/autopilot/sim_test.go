@@ -58,7 +58,7 @@ func TestSimulation(t *testing.T) {
 	}
 	if *seedCount == 0 {
 		// Each of these has found a bug in the autopilot, the model or the oracle.
-		all = append(all, 700524, 700646, 934657, 935112, 935615, 936981, 938657, 941544, 948019, 948133, 949763, 949920)
+		all = append(all, 700524, 700646, 934657, 935112, 935615, 936981, 938657, 941544, 944188, 948019, 948133, 949763, 949920)
 	}
 	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
