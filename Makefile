@@ -48,9 +48,9 @@ demo: build
 	@testfixtures/setup.sh engine
 	@PATH=$(BIN):$$PATH docs/demo.sh
 
-# The tests that need no root, no Docker and no installed server. It installs nothing.
+# The tests that need no root, no Docker and no installed server, without those that take seconds. It installs nothing.
 unit:
-	SWARMDR_TIER=unit $(GO) test -vet=off ./...
+	SWARMDR_TIER=unit $(GO) test -vet=off -p 4 $$($(GO) list ./... | grep -v /internal/dev/)
 
 # Each feature once: unit tests, command-line scripts, documents, and about
 # twenty swarms, three at a time. make lint runs go vet.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -51,6 +52,7 @@ func TestInterrupted(t *testing.T) {
 
 // Anyone with write access to a store can cause any number of errors.
 func TestFailures(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	var f errlist.List
 	f.Add(nil)
 	if f.Err() != nil {

@@ -120,6 +120,7 @@ func objectsOf(t *testing.T, kind string, flags []string) []object {
 // TestFixturesRedacted checks for every recorded manager that the output contains secrets if and only
 // if they are requested.
 func TestFixturesRedacted(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	emptyConfig(t)
 	commands := [][]string{{"log", "show"}, {"log", "state"}}
 	for _, kind := range []string{"node", "service", "network", "task", "cluster", "secret", "config"} {
@@ -195,6 +196,7 @@ func firstIndex(t *testing.T, flags []string) string {
 // TestFixturesRedactedInStates checks that states and diffs contain secrets if and only if they are
 // requested.
 func TestFixturesRedactedInStates(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	emptyConfig(t)
 	for name, flags := range managers(t) {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -56,6 +57,7 @@ var allCommands = []string{
 // TestHelpIsComplete checks that every command's help has exit codes and an example, and that every
 // flag has a description.
 func TestHelpIsComplete(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	all := commands(testTree(t))
 	var names []string
 	for _, c := range all {

@@ -104,6 +104,7 @@ func (r *kitRig) confirm(line string, words ...string) {
 }
 
 func TestKitAloneOpensEverything(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r := newKitRig(t)
 	r.want(0, "kit check", "m1 at 192.0.2.1:2377", "trusted the kit", "the kit alone decrypts")
 	r.want(0, "key open", r.swarm.Key.Reveal())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // shownLine is a line of log show -o json.
@@ -59,6 +60,7 @@ func showJSON(t *testing.T, args []string) []shownLine {
 // TestShowCases shows each kind of log that dockerd may leave, in all formats. Every entry must be
 // described, in order and without secrets.
 func TestShowCases(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	emptyConfig(t)
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {

@@ -130,6 +130,7 @@ func TestEveryCommandIsInTheTable(t *testing.T) {
 // TestNoCommandShowsSecrets runs every command in every format: correctly, with a wrong key, without a
 // key, and on a damaged log. It searches the output and the written files for every secret.
 func TestNoCommandShowsSecrets(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	p := newCanarySwarm(t)
 	p.run(t, "key", "escrow", "--unlock-key-file", p.keyFile, "--dir", p.dir, "-r", p.token, "--out", p.escrow)
 	for name, all := range uses(p) {

@@ -13,12 +13,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/deltatest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // TestCommandsReadDeltas has a secret that is created and removed between two snapshots,
 // and one that is created after both.
 func TestCommandsReadDeltas(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	dir := t.TempDir()
 	s := swarmgen.New(t, filepath.Join(dir, "swarm"), swarmgen.Options{})
 	w := deltatest.New(t, s.Dir)

@@ -10,11 +10,13 @@ import (
 
 	"github.com/swarmdr/swarmdr/docs/runbooks"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // TestRunbookCommands checks that each swarmdr command in backquotes exists, with its flags. This
 // includes commands in prose, which no test runs.
 func TestRunbookCommands(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	code := regexp.MustCompile("`(swarmdr [^`]+)`")
 	block := regexp.MustCompile("(?s)```sh\n(.*?)```")
 	begin := regexp.MustCompile("(?m)^swarmdr .*$")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/swarmdr/swarmdr/internal/cli"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 // TestScripts runs the command line as a user would. No script accesses dockerd, a network, or a file
 // outside its own directory.
 func TestScripts(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	testscript.Run(t, testscript.Params{
 		Dir:   "testdata/script",
 		Setup: setup,

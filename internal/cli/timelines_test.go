@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/deltatest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -127,6 +128,7 @@ func TestCommandsShowTimelines(t *testing.T) {
 }
 
 func TestTimelineFlag(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r := newShippedRig(t, swarmgen.Options{})
 	r.recoverOnce()
 	for _, line := range []string{
@@ -228,6 +230,7 @@ func TestAcceptingBreaksNamesTheRealTimeline(t *testing.T) {
 }
 
 func TestCopyCarriesTheShippedLog(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r := newShippedRig(t, swarmgen.Options{})
 	first := r.write("a")
 	r.want(0, "snapshot copy $FIRST --to file://$DIR/named", "!delta")
@@ -256,6 +259,7 @@ func TestCopyCarriesTheShippedLog(t *testing.T) {
 }
 
 func TestResealCarriesTheShippedLog(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r := newShippedRig(t, swarmgen.Options{Autolock: true})
 	require.NoError(t, os.WriteFile(r.dir+"/unlock.key", []byte(r.swarm.UnlockKey()), 0o600))
 	other := deltatest.New(t, "")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -33,6 +34,7 @@ func keysOf(t testing.TB, dir, unlockKey string) raftlog.Decrypter {
 
 // Every directory that dockerd can leave behind replays to the same state as swarmkit's own store.
 func TestEveryDirectory(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "swarm")

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -299,6 +300,7 @@ func TestTornOnlyAtTheEnd(t *testing.T) {
 // dockerd begins with the segment of its newest raft snapshot. Missing or damaged segments before it
 // do not matter.
 func TestDamageThatTheEngineDoesNotRead(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	m := newManager(t)
 	m.found()
 	for seed := range uint64(4) {

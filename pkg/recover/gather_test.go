@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -189,6 +190,7 @@ func (l leading) Nodes(context.Context) ([]Node, error) {
 }
 
 func TestGatherWaitsForAStaleLeader(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for _, c := range []struct {
 		name     string
 		duration time.Duration
@@ -226,6 +228,7 @@ func (hanging) Status(context.Context) (Status, error) {
 }
 
 func TestGatherOfAHangingDaemon(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	bubble(t, "hangs", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options("", PlanOptions{}).Gather

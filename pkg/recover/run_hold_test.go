@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // fakeAgents simulates the agents of the other managers. A dockerd that they hold is down.
@@ -234,6 +235,7 @@ func TestRunInterruptedReleases(t *testing.T) {
 
 // The power loss hit the agents too, and they need a while to start.
 func TestRunInterruptedWaitsForAgents(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	bubble(t, "held", func(t *testing.T) {
 		s, a, o := agentsCase(t)
 		before := s.verified()

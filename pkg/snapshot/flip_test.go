@@ -236,6 +236,7 @@ func inPKCSVersion(file []byte, offset int) bool {
 // A log that is truncated at any offset is good, repairable, or reported as damaged. Its state matches
 // some point in time, and truncation between records leaves it good.
 func TestCut(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for _, m := range []*inMemory{fromTheStart(t), behindSnapshot(t)} {
 		segments, err := fs.Glob(m.files, path.Join(walDir, "*.wal"))
 		require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -116,6 +117,7 @@ func TestParseIdentitiesRefuses(t *testing.T) {
 }
 
 func TestPassphrase(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	to, err := snapshot.PassphraseRecipient([]byte("open sesame\n"))
 	if err != nil || fmt.Sprint(to.Names()) != "[passphrase]" {
 		t.Fatalf("got %v, %v", to, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/encryption"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -106,6 +107,7 @@ func TestOpenNodeKeyWithoutTheKey(t *testing.T) {
 
 // A body in CBC mode has no MAC: one key in 256 makes the padding right.
 func TestOpenNodeKeyManyWrongKeys(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for _, pkcs1 := range []bool{true, false} {
 		n := engineNode{kek: encryption.GenerateSecretKey(), pkcs1: pkcs1}
 		file := newEngineFiles(t, n).file(t)
@@ -261,6 +263,7 @@ func checkWritten(t *testing.T, n engineNode, file []byte, key unlock.Key) {
 // Whatever byte of a file is damaged, no wrong key or DEK is returned. With a damaged header name, its
 // DEK disappears, as in dockerd.
 func TestNodeKeyEveryByteDamaged(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	nodes := engineNodes()
 	for _, name := range []string{"locked, pending", "locked, PKCS1", "locked, FIPS", "worker, locked", "unlocked", "unlocked, PKCS1"} {
 		t.Run(name, func(t *testing.T) {

@@ -176,6 +176,7 @@ func TestBusyHostDoesNotAskDockerd(t *testing.T) {
 
 // This test uses real sockets on loopback, and so real time.
 func TestPortCheck(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	occupant, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	addr := occupant.Addr().String()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -144,6 +145,7 @@ func TestCheckWithManagersThatHang(t *testing.T) {
 }
 
 func TestCheckWithoutAPI(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	voters := seven(t)
 	read := 0
 	log := func(context.Context) (health.Members, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -43,6 +44,7 @@ func writeHold(t *testing.T, stateDir, text string) {
 
 // A hold is seen on the manager itself, and by others through its agent.
 func TestCheckFindsHolds(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	voters := seven(t)[:4]
 	hold := &quorum.Hold{Token: "7c1e", From: "n4", Since: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	result := check(t, health.Options{

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // short returns limits for tests that wait for a timeout.
@@ -124,6 +125,7 @@ func TestOneBackupAtATime(t *testing.T) {
 // A backup may take longer than any other answer, even without steps for a
 // while.
 func TestBackupTakesItsTime(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	t.Parallel()
 	s := newSwarm(t)
 	lim := short()

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -15,6 +16,7 @@ import (
 // nothing may be stuck. The test uses a fake, because a real dockerd cannot be put in either state on
 // demand.
 func TestWitness(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	const format = `{"Type":%q,"Action":"create","Actor":{"ID":%q},"scope":"swarm"}`
 	for _, c := range []struct {
 		name, event          string

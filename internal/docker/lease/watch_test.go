@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
@@ -69,6 +70,7 @@ func TestObservationIsKept(t *testing.T) {
 
 // An unusable file never makes a process take the lease too early.
 func TestUnusableObservation(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for name, corrupt := range map[string]func(string) string{
 		"torn":         func(s string) string { return s[:len(s)/2] },
 		"another boot": func(s string) string { return strings.Replace(s, `"boot":"`, `"boot":"x`, 1) },

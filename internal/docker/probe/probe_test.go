@@ -51,6 +51,7 @@ func TestPeerReadsTheCertificate(t *testing.T) {
 }
 
 func TestPeersKeepTheOrderAndTheTimeout(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	cert, _ := nodeCertificate(t)
 	alive := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{cert}})
 	unresponsive := listen(t).Addr().String()

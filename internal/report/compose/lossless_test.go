@@ -10,6 +10,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 )
 
@@ -17,6 +18,7 @@ import (
 // another. Each removal must change the file or the list of fields that were not
 // exported. New fields of swarmkit are tested automatically.
 func TestNothingIsLost(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for choice := range 4 {
 		t.Run(fmt.Sprintf("service %d", choice), func(t *testing.T) {
 			svc := &api.Service{ID: "service-id"}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/docs/runbooks"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/report/metrics"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
@@ -54,6 +55,7 @@ func promtool(t *testing.T, args ...string) {
 }
 
 func TestRules(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	promtool(t, "check", "rules", "--lint=all", "--lint-fatal", "swarmdr.rules.yaml")
 	promtool(t, "test", "rules", "swarmdr.test.yaml", "swarmdr.days.test.yaml")
 }

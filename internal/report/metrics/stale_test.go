@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // staleCase has the series of a manager in trouble and of a healthy one, each as
@@ -125,6 +126,7 @@ func (s *staleTest) run(t *testing.T) {
 // TestRulesWithStaleSeries checks each alert with an old textfile beside a current report,
 // with a missing manager, and with nothing but an old textfile.
 func TestRulesWithStaleSeries(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	var s staleTest
 	for _, c := range staleCases() {
 		s.manager("stale good "+c.alert, "m1", c.bad, true)

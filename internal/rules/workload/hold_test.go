@@ -16,6 +16,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/constraint"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -211,6 +212,7 @@ func TestForeignLabelIsNoHold(t *testing.T) {
 // The time must not grow with the square of the tasks on a node, or of the nodes of a service. With 16
 // times the tasks, linear growth takes 16 times as long, and quadratic growth 256 times.
 func TestHoldsInALargeSwarm(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	const tasks, factor = 2000, 16
 	for _, spread := range []bool{false, true} {
 		var small time.Duration

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/textforms"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -112,6 +113,7 @@ func passphrase(text string) func() ([]byte, error) {
 }
 
 func TestEncryptedFile(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	k, _ := sample(t)
 	file, err := k.Encode([]byte("open sesame\r\n"))
 	require.NoError(t, err)

@@ -76,6 +76,7 @@ func writeMuch(_ context.Context, w io.Writer) error {
 }
 
 func TestFilesWithTheOperatorsVariables(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	for _, name := range []string{"RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_COMMAND", "RESTIC_COMPRESSION"} {
 		t.Setenv(name, "false")
 	}
@@ -97,6 +98,7 @@ func TestFilesWithTheOperatorsVariables(t *testing.T) {
 }
 
 func TestListOfMissingSnapshot(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r, from := newRepository(t), t.TempDir()
 	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{from}}, "test")
 	require.NoError(t, err)
@@ -108,6 +110,7 @@ func TestListOfMissingSnapshot(t *testing.T) {
 }
 
 func TestStreams(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r, errDump := newRepository(t), errors.New("the dump has failed")
 	_, err := r.BackupStream(t.Context(), "test", func(ctx context.Context, w io.Writer) error { return errors.Join(writeMuch(ctx, w), errDump) })
 	if !errors.Is(err, errDump) {
@@ -165,6 +168,7 @@ func TestUnreadableFile(t *testing.T) {
 
 // A file in place of a directory makes each upload fail.
 func TestRetriesAreReported(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	r := newRepository(t)
 	require.NoError(t, os.RemoveAll(filepath.Join(r.String(), "data")))
 	require.WriteFile(t, filepath.Join(r.String(), "data"), "")

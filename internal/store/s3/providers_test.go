@@ -13,6 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -33,6 +34,7 @@ func wantWrittenOnce(t *testing.T, s *s3.Store, name string, data []byte) {
 }
 
 func TestProviders(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	const (
 		rejects   = "conditional put: the server rejects If-None-Match; conditional upload: the server rejects If-None-Match; "
 		ignores   = "conditional put: the server ignores If-None-Match; conditional upload: the server ignores If-None-Match; "

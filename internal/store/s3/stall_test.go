@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // A server that sends the start of an object and then nothing, each time, does
 // not block the reader forever.
 func TestStalledReadEnds(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	server := s3test.Fake(t)
 	through, proxy := proxied(t, server)
 	o := through.Options(server.Bucket(t))

@@ -35,6 +35,7 @@ func (m *manager) byHand(b *Backup, verifier string) (dir, out string, err error
 }
 
 func TestRestoreVolumeByHand(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	program, err := restic.Find(t.Context(), "")
 	if err != nil {
 		tier.Missing(t, "apt-get install restic")

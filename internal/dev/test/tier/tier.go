@@ -1,7 +1,7 @@
 // Package tier decides which tests run. Each tier is a target of the Makefile, and
 // includes the ones before it:
 //
-//	make unit    the tests that need no root and no installed program, without the simulators
+//	make unit    the tests that need no root and no installed program, and are fast
 //	make test    each feature once; run it for every change
 //	make e2e     every end-to-end test
 //	make matrix  the same on each Docker Engine version, with and without autolock, killed at every step

@@ -249,6 +249,7 @@ func deep(n int) []byte {
 
 // TestTimeIsLinear would take minutes if the time were not linear.
 func TestTimeIsLinear(t *testing.T) {
+	tier.Need(t, tier.Quick)
 	const n = 100_000
 	shape := wire.Type("Task")
 	other := marshal(t, task())
