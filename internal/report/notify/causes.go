@@ -46,11 +46,18 @@ func explains(r *health.Report, cause, f finding) bool {
 	case quorum.CodeDataUnscheduled:
 		return among(quorum.CodeDataStale)
 	case quorum.CodeSchedule:
+		if cause.isStoreFailure && among(healedByBackup...) {
+			return true
+		}
 		command := cause.subject + " "
-		return (cause.isStoreFailure && among(healedByBackup...)) ||
-			(strings.HasPrefix(command, "backup ") && among(needSnapshot...)) ||
-			(strings.HasPrefix(command, "volume backup ") && among(quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup)) ||
-			(strings.HasPrefix(command, "drill ") && among(quorum.CodeDrill, quorum.CodeDrillFailed))
+		switch {
+		case strings.HasPrefix(command, "backup "):
+			return among(needSnapshot...)
+		case strings.HasPrefix(command, "volume backup "):
+			return among(quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup)
+		case strings.HasPrefix(command, "drill "):
+			return among(quorum.CodeDrill, quorum.CodeDrillFailed)
+		}
 	}
 	return false
 }

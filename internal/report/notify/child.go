@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nicholas-fedor/shoutrrr/pkg/router"
-
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -154,6 +152,8 @@ func sendByScheme(o order) (why string) {
 		return sendTelegram(o)
 	case "discord":
 		http.DefaultTransport = discordTransport{http.DefaultTransport}
+	case "zulip":
+		http.DefaultTransport = zulipTransport{http.DefaultTransport}
 	case "join":
 		http.DefaultTransport = joinTransport{http.DefaultTransport}
 	}
@@ -161,8 +161,7 @@ func sendByScheme(o order) (why string) {
 }
 
 func sendWithLibrary(o order) (why string) {
-	services := router.ServiceRouter{}
-	service, err := services.Locate(o.URL)
+	service, err := openService(o.URL)
 	if err != nil {
 		return wrongForm
 	}

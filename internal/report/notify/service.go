@@ -24,7 +24,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 )
 
-// This file, transport.go, priority.go and teams.go correct shoutrrr 0.13 where it deviates from the
+// This file, transport.go, priority.go and teams.go correct shoutrrr 0.18 where it deviates from the
 // services' APIs. Later releases need Go 1.27.
 
 // CheckService returns an error for a URL at which no message can arrive, although it
@@ -64,7 +64,7 @@ func sendBy(service types.Service, o order) error {
 		s.Config.Host = cmp.Or(s.Config.Host, "events.pagerduty.com")
 		s.Config.Port = cmp.Or(s.Config.Port, 443)
 	case *mattermost.Service:
-		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)
+		s.SetHTTPClient(&http.Client{Transport: o.bound(&http.Transport{})})
 	case *ntfy.Service:
 		security := &tls.Config{InsecureSkipVerify: s.Config.DisableTLSVerification}
 		s.SetHTTPClient(&http.Client{Timeout: ntfy.HTTPTimeout * time.Second, Transport: o.bound(&http.Transport{TLSClientConfig: security})})
@@ -75,10 +75,12 @@ func sendBy(service types.Service, o order) error {
 			}
 			return sendGotify3(s.Config, o)
 		}
-		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)
+		s.SetHTTPClient(gotifyClient(s.Config, o))
 	}
 	switch service.GetID() {
 	case "pagerduty", "wecom": // the library refuses a title for them
+		delete(params, "title")
+	case "matrix", "zulip": // they have no title, and the library would put it before the text
 		delete(params, "title")
 	case "telegram": // only then does the library escape the text
 		params["parsemode"] = "None"
@@ -88,16 +90,20 @@ func sendBy(service types.Service, o order) error {
 	return service.Send(o.Text, &params)
 }
 
+func gotifyClient(c *gotify.Config, o order) *http.Client {
+	clients := gotify.DefaultHTTPClientManager{}
+	client := clients.CreateClient(clients.CreateTransport(c))
+	client.Transport = o.bound(client.Transport)
+	return client
+}
+
 // sendGotify3 is for the long tokens of Gotify 3, which the library refuses.
 func sendGotify3(c *gotify.Config, o order) error {
 	to := url.URL{Scheme: "https", Host: c.Host, Path: path.Join("/", c.Path, "message")}
 	if c.DisableTLS {
 		to.Scheme = "http"
 	}
-	clients := gotify.DefaultHTTPClientManager{}
-	client := clients.CreateClient(clients.CreateTransport(c))
-	client.Transport = o.bound(client.Transport)
-	return postJSON(client, to.String(), http.Header{"X-Gotify-Key": {c.Token}},
+	return postJSON(gotifyClient(c, o), to.String(), http.Header{"X-Gotify-Key": {c.Token}},
 		object{"title": o.Title, "message": o.Text, "priority": c.Priority, "extras": c.Extras})
 }
 

@@ -73,7 +73,7 @@ func TestServices(t *testing.T) {
 		status       int
 		answer       string
 	}{
-		{"bark://:key@example.net", `POST https://example.net/push .*"device_key": "key"`, 200, `{"code":200}`},
+		{"bark://:key@example.net", `POST https://example.net/push .*"device_key":"key"`, 200, `{"code":200}`},
 		{"discord://token@123", `POST https://discord.com/api/webhooks/123/token\?wait=true`, 200, ""},
 		{"googlechat://chat.googleapis.com/v1/spaces/s/messages?key=k&token=t", `POST .*/v1/spaces/s/messages\?key=k&token=t .*"text"`, 200, ""},
 		{"gotify://LOOPBACK/Aaa.bbb.ccc.ddd?disabletls=yes", `POST /message\?token=Aaa`, 200, ""},
@@ -81,7 +81,7 @@ func TestServices(t *testing.T) {
 		{"ifttt://key/?events=e", `POST https://maker.ifttt.com/trigger/e/with/key/key`, 200, ""},
 		{"join://shoutrrr:key@join/?devices=d", `/messaging/v1/sendPush\?apikey=key`, 200, `{"success":true}`},
 		{"lark://open.larksuite.com/token", `POST .*/open-apis/bot/v2/hook/token`, 200, ""},
-		{"matrix://:token@example.net/", `PUT .*/_matrix/client/v3/rooms/r/send/m.room.message/\w+ .*Bearer token`, 200, `{"joined_rooms":["r"]}`},
+		{"matrix://:token@example.net/", `PUT .*/_matrix/client/v3/rooms/r/send/m.room.message/[\w-]+ .*Bearer token`, 200, `{"joined_rooms":["r"]}`},
 		{"mattermost://LOOPBACK/token?disabletls=yes", `POST /hooks/token .*"text"`, 200, ""},
 		{"notifiarr://key?channel=1", `POST .*/notification/passthrough/key`, 200, ""},
 		{"ntfy://LOOPBACK/topic?scheme=http", `POST .*/topic .*Title:\[=\?UTF-8\?`, 200, ""},
@@ -97,7 +97,7 @@ func TestServices(t *testing.T) {
 		{"telegram://1:token@telegram?chats=2", `POST https://api.telegram.org/bot1:token/sendMessage .*"chat_id": "2"`, 200, `{"ok":true}`},
 		{"telegram://1:token@telegram?chats=2&parsemode=MarkdownV2", `"parse_mode": "HTML"`, 200, `{"ok":true}`},
 		{"wecom://" + uuid, `POST .*/webhook/send\?key=.*"msgtype":"text"`, 200, ""},
-		{"zulip://bot%40example.net:key@example.net/?stream=ops", `POST .*/api/v1/messages .*to=ops&topic=swarmdr`, 200, ""},
+		{"zulip://bot%40example.net:key@example.net/?stream=ops", `POST .*/api/v1/messages .*content=quorum-lost&to=ops&topic=swarmdr&type=stream`, 200, ""},
 	} {
 		if err := errors.Join(CheckURL(c.url), CheckService(c.url)); err != nil {
 			t.Errorf("%s: %v", c.url, err)

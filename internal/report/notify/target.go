@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/nicholas-fedor/shoutrrr/pkg/router"
-
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -33,8 +31,7 @@ func ParseTarget(raw string) (Target, error) {
 	if service == "http" || service == "https" {
 		return Target{}, fmt.Errorf("%w: a webhook is written generic+%s://…", ErrTarget, service)
 	}
-	known := router.ServiceRouter{}
-	if _, err := known.NewService(service); err != nil || service == "logger" {
+	if newService(service) == nil && service != "teams" {
 		return Target{}, fmt.Errorf("%w: unknown scheme %q", ErrTarget, service)
 	}
 	return Target{name: nameOf(service, parsed), url: func() string { return raw }}, nil
@@ -69,7 +66,8 @@ func CheckURL(raw string) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w: expected SCHEME://…", ErrTarget)
 	}
-	if teamsWorkflow(strings.TrimSpace(raw)) != "" {
+	isRetired := u.Scheme == "teams" && u.User != nil // CheckService explains it
+	if isRetired || teamsWorkflow(strings.TrimSpace(raw)) != "" {
 		return nil
 	}
 	wrong := fmt.Errorf("%w: %s needs another URL format. See shoutrrr.nickfedor.com", ErrTarget, sanitize.Text(u.Scheme))
@@ -78,8 +76,7 @@ func CheckURL(raw string) (err error) {
 			err = wrong
 		}
 	}()
-	services := router.ServiceRouter{}
-	if _, err := services.Locate(withoutLogin(u)); err != nil {
+	if _, err := openService(withoutLogin(u)); err != nil {
 		return wrong
 	}
 	return nil

@@ -12,9 +12,9 @@ var errTeamsConnector = errors.New("the Office 365 connectors of Teams are shut 
 // isTeamsConnector reports an address of the connectors that Microsoft retired.
 func isTeamsConnector(u *url.URL) bool {
 	host := strings.ToLower(u.Hostname())
-	return (u.Scheme == "teams" && teamsWorkflow(u.String()) == "") ||
-		strings.HasSuffix(host, ".webhook.office.com") ||
-		(host == "outlook.office.com" && strings.HasPrefix(u.Path, "/webhook"))
+	lacksWorkflow := u.Scheme == "teams" && teamsWorkflow(u.String()) == ""
+	isOutlookHook := host == "outlook.office.com" && strings.HasPrefix(u.Path, "/webhook")
+	return lacksWorkflow || isOutlookHook || strings.HasSuffix(host, ".webhook.office.com")
 }
 
 // teamsWorkflow returns the webhook in teams+https://…, or in teams://?host=ESCAPED-URL as

@@ -2,18 +2,22 @@ package notify
 
 import (
 	"cmp"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 )
 
-// sendMatrix changes the transport of the process: the library offers no other hook.
+// sendMatrix changes the transport of the process, because the library logs in while it parses the URL.
 func sendMatrix(o order) (why string) {
 	transport := &matrixTransport{RoundTripper: http.DefaultTransport}
+	if u, err := url.Parse(o.URL); err == nil {
+		rooms, _ := cutParameter(u.RawQuery, "rooms", "room")
+		transport.joins = len(rooms) > 0 && strings.HasPrefix(rooms[0], "!")
+	}
 	http.DefaultTransport = transport
 	why = sendWithLibrary(o)
 	if why == "" && transport.messages == 0 {
@@ -22,32 +26,53 @@ func sendMatrix(o order) (why string) {
 	return why
 }
 
-// matrixTransport adapts the library's requests to the Matrix specification:
-// version 3, the token in a header, and PUT with a transaction ID for a message. Conduit
-// and its forks refuse the library's POST.
+// matrixTransport counts the messages. It also joins a room that is given by its ID, which accepts an invitation. The
+// library joins a room only by its alias.
 type matrixTransport struct {
 	http.RoundTripper
+	joins    bool
 	messages int
 }
 
 func (m *matrixTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.URL.Path = strings.Replace(r.URL.Path, "/_matrix/client/r0/", "/_matrix/client/v3/", 1)
-	if token := r.URL.Query().Get("access_token"); token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-		r.URL.RawQuery = ""
+	roomPath, _, isMessage := strings.Cut(r.URL.Path, "/send/m.room.message/")
+	if isMessage && m.joins {
+		to := *r.URL
+		to.Path = strings.Replace(roomPath, "/v3/rooms/", "/v3/join/", 1)
+		to.RawPath = ""
+		join, err := http.NewRequestWithContext(r.Context(), http.MethodPost, to.String(), strings.NewReader("{}"))
+		if err != nil {
+			return nil, err
+		}
+		join.Header = r.Header.Clone()
+		response, err := m.RoundTripper.RoundTrip(join)
+		if err != nil || response.StatusCode != http.StatusOK {
+			return response, err
+		}
+		_ = response.Body.Close() // it is only read
 	}
-	if strings.Contains(r.URL.Path, "/v3/join/") { // the library sends null instead of an object
-		r.Body = io.NopCloser(strings.NewReader("{}"))
-		r.ContentLength = 2
-		r.GetBody = nil
-	}
-	if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/send/m.room.message") {
-		r.Method = http.MethodPut
-		r.URL.Path += "/" + rand.Text()
+	if isMessage {
 		m.messages++
 	}
 	return m.RoundTripper.RoundTrip(r)
+}
+
+// zulipTransport uses the earlier name of a channel, which all versions of Zulip accept.
+type zulipTransport struct{ http.RoundTripper }
+
+func (z zulipTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	if r.ParseForm() != nil {
+		return nil, errors.New("the request has no form")
+	}
+	if r.PostForm.Get("type") == "channel" {
+		r.PostForm.Set("type", "stream")
+	}
+	form := r.PostForm.Encode()
+	r.Body = io.NopCloser(strings.NewReader(form))
+	r.ContentLength = int64(len(form))
+	r.GetBody = nil
+	return z.RoundTripper.RoundTrip(r)
 }
 
 // sendTelegram watches the transport of the process, because the library reports only
