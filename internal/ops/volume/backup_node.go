@@ -22,9 +22,10 @@ const (
 	headStart = 2 * time.Second
 	// maxTransfers limits the concurrent transfers of a node for each method.
 	maxTransfers = 8
-	// batchDelay is how long the first finished job waits for others, so that one check covers them all. It doubles with
-	// each check, whose cost depends on the size of the repository.
-	batchDelay = 30 * time.Second
+	// Finished jobs wait for others, so that one check covers them all, because its cost depends on the size of the
+	// repository. They wait until none has finished for batchDelay, which doubles with each check, or for maxBatchWait.
+	batchDelay   = 30 * time.Second
+	maxBatchWait = 15 * time.Minute
 )
 
 // backUpNode carries out the jobs of a node. If a repository is damaged, it repeats them into a new one,
@@ -94,12 +95,15 @@ func (r *backupRun) runJobs(ctx context.Context, n workload.Node, jobs []*job, w
 }
 
 func nextBatch(copied <-chan *job, left int, delay time.Duration) []*job {
-	batch, timeout := []*job{<-copied}, time.After(delay)
+	batch := []*job{<-copied}
+	deadline := time.After(maxBatchWait)
 	for len(batch) < left {
 		select {
 		case j := <-copied:
 			batch = append(batch, j)
-		case <-timeout:
+		case <-time.After(delay):
+			return batch
+		case <-deadline:
 			return batch
 		}
 	}
