@@ -101,7 +101,7 @@ func TestManualCopy(t *testing.T) {
 	clone.Start("m1")
 	clone.WaitFor("a task in the copy", func() bool { return clone.Tasks("m1") > 0 })
 	clone.Write(filepath.Join(clone.VolumeDir("m1", "shop"), "orders"), "copy")
-	clone.Must("volume", "backup")
+	clone.Must("volume", "backup", "shop", "--accept") // its volume is new
 	for _, day := range []string{"monday", "tuesday"} {
 		if day != "monday" { // at first, only the copy has backed up since the fork
 			backUp(v, day)
