@@ -65,6 +65,26 @@ func (r *run) exchangeSigners(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// exchangeLateSigners runs once this host's agent is up. Of two managers that are set up at the same time, the later one
+// then reaches the agent of the other.
+func (r *run) exchangeLateSigners(ctx context.Context) error {
+	for _, p := range r.others {
+		i := slices.Index(r.result.WithoutAgent, p.Hostname)
+		if i < 0 {
+			continue
+		}
+		signer, err := r.agents.ExchangeSigners(ctx, p, r.manager.OwnSigner)
+		if err != nil {
+			continue // the agents keep trying
+		}
+		if _, err := r.host.WithConfig(r.plan.Config).LearnSigner(signer); err != nil {
+			return err
+		}
+		r.result.WithoutAgent = slices.Delete(r.result.WithoutAgent, i, i+1)
+	}
+	return ctx.Err()
+}
+
 func (r *run) writeFiles(context.Context) error {
 	for _, f := range r.plan.Files {
 		if !r.result.add(f, "") {

@@ -206,7 +206,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

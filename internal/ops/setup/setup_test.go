@@ -335,3 +335,19 @@ func TestWarnsOfDoubtfulSettings(t *testing.T) {
 		}
 	}
 }
+
+// A recovery sets up its managers at the same time, so the agent of one may start during the setup of another.
+func TestSignersOfConcurrentSetups(t *testing.T) {
+	all := newFakeSwarm(t, 3)
+	all[0].mustSetUp(all[0].withStore())
+	all[2].before["restart"] = func() error {
+		all[1].mustSetUp(Options{})
+		return nil
+	}
+	result := all[2].mustSetUp(Options{})
+	trusted, err := all[2].host().TrustedSigners()
+	require.NoError(t, err)
+	if !slices.Contains(trusted, all[1].signer()) || !slices.Contains(all[1].learned, all[2].signer()) || len(result.WithoutAgent) > 0 {
+		t.Errorf("m3 trusts %q, m2 has learned %q, and %q have no agent", trusted, all[1].learned, result.WithoutAgent)
+	}
+}
