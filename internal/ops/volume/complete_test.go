@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 )
 
 // A restore is complete, or it refuses before it stops or moves anything.
@@ -82,7 +84,19 @@ func testSparseFile(w *world) {
 	w.write(dir, files{"index": "head"})
 	require.NoError(w, os.Truncate(dir+"/index", 64<<20))
 	w.deploy("queue", labels("=true"), bindAt(dir, "/data"))
-	w.wantError(errors.New(first(w.backUp("")[0].Backup.Warnings)), "install restic 0.15")
+	warning := first(w.backUp("")[0].Backup.Warnings)
+	program, err := restic.Find(w.Context(), "")
+	require.NoError(w, err)
+	if program.RestoresSparse() { // make e2e also runs a current restic
+		w.write(dir, files{"index": "newer"})
+		w.mustRestore("queue", RestoreOptions{KeepOld: true})
+		data, err := os.ReadFile(dir + "/index")
+		if warning != "" || !bytes.Equal(data, append([]byte("head"), make([]byte, 64<<20-4)...)) {
+			w.Errorf("got the warning %q, and %d bytes: %v", warning, len(data), err)
+		}
+		return
+	}
+	w.wantError(errors.New(warning), "install restic 0.15")
 	if err := w.refuseRestore("queue", RestoreOptions{KeepOld: true}, "install restic 0.15"); !errors.Is(err, node.ErrNoSpace) {
 		w.Errorf("got the error %v", err)
 	}

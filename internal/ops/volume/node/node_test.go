@@ -431,6 +431,11 @@ func TestSurvey(t *testing.T) {
 		},
 		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Plain: []string{"/data/sub"}, Stale: []string{"/bound"}}},
 	}
+	// The same host gives the same digest each time, and another host gives another.
+	want.Machine = r.must(node.Request{Op: node.Survey}).Machine
+	if other := newRig(t, 1).must(node.Request{Op: node.Survey}).Machine; other == want.Machine {
+		t.Errorf("two hosts are the machine %q", other)
+	}
 	if diff := cmp.Diff(want, result, cmpopts.IgnoreFields(node.Database{}, "Reflinks")); diff != "" {
 		t.Error(diff)
 	}
