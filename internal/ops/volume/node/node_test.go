@@ -433,8 +433,8 @@ func TestSurvey(t *testing.T) {
 	}
 	// The same host gives the same digest each time, and another host gives another.
 	want.Machine = r.must(node.Request{Op: node.Survey}).Machine
-	if other := newRig(t, 1).must(node.Request{Op: node.Survey}).Machine; other == want.Machine {
-		t.Errorf("two hosts are the machine %q", other)
+	if other, err := nodetest.New(t).Do(node.Request{Op: node.Survey}); err != nil || other.Machine == want.Machine {
+		t.Errorf("another host is the machine %q: %v", other.Machine, err)
 	}
 	if diff := cmp.Diff(want, result, cmpopts.IgnoreFields(node.Database{}, "Reflinks")); diff != "" {
 		t.Error(diff)
