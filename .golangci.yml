@@ -323,6 +323,8 @@ linters:
     rules:
       - path: _test\.go|internal/dev/e2e/
         linters: [errcheck] # cleanups; tests assign the errors that they check
+      - linters: [staticcheck] # existing backups use these keys, and Debian 12's age reads no others
+        text: 'SA1019: filippo.io/age.* not post-quantum'
 
 formatters:
   enable:
