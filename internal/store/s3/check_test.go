@@ -68,7 +68,7 @@ func TestCheckReportsWhatIsMissing(t *testing.T) {
 		"checksums off":       {with(minIO, func(o *s3.Options) { o.Checksum = "none" }), "checksum", snapshot.CheckWarn},
 		"versitygw":           {with(versity, func(*s3.Options) {}), "conditional upload", snapshot.CheckOK},
 		"no conditions":       {with(heedless, func(*s3.Options) {}), "conditional put", snapshot.CheckWarn},
-		"gofakes3 twice":      {with(fake, func(*s3.Options) {}), "conditional upload", snapshot.CheckWarn},
+		"uploaded twice":      {with(heedless, func(*s3.Options) {}), "conditional upload", snapshot.CheckWarn},
 		"gofakes3's checksum": {with(fake, func(*s3.Options) {}), "checksum", snapshot.CheckWarn},
 		"gofakes3's lock":     {with(fake, func(o *s3.Options) { o.LockMode = "governance" }), "lock", snapshot.CheckFail},
 	} {
