@@ -154,6 +154,9 @@ func (f *Fixture) SSHKeys() {
 	f.Check(os.WriteFile(filepath.Join(f.Dir, "ssh"), []byte(wrapper), 0o755))
 }
 
+// FastKeyExchange is a line for sshd_config. Debian's default exchange takes much processor time in tests with many logins.
+const FastKeyExchange = "KexAlgorithms curve25519-sha256\n"
+
 // StartSSHD accepts root logins on a host, where docker connects to the host's own dockerd. The given
 // directories come first in PATH. It runs until stop is called or the test ends.
 func (f *Fixture) StartSSHD(name string, programs ...string) (stop func()) {
@@ -161,7 +164,7 @@ func (f *Fixture) StartSSHD(name string, programs ...string) (stop func()) {
 	f.Check(os.MkdirAll("/run/sshd", 0o755))
 	n := f.Node(name)
 	conf := filepath.Join(f.Dir, name+".sshd")
-	f.Write(conf, fmt.Sprintf(
+	f.Write(conf, FastKeyExchange+fmt.Sprintf(
 		"ListenAddress %s\nHostKey %s/host_key\nAuthorizedKeysFile %s/user_key.pub\nStrictModes no\nUsePAM yes\nPidFile none\n"+
 			"PasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSubsystem sftp internal-sftp\nSetEnv PATH=%s DOCKER_HOST=%s SWARMDR_CONFIG=%s\n",
 		n.Address, f.Dir, f.Dir, strings.Join(append(programs, os.Getenv("PATH")), ":"), n.DockerHost(), n.ConfigFile()))

@@ -57,7 +57,7 @@ func loseWithStaleVoter(t *testing.T, c e2e.SwarmCase) {
 	acked := f.Secrets(survivor, "later", 3)
 	f.Renew(others[1])
 
-	f.WantPrinted(survivor, append([]string{"recover", "plan"}, leftFlags(f, others)...), "fenced: another voter has its address")
+	f.WantPrinted(survivor, append([]string{"recover", "plan"}, leftFlags(f, others)...), "taken on trust: another voter has its address")
 	recoverAs(f, survivor, others, nil)
 	wantWhole(f, survivor, 3, acked)
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -71,6 +72,7 @@ func (r *rack) newHost(t *testing.T, i int) agentHost {
 	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), r.name(i)+"\n")
 	ssh := filepath.Join(h.dir, "root/root/.ssh")
 	require.WriteFile(t, filepath.Join(ssh, "config"), "StrictHostKeyChecking accept-new\n")
+	require.WriteFile(t, filepath.Join(h.dir, "root/etc/ssh/sshd_config.d/test.conf"), e2e.FastKeyExchange)
 	here(t, "cp", "-p", r.sshKey, ssh)
 	here(t, "cp", r.sshKey+".pub", filepath.Join(ssh, "authorized_keys"))
 	return agentHost{h}
