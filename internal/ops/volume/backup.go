@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -69,6 +68,8 @@ type backupRun struct {
 	signingKey string
 	// withoutData and unsearched are as in workload.Runs.
 	withoutData, unsearched []string
+	// hasExpiredAll means that the retention has removed all that it would of every service.
+	hasExpiredAll bool
 	// indexMutex protects the index while the nodes work.
 	indexMutex sync.Mutex
 	// turnMutex is held while a node may pause.
@@ -192,7 +193,7 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 	}
 	// Only the records show the backups that must continue after their labels or their policy have disappeared.
 	if r.coversAll() || len(r.host.StoreConfigs()) > 0 || slices.ContainsFunc(r.inventory.Services, (*volumes.Service).Requested) {
-		if err := r.readBackups(ctx, time.Time{}); err != nil {
+		if err := r.readNewest(ctx); err != nil {
 			return nil, err
 		}
 	}

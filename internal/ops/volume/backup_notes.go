@@ -69,6 +69,11 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		if len(r.Services) == 0 && len(r.stores) > 0 && hasExpired {
 			p.Runs.Accounted = time.Now().UTC()
 		}
+		if !hasExpired { // a run that postponed the retention would end the alarm
+			p.Runs.Expired = time.Time{}
+		} else if r.hasExpiredAll {
+			p.Runs.Expired = time.Now().UTC()
+		}
 		p.Runs.Unsearched = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.Unsearched, isCovered), r.unsearched...)))
 		p.Runs.WithoutData = slices.Sorted(slices.Values(append(slices.DeleteFunc(p.Runs.WithoutData, isCovered), r.withoutData...)))
 		if p.Volumes == workload.AllData {

@@ -38,19 +38,23 @@ func TestCostOfHistory(t *testing.T) {
 		})
 	}
 	for services, c := range costs {
-		if c[backUpAll].requests > 2*c[backUpNew].requests || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
+		if c[backUpAll].exceeds(2, c[backUpNew]) || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
 			t.Errorf("%d services: %+v", services, c)
 		}
 	}
 	if small, large := costs[30][backUpAll], costs[300][backUpAll]; len(costs) == 2 {
 		t.Logf("ten times the services download %.1f times as much", float64(large.bytes)/float64(small.bytes))
-		if large.requests > 12*small.requests || large.bytes > 12*small.bytes {
+		if large.exceeds(12, small) {
 			t.Errorf("30 services cost %+v, and 300 cost %+v", small, large)
 		}
 	}
 }
 
 type cost struct{ requests, bytes int64 }
+
+func (c cost) exceeds(factor int64, base cost) bool {
+	return c.requests > factor*base.requests || c.bytes > factor*base.bytes
+}
 
 const (
 	backUpNew  = "volume backup, new store"
@@ -67,29 +71,23 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure(backUpNew, w.backUpChanged)
 	w.repeatBackups(history - 1)
 	w.host.Config.Retention = config.Retention{Last: history}
-	_, err := List(w.Context(), w.host, w.cluster, nil)
-	require.NoError(w, err)
 	w.makeDue()
-	w.backUpChanged() // it fills the caches of restic
+	w.backUpChanged() // it fills the caches
+	w.measure("the agent's check after a run", w.checkAsAgent)
+	w.measure(checkAgain, w.checkAsAgent)
 	w.measure(backUpAll, w.backUpChanged)
-	w.measure(backUpOne, func() { w.backUp("", "s0") })
+	w.checkAsAgent()
+	w.measure(backUpOne, func() { w.backUpPlainly("s0") })
+	w.measure("volume backup, on a host without an agent", w.backUpChanged)
+	w.checkAsAgent()
 	w.makeDue()
-	w.measure("volume backup, with the daily prune", w.backUpChanged)
+	w.measure("volume backup, with the daily upkeep", w.backUpChanged)
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
 		if err != nil || len(l.Backups) != history*len(w.dirs) {
 			w.Errorf("got %d backups: %v", len(l.Backups), err)
 		}
 	})
-	model := w.inventory().Model
-	check := func() {
-		d := health.WatchDataBackups(w.Context(), w.host, w.cluster, model, nil)
-		if d.Error != "" || len(d.Services) != len(w.dirs) || d.Services[0].At.IsZero() {
-			w.Errorf("the agent finds %d services: %s", len(d.Services), d.Error)
-		}
-	}
-	w.measure("the agent's check after a run", check)
-	w.measure(checkAgain, check)
 	return w.costs
 }
 
@@ -149,18 +147,40 @@ func (w *costWorld) measure(name string, work func()) {
 	w.bytes.Store(0)
 	work()
 	w.costs[name] = cost{w.requests.Load(), w.bytes.Load()}
-	w.Logf("%s: %d requests, %.2f MB", name, w.requests.Load(), float64(w.bytes.Load())/1e6)
+	w.Logf("%s: %d requests, %.3f MB", name, w.requests.Load(), float64(w.bytes.Load())/1e6)
 }
 
 func (w *costWorld) backUpChanged() {
 	for _, dir := range w.dirs {
 		w.write(dir, files{"file": rand.Text()})
 	}
-	w.backUp("")
+	w.backUpPlainly()
 }
 
-// makeDue lets each node forget when it has last pruned and sampled its repository.
-func (w *costWorld) makeDue() {
+// backUpPlainly is backUp without --allow-shrink.
+func (w *world) backUpPlainly(services ...string) {
+	w.Helper()
+	require.NoError(w, w.tryBackUpPlainly(services...))
+}
+
+func (w *world) tryBackUpPlainly(services ...string) error {
+	w.steps = nil
+	_, err := w.open().backUp(w.Context(), BackupOptions{Services: services, Progress: w.progress})
+	return err
+}
+
+// checkAsAgent does what each agent does after a run.
+func (w *world) checkAsAgent() {
+	w.Helper()
+	d := health.WatchDataBackups(w.Context(), w.host, w.cluster, w.open().inventory.Model, nil)
+	if d.Error != "" || len(d.Services) != len(w.state.Services) || d.Services[0].At.IsZero() {
+		w.Errorf("the agent finds %d services: %s", len(d.Services), d.Error)
+	}
+}
+
+// makeDue lets a day pass for the retention, and for each node's prune and sample.
+func (w *world) makeDue() {
+	w.state.Policy.Runs.Expired = w.state.Policy.Runs.Expired.Add(-24 * time.Hour)
 	for _, n := range w.nodes {
 		pruned, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-pruned-*")
 		sampled, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-sample-*")
@@ -170,7 +190,7 @@ func (w *costWorld) makeDue() {
 	}
 }
 
-func (w *costWorld) repeatBackups(times int) {
+func (w *world) repeatBackups(times int) {
 	key, err := w.host.Signer()
 	require.NoError(w, err)
 	histories := map[string]*nodetest.History{}
@@ -188,7 +208,7 @@ func (w *costWorld) repeatBackups(times int) {
 	}
 }
 
-func (w *costWorld) resticFor(b *volumes.Backup) func(...string) []byte {
+func (w *world) resticFor(b *volumes.Backup) func(...string) []byte {
 	backend, err := host.ResticBackend(b.Store)
 	require.NoError(w, err)
 	password := w.nodes[b.NodeID].Host.Config.StateDir + "/volume.key"

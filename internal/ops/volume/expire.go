@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -18,16 +19,25 @@ import (
 // ErrShrink means that the retention was not applied, because it would remove more than half.
 var ErrShrink = errors.New("the retention would remove more than half of the backups")
 
-// keepLarger is how long a backup stays after the next one has lost much of its data.
-const keepLarger = 14 * 24 * time.Hour
+const (
+	// keepLarger is how long a backup stays after the next one has lost much of its data.
+	keepLarger = 14 * 24 * time.Hour
+	// maxPostponedShare keeps a postponed retention well below the half that it may remove.
+	maxPostponedShare = 0.25
+)
 
 // expire applies the retention to each service and node that has a new, complete backup. So the backups of a lost
 // host stay. The backups of a removed service stay unless the configuration expires them.
 func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	keep := cmp.Or(r.host.Config.Volumes.Retention, r.host.Config.Retention)
+	planned := len(jobs)
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil })
 	hasRetention := keep != (config.Retention{}) && (len(jobs) > 0 || (r.savesImages() && len(r.stores) > 0))
 	if !hasRetention && !slices.ContainsFunc(r.newest, r.isLongRemoved) {
+		return nil
+	}
+	if r.mayPostponeExpiry(jobs) {
+		r.Progress("the retention waits, because it runs once a day in a store with this many backups")
 		return nil
 	}
 	index, err := r.readOwnIndex(ctx)
@@ -65,7 +75,23 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
+	r.hasExpiredAll = len(r.Services) == 0 && len(jobs) == planned && len(removed) == len(expired)
 	return errors.Join(failed, err, lockErr, removeErr)
+}
+
+// mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space
+// before their daily prune anyway.
+func (r *backupRun) mayPostponeExpiry(jobs []*job) bool {
+	last := r.inventory.Model.Policy().Runs.Expired
+	isDue := r.AllowShrink || time.Since(last).Abs() > node.UpkeepInterval
+	if isDue || r.index == nil || !r.index.IsLarge() {
+		return false
+	}
+	return !slices.ContainsFunc(jobs, func(j *job) bool {
+		starts := append(r.index.Starts(j.Service, j.Backup.NodeID), j.Backup.Started)
+		added := slices.DeleteFunc(slices.Clone(starts), last.After)
+		return j.Backup.Method != workload.Save && float64(len(added)) > maxPostponedShare*float64(len(starts))
+	})
 }
 
 // isLongRemoved reports whether volumes.expire_removed has passed for the service of a backup.

@@ -167,7 +167,7 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 			defer mutex.Unlock()
 			removed = append(removed, doomed[:done]...)
 			if r.isRoutine && errors.Is(err, node.ErrBusy) {
-				r.progress(fmt.Sprintf("%s: the next run removes the expired backups, because %v", doomed[0].Hostname, err))
+				r.progress(fmt.Sprintf("%s: a later run removes the expired backups, because %v", doomed[0].Hostname, err))
 			} else if err != nil {
 				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", doomed[0].Hostname, err))
 			}

@@ -69,6 +69,8 @@ type Runs struct {
 	// error but those which Failures and the records show.
 	Ended     time.Time `json:"ended,omitzero"`
 	Accounted time.Time `json:"accounted,omitzero"`
+	// Expired is when the retention last covered all services. It is zero after a failure of the retention.
+	Expired time.Time `json:"expired,omitzero"`
 	// Restored has the oldest note first.
 	Restored []Restored `json:"restored,omitempty"`
 }

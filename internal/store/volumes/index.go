@@ -42,6 +42,8 @@ type Index struct {
 	cluster        string
 	trusted        []string
 	series         map[string][]*entry // by SERVICE/NODE, the newest first
+	// saved has the listings that replace those of the stores, by URL. See Cache.ReadSaved.
+	saved map[string]*Listings
 	// repositories has a func() (repositoryState, error) for each store and repository.
 	repositories sync.Map
 }
@@ -65,7 +67,11 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 
 // Read is like the function Read, but the index uses the cache.
 func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}}
+	return c.read(ctx, stores, cluster, trusted, nil)
+}
+
+func (c Cache) read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, saved map[string]*Listings) (*Index, error) {
+	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, saved: saved}
 	for _, store := range stores {
 		if err := x.list(ctx, store); err != nil {
 			x.failedListings = append(x.failedListings, storeio.Error(store, err))
@@ -85,7 +91,7 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
 	isListed := map[string]bool{}
-	for o, err := range store.List(ctx, prefix) {
+	for o, err := range x.listerOf(store).List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
@@ -105,6 +111,23 @@ func (x *Index) Cluster() string { return x.cluster }
 
 // IsEmpty reports whether the stores have no record.
 func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
+
+// IsLarge reports whether the records and their restic snapshots are too many to be listed often.
+func (x *Index) IsLarge() bool {
+	records := 0
+	for _, entries := range x.series {
+		records += len(entries)
+	}
+	return 2*records > fewObjects
+}
+
+// Starts returns when each listed backup of a service on a node began. It reads no record.
+func (x *Index) Starts(service, nodeID string) (all []time.Time) {
+	for _, e := range x.series[service+"/"+nodeID] {
+		all = append(all, startedOf(e.object))
+	}
+	return slices.CompactFunc(all, time.Time.Equal)
+}
 
 // Newest returns the newest backup of each service on each node that had finished by a time. An empty
 // service means all, and the zero time means now. Of two copies it returns the one in the earlier store.
@@ -217,7 +240,9 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 		return e.unreadable().String(), nil
 	}
 	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},
-		sync.OnceValues(func() (repositoryState, error) { return inspectRepository(ctx, e.store, b.Repository) }))
+		sync.OnceValues(func() (repositoryState, error) {
+			return inspectRepository(ctx, e.store, x.listerOf(e.store), b.Repository)
+		}))
 	state, err := inspect.(func() (repositoryState, error))()
 	if err != nil {
 		return "", err

@@ -38,7 +38,7 @@ type savedListings struct {
 }
 
 // Listings returns the store with its saved listings, unless they are too old. lastRun is when the swarm's last run of
-// backups ended, so each run outdates them too. They must not be used to write or remove anything.
+// backups ended, so each run outdates them too. Nothing may be removed on their evidence.
 func (c Cache) Listings(store snapshot.Store, cluster string, lastRun time.Time) *Listings {
 	l := &Listings{Store: store, saved: savedListings{LastRun: lastRun, Taken: time.Now(), ByPrefix: map[string][]snapshot.Object{}}}
 	dir := c.dirOf(store, cluster)

@@ -80,9 +80,10 @@ func list(ctx context.Context, s snapshot.Store, prefix string) (map[string]int6
 // repositoryState is what the listings of a repository show.
 type repositoryState struct{ top, snapshots map[string]int64 }
 
-func inspectRepository(ctx context.Context, s snapshot.Store, repository string) (r repositoryState, err error) {
+// inspectRepository lists the restic snapshots through lister, which may be the saved listings of s.
+func inspectRepository(ctx context.Context, s, lister snapshot.Store, repository string) (r repositoryState, err error) {
 	if r.top, err = list(ctx, s, repository+configObject); err == nil {
-		r.snapshots, err = list(ctx, s, repository+"/snapshots/")
+		r.snapshots, err = list(ctx, lister, repository+"/snapshots/")
 	}
 	return r, err
 }

@@ -158,10 +158,11 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 }
 
 const (
-	// pruneWait is how long a prune waits for other backups. The next run repeats it.
+	// pruneWait is how long a prune waits for other backups. A later run repeats it.
 	pruneWait = 30 * time.Second
-	// pruneInterval lets the retention prune once a day, because a prune lists all objects and rewrites the index.
-	pruneInterval = 20 * time.Hour
+	// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the sample and the
+	// retention of a large store. It is shorter than a day, so that a daily schedule with jitter misses none.
+	UpkeepInterval = 20 * time.Hour
 )
 
 // noteFile returns the path of a file in which the host notes something about a repository.
@@ -196,7 +197,7 @@ func (w *worker) forget(ctx context.Context) error {
 		}
 		w.step("removing expired data from %s", r.store.URL())
 		pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
-		prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > pruneInterval
+		prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
 		if err := r.Forget(ctx, append(ids, unrecorded...), prunes); err != nil {
 			return err
 		}

@@ -22,12 +22,8 @@ type sample struct {
 	Snapshots int       `json:"snapshots,omitempty"`
 }
 
-const (
-	// A listing of up to fewSnapshots costs less than anything that would avoid it.
-	fewSnapshots = 50
-	// sampleInterval is the least time between two listings of a repository with more.
-	sampleInterval = time.Hour
-)
+// A listing of up to fewSnapshots costs less than anything that would avoid it.
+const fewSnapshots = 50
 
 // lastSample returns the stored sample of a repository. If that is missing or unreadable, it starts a new period.
 func (w *worker) lastSample(r *repository) sample {
@@ -76,7 +72,7 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 func (w *worker) readSample(ctx context.Context, r *repository) error {
 	last := w.lastSample(r)
 	now := time.Now()
-	if !w.ReadData && last.Snapshots > fewSnapshots && now.Sub(last.At).Abs() < sampleInterval {
+	if !w.ReadData && last.Snapshots > fewSnapshots && now.Sub(last.At).Abs() < UpkeepInterval {
 		return nil
 	}
 	names, err := r.objects(ctx, "/")
