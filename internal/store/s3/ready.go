@@ -55,12 +55,25 @@ func (s *Store) checkWritable(ctx context.Context) error {
 	return err
 }
 
+// tryUpload always begins with the same name, so that it finds the upload of a process that was killed here. MinIO
+// cannot list uploads by prefix.
 func (s *Store) tryUpload(ctx context.Context) error {
-	u := s.testUpload(ctx, s.root()+"ready-"+rand.Text(), s.features())
+	err := s.tryUploadAs(ctx, "ready")
+	if missing(err) { // another process may have taken it for such an upload
+		return s.tryUploadAs(ctx, "ready-"+rand.Text())
+	}
+	return err
+}
+
+func (s *Store) tryUploadAs(ctx context.Context, name string) error {
+	u := s.testUpload(ctx, s.root()+name, s.features())
 	if err := u.create(); err != nil {
 		return err
 	}
 	defer u.release()
 	_, err := u.put(1, sha256.Sum256(u.buf))
+	if err == nil {
+		u.abortOthers()
+	}
 	return errors.Join(plain(err), u.abort())
 }
