@@ -30,17 +30,20 @@ func (p *Pilot) lazyWorkloads(ctx context.Context) func() (*workload.Model, erro
 	return func() (*workload.Model, error) {
 		p.services = last
 		if last == nil || time.Now().After(last.expires) {
-			p.services = p.readServices(ctx)
+			p.services = p.readServices(ctx, last != nil && last.err != nil)
 		}
 		return p.services.model, p.services.err
 	}
 }
 
-func (p *Pilot) readServices(ctx context.Context) *services {
+func (p *Pilot) readServices(ctx context.Context, hasFailedBefore bool) *services {
 	ctx, cancel := context.WithTimeout(ctx, servicesTimeout)
 	defer cancel()
 	began := time.Now()
 	swarm, err := p.o.Engine.Workloads(ctx)
 	age := min(max(servicesAgeFactor*time.Since(began), minServicesAge), maxServicesAge)
+	if err != nil && !hasFailedBefore { // it may only have waited for an election
+		age = minServicesAge
+	}
 	return &services{workload.New(swarm), err, time.Now().Add(age)}
 }

@@ -187,6 +187,18 @@ func TestNoStepWhileTheServicesCannotBeRead(t *testing.T) {
 	})
 }
 
+func TestReadingThatTimesOutIsRepeatedSoon(t *testing.T) {
+	swarmTest(t, "m1 m2 m3 w1", func(_ *testing.T, s *fakeSwarm) {
+		s.once("read services on m1", func() error {
+			time.Sleep(20 * time.Second) // as long as dockerd waits for a leader
+			return errInjected
+		})
+		s.replace()
+		s.wait(time.Minute)
+		s.wantReplacement()
+	})
+}
+
 func TestJournalOfTheFirstReleaseIsContinued(t *testing.T) {
 	swarmTest(t, "m1 m2 m3 w1", func(_ *testing.T, s *fakeSwarm) {
 		s.host("w1").spec.Labels = nil
