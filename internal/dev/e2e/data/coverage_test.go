@@ -3,6 +3,7 @@ package data_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
@@ -119,6 +121,13 @@ func TestOneListOfFindings(t *testing.T) {
 	}
 }
 
+func hasQuorumAlarm(f *e2e.Fixture, name string) bool {
+	var state notify.State
+	f.Decode(f.Read(filepath.Join(f.Node(name).Dir(), "swarmdr", "notify.json")), &state)
+	_, isOpen := state.Conditions["quorum"]
+	return isOpen
+}
+
 // TestEachManagerCutOff isolates one manager after the other. Nothing restarts.
 func TestEachManagerCutOff(t *testing.T) {
 	tier.Need(t, tier.E2E)
@@ -137,6 +146,10 @@ func TestEachManagerCutOff(t *testing.T) {
 		time.Sleep(80 * time.Second)
 		f.Check(f.Lab.Heal())
 		f.WantAllUp()
+		// Its return can cost the others their leader. They would then take the next partition for the same alarm.
+		f.WaitFor("no agent has an open alarm about the quorum", func() bool {
+			return !slices.ContainsFunc(f.Managers(), func(other string) bool { return hasQuorumAlarm(f, other) })
+		})
 	}
 	for i, name := range f.Managers() {
 		m := mailboxes[i]
