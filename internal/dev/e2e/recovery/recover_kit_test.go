@@ -25,7 +25,7 @@ func TestKitRecoveryKilled(t *testing.T) {
 
 	f.WantExit(4, "passphrase", "m2", "recover", "plan", "--kit", path)
 	flags := []string{"--kit", path, "--kit-passphrase-file", passphrase}
-	f.WantPrinted("m2", append([]string{"recover", "plan"}, flags...), "--manager m1=ssh://root@"+f.Node("m1").Address.String())
+	f.WantPrinted("m2", append([]string{"recover", "plan"}, flags...), "--manager m1=ssh://root@ADDRESS_M1", f.Node("m1").Address.String())
 	flags = append(flags, f.ManagerFlags([]string{"m1"})...)
 	var p e2e.PlanJSON
 	f.Decode(f.On("m2", append([]string{"recover", "plan", "-o", "json"}, flags...)...), &p)
