@@ -78,7 +78,7 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure(backUpAll, w.backUpChanged)
 	w.checkAsAgent()
 	w.measure(backUpOne, func() { w.backUpPlainly("s0") })
-	w.measure("volume backup, on a host without an agent", w.backUpChanged)
+	w.measure("the next volume backup, without the agent's listing", w.backUpChanged)
 	w.checkAsAgent()
 	w.makeDue()
 	w.measure("volume backup, with the daily upkeep", w.backUpChanged)
