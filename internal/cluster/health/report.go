@@ -202,6 +202,8 @@ type Alert struct {
 	Sent   bool `json:"sent,omitempty"`
 	// Warning means that the problem is no more than that.
 	Warning bool `json:"warning,omitempty"`
+	// Due means that it has lasted long enough for a message here.
+	Due bool `json:"due,omitempty"`
 }
 
 // Peer is the result of one manager's probe of another.

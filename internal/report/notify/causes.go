@@ -126,6 +126,8 @@ func groupByNode(r *health.Report, all []finding) []finding {
 type peers struct {
 	// isActive means that one of them sees it, and comesFirst that such an agent has a lower node ID than this one.
 	isActive, comesFirst bool
+	// isDue means that it has lasted long enough for a message on one of them.
+	isDue bool
 	// sender has sent the message, or is nil.
 	sender *health.Member
 	// sent is the sender's view.
@@ -144,6 +146,7 @@ func peersOn(r *health.Report, key string) (p peers) {
 		alert := m.Local.Alerts[key]
 		p.isActive = p.isActive || alert.Active
 		p.comesFirst = p.comesFirst || (alert.Active && m.NodeID < self)
+		p.isDue = p.isDue || alert.Due
 		if alert.Sent {
 			p.sender = &m
 			p.sent = alert

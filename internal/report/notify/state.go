@@ -125,8 +125,8 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 		if e := s.begin(r, f); e != nil {
 			notified = append(notified, *e)
 		}
-		if _, isOpen := s.Conditions[f.key]; isOpen && wants(f.kind) {
-			s.alerts[f.key] = health.Alert{Active: !f.isSilenced}
+		if c, isOpen := s.Conditions[f.key]; isOpen && wants(f.kind) {
+			s.alerts[f.key] = health.Alert{Active: !f.isSilenced, Due: c.Notified.IsZero() && c.isDue(r, f, peers{})}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Conditions)) {
@@ -170,7 +170,7 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Sender = others.sender.NodeID
 		s.changed = true
 	}
-	if !c.isDue(r, f) || !c.isOwnTurn(r, f, others) {
+	if !c.isDue(r, f, others) || !c.isOwnTurn(r, f, others) {
 		return nil
 	}
 	m := f.message(r, c)
@@ -184,12 +184,15 @@ func (s *State) begin(r *health.Report, f finding) *event {
 }
 
 // isDue gives a consequence time to end after its cause.
-func (c Condition) isDue(r *health.Report, f finding) bool {
+func (c Condition) isDue(r *health.Report, f finding, others peers) bool {
 	if f.isSilenced || r.At.Sub(c.Silenced) < warningDelay {
 		return false
 	}
 	if c.Notified.IsZero() {
-		return r.At.Sub(c.Since) >= f.delay(r)
+		lasted := r.At.Sub(c.Since)
+		// The others wait for this agent, which may have noticed the problem much later. They need time to see that it has.
+		isAwaited := others.isDue && !f.heals && lasted >= reportDelay
+		return isAwaited || lasted >= f.delay(r)
 	}
 	return r.At.Sub(c.Notified) >= f.reminder()
 }

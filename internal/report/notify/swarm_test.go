@@ -90,6 +90,14 @@ func TestOneMessageForTheSwarm(t *testing.T) {
 				r.Schedules[0].Last = &health.Run{Exit: health.ExitStore}
 			})
 		},
+		"the first agent notices late": func(a *agents) {
+			a.pass(warningDelay-time.Minute, func(name string, r *health.Report) {
+				if name != "m1" {
+					storeFails(name, r)
+				}
+			})
+			a.pass(2*time.Minute, storeFails)
+		},
 		"the sender reboots": func(a *agents) {
 			a.pass(time.Hour, isSuspect)
 			a.down = "m1"
