@@ -42,7 +42,7 @@ type Index struct {
 	cluster        string
 	trusted        []string
 	series         map[string][]*entry // by SERVICE/NODE, the newest first
-	// saved has the listings that replace those of the stores, by URL. See Cache.ReadSaved.
+	// saved maps the URL of a store to its cached listings. It is nil unless Cache.ReadSaved has made the index.
 	saved map[string]*Listings
 	// repositories has a func() (repositoryState, error) for each store and repository.
 	repositories sync.Map
