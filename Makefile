@@ -68,13 +68,13 @@ race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
-# Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with three swarms each.
+# Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
 # Then the quick tests that use restic run again, with a current restic in place of Debian's.
 ONLY ?= .
 IN   ?= ./...
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
 e2e: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -p 2 -parallel 3 -timeout 120m -run '$(ONLY)' $(IN)
+	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN)
 ifeq ($(IN),./...)
 	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
 endif

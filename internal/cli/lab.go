@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/lab/task"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -166,7 +167,7 @@ func newLabTaskCommand(s *terminal.Streams) *cobra.Command {
 		Short:  "Run as a task of a lab's services",
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		RunE:   func(c *cobra.Command, _ []string) error { return lab.Task(c.Context(), s.Out) },
+		RunE:   func(c *cobra.Command, _ []string) error { return task.Run(c.Context(), s.Out) },
 	}
 }
 

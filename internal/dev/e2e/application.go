@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/lab/task"
 )
 
 // applicationServices are the flags of the services that tests of backups, recoveries and the
@@ -23,7 +24,7 @@ var applicationServices = map[string]string{
 	"bylabel": "--mount type=volume,src=bylabel,dst=/data --constraint node.labels.role==db",
 	"panel":   "--mount type=bind,src=DIR,dst=/data",
 	"monitor": "--mode global",
-	"server":  "--network backend --endpoint-mode dnsrr --hostname {{.Node.Hostname}} --env " + lab.TaskListen + "=:80",
+	"server":  "--network backend --endpoint-mode dnsrr --hostname {{.Node.Hostname}} --env " + task.ListenVariable + "=:80",
 	"client":  "--network backend --endpoint-mode dnsrr --mode global",
 }
 
@@ -147,7 +148,7 @@ func (a *Application) WantData(manager string) {
 // server, or nothing if the call fails.
 func (a *Application) CallServer(node string) string {
 	a.Helper()
-	out, code := a.Shell(node, "docker exec --env "+lab.TaskCall+"=server:80 "+ContainerOf("client")+" /swarmdr lab task")
+	out, code := a.Shell(node, "docker exec --env "+task.CallVariable+"=server:80 "+ContainerOf("client")+" /swarmdr lab task")
 	if code != 0 {
 		return ""
 	}

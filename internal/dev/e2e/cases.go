@@ -134,3 +134,11 @@ func OnOldestAndNewest(t *testing.T, autolock bool, test func(t *testing.T, c Sw
 	}
 	OnEach(t, cases, test)
 }
+
+// Rounds returns how often a test repeats a slow trial under writes: three times, and ten times in make matrix.
+func Rounds() int {
+	if InMatrix() {
+		return 10
+	}
+	return 3
+}

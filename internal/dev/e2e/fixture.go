@@ -36,14 +36,14 @@ type Fixture struct {
 func NewFixture(t *testing.T, o lab.Options) *Fixture {
 	t.Helper()
 	t.Parallel()
+	labtest.AwaitRoom(t)
 	return NewLoneFixture(t, o)
 }
 
 // NewLoneFixture is for a test that runs before the parallel tests, and for a test's second lab.
 func NewLoneFixture(t *testing.T, o lab.Options) *Fixture {
 	t.Helper()
-	o.Swarmdr = Exe
-	return newFixtureOn(t, labtest.Up(t, o))
+	return newFixtureOn(t, labtest.Up(t, withPrograms(o)))
 }
 
 func newFixtureOn(t *testing.T, l *lab.Lab) *Fixture {

@@ -6,12 +6,14 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // Root is the repository's root, relative to the folder of a subject.
@@ -19,6 +21,21 @@ const Root = "../../../.."
 
 // Exe is the command under test, built once.
 var Exe string
+
+// taskProgram is testdata/task. It is empty in the guest, whose tasks run Exe.
+var taskProgram string
+
+// FewerCollections is a variable for the tests' dockerds. dockerd starts its own executable several times for each
+// task, and with this setting such a process needs a quarter less processor time.
+const FewerCollections = "GOGC=400"
+
+// withPrograms completes the options of a lab.
+func withPrograms(o lab.Options) lab.Options {
+	o.Swarmdr = Exe
+	o.TaskProgram = taskProgram
+	o.DaemonEnv = []string{FewerCollections}
+	return o
+}
 
 // Main builds swarmdr, runs the tests of one subject, and exits.
 func Main(m *testing.M) {
@@ -33,7 +50,8 @@ func Main(m *testing.M) {
 		panic(err)
 	}
 	Exe = filepath.Join(dir, "swarmdr")
-	if err := labtest.BuildTo(Exe, labtest.Command); err != nil {
+	taskProgram = filepath.Join(dir, "task")
+	if err := errors.Join(labtest.BuildTo(Exe, labtest.Command), labtest.BuildTo(taskProgram, "../testdata/task")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

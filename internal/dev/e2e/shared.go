@@ -25,6 +25,7 @@ var healthy struct {
 func NewSharedFixture(t *testing.T, c SwarmCase) *Fixture {
 	t.Helper()
 	t.Parallel()
+	labtest.AwaitRoom(t)
 	c.Engine = cmp.Or(c.Engine, InstalledFirst(t)[0])
 	l := takeHealthy(c)
 	if l == nil {
@@ -51,8 +52,8 @@ func newSharedLab(t *testing.T, c SwarmCase) *lab.Lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := c.Lab(3, 1)
-	o.Dir, o.Swarmdr = filepath.Join(dir, "lab"), Exe
+	o := withPrograms(c.Lab(3, 1))
+	o.Dir = filepath.Join(dir, "lab")
 	l, err := lab.Up(t.Context(), o)
 	if err != nil {
 		t.Fatalf("lab up: %v", err)

@@ -69,10 +69,10 @@ func (n *Node) spawn(logName, path string, args ...string) (process, error) {
 }
 
 func (n *Node) daemonEnv() []string {
-	return []string{
+	return append([]string{
 		"PATH=" + sandbox.Path(n.Dockerd),
 		"HOME=/root",
 		markLab + "=" + n.lab.dir,
 		markNode + "=" + n.Name,
-	}
+	}, n.lab.state.DaemonEnv...)
 }

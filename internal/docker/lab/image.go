@@ -3,6 +3,7 @@ package lab
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -20,7 +21,7 @@ const TaskImage = "swarmdr/task:1"
 const tarBlock = 512
 
 func (n *Node) importImage(ctx context.Context) error {
-	exe, err := os.Open(n.lab.state.Swarmdr)
+	exe, err := os.Open(cmp.Or(n.lab.state.TaskProgram, n.lab.state.Swarmdr))
 	if err != nil {
 		return fmt.Errorf("open executable: %v", err)
 	}

@@ -30,6 +30,10 @@ type Options struct {
 	// Swarmdr is the executable for the task image, which the nodes' configuration also calls to stop
 	// and start dockerd. It must be static. The default is this process's own.
 	Swarmdr string
+	// TaskProgram replaces Swarmdr in the task image, if it is set. It must be static, and its path absolute.
+	TaskProgram string
+	// DaemonEnv has further variables for dockerd and containerd, as NAME=VALUE.
+	DaemonEnv []string
 	// KeepOnError leaves an incomplete lab for inspection.
 	KeepOnError bool
 	// Report is the Report of the lab.

@@ -25,6 +25,9 @@ type state struct {
 	Autolock bool        `json:"autolock"`
 	Swarmdr  string      `json:"swarmdr"`
 	Nodes    []nodeState `json:"nodes"`
+
+	TaskProgram string   `json:"task_program,omitempty"`
+	DaemonEnv   []string `json:"daemon_env,omitempty"`
 }
 
 type nodeState struct {

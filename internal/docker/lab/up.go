@@ -36,7 +36,7 @@ func prepare(ctx context.Context, o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	st := state{Version: stateVersion, Dir: dir, Subnet: o.Subnet, Autolock: o.Autolock}
+	st := state{Version: stateVersion, Dir: dir, Subnet: o.Subnet, Autolock: o.Autolock, TaskProgram: o.TaskProgram, DaemonEnv: o.DaemonEnv}
 	if st.Swarmdr, err = findSwarmdr(o.Swarmdr); err != nil {
 		return nil, err
 	}

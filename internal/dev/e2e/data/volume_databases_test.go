@@ -87,10 +87,9 @@ func setUpAll(v *e2e.VolumeRig) string {
 	return v.Must("setup", "--no-agent", "--volumes", "all")
 }
 
-// TestDatabases makes ten backups of each database under writes, with no label, and restores each of them.
+// TestDatabases makes several backups of each database under writes, with no label, and restores each of them.
 func TestDatabases(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	const rounds = 10
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
 	v.Configure("retention: {last: 100}")
 	v.ImportImage(databaseImage, "databases")
@@ -104,7 +103,7 @@ func TestDatabases(t *testing.T) {
 	setUpAll(v)
 
 	acknowledged, pauses := map[string][][]int{}, map[string]float64{}
-	for range rounds {
+	for range e2e.Rounds() {
 		for name, d := range all {
 			acknowledged[name] = append(acknowledged[name], countRows(v, name, d))
 		}

@@ -49,11 +49,11 @@ func useBucket(v *e2e.VolumeRig, more string, before func(*http.Request)) proxie
 	return b
 }
 
-// TestDumpsThroughStallingStore makes 100 dumps of random sizes. Each command exits while restic waits
+// TestDumpsThroughStallingStore makes ten dumps of random sizes in each round. Each command exits while restic waits
 // for the store for longer than dockerd keeps the output. Half of the commands run without a shell.
 func TestDumpsThroughStallingStore(t *testing.T) {
 	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
-		const services, rounds = 10, 10
+		const services = 10
 		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
 		bucket := useBucket(v, "", func(r *http.Request) {
 			if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/locks/") {
@@ -69,7 +69,7 @@ func TestDumpsThroughStallingStore(t *testing.T) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
 		random := rand.New(rand.NewPCG(seed, 0))
-		for range rounds {
+		for range e2e.Rounds() {
 			want := map[string][32]byte{}
 			for i := range services {
 				name, size := fmt.Sprint("db", i), 1<<20+random.IntN(3<<20) // around the sizes of the buffers

@@ -121,7 +121,7 @@ type instantBackup struct {
 	acknowledged int
 }
 
-// TestInstantsOfPrograms makes ten backups of each program under writes, with no label, and checks each of them.
+// TestInstantsOfPrograms makes several backups of each program under writes, with no label, and checks each of them.
 func TestInstantsOfPrograms(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := newRigOnExt4(t, lab.Options{Managers: 1})
@@ -142,7 +142,7 @@ func TestInstantsOfPrograms(t *testing.T) {
 	}
 
 	var wg sync.WaitGroup
-	for name, all := range makeInstants(v, 10) {
+	for name, all := range makeInstants(v, e2e.Rounds()) {
 		wg.Go(func() {
 			t.Run(name, func(t *testing.T) { checkInstants(&e2e.VolumeRig{Fixture: v.With(t), Configs: v.Configs}, name, all) })
 		})
@@ -155,7 +155,7 @@ func TestInstantsOfPrograms(t *testing.T) {
 func makeInstants(v *e2e.VolumeRig, count int) map[string][]instantBackup {
 	instants, pending := map[string][]instantBackup{}, slices.Sorted(maps.Keys(programs))
 	for round := 0; len(pending) > 0; round++ {
-		if round == 3*count {
+		if round == 30 {
 			v.Fatalf("after %d backups, %v have fewer than %d instants", round, pending, count)
 		}
 		acknowledged := map[string]int{}

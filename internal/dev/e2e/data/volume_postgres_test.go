@@ -30,10 +30,11 @@ func spreadPostgres() database {
 	return d
 }
 
-// TestPostgresBaseBackups makes ten base backups under writes, with no label, and restores each of them.
+// TestPostgresBaseBackups makes several base backups under writes, with no label, and restores each of them.
 func TestPostgresBaseBackups(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	const rounds, name = 10, "db"
+	const name = "db"
+	rounds := e2e.Rounds()
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
 	v.Configure("retention: {last: 100}")
 	v.ImportImage(databaseImage, "databases")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/lab/task"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -68,7 +69,7 @@ func deployOnMesh(f *e2e.Fixture, service, constraint string, port int) {
 	f.Helper()
 	f.Succeed("m1", fmt.Sprintf("docker service create --detach --no-resolve-image --name %[1]s --mode global --constraint %s --publish %d:80 "+
 		"--network name=plain,alias=%[1]s-plain --network name=secure,alias=%[1]s-secure --hostname {{.Node.Hostname}} --env %[4]s=:80 %s",
-		service, constraint, port, lab.TaskListen, lab.TaskImage))
+		service, constraint, port, task.ListenVariable, lab.TaskImage))
 }
 
 // wantRequests checks that the only manager and w1 each get several answers in a row from the other's task.
@@ -81,10 +82,10 @@ func wantRequests(f *e2e.Fixture, manager, managerAddr string) {
 			return out == strings.Repeat(answer, requests)
 		})
 	}
-	want(manager, "w1", lab.TaskCall+"="+managerAddr+":8081 swarmdr lab task")
-	want("w1", manager, lab.TaskCall+"="+f.Node("w1").Address.String()+":8082 swarmdr lab task")
+	want(manager, "w1", task.CallVariable+"="+managerAddr+":8081 swarmdr lab task")
+	want("w1", manager, task.CallVariable+"="+f.Node("w1").Address.String()+":8082 swarmdr lab task")
 	for _, network := range []string{"plain", "secure"} {
-		const call = "docker exec --env " + lab.TaskCall + "=%s-%s:80 %s /swarmdr lab task"
+		const call = "docker exec --env " + task.CallVariable + "=%s-%s:80 %s /swarmdr lab task"
 		want(manager, "w1", fmt.Sprintf(call, "worker", network, e2e.ContainerOf("manager")))
 		want("w1", manager, fmt.Sprintf(call, "manager", network, e2e.ContainerOf("worker")))
 	}

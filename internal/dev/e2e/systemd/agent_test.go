@@ -15,7 +15,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -90,7 +89,7 @@ func (h agentHost) wantNoKeyInJournal(t *testing.T) {
 }
 
 func (h agentHost) install(t *testing.T) {
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	for _, dir := range []string{"/etc/swarmdr", "/etc/systemd/system/swarmdr.service.d", "/etc/systemd/system/swarmdr-backup.service.d"} {
 		h.must(t, "mkdir", "-p", dir)
 	}

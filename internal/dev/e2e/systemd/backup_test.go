@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -24,7 +23,7 @@ func TestBackupUnderSystemd(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	h := startHost(t)
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1")
 	recipient := h.must(t, "swarmdr", "key", "new", "/root/identity.txt")
 	backup := []string{"swarmdr", "backup", "--recipient", recipient}

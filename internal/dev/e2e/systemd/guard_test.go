@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -19,7 +18,7 @@ func TestGuardEnvironment(t *testing.T) {
 	t.Parallel()
 	const token = "swarmdr-canary-vault"
 	h := startHost(t)
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "sh", "-c", "docker swarm init --autolock --advertise-addr 127.0.0.1 >/dev/null && docker swarm unlock-key >/root/"+token)
 	recipient := h.must(t, "swarmdr", "key", "new", "/root/identity.txt")
 	require.WriteFile(t, h.path("/etc/swarmdr/config.yaml"), `unlock_key_command: [sh, -c, 'cat <"$VAULT_TOKEN"']`)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -43,10 +44,24 @@ func newHost(t *testing.T) *host {
 	t.Helper()
 	tier.NeedRoot(t)
 	tier.NeedCommands(t, "systemd-nspawn", "nsenter", "ip")
+	labtest.AwaitRoom(t)
 	dir := require.TempDir(t)
 	root := overlay(t, baseRoot(t), dir)
 	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","storage-driver":"overlay2"}`)
+	saveProcessorTime(t, root)
 	return &host{transcript: labtest.NewTranscript(t), dir: dir}
+}
+
+// saveProcessorTime configures the daemons like those of a lab. See containerdConfig in package sandbox.
+func saveProcessorTime(t *testing.T, root string) {
+	t.Helper()
+	config := filepath.Join(root, "etc/containerd/config.toml")
+	debian, err := os.ReadFile(config)
+	require.NoError(t, err)
+	require.WriteFile(t, config, string(debian)+"\n[plugins.\"io.containerd.gc.v1.scheduler\"]\npause_threshold = 0.0001\n")
+	for _, unit := range []string{"docker", "containerd"} {
+		require.WriteFile(t, filepath.Join(root, "usr/lib/systemd/system", unit+".service.d/collections.conf"), "[Service]\nEnvironment="+e2e.FewerCollections+"\n")
+	}
 }
 
 func (h *host) boot(t *testing.T) {

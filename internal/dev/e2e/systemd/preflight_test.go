@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -21,7 +20,7 @@ func TestPreflightUnderSystemd(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	h := startHost(t)
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1")
 	backup := []string{"swarmdr", "backup", "--allow-outage", "--recipient", h.must(t, "swarmdr", "key", "new", "/root/identity.txt")}
 	cold := append(backup, "--mode=cold")
@@ -83,7 +82,7 @@ func TestSnapLayout(t *testing.T) {
 	t.Parallel()
 	const unit, root, config = snapService, snapRoot, snapConfig
 	h := agentHost{startHost(t)}
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "sh", "-ec", `systemctl disable --now docker.socket docker.service
 		mkdir -p /var/snap/docker/x1/config `+root+`; ln -s x1 /var/snap/docker/current; mv /etc/docker/daemon.json `+config+`
 		mount --bind /var/lib/docker `+root+`; rm -rf /run/docker.sock /etc/init.d/docker /lib/systemd/system/docker.socket /lib/systemd/system/docker.service

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -108,7 +107,7 @@ func TestSetupWithoutPackage(t *testing.T) {
 	t.Parallel()
 	h := agentHost{startHost(t)}
 	h.must(t, "mkdir", "/root/bin")
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/root/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/root/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1", "--autolock")
 	out, _ := h.run("/root/bin/swarmdr", "setup")
 	wantContains(t, out, "copy swarmdr to /usr/local/bin")

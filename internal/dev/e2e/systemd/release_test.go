@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -67,9 +68,28 @@ var made struct {
 	err  error
 }
 
+// built is the program that the tests share.
+var built struct {
+	once sync.Once
+	dir  string
+	err  error
+}
+
+// program builds swarmdr, unless another test has built it, and returns its path.
+func program(t *testing.T) string {
+	t.Helper()
+	built.once.Do(func() {
+		if built.dir, built.err = os.MkdirTemp("", "swarmdr-program-"); built.err == nil {
+			built.err = labtest.BuildTo(filepath.Join(built.dir, "swarmdr"), labtest.Command)
+		}
+	})
+	require.NoError(t, built.err)
+	return filepath.Join(built.dir, "swarmdr")
+}
+
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if err := os.RemoveAll(made.dir); err != nil {
+	if err := errors.Join(os.RemoveAll(made.dir), os.RemoveAll(built.dir)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
@@ -95,13 +115,13 @@ func makeRelease(nfpm string) (dir string, err error) {
 		return "", err
 	}
 	// Compiled as the tests are, which saves minutes. TestRelease has the real build.
-	program := filepath.Join(dir, "swarmdr")
-	build := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w -X github.com/swarmdr/swarmdr/internal/cli.version=v1.2.3", "-o", program, labtest.Command)
+	exe := filepath.Join(dir, "swarmdr")
+	build := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w -X github.com/swarmdr/swarmdr/internal/cli.version=v1.2.3", "-o", exe, labtest.Command)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("build: %v\n%s", err, out)
 	}
-	out, err := exec.Command("go", "run", "../../packaging/cmd", "--program", program, "--source", "../../../..", "--out", filepath.Join(dir, "dist"), "--nfpm", nfpm,
+	out, err := exec.Command("go", "run", "../../packaging/cmd", "--program", exe, "--source", "../../../..", "--out", filepath.Join(dir, "dist"), "--nfpm", nfpm,
 		"--version", "v1.2.3", "--epoch", "1795316983", "--arch", "amd64").CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("make release: %v\n%s", err, out)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -16,7 +15,7 @@ func TestRetire(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	h := agentHost{startHost(t)}
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1")
 	h.must(t, "sh", "-c", "echo x | docker secret create kept -")
 	recipient := h.must(t, "swarmdr", "key", "new", "/root/identity.txt")

@@ -34,7 +34,7 @@ func TestBackupWaitsForSlowContainer(t *testing.T) {
 
 func backUpBesideSlowContainer(t *testing.T, h *host) {
 	t.Log("engine", h.must(t, "docker", "version", "--format", "{{.Server.Version}}"))
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1")
 	h.must(t, "sh", "-c", "tar -C /usr/local/bin -c swarmdr | docker import - slow")
 	h.must(t, "docker", "run", "--detach", "--name", "slow", "--network", "none",

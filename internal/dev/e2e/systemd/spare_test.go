@@ -23,7 +23,7 @@ func TestSpareUnderSystemd(t *testing.T) {
 	t.Parallel()
 	h := agentHost{startHost(t)}
 	h.install(t)
-	l := labtest.Up(t, lab.Options{Managers: 3, Workers: 1, Autolock: true, Swarmdr: labtest.Build(t, labtest.Command)})
+	l := labtest.Up(t, lab.Options{Managers: 3, Workers: 1, Autolock: true, Swarmdr: program(t)})
 	m1, m3, w1 := l.Nodes()[0], l.Nodes()[2], l.Nodes()[3]
 
 	// The host takes the place of the lab's worker, and joins through the manager that will be lost.

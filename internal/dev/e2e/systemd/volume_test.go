@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -165,7 +164,7 @@ func (h agentHost) installRestic(t *testing.T) {
 }
 
 func (s *dataRig) installPrograms(t *testing.T, h agentHost) {
-	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
 	h.installRestic(t)
 	h.must(t, "systemctl", "start", "ssh")
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/lab/task"
 )
 
 func main() {
@@ -42,7 +43,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	switch args[1] {
 	case "task":
-		return lab.Task(ctx, os.Stdout)
+		return task.Run(ctx, os.Stdout)
 	case "dial":
 		return dial(flags.Arg(0))
 	case "up":

@@ -1,4 +1,5 @@
-package lab
+// Package task is the program of the task image of a lab. It imports only the standard library.
+package task
 
 import (
 	"context"
@@ -10,19 +11,18 @@ import (
 )
 
 const (
-	// TaskListen is the variable with the address at which a task answers HTTP requests with its host name.
-	TaskListen = "TASK_LISTEN"
-	// TaskCall is the variable with the address of such a task. The program then prints the
+	// ListenVariable is the variable with the address at which a task answers HTTP requests with its host name.
+	ListenVariable = "TASK_LISTEN"
+	// CallVariable is the variable with the address of such a task. The program then prints the
 	// answer and exits.
-	TaskCall = "TASK_CALL"
+	CallVariable = "TASK_CALL"
 
 	callTimeout = 2 * time.Second
 )
 
-// Task is the program of the task image: it reports that it runs, and waits
-// until ctx is done.
-func Task(ctx context.Context, out io.Writer) error {
-	if addr := os.Getenv(TaskCall); addr != "" {
+// Run reports that the task runs, and waits until ctx is done.
+func Run(ctx context.Context, out io.Writer) error {
+	if addr := os.Getenv(CallVariable); addr != "" {
 		return callTask(ctx, addr, out)
 	}
 	host, err := os.Hostname()
@@ -32,7 +32,7 @@ func Task(ctx context.Context, out io.Writer) error {
 	if _, err := fmt.Fprintf(out, "task runs on %s\n", host); err != nil {
 		return err
 	}
-	if addr := os.Getenv(TaskListen); addr != "" {
+	if addr := os.Getenv(ListenVariable); addr != "" {
 		return answerCalls(ctx, addr, host)
 	}
 	<-ctx.Done()
