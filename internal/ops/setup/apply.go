@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -169,7 +170,14 @@ func (r *run) findSnapshot(ctx context.Context) error {
 func (r *run) backUpByAgent(ctx context.Context) error {
 	socket := r.openSocket(r.plan.Config.Agent.Socket)
 	defer socket.Close()
-	if _, err := socket.Backup(ctx, rpc.BackupRequest{Mode: string(snapshot.Hot)}, nil); err != nil {
+	err := r.whenAgentIsFree(ctx, func() error {
+		_, err := socket.Backup(ctx, rpc.BackupRequest{Mode: string(snapshot.Hot)}, nil)
+		return err
+	})
+	if errors.Is(err, rpc.ErrBusy) {
+		return err
+	}
+	if err != nil {
 		return &AgentBackupError{err}
 	}
 	// Until the agent has listed the store again, it would warn that there is no backup.
@@ -180,6 +188,21 @@ func (r *run) backUpByAgent(ctx context.Context) error {
 		return len(report.Snapshots) > 0, err
 	})
 	return nil
+}
+
+// whenAgentIsFree repeats a request while the agent makes another backup, such as that of an interrupted setup.
+func (r *run) whenAgentIsFree(ctx context.Context, request func() error) error {
+	const patience = 5 * time.Minute
+	err := request()
+	if errors.Is(err, rpc.ErrBusy) {
+		r.progressf("Backup", "waiting for the end of another backup of this manager")
+	}
+	for deadline := time.Now().Add(patience); errors.Is(err, rpc.ErrBusy) && time.Now().Before(deadline); err = request() {
+		if err := await.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 func purposeOf(kind Kind) string {

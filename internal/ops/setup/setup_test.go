@@ -211,6 +211,30 @@ func TestFailedSetupCanBeRepeated(t *testing.T) {
 	}
 }
 
+// TestSetupWaitsForAnotherBackup has an agent that still works for an interrupted setup, and one that stays busy.
+func TestSetupWaitsForAnotherBackup(t *testing.T) {
+	for busy, want := range map[time.Duration]error{time.Minute: nil, time.Hour: rpc.ErrBusy} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFakeSwarm(t, 1)[0]
+			begin := time.Now()
+			m.before["backup hot"] = func() error {
+				if time.Since(begin) < busy {
+					return rpc.ErrBusy
+				}
+				return nil
+			}
+			result, err := m.setUp(m.withStore())
+			_, blamesSandbox := errors.AsType[*AgentBackupError](err)
+			if !errors.Is(err, want) || blamesSandbox {
+				t.Fatalf("with an agent that is busy for %s, got %#v, want %v", busy, err, want)
+			}
+			if want == nil && result.Snapshot == "" {
+				t.Error("the setup has made no backup")
+			}
+		})
+	}
+}
+
 func TestWithoutAgentOrAutolock(t *testing.T) {
 	m := newFakeSwarm(t, 1)[0]
 	require.NoError(t, os.Remove(m.path("run/systemd/system")))
