@@ -3,6 +3,7 @@ package e2e
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
@@ -299,7 +301,11 @@ func (f *Fixture) UnlockAll() {
 	var wg sync.WaitGroup
 	for _, name := range f.Others("") {
 		wg.Go(func() {
-			if err := f.SendKey(ctx, name, f.UnlockKey()); err != nil {
+			err := f.SendKey(ctx, name, f.UnlockKey())
+			for errors.Is(err, engine.ErrUnlockHangs) && ctx.Err() == nil { // the elections can outlast one request
+				err = f.SendKey(ctx, name, f.UnlockKey())
+			}
+			if err != nil {
 				f.Errorf("unlock %s: %v", name, err)
 			}
 		})
