@@ -1,0 +1,102 @@
+package data_test
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// TestRunAfterAgentsListing has a real agent and a bucket with so many backups that a run reuses the agent's listing.
+func TestRunAfterAgentsListing(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	var listings atomic.Int64
+	useBucket(v, "retention: {last: 300}", func(r *http.Request) {
+		if query := r.URL.Query(); strings.HasPrefix(query.Get("prefix"), "volume-index/") && query.Get("start-after") == "" {
+			listings.Add(1)
+		}
+	})
+	v.CreateService("web", lab.TaskImage)
+	dir := v.VolumeDir("m1", "web")
+	v.Fill(dir)
+	v.Must("volume", "backup")
+	h := host.New(v.LoadConfig(v.Node("m1").ConfigFile()), host.Options{DockerHost: v.Node("m1").DockerHost()})
+	defer h.Close()
+	repeatBackup(v, h, 260)
+	v.Must("volume", "backup")
+
+	agents := v.Agents()
+	letAgentList := func() {
+		agents.StartAgent("m1")
+		agents.ReportOf("m1", "the agent has listed the store", func(r health.Report) bool { return r.Data != nil && len(r.Data.Services) > 0 })
+		agents.EndAgent("m1", syscall.SIGTERM) // its own listings must not count
+		listings.Store(0)
+	}
+
+	letAgentList()
+	v.Fill(dir)
+	v.Must("volume", "backup")
+	if n := listings.Load(); n != 0 {
+		t.Errorf("the run has listed all records %d times", n)
+	}
+
+	newest := newestBackup(v, h)
+	letAgentList()
+	v.Check(newest.Store.Delete(t.Context(), newest.Repository+"/snapshots/"+newest.Parts[0].Snapshot))
+	want := v.Fill(dir)
+	v.Must("volume", "backup")
+	if listings.Load() == 0 {
+		t.Error("the run has relied on a listing with a deleted restic snapshot")
+	}
+	v.Empty(dir)
+	v.Must(v.Confirmed("web")...)
+	v.WantFiles(dir, want)
+}
+
+func newestBackup(v *e2e.VolumeRig, h *host.Host) *volumes.Backup {
+	index, err := volume.ReadIndex(v.Context(), h, "")
+	v.Check(err)
+	newest, err := index.Newest(v.Context(), "web", time.Time{})
+	v.Check(err)
+	return newest[0]
+}
+
+// repeatBackup copies the newest backup to earlier times.
+func repeatBackup(v *e2e.VolumeRig, h *host.Host, times int) {
+	b := newestBackup(v, h)
+	key, err := h.Signer()
+	v.Check(err)
+	backend, err := host.ResticBackend(b.Store)
+	v.Check(err)
+	flags := []string{"--no-cache", "--repo", backend.URL + "/" + b.Repository, "--password-file", filepath.Join(h.Config.StateDir, "volume.key")}
+	history := nodetest.NewHistory(v.T, b.Store, b.Repository, func(args ...string) []byte {
+		cmd := exec.Command("restic", slices.Concat(flags, args)...)
+		cmd.Env = append(os.Environ(), backend.Env...)
+		out, err := cmd.Output()
+		v.Check(err)
+		return out
+	})
+	original := b.Parts[0].Snapshot
+	for range times {
+		b.Started = b.Started.Add(-6 * time.Hour)
+		b.Finished = b.Started
+		b.Parts[0].Snapshot = history.Repeat(original, b.Started)
+		v.Check(volumes.Put(v.Context(), b.Store, b, key))
+	}
+}
