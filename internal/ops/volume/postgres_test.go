@@ -3,7 +3,6 @@ package volume
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -206,7 +205,11 @@ func TestBaseBackupWithOtherDatabaseInItsMount(t *testing.T) {
 	for i := range 25000 { // too many changes for the pause
 		require.NoError(t, os.WriteFile(fmt.Sprint(s.dir, "/pg_stat_tmp/", i), nil, 0o644))
 	}
-	w.during(all, func() { require.NoError(t, exec.Command("chmod", "-R", "a+r", s.dir+"/pg_stat_tmp").Run()) })
+	// The files change during each upload for the pause, because a slow upload is followed by a second one.
+	w.node.Host.Config.Volumes.Restic = writeProgram(t, fmt.Sprintf(`#!/bin/sh
+case "$*" in *%s* | *%s*) ;; *' backup '*) chmod -R a+r '%s/pg_stat_tmp';; esac
+exec '%s' "$@"
+`, liveUpload, walUpload, s.dir, w.node.Host.Config.Volumes.Restic))
 	w.during(liveUpload, func() {
 		w.empty(s.dir + "/pg_stat_tmp")
 		s.sql("CREATE TABLE late AS SELECT generate_series(1, 20000)", "CHECKPOINT", "VACUUM FULL late")
