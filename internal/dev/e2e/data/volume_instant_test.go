@@ -155,7 +155,7 @@ func TestInstantsOfPrograms(t *testing.T) {
 func makeInstants(v *e2e.VolumeRig, count int) map[string][]instantBackup {
 	instants, pending := map[string][]instantBackup{}, slices.Sorted(maps.Keys(programs))
 	for round := 0; len(pending) > 0; round++ {
-		if round == 30 {
+		if round == 3*count {
 			v.Fatalf("after %d backups, %v have fewer than %d instants", round, pending, count)
 		}
 		acknowledged := map[string]int{}
