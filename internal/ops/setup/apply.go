@@ -190,7 +190,7 @@ func (r *run) backUpByAgent(ctx context.Context) error {
 	return nil
 }
 
-// whenAgentIsFree repeats a request while the agent makes another backup, such as that of an interrupted setup.
+// whenAgentIsFree repeats a request while the agent makes another backup. An interrupted setup may have requested one.
 func (r *run) whenAgentIsFree(ctx context.Context, request func() error) error {
 	const patience = 5 * time.Minute
 	err := request()

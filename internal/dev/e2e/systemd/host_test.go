@@ -52,7 +52,7 @@ func newHost(t *testing.T) *host {
 	return &host{transcript: labtest.NewTranscript(t), dir: dir}
 }
 
-// saveProcessorTime configures the daemons like those of a lab. See containerdConfig in package sandbox.
+// saveProcessorTime makes dockerd and containerd collect garbage less often. See containerdConfig in package sandbox.
 func saveProcessorTime(t *testing.T, root string) {
 	t.Helper()
 	config := filepath.Join(root, "etc/containerd/config.toml")
