@@ -36,7 +36,7 @@ type Fixture struct {
 func NewFixture(t *testing.T, o lab.Options) *Fixture {
 	t.Helper()
 	t.Parallel()
-	labtest.AwaitRoom(t)
+	labtest.AwaitProcessors(t)
 	return NewLoneFixture(t, o)
 }
 

@@ -25,7 +25,7 @@ var healthy struct {
 func NewSharedFixture(t *testing.T, c SwarmCase) *Fixture {
 	t.Helper()
 	t.Parallel()
-	labtest.AwaitRoom(t)
+	labtest.AwaitProcessors(t)
 	c.Engine = cmp.Or(c.Engine, InstalledFirst(t)[0])
 	l := takeHealthy(c)
 	if l == nil {

@@ -9,7 +9,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -21,9 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
-	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // TestCostOfHistory counts the requests to a bucket and the bytes of the answers, with warm caches. The services are on three
@@ -196,27 +193,8 @@ func (w *world) repeatBackups(times int) {
 	histories := map[string]*nodetest.History{}
 	for _, b := range w.backups("") {
 		if histories[b.NodeID] == nil {
-			histories[b.NodeID] = nodetest.NewHistory(w, b.Store, b.Repository, w.resticFor(b))
+			histories[b.NodeID] = nodetest.NewHistory(w, b, w.nodes[b.NodeID].Host.Config.StateDir, key)
 		}
-		original := b.Parts[0].Snapshot
-		for range times {
-			b.Started = b.Started.Add(-6 * time.Hour)
-			b.Finished = b.Started
-			b.Parts[0].Snapshot = histories[b.NodeID].Repeat(original, b.Started)
-			require.NoError(w, volumes.Put(w.Context(), b.Store, b, key))
-		}
-	}
-}
-
-func (w *world) resticFor(b *volumes.Backup) func(...string) []byte {
-	backend, err := host.ResticBackend(b.Store)
-	require.NoError(w, err)
-	password := w.nodes[b.NodeID].Host.Config.StateDir + "/volume.key"
-	return func(args ...string) []byte {
-		cmd := exec.Command("restic", append([]string{"--no-cache", "--repo", backend.URL + "/" + b.Repository, "--password-file", password}, args...)...)
-		cmd.Env = append(os.Environ(), backend.Env...)
-		out, err := cmd.Output()
-		require.NoError(w, err)
-		return out
+		histories[b.NodeID].Repeat(b, times)
 	}
 }

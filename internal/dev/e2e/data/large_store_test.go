@@ -2,10 +2,6 @@ package data_test
 
 import (
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -38,7 +34,10 @@ func TestRunAfterAgentsListing(t *testing.T) {
 	v.Must("volume", "backup")
 	h := host.New(v.LoadConfig(v.Node("m1").ConfigFile()), host.Options{DockerHost: v.Node("m1").DockerHost()})
 	defer h.Close()
-	repeatBackup(v, h, 260)
+	key, err := h.Signer()
+	v.Check(err)
+	first := newestBackup(v, h)
+	nodetest.NewHistory(t, first, h.Config.StateDir, key).Repeat(first, 260)
 	v.Must("volume", "backup")
 
 	agents := v.Agents()
@@ -75,28 +74,4 @@ func newestBackup(v *e2e.VolumeRig, h *host.Host) *volumes.Backup {
 	newest, err := index.Newest(v.Context(), "web", time.Time{})
 	v.Check(err)
 	return newest[0]
-}
-
-// repeatBackup copies the newest backup to earlier times.
-func repeatBackup(v *e2e.VolumeRig, h *host.Host, times int) {
-	b := newestBackup(v, h)
-	key, err := h.Signer()
-	v.Check(err)
-	backend, err := host.ResticBackend(b.Store)
-	v.Check(err)
-	flags := []string{"--no-cache", "--repo", backend.URL + "/" + b.Repository, "--password-file", filepath.Join(h.Config.StateDir, "volume.key")}
-	history := nodetest.NewHistory(v.T, b.Store, b.Repository, func(args ...string) []byte {
-		cmd := exec.Command("restic", slices.Concat(flags, args)...)
-		cmd.Env = append(os.Environ(), backend.Env...)
-		out, err := cmd.Output()
-		v.Check(err)
-		return out
-	})
-	original := b.Parts[0].Snapshot
-	for range times {
-		b.Started = b.Started.Add(-6 * time.Hour)
-		b.Finished = b.Started
-		b.Parts[0].Snapshot = history.Repeat(original, b.Started)
-		v.Check(volumes.Put(v.Context(), b.Store, b, key))
-	}
 }

@@ -44,7 +44,7 @@ func newHost(t *testing.T) *host {
 	t.Helper()
 	tier.NeedRoot(t)
 	tier.NeedCommands(t, "systemd-nspawn", "nsenter", "ip")
-	labtest.AwaitRoom(t)
+	labtest.AwaitProcessors(t)
 	dir := require.TempDir(t)
 	root := overlay(t, baseRoot(t), dir)
 	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","storage-driver":"overlay2"}`)

@@ -61,35 +61,37 @@ func TestRPM(t *testing.T) {
 	}
 }
 
-// made is the release that the tests share.
-var made struct {
+// sharedBuild is a directory that the first test builds for all others. TestMain removes it.
+type sharedBuild struct {
 	once sync.Once
 	dir  string
 	err  error
 }
 
-// built is the program that the tests share.
-var built struct {
-	once sync.Once
-	dir  string
-	err  error
-}
+var sharedRelease, sharedProgram sharedBuild
 
-// program builds swarmdr, unless another test has built it, and returns its path.
-func program(t *testing.T) string {
+// get returns the directory that build has filled.
+func (b *sharedBuild) get(t *testing.T, build func(dir string) error) string {
 	t.Helper()
-	built.once.Do(func() {
-		if built.dir, built.err = os.MkdirTemp("", "swarmdr-program-"); built.err == nil {
-			built.err = labtest.BuildTo(filepath.Join(built.dir, "swarmdr"), labtest.Command)
+	b.once.Do(func() {
+		if b.dir, b.err = os.MkdirTemp("", "swarmdr-build-"); b.err == nil {
+			b.err = build(b.dir)
 		}
 	})
-	require.NoError(t, built.err)
-	return filepath.Join(built.dir, "swarmdr")
+	require.NoError(t, b.err)
+	return b.dir
+}
+
+// program returns the path of swarmdr.
+func program(t *testing.T) string {
+	t.Helper()
+	dir := sharedProgram.get(t, func(dir string) error { return labtest.BuildTo(filepath.Join(dir, "swarmdr"), labtest.Command) })
+	return filepath.Join(dir, "swarmdr")
 }
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if err := errors.Join(os.RemoveAll(made.dir), os.RemoveAll(built.dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(sharedRelease.dir), os.RemoveAll(sharedProgram.dir)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
@@ -103,30 +105,24 @@ func release(t *testing.T) string {
 	if err != nil || len(found) == 0 {
 		tier.Missing(t, "nfpm: make bin/nfpm")
 	}
-	made.once.Do(func() { made.dir, made.err = makeRelease(slices.Max(found)) })
-	if made.err != nil {
-		t.Fatal(made.err)
-	}
-	return filepath.Join(made.dir, "dist")
+	dir := sharedRelease.get(t, func(dir string) error { return makeRelease(dir, slices.Max(found)) })
+	return filepath.Join(dir, "dist")
 }
 
-func makeRelease(nfpm string) (dir string, err error) {
-	if dir, err = os.MkdirTemp("", "engine-release-"); err != nil {
-		return "", err
-	}
+func makeRelease(dir, nfpm string) error {
 	// Compiled as the tests are, which saves minutes. TestRelease has the real build.
 	exe := filepath.Join(dir, "swarmdr")
 	build := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w -X github.com/swarmdr/swarmdr/internal/cli.version=v1.2.3", "-o", exe, labtest.Command)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
-		return dir, fmt.Errorf("build: %v\n%s", err, out)
+		return fmt.Errorf("build: %v\n%s", err, out)
 	}
 	out, err := exec.Command("go", "run", "../../packaging/cmd", "--program", exe, "--source", "../../../..", "--out", filepath.Join(dir, "dist"), "--nfpm", nfpm,
 		"--version", "v1.2.3", "--epoch", "1795316983", "--arch", "amd64").CombinedOutput()
 	if err != nil {
-		err = fmt.Errorf("make release: %v\n%s", err, out)
+		return fmt.Errorf("make release: %v\n%s", err, out)
 	}
-	return dir, err
+	return nil
 }
 
 // olderDeb returns the same package with an older version number.

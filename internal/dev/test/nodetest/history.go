@@ -5,33 +5,46 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// History writes further restic snapshots into a repository, far faster than restic.
+// History writes further backups into a repository, far faster than restic.
 type History struct {
 	t          testing.TB
-	store      snapshot.Store
-	repository string
-	key        []byte
-	originals  map[string]map[string]any // by ID
+	signingKey string
+	masterKey  []byte
+	originals  map[string]map[string]any // the restic snapshots by ID
 }
 
-// NewHistory takes a function that returns the output of restic for the repository.
-func NewHistory(t testing.TB, store snapshot.Store, repository string, restic func(args ...string) []byte) *History {
+// NewHistory opens the repository of a backup, which the node with this state directory has made.
+func NewHistory(t testing.TB, b *volumes.Backup, stateDir, signingKey string) *History {
+	backend, err := host.ResticBackend(b.Store)
+	require.NoError(t, err)
+	flags := []string{"--no-cache", "--repo", backend.URL + "/" + b.Repository, "--password-file", filepath.Join(stateDir, "volume.key")}
+	query := func(answer any, args ...string) {
+		cmd := exec.Command("restic", slices.Concat(flags, args)...)
+		cmd.Env = append(os.Environ(), backend.Env...)
+		out, err := cmd.Output()
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal(out, answer))
+	}
 	var master struct {
 		Encrypt []byte
 		MAC     struct{ K, R []byte }
 	}
-	require.NoError(t, json.Unmarshal(restic("cat", "masterkey"), &master))
+	query(&master, "cat", "masterkey")
 	var all []map[string]any
-	require.NoError(t, json.Unmarshal(restic("snapshots", "--json"), &all))
-	h := &History{t, store, repository, slices.Concat(master.Encrypt, master.MAC.K, master.MAC.R), map[string]map[string]any{}}
+	query(&all, "snapshots", "--json")
+	h := &History{t, signingKey, slices.Concat(master.Encrypt, master.MAC.K, master.MAC.R), map[string]map[string]any{}}
 	for _, s := range all {
 		h.originals[fmt.Sprint(s["id"])] = s
 		delete(s, "id")
@@ -40,15 +53,19 @@ func NewHistory(t testing.TB, store snapshot.Store, repository string, restic fu
 	return h
 }
 
-// Repeat stores a snapshot again with another time, and returns the new ID.
-func (h *History) Repeat(id string, at time.Time) string {
-	s := h.originals[id]
-	s["time"] = at
-	data := encrypt(h.key, s)
-	newID := fmt.Sprintf("%x", sha256.Sum256(data))
-	require.NoError(h.t, h.store.Put(h.t.Context(), h.repository+"/snapshots/"+newID, func(w io.Writer) error {
-		_, err := w.Write(data)
-		return err
-	}))
-	return newID
+// Repeat copies a backup of one mount to earlier times, six hours apart. It changes b.
+func (h *History) Repeat(b *volumes.Backup, times int) {
+	s := h.originals[b.Parts[0].Snapshot]
+	for range times {
+		b.Started = b.Started.Add(-6 * time.Hour)
+		b.Finished = b.Started
+		s["time"] = b.Started
+		data := encrypt(h.masterKey, s)
+		b.Parts[0].Snapshot = fmt.Sprintf("%x", sha256.Sum256(data))
+		require.NoError(h.t, b.Store.Put(h.t.Context(), b.Repository+"/snapshots/"+b.Parts[0].Snapshot, func(w io.Writer) error {
+			_, err := w.Write(data)
+			return err
+		}))
+		require.NoError(h.t, volumes.Put(h.t.Context(), b.Store, b, h.signingKey))
+	}
 }

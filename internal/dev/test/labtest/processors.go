@@ -15,13 +15,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// admitted has the tests that have passed AwaitRoom.
+// admitted has the tests that have passed AwaitProcessors.
 var admitted sync.Map
 
-// AwaitRoom lets the tests of make e2e start their swarms one after the other, whenever the processors have time to spare.
-// A running swarm costs time even while its test waits, so too many of them make the whole run slower. Only
+// AwaitProcessors lets the tests of make e2e start their swarms one after the other, whenever the processors have time
+// to spare. A running swarm costs time even while its test waits, so too many of them make the whole run slower. Only
 // the first call of a test waits.
-func AwaitRoom(t testing.TB) {
+func AwaitProcessors(t testing.TB) {
 	t.Helper()
 	const (
 		window  = 1500 * time.Millisecond
