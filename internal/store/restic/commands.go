@@ -132,12 +132,16 @@ func (r *Repository) summary(s *Snapshot) io.Writer {
 			Type  string `json:"message_type"`
 			Done  int64  `json:"bytes_done"`
 			Total int64  `json:"total_bytes"`
+			Added int64  `json:"data_added"`
 			Snapshot
 		}
 		err := json.Unmarshal(line, &m)
 		switch {
 		case err == nil && m.Type == "summary":
 			*s = m.Snapshot
+			if m.Added > 0 && r.AddedIndexFile != nil {
+				r.AddedIndexFile()
+			}
 		case err == nil && m.Type == "status" && m.Done > 0 && r.Progress != nil:
 			r.Progress(m.Done, m.Total)
 		}
@@ -173,7 +177,7 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 	if r.Program.RestoresSparse() {
 		args = append(args, "--sparse")
 	}
-	return r.run(ctx, call{args: append(args, "--", id), reportsWritten: true})
+	return r.runReading(ctx, call{args: append(args, "--", id), reportsWritten: true})
 }
 
 // Entry is a file or a directory in a snapshot.
@@ -202,7 +206,7 @@ func Printed(path string) string {
 // report the directories above them. A missing snapshot is an error, although restic only warns of it.
 func (r *Repository) List(ctx context.Context, id string, paths []string, each func(Entry)) error {
 	exists := false
-	err := r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
+	err := r.runReading(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
 		var e Entry
 		if json.Unmarshal(line, &e) != nil {
 			return
@@ -226,7 +230,7 @@ func (r *Repository) ListExactly(ctx context.Context, id string, paths []string)
 		return all, err
 	}
 	var plain bytes.Buffer
-	if err := r.run(ctx, call{args: append([]string{"ls", "--no-lock", "--quiet", "--recursive", "--", id}, paths...), out: &plain}); err != nil {
+	if err := r.runReading(ctx, call{args: append([]string{"ls", "--no-lock", "--quiet", "--recursive", "--", id}, paths...), out: &plain}); err != nil {
 		return nil, err
 	}
 	for i, e := range all {
@@ -255,10 +259,20 @@ func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
 
 // Read writes one file of a snapshot.
 func (r *Repository) Read(ctx context.Context, id, path string, w io.Writer) error {
-	return r.run(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
+	return r.runReading(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
 }
 
 // Forget removes snapshots and, with prune, the data that no other snapshot needs.
 func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error {
 	return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
+}
+
+// MergeIndex replaces the index files by as few as possible. It lists the packs and no snapshot. A pack that the store
+// has lost leaves the index, so that Check then misses its contents.
+func (r *Repository) MergeIndex(ctx context.Context) error {
+	args := []string{"rebuild-index", "--quiet"}
+	if r.Program.atLeast("0.16") {
+		args = []string{"repair", "index", "--quiet"}
+	}
+	return r.runUnlocked(ctx, call{args: args})
 }

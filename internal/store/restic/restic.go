@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -78,6 +79,8 @@ type Repository struct {
 	Progress func(bytes, total int64)
 	// Retrying, if set, receives restic's message for each request that it repeats.
 	Retrying func(message string)
+	// AddedIndexFile, if set, is called after each backup that has stored new data or metadata.
+	AddedIndexFile func()
 	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
 	// A process in the background gets a low priority for the processors and the disks.
 	Admit func(context.Context) (inBackground bool, release func(), err error)
@@ -106,6 +109,32 @@ func (r *Repository) runUnlocked(ctx context.Context, c call) error {
 		return r.run(ctx, c)
 	}
 	return err
+}
+
+var missingIndexFile = regexp.MustCompile(`Load\(<index/.*(does not exist|no such file)`)
+
+// runReading is for a call without a lock. It repeats the call if a prune or a merge has removed an index file after
+// restic listed it. restic needs the whole index before it writes anything.
+func (r *Repository) runReading(ctx context.Context, c call) error {
+	wasReplaced := false
+	c.errs = &lineWriter{handle: func(line []byte) { wasReplaced = wasReplaced || missingIndexFile.Match(line) }}
+	out := &usedWriter{Writer: cmp.Or(c.out, io.Discard)}
+	c.out = out
+	err := r.run(ctx, c)
+	if err != nil && wasReplaced && !out.isUsed {
+		return r.run(ctx, c)
+	}
+	return err
+}
+
+type usedWriter struct {
+	io.Writer
+	isUsed bool
+}
+
+func (w *usedWriter) Write(p []byte) (int, error) {
+	w.isUsed = true
+	return w.Writer.Write(p)
 }
 
 func (r *Repository) run(ctx context.Context, c call) error {

@@ -64,7 +64,7 @@ func outermost(sources []source) (roots []source) {
 }
 
 func (w *worker) backUp(ctx context.Context) error {
-	if err := cmp.Or(w.holdMounts(ctx, durable.LockShared), w.hold(ctx, repositoryLock, durable.LockShared)); err != nil {
+	if err := w.holdMounts(ctx, durable.LockShared); err != nil {
 		return err
 	}
 	recipients, err := snapshot.ParseRecipients(w.Recipients)
@@ -79,10 +79,14 @@ func (w *worker) backUp(ctx context.Context) error {
 	b.failed = w.inEachStore(ctx, func(r *repository) error {
 		err := w.initOnce(ctx, r)
 		if err == nil {
+			w.mergeIndexIfDue(ctx, r)
 			b.repositories = append(b.repositories, r)
 		}
 		return err
 	})
+	if err := w.hold(ctx, repositoryLock, durable.LockShared); err != nil {
+		return err
+	}
 	if len(b.repositories) > 0 {
 		err = cmp.Or(b.run(ctx), b.checkPaths())
 	}

@@ -64,6 +64,7 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 	}
 	r := &repository{w.newRepository(path, password), store, exists}
 	r.CacheDir = statePath(w.Host, backupCache)
+	r.AddedIndexFile = func() { w.countIndexFile(r) }
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
 }
@@ -167,8 +168,10 @@ const (
 
 // noteFile returns the path of a file in which the host notes something about a repository.
 func (w *worker) noteFile(r *repository, topic string) string {
-	return statePath(w.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
+	return statePath(w.Host, "volume-"+topic+"-"+r.noteID()+".json")
 }
+
+func (r *repository) noteID() string { return digest(r.store.URL() + " " + r.Path) }
 
 // forget removes each snapshot from the store that has it, and prunes each repository once.
 func (w *worker) forget(ctx context.Context) error {
@@ -202,7 +205,7 @@ func (w *worker) forget(ctx context.Context) error {
 			return err
 		}
 		if prunes {
-			if err := durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()); err != nil {
+			if err := errors.Join(durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()), durable.Remove(w.indexCounter(r))); err != nil {
 				return err
 			}
 		}

@@ -15,11 +15,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// sample is the last object of a repository that was read, and when. Snapshots counts the repository's restic snapshots.
+// sample is the last object of a repository that was read, and when. Snapshots and Packs count the repository's objects
+// of these kinds.
 type sample struct {
 	Object    string    `json:"object"`
 	At        time.Time `json:"at"`
 	Snapshots int       `json:"snapshots,omitempty"`
+	Packs     int       `json:"packs,omitempty"`
 }
 
 // A listing of up to fewSnapshots costs less than anything that would avoid it.
@@ -93,6 +95,19 @@ func (w *worker) readSample(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	snapshots := slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, r.Path+"/snapshots/") })
-	return durable.WriteJSON(w.noteFile(r, "sample"), sample{last.Object, now, len(snapshots)})
+	return durable.WriteJSON(w.noteFile(r, "sample"), sample{
+		Object:    last.Object,
+		At:        now,
+		Snapshots: countWithPrefix(names, r.Path+"/snapshots/"),
+		Packs:     countWithPrefix(names, r.Path+"/data/"),
+	})
+}
+
+func countWithPrefix(names []string, prefix string) (count int) {
+	for _, name := range names {
+		if strings.HasPrefix(name, prefix) {
+			count++
+		}
+	}
+	return count
 }

@@ -121,7 +121,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	return do(ctx)
 }
 
-// The locks in the state directory. Only a prune needs the repositories for itself.
+// The locks in the state directory. Only a prune and a merge of index files need the repositories for themselves.
 const (
 	restoreLock    = "volume.lock"
 	repositoryLock = "volume-repository.lock"
