@@ -3,6 +3,7 @@ package volumes
 import (
 	"context"
 	"errors"
+	"io"
 	"path"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -76,15 +78,15 @@ func (x *Index) confirmRecords(ctx context.Context, b *Backup) error {
 	return nil
 }
 
+// confirmSnapshots reads them. That costs less than a listing of one name, and also shows a change.
 func confirmSnapshots(ctx context.Context, b *Backup) error {
 	for _, id := range b.SnapshotIDs() {
-		name := b.Repository + "/snapshots/" + id
-		sizes, err := list(ctx, b.Store, name)
+		err := CopyObject(ctx, io.Discard, b.Store, b.Repository+"/snapshots/"+id)
+		if errors.Is(err, snapshot.ErrNotExist) || errors.Is(err, restic.ErrDamaged) {
+			return ErrOutdated
+		}
 		if err != nil {
 			return err
-		}
-		if sizes[name] == 0 {
-			return ErrOutdated
 		}
 	}
 	return nil
