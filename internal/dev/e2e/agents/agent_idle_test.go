@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 const (
@@ -31,6 +32,7 @@ func TestAgentIdle(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	f := e2e.NewLoneFixture(t, lab.Options{Managers: 3, Autolock: true})
 	f.Populate("m1")
+	f.On("m1", "volume", "policy", "--exclude", "image:swarmdr/task")
 	a := f.Agents()
 	a.Configure("  - {name: hot, cron: '@yearly', run: [backup, --mode, hot]}\n")
 	a.StartAgent("m1", "m2", "m3")
@@ -39,7 +41,13 @@ func TestAgentIdle(t *testing.T) {
 		first[name] = a.Report(name).At
 	}
 	for _, name := range a.Managers() { // startup is over
-		a.ReportOf(name, "three looks", func(r health.Report) bool { return r.At.Sub(first[name]) > 30*time.Second })
+		a.ReportOf(name, "three looks", func(r health.Report) bool { return r.Data != nil && r.At.Sub(first[name]) > 30*time.Second })
+	}
+	// After a warning about data, an agent checks the store every minute and is not idle.
+	for _, finding := range a.Report("m1").Data.Findings {
+		if finding.Status != quorum.StatusOK {
+			t.Fatalf("the swarm has the finding %+v", finding)
+		}
 	}
 	begin := time.Now()
 	before := map[string]time.Duration{}
