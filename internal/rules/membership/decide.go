@@ -29,7 +29,7 @@ type decider struct {
 }
 
 func newDecider(v View, p Policy, now time.Time) *decider {
-	v.Nodes = slices.SortedFunc(slices.Values(v.Nodes), func(a, b Node) int {
+	v.Nodes = slices.SortedStableFunc(slices.Values(v.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.ID, b.ID))
 	})
 	return &decider{View: v, Policy: p, now: now, voters: v.Voters(), alive: v.filter(Node.alive)}
