@@ -2,9 +2,19 @@ package node_test
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -45,4 +55,40 @@ func TestServerThatHidesMissingKeys(t *testing.T) {
 	second.Parts[0].Data = volume("restored")
 	r.must(r.restoreOf(second))
 	r.want(r.VolumeDir("restored"), files{"rows": "the new ones"})
+}
+
+// TestCurrentResticFindsParentWithoutListing is the reason why docs/volumes.md recommends it for large volumes.
+func TestCurrentResticFindsParentWithoutListing(t *testing.T) {
+	r := newRig(t, 0)
+	r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
+	arguments := filepath.Join(t.TempDir(), "arguments")
+	require.NoError(t, exec.Command("sed", "-i", `2i echo "$*" >`+arguments, r.Host.Config.Volumes.Restic).Run())
+	var listings atomic.Int64
+	r.useBucket(func(request *http.Request) {
+		if strings.HasSuffix(request.URL.Query().Get("prefix"), "/snapshots/") {
+			listings.Add(1)
+		}
+	})
+	r.start("app", nil)
+	first := r.backUpRows("first")
+	listings.Store(0)
+	r.backUpRows("second")
+	last, err := os.ReadFile(arguments)
+	require.NoError(t, err)
+	if !strings.Contains(string(last), "--force=false --parent "+first.Parts[0].Snapshot) || listings.Load() > 0 {
+		t.Errorf("%d listings of the snapshots by restic %s", listings.Load(), last)
+	}
+}
+
+// useBucket makes a bucket the only store. before is called for each request.
+func (r *rig) useBucket(before func(*http.Request)) {
+	server := s3test.MinIO(r.T)
+	target, err := url.Parse(server.Endpoint)
+	require.NoError(r.T, err)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		before(request)
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, request)
+	}))
+	r.Cleanup(proxy.Close)
+	r.Host.Config.Stores = []config.Store{{URL: "s3://" + server.Bucket(r.T), Endpoint: proxy.URL, CredentialsFile: server.CredentialsFile}}
 }

@@ -48,7 +48,7 @@ func (r *repository) confirmPacks(ctx context.Context, c restic.Complaints) erro
 	if len(c.Missing)+len(c.Resized) == 0 {
 		return nil
 	}
-	names, err := r.objects(ctx, "/data/")
+	names, err := r.objects(ctx, packDir)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (r *repository) confirmPacks(ctx context.Context, c restic.Complaints) erro
 
 // confirmHashes reads the objects up to the first damaged one, and the packs last.
 func (r *repository) confirmHashes(ctx context.Context) error {
-	for _, dir := range []string{"/keys/", "/index/", "/snapshots/", "/data/"} {
+	for _, dir := range []string{keyDir, indexDir, "/snapshots/", packDir} {
 		names, err := r.objects(ctx, dir)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -80,5 +81,33 @@ func zero(t *testing.T, pattern string) {
 		require.NoError(t, err)
 		require.NoError(t, os.Chmod(name, 0o600))
 		require.NoError(t, os.WriteFile(name, make([]byte, info.Size()), 0o600))
+	}
+}
+
+// TestRepairFromVersions follows docs/volumes.md, after a merge has dropped the lost pack from the index.
+func TestRepairFromVersions(t *testing.T) {
+	for _, version := range []string{"installed", "current"} {
+		t.Run(version, func(t *testing.T) {
+			r := newRig(t, 1)
+			if version == "current" {
+				r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
+			}
+			l := newLargeRig(r)
+			want := nodetest.Files(t, l.restoreElsewhere(l.first))
+			l.spoil("mkdir ../versions && cp -r data ../versions && rm " + oldestPack)
+			l.pretendIndexFiles(32)
+			l.backUpRows("after a merge")
+			l.wantDamage()
+			l.backUpRows("in the next repository")
+
+			config := r.Host.Config
+			l.spoil(fmt.Sprintf("cp -rn ../versions/data . && '%s' --no-cache -r . -p '%s/volume.key' rebuild-index && rm config.damaged",
+				config.Volumes.Restic, config.StateDir))
+			l.want(l.restoreElsewhere(l.first), want)
+			if next := l.backUpRows("after the repair"); next.Repository != l.first.Repository {
+				t.Errorf("the next backup has used %s", next.Repository)
+			}
+			l.wantPass("after the repair", true)
+		})
 	}
 }

@@ -56,5 +56,7 @@ func (w *worker) mergeIndexIfDue(ctx context.Context, r *repository) {
 	}
 	if err != nil {
 		w.step("warning: the index files in %s are not merged: %v", r.store.URL(), err)
+		return
 	}
+	w.acceptRewrite(ctx, r, indexDir)
 }

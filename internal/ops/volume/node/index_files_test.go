@@ -3,9 +3,6 @@ package node_test
 import (
 	"crypto/rand"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,10 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -178,13 +173,10 @@ func TestRestoreDuringMerge(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 0)
 			r.Host.Config.Volumes.Restic = program
-			server := s3test.MinIO(t)
-			target, err := url.Parse(server.Endpoint)
-			require.NoError(t, err)
 			var holdsNext atomic.Bool
 			isHeld := make(chan struct{})
 			isMerged := make(chan struct{})
-			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+			r.useBucket(func(request *http.Request) {
 				if strings.Contains(request.URL.Path, "/index/") && holdsNext.CompareAndSwap(true, false) {
 					close(isHeld)
 					select {
@@ -192,10 +184,7 @@ func TestRestoreDuringMerge(t *testing.T) {
 					case <-t.Context().Done():
 					}
 				}
-				httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, request)
-			}))
-			t.Cleanup(proxy.Close)
-			r.Host.Config.Stores = []config.Store{{URL: "s3://" + server.Bucket(t), Endpoint: proxy.URL, CredentialsFile: server.CredentialsFile}}
+			})
 
 			r.start("app", nil)
 			first := r.backUpRows("first")

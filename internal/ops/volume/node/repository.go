@@ -74,7 +74,7 @@ func (r *repository) checkConfig(ctx context.Context) error {
 	if r.exists {
 		return nil
 	}
-	found, err := exists(ctx, r.store, r.Path+"/data/")
+	found, err := exists(ctx, r.store, r.Path+packDir)
 	if !found {
 		return err
 	}
@@ -115,7 +115,7 @@ func (r *repository) create(ctx context.Context, initialize func() error) (err e
 		return err
 	}
 	// An interrupted creation leaves a key that would not match the new config.
-	for old, err := range r.store.List(ctx, r.Path+"/keys/") {
+	for old, err := range r.store.List(ctx, r.Path+keyDir) {
 		if err == nil {
 			err = r.store.Delete(ctx, old.Name)
 		}
@@ -161,7 +161,7 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 const (
 	// pruneWait is how long a prune waits for other backups. A later run repeats it.
 	pruneWait = 30 * time.Second
-	// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the sample and the
+	// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the check, the sample and the
 	// retention of a large store. It is shorter than a day, so that a daily schedule with jitter misses none.
 	UpkeepInterval = 20 * time.Hour
 )
@@ -205,6 +205,7 @@ func (w *worker) forget(ctx context.Context) error {
 			return err
 		}
 		if prunes {
+			w.acceptRewrite(ctx, r, packDir, indexDir) // a prune fails if a snapshot lacks data
 			if err := errors.Join(durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()), durable.Remove(w.indexCounter(r))); err != nil {
 				return err
 			}

@@ -27,6 +27,13 @@ type sample struct {
 // A listing of up to fewSnapshots costs less than anything that would avoid it.
 const fewSnapshots = 50
 
+func (s sample) isLarge() bool { return s.Snapshots > fewSnapshots }
+
+// isUpkeepDue reports whether this request reads a sample and runs restic's check.
+func (w *worker) isUpkeepDue(last sample) bool {
+	return w.ReadData || !last.isLarge() || time.Since(last.At).Abs() >= UpkeepInterval
+}
+
 // lastSample returns the stored sample of a repository. If that is missing or unreadable, it starts a new period.
 func (w *worker) lastSample(r *repository) sample {
 	stored, _ := durable.ReadJSON[sample](w.noteFile(r, "sample"), "sample")
@@ -64,19 +71,19 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 		return r.checkConfig(ctx)
 	}
 	w.step("checking the repository in %s", r.store.URL())
+	last := w.lastSample(r)
 	sampled := make(chan error)
-	go func() { sampled <- w.readSample(ctx, r) }()
-	return errors.Join(w.checkRepository(ctx, r), <-sampled)
+	go func() { sampled <- w.readSample(ctx, r, last) }()
+	return errors.Join(w.checkIfNeeded(ctx, r, last), <-sampled)
 }
 
 // readSample reads the next objects in the order of their names, and compares them with their hashes.
 // Their number depends on the time since the last sample, so the schedule needs no setting.
-func (w *worker) readSample(ctx context.Context, r *repository) error {
-	last := w.lastSample(r)
-	now := time.Now()
-	if !w.ReadData && last.Snapshots > fewSnapshots && now.Sub(last.At).Abs() < UpkeepInterval {
+func (w *worker) readSample(ctx context.Context, r *repository, last sample) error {
+	if !w.isUpkeepDue(last) {
 		return nil
 	}
+	now := time.Now()
 	names, err := r.objects(ctx, "/")
 	if err != nil || len(names) == 0 {
 		return err
@@ -99,7 +106,7 @@ func (w *worker) readSample(ctx context.Context, r *repository) error {
 		Object:    last.Object,
 		At:        now,
 		Snapshots: countWithPrefix(names, r.Path+"/snapshots/"),
-		Packs:     countWithPrefix(names, r.Path+"/data/"),
+		Packs:     countWithPrefix(names, r.Path+packDir),
 	})
 }
 
