@@ -70,7 +70,12 @@ type backupRun struct {
 	withoutData, unsearched []string
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool
-	// indexMutex protects the index while the nodes work.
+	// expiryIndex is the listing that the retention has used, if any.
+	expiryIndex *volumes.Index
+	// changes are incomplete with hasUnknownChanges, which follows a failed request or another run.
+	changes           volumes.Changes
+	hasUnknownChanges bool
+	// indexMutex protects the index and the changes while the nodes work.
 	indexMutex sync.Mutex
 	// turnMutex is held while a node may pause.
 	turnMutex sync.Mutex

@@ -1,7 +1,9 @@
 package volume
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -9,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// readNewest is readBackups for a run. It does not list a large store again after this host's agent, if the stores
-// confirm the backups that the run continues.
+// readNewest is readBackups for a run. It reuses the listing of a large store that this host's agent or last run has
+// saved, if the stores confirm the backups that the run continues.
 func (r *backupRun) readNewest(ctx context.Context) error {
 	if !r.ReadData && r.readConfirmed(ctx) == nil {
 		return nil
@@ -42,11 +44,29 @@ func (r *backupRun) readSavedIndex(ctx context.Context) (*volumes.Index, error) 
 	if err != nil {
 		return nil, err
 	}
-	index, err := r.cache.ReadSaved(ctx, stores, r.self.ClusterID, trusted, r.inventory.Model.Policy().Runs.Ended)
+	index, err := r.cache.ReadSaved(ctx, stores, r.self.ClusterID, trusted, r.inventory.Model.Policy().Runs)
 	if err == nil {
 		r.limitToOwn(index)
 	}
 	return index, err
+}
+
+// noteWritten takes the result of volumes.Put. It is safe for concurrent use.
+func (r *backupRun) noteWritten(b *volumes.Backup, err error) {
+	r.indexMutex.Lock()
+	defer r.indexMutex.Unlock()
+	if err == nil {
+		r.changes.Added = append(r.changes.Added, b)
+	} else if !errors.Is(err, volumes.ErrNotStored) {
+		r.hasUnknownChanges = true
+	}
+}
+
+// saveListings spares the next run on this host the listing of a large store. ended is the swarm's state after this run.
+func (r *backupRun) saveListings(ctx context.Context, ended workload.Runs) {
+	if index := cmp.Or(r.expiryIndex, r.index); index != nil && !r.hasUnknownChanges {
+		index.SaveListings(ctx, ended, r.changes, r.newest)
+	}
 }
 
 // coversService is isNamed for a service that may have been removed.

@@ -179,7 +179,9 @@ func (r *backupRun) put(ctx context.Context, j *job, copies []volumes.Backup) (f
 		var err error
 		for k := range copies {
 			stored := copies[(i+k)%len(copies)] // the node usually lists the stores in the same order
-			if err = volumes.Put(ctx, store, &stored, r.signingKey); err == nil {
+			err = volumes.Put(ctx, store, &stored, r.signingKey)
+			r.noteWritten(&stored, err)
+			if err == nil {
 				j.Backup, j.Stores = cmp.Or(j.Backup, &stored), append(j.Stores, store.URL())
 			}
 			if !errors.Is(err, volumes.ErrNotStored) {

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // TestCostOfHistory counts the requests to a bucket and the bytes of the answers, with warm caches. The services are on three
@@ -35,14 +37,19 @@ func TestCostOfHistory(t *testing.T) {
 		})
 	}
 	for services, c := range costs {
-		if c[backUpAll].exceeds(2, c[backUpNew]) || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
+		hasGrown := slices.ContainsFunc(ordinaryRuns, func(run string) bool { return c[run].exceeds(2, c[backUpNew]) })
+		if hasGrown || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
 			t.Errorf("%d services: %+v", services, c)
 		}
 	}
-	if small, large := costs[30][backUpAll], costs[300][backUpAll]; len(costs) == 2 {
-		t.Logf("ten times the services download %.1f times as much", float64(large.bytes)/float64(small.bytes))
+	if len(costs) < 2 {
+		return
+	}
+	for _, run := range append([]string{backUpDaily}, ordinaryRuns...) {
+		small, large := costs[30][run], costs[300][run]
+		t.Logf("%s: ten times the services download %.1f times as much", run, float64(large.bytes)/float64(small.bytes))
 		if large.exceeds(12, small) {
-			t.Errorf("30 services cost %+v, and 300 cost %+v", small, large)
+			t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", run, small, large)
 		}
 	}
 }
@@ -54,11 +61,14 @@ func (c cost) exceeds(factor int64, base cost) bool {
 }
 
 const (
-	backUpNew  = "volume backup, new store"
-	backUpAll  = "volume backup"
-	backUpOne  = "volume backup SERVICE"
-	checkAgain = "the agent's next check"
+	backUpNew   = "volume backup, new store"
+	backUpDaily = "volume backup, with the daily upkeep"
+	backUpOne   = "volume backup SERVICE"
+	checkAgain  = "the agent's next check"
 )
+
+// ordinaryRuns follow the daily one. No agent lists the store for them.
+var ordinaryRuns = []string{"volume backup, 6 hours later", "volume backup, 12 hours later", "volume backup, 18 hours later"}
 
 func measureCosts(w *costWorld) map[string]cost {
 	const history = 80
@@ -68,23 +78,25 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure(backUpNew, w.backUpChanged)
 	w.repeatBackups(history - 1)
 	w.host.Config.Retention = config.Retention{Last: history}
-	w.makeDue()
-	w.backUpChanged() // it fills the caches
-	w.measure("the agent's check after a run", w.checkAsAgent)
-	w.measure(checkAgain, w.checkAsAgent)
-	w.measure(backUpAll, w.backUpChanged)
-	w.checkAsAgent()
+	for range 2 { // they fill the caches
+		w.makeDue()
+		w.backUpChanged()
+	}
+	for _, run := range ordinaryRuns {
+		w.measure(run, w.backUpChanged)
+	}
 	w.measure(backUpOne, func() { w.backUpPlainly("s0") })
-	w.measure("the next volume backup, without the agent's listing", w.backUpChanged)
-	w.checkAsAgent()
 	w.makeDue()
-	w.measure("volume backup, with the daily upkeep", w.backUpChanged)
+	w.measure(backUpDaily, w.backUpChanged)
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
 		if err != nil || len(l.Backups) != history*len(w.dirs) {
 			w.Errorf("got %d backups: %v", len(l.Backups), err)
 		}
 	})
+	w.state.Policy.Runs.Ended = time.Now()
+	w.measure("the agent's check after another manager's run", w.checkAsAgent)
+	w.measure(checkAgain, w.checkAsAgent)
 	return w.costs
 }
 
@@ -181,8 +193,14 @@ func (w *world) makeDue() {
 	for _, n := range w.nodes {
 		pruned, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-pruned-*")
 		sampled, _ := filepath.Glob(n.Host.Config.StateDir + "/volume-sample-*")
-		for _, name := range append(pruned, sampled...) {
+		for _, name := range pruned {
 			require.NoError(w, os.Remove(name))
+		}
+		for _, name := range sampled {
+			note, err := durable.ReadJSON[map[string]any](name, "sample")
+			require.NoError(w, err)
+			(*note)["at"] = time.Now().Add(-24 * time.Hour)
+			require.NoError(w, durable.WriteJSON(name, note))
 		}
 	}
 }

@@ -72,6 +72,9 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	images, err := r.chooseExpiredImages(ctx, byService, without(all, expired))
 	expired, lockErr := withoutLocked(ctx, append(expired, withoutClaimed(images, claims, report)...))
 	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
+	r.expiryIndex = index
+	r.changes.Removed = removed
+	r.hasUnknownChanges = r.hasUnknownChanges || removeErr != nil
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}

@@ -1,10 +1,14 @@
 package volume
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -117,4 +121,66 @@ func TestRunConfirmsSavedListing(t *testing.T) {
 	if r := readIndex(); slices.ContainsFunc(r.newest, func(b *volumes.Backup) bool { return b.Name() == newest.Name() }) {
 		t.Errorf("the run relies on the changed record %s", newest.Name())
 	}
+}
+
+// TestRunSavesItsListing has no agent. After each run, the saved listing must equal a new one.
+func TestRunSavesItsListing(t *testing.T) {
+	t.Parallel()
+	w := newLargeWorld(t)
+	wantSaved := func(when string) {
+		t.Helper()
+		r := &backupRun{swarm: w.open()}
+		if err := r.readConfirmed(t.Context()); err != nil {
+			t.Fatalf("%s: %v", when, err)
+		}
+		saved, err := r.index.All(t.Context(), "")
+		require.NoError(t, err)
+		isSame := func(a, b *volumes.Backup) bool { return a.Name() == b.Name() && a.Damaged == b.Damaged }
+		if stored := w.backups(""); !slices.EqualFunc(saved, stored, isSame) {
+			t.Fatalf("%s, the %d saved backups differ from the %d stored ones", when, len(saved), len(stored))
+		}
+	}
+	wantOutdated := func(when string) {
+		t.Helper()
+		if err := (&backupRun{swarm: w.open()}).readConfirmed(t.Context()); !errors.Is(err, volumes.ErrOutdated) {
+			t.Fatalf("%s: got %v, want an outdated listing", when, err)
+		}
+	}
+	wantSaved("after a run that has listed the store")
+	w.backUpPlainly()
+	wantSaved("after a run that has reused the listing")
+	w.addService("new")
+	w.backUpPlainly("new")
+	wantSaved("after the first backup of a service")
+	w.makeDue()
+	w.backUpPlainly()
+	wantSaved("after the retention")
+
+	log := &w.state.Policy.Runs.Log
+	*log = log.With(log.Timeline, "other", time.Now())
+	wantOutdated("after another manager has begun a run")
+	w.backUpPlainly()
+	wantSaved("after the next run")
+
+	endOtherRun := func(string) {
+		_, err := w.EditPolicy(t.Context(), func(p *workload.Policy) error { p.Runs.Ended = time.Now(); return nil })
+		require.NoError(t, err)
+	}
+	_, err := w.open().backUp(t.Context(), BackupOptions{Progress: endOtherRun})
+	require.NoError(t, err)
+	wantOutdated("after another run has ended meanwhile")
+}
+
+// TestEmptiedVolumeIsSuspectInLargeStore compares with a backup that only the saved listing has got from a run.
+func TestEmptiedVolumeIsSuspectInLargeStore(t *testing.T) {
+	t.Parallel()
+	w := newLargeWorld(t)
+	w.addService("uploads")
+	dir := w.nodes["n1"].VolumeDir("uploads")
+	for i := range 100 {
+		w.write(dir, files{fmt.Sprint(i, ".jpg"): strings.Repeat("x", 20_000)})
+	}
+	w.backUpPlainly()
+	w.empty(dir)
+	w.wantError(w.tryBackUpPlainly(), "suspect")
 }

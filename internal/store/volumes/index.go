@@ -42,17 +42,18 @@ type Index struct {
 	cluster        string
 	trusted        []string
 	series         map[string][]*entry // by SERVICE/NODE, the newest first
-	// saved maps the URL of a store to its cached listings. It is nil unless Cache.ReadSaved has made the index.
-	saved map[string]*Listings
+	// listings answer the large listings, by the URL of the store.
+	listings map[string]*Listings
 	// repositories has a func() (repositoryState, error) for each store and repository.
 	repositories sync.Map
 }
 
 type entry struct {
-	store  snapshot.Store
-	object string
-	cached string  // the file for its copy, or empty
-	backup *Backup // once it was read
+	store   snapshot.Store
+	object  string
+	version string  // see versionOf
+	cached  string  // the file for its copy, or empty
+	backup  *Backup // once it was read
 	// ignored is what is wrong with the record, and failed is the error of the store.
 	ignored, failed error
 	// untrusted is the record if only its signer is wrong.
@@ -67,11 +68,18 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 
 // Read is like the function Read, but the index uses the cache.
 func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	return c.read(ctx, stores, cluster, trusted, nil)
+	return c.newIndex(stores, cluster, trusted).listAll(ctx, stores)
 }
 
-func (c Cache) read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, saved map[string]*Listings) (*Index, error) {
-	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, saved: saved}
+func (c Cache) newIndex(stores []snapshot.Store, cluster string, trusted []string) *Index {
+	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, listings: map[string]*Listings{}}
+	for _, store := range stores {
+		x.listings[store.URL()] = c.newListings(store, cluster)
+	}
+	return x
+}
+
+func (x *Index) listAll(ctx context.Context, stores []snapshot.Store) (*Index, error) {
 	for _, store := range stores {
 		if err := x.list(ctx, store); err != nil {
 			x.failedListings = append(x.failedListings, storeio.Error(store, err))
@@ -91,13 +99,13 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
 	isListed := map[string]bool{}
-	for o, err := range x.listerOf(store).List(ctx, prefix) {
+	for o, err := range x.listings[store.URL()].List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
 		if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
 			key := parts[0] + "/" + parts[1]
-			e := &entry{store: store, object: o.Name, cached: cachedFile(dir, o)}
+			e := &entry{store: store, object: o.Name, version: versionOf(o), cached: cachedFile(dir, o)}
 			x.series[key] = append(x.series[key], e)
 			isListed[e.cached] = true
 		}
@@ -241,7 +249,7 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 	}
 	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},
 		sync.OnceValues(func() (repositoryState, error) {
-			return inspectRepository(ctx, e.store, x.listerOf(e.store), b.Repository)
+			return inspectRepository(ctx, e.store, x.listings[e.store.URL()], b.Repository)
 		}))
 	state, err := inspect.(func() (repositoryState, error))()
 	if err != nil {

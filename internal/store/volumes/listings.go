@@ -3,10 +3,12 @@ package volumes
 import (
 	"context"
 	"iter"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -14,7 +16,7 @@ import (
 const (
 	// fewObjects is the size up to which listings cost too little to be kept.
 	fewObjects = 500
-	// listingLifetime limits how long a deleted object goes unnoticed.
+	// listingLifetime limits how long an agent overlooks a deleted object.
 	listingLifetime = time.Hour
 )
 
@@ -32,32 +34,50 @@ type Listings struct {
 }
 
 type savedListings struct {
+	// LastRun is when the swarm's last run of backups ended, and Runs counts those that had begun.
 	LastRun  time.Time                    `json:"last_run"`
+	Runs     int                          `json:"runs"`
 	Taken    time.Time                    `json:"taken"`
 	ByPrefix map[string][]snapshot.Object `json:"by_prefix"`
 }
 
-// Listings returns the store with its saved listings, unless they are too old. lastRun is when the swarm's last run of
-// backups ended, so each run outdates them too. Nothing may be removed on their evidence.
-func (c Cache) Listings(store snapshot.Store, cluster string, lastRun time.Time) *Listings {
-	l := &Listings{Store: store, saved: savedListings{LastRun: lastRun, Taken: time.Now(), ByPrefix: map[string][]snapshot.Object{}}}
-	dir := c.dirOf(store, cluster)
-	if dir == "" {
-		return l
-	}
-	l.file = dir + ".json"
-	saved, _ := durable.ReadJSON[savedListings](l.file, "listing") // without them, the store is asked
-	if saved == nil || saved.ByPrefix == nil {
-		return l
-	}
-	if age := time.Since(saved.Taken); saved.LastRun.Equal(lastRun) && age >= 0 && age < listingLifetime {
-		l.saved = *saved
-		l.isReused = true
+// Listings returns the store with its saved listings, unless they are older than an hour, or lack a run that has ended.
+// Nothing may be removed on their evidence.
+func (c Cache) Listings(store snapshot.Store, cluster string, runs workload.Runs) *Listings {
+	l := c.newListings(store, cluster)
+	l.saved.setRuns(runs)
+	l.reuse(runs, listingLifetime)
+	return l
+}
+
+func (c Cache) newListings(store snapshot.Store, cluster string) *Listings {
+	l := &Listings{Store: store, saved: savedListings{Taken: time.Now(), ByPrefix: map[string][]snapshot.Object{}}}
+	if dir := c.dirOf(store, cluster); dir != "" {
+		l.file = dir + ".json"
 	}
 	return l
 }
 
-// List implements snapshot.Store.
+func (s *savedListings) setRuns(runs workload.Runs) {
+	s.LastRun = runs.Ended
+	s.Runs = runs.Log.Count
+}
+
+func (l *Listings) reuse(runs workload.Runs, lifetime time.Duration) {
+	if l.file == "" {
+		return
+	}
+	saved, _ := durable.ReadJSON[savedListings](l.file, "listing") // without them, the store is asked
+	if saved == nil || saved.ByPrefix == nil {
+		return
+	}
+	if age := time.Since(saved.Taken); saved.LastRun.Equal(runs.Ended) && age >= 0 && age < lifetime {
+		l.saved = *saved
+		l.isReused = true
+	}
+}
+
+// List implements snapshot.Store, except that the objects that a run has added come last.
 func (l *Listings) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
 		objects, err := l.list(ctx, prefix)
@@ -96,12 +116,19 @@ func (l *Listings) list(ctx context.Context, prefix string) ([]snapshot.Object, 
 func (l *Listings) Save(found []*Backup) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	switch {
+	case l.file == "" || l.isReused:
+	case l.isWorthSaving(found):
+		_ = durable.WriteJSON(l.file, l.saved) // without them, the store is asked
+	default:
+		_ = os.Remove(l.file) // there may be none
+	}
+}
+
+func (l *Listings) isWorthSaving(found []*Backup) bool {
 	count := 0
 	for _, objects := range l.saved.ByPrefix {
 		count += len(objects)
 	}
-	hasDamage := slices.ContainsFunc(found, func(b *Backup) bool { return b.Damaged || b.EarlierDamaged })
-	if l.file != "" && !l.isReused && count > fewObjects && !hasDamage {
-		_ = durable.WriteJSON(l.file, l.saved) // without them, the store is asked
-	}
+	return count > fewObjects && !slices.ContainsFunc(found, func(b *Backup) bool { return b.Damaged || b.EarlierDamaged })
 }

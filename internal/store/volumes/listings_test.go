@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 )
 
@@ -39,7 +40,7 @@ func TestSavedListings(t *testing.T) {
 				cache := Cache{Dir: t.TempDir()}
 				lastRun := time.Now()
 				check := func() int {
-					listings := cache.Listings(file.New(dir), "cluster", lastRun)
+					listings := cache.Listings(file.New(dir), "cluster", workload.Runs{Ended: lastRun})
 					names, err := list(t.Context(), listings, "p/")
 					require.NoError(t, err)
 					listings.Save([]*Backup{&c.found})

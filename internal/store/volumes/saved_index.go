@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -18,26 +20,92 @@ import (
 // ErrOutdated means that the saved listings are missing, or differ from a store.
 var ErrOutdated = errors.New("the saved listings are out of date")
 
-// ReadSaved is like Read, but uses the saved listings of all stores, or else returns ErrOutdated. lastRun is as for
-// Listings. Call Confirm before relying on a backup.
-func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, lastRun time.Time) (*Index, error) {
-	saved := map[string]*Listings{}
-	for _, store := range stores {
-		listings := c.Listings(store, cluster, lastRun)
-		if !listings.isReused {
+// confirmedLifetime is how long runs reuse a listing. It lasts until the next daily retention, which lists everything.
+const confirmedLifetime = 25 * time.Hour
+
+// ReadSaved is like Read, but uses the saved listings of all stores. It returns ErrOutdated if they lack a run, even one
+// that has only begun. Call Confirm before relying on a backup.
+func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, runs workload.Runs) (*Index, error) {
+	x := c.newIndex(stores, cluster, trusted)
+	for _, l := range x.listings {
+		l.reuse(runs, confirmedLifetime)
+		if !l.isReused || l.saved.Runs != runs.Log.Count {
 			return nil, ErrOutdated
 		}
-		saved[store.URL()] = listings
 	}
-	return c.read(ctx, stores, cluster, trusted, saved)
+	return x.listAll(ctx, stores)
 }
 
-// listerOf returns what answers the large listings of a store.
-func (x *Index) listerOf(store snapshot.Store) snapshot.Store {
-	if saved := x.saved[store.URL()]; saved != nil {
-		return saved
+// Changes are all the records that a run has written or removed.
+type Changes struct{ Added, Removed []*Backup }
+
+// SaveListings keeps large listings for the next run and for the agent, with the changes of a run. runs is the state
+// after that run, and no other may have overlapped with it. found is as for Listings.Save. Errors cost only a listing.
+func (x *Index) SaveListings(ctx context.Context, runs workload.Runs, changes Changes, found []*Backup) {
+	for _, l := range x.listings {
+		if l.file != "" && l.isWorthSaving(found) && x.apply(ctx, l, changes) == nil {
+			l.saved.setRuns(runs)
+			l.isReused = false
+			l.Save(found)
+		}
 	}
-	return store
+}
+
+func (x *Index) apply(ctx context.Context, l *Listings, changes Changes) error {
+	prefix := indexPrefix + x.cluster + "/"
+	records, isKnown := l.saved.ByPrefix[prefix]
+	if !isKnown {
+		return ErrOutdated
+	}
+	isListed := map[string]bool{}
+	for _, o := range records {
+		isListed[o.Name] = true
+	}
+	added := slices.DeleteFunc(slices.Clone(changes.Added), func(b *Backup) bool { return b.Store.URL() != l.URL() || isListed[b.object()] })
+	found := make([]snapshot.Object, len(added))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(maxRequests)
+	for i, b := range added {
+		isListed[b.object()] = true
+		l.addSnapshots(b)
+		g.Go(func() (err error) {
+			found[i], err = x.cacheRecord(ctx, b)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, b := range changes.Removed {
+		if b.Store.URL() == l.URL() {
+			delete(isListed, b.object())
+		}
+	}
+	l.saved.ByPrefix[prefix] = slices.DeleteFunc(append(records, found...), func(o snapshot.Object) bool { return !isListed[o.Name] })
+	return nil
+}
+
+// cacheRecord lists a new record and then downloads it, so that the cached copy is not older than the listed time.
+func (x *Index) cacheRecord(ctx context.Context, b *Backup) (snapshot.Object, error) {
+	for o, err := range b.Store.List(ctx, b.object()) {
+		if err != nil || o.Name != b.object() {
+			break
+		}
+		e := &entry{store: b.Store, object: o.Name, cached: cachedFile(x.cache.dirOf(b.Store, x.cluster), o)}
+		return o, x.cache.download(ctx, e, func(data []byte) bool { return bytes.Equal(data, b.signed) })
+	}
+	return snapshot.Object{}, ErrOutdated
+}
+
+// addSnapshots needs no request, because Put has read them. Their size only has to differ from zero.
+func (l *Listings) addSnapshots(b *Backup) {
+	dir := b.Repository + "/snapshots/"
+	if _, isKnown := l.saved.ByPrefix[dir]; !isKnown {
+		return
+	}
+	for _, id := range b.SnapshotIDs() {
+		l.saved.ByPrefix[dir] = append(l.saved.ByPrefix[dir], snapshot.Object{Name: dir + id, Size: 1})
+	}
 }
 
 // Confirm asks the stores about each copy of some backups. It returns ErrOutdated if one has lost its record or a restic
@@ -60,19 +128,18 @@ func (x *Index) confirmRecords(ctx context.Context, b *Backup) error {
 	var known []string
 	for _, e := range slices.Backward(x.series[path.Dir(b.Name())]) {
 		if e.store.URL() == b.Store.URL() && e.object >= b.object() {
-			known = append(known, e.cached)
+			known = append(known, e.version)
 		}
 	}
 	var stored []string
-	dir := x.cache.dirOf(b.Store, x.cluster)
 	justBefore := strings.TrimSuffix(b.object(), recordSuffix)
 	for o, err := range snapshot.ListAfter(ctx, b.Store, path.Dir(b.object())+"/", justBefore) {
 		if err != nil {
 			return err
 		}
-		stored = append(stored, cachedFile(dir, o)) // it depends on the name, the size and the time
+		stored = append(stored, versionOf(o))
 	}
-	if !slices.Equal(known, stored) || slices.Contains(stored, "") {
+	if !slices.Equal(known, stored) {
 		return ErrOutdated
 	}
 	return nil
@@ -80,6 +147,9 @@ func (x *Index) confirmRecords(ctx context.Context, b *Backup) error {
 
 // confirmSnapshots reads them. That costs less than a listing of one name, and also shows a change.
 func confirmSnapshots(ctx context.Context, b *Backup) error {
+	if b.Damaged { // it may have been repaired
+		return ErrOutdated
+	}
 	for _, id := range b.SnapshotIDs() {
 		err := CopyObject(ctx, io.Discard, b.Store, b.Repository+"/snapshots/"+id)
 		if errors.Is(err, snapshot.ErrNotExist) || errors.Is(err, restic.ErrDamaged) {

@@ -16,15 +16,19 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // TestRunAfterAgentsListing has a real agent and a bucket with so many backups that a run reuses the agent's listing.
+// Deleted objects must be noticed all the same.
 func TestRunAfterAgentsListing(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
 	var listings atomic.Int64
 	useBucket(v, "retention: {last: 300}", func(r *http.Request) {
-		if query := r.URL.Query(); strings.HasPrefix(query.Get("prefix"), "volume-index/") && query.Get("start-after") == "" {
+		prefix := r.URL.Query().Get("prefix")
+		isOfRecords := strings.HasPrefix(prefix, "volume-index/") && strings.HasSuffix(prefix, "/")
+		if isOfRecords && r.URL.Query().Get("start-after") == "" {
 			listings.Add(1)
 		}
 	})
@@ -49,10 +53,12 @@ func TestRunAfterAgentsListing(t *testing.T) {
 	}
 
 	letAgentList()
-	v.Fill(dir)
-	v.Must("volume", "backup")
+	for range 2 { // the second run has only the listing that the first has saved
+		v.Fill(dir)
+		v.Must("volume", "backup")
+	}
 	if n := listings.Load(); n != 0 {
-		t.Errorf("the run has listed all records %d times", n)
+		t.Errorf("the runs have listed all records %d times", n)
 	}
 
 	newest := newestBackup(v, h)
@@ -63,6 +69,21 @@ func TestRunAfterAgentsListing(t *testing.T) {
 	if listings.Load() == 0 {
 		t.Error("the run has relied on a listing with a deleted restic snapshot")
 	}
+	v.Empty(dir)
+	v.Must(v.Confirmed("web")...)
+	v.WantFiles(dir, want)
+
+	v.Must("volume", "backup", "--read-data") // the node learns that its repository is large
+	v.Must("volume", "backup")
+	var largest snapshot.Object
+	for pack, err := range newest.Store.List(t.Context(), newest.Repository+"/data/") {
+		v.Check(err)
+		if pack.Size > largest.Size {
+			largest = pack
+		}
+	}
+	v.Check(newest.Store.Delete(t.Context(), largest.Name))
+	v.Fails("the repository is damaged", "volume", "backup")
 	v.Empty(dir)
 	v.Must(v.Confirmed("web")...)
 	v.WantFiles(dir, want)
