@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
@@ -21,7 +23,11 @@ const (
 )
 
 // checkedObjects describes these directories of a repository that has lost nothing since it passed restic's check.
-type checkedObjects map[string]listingDigest
+type checkedObjects struct {
+	Dirs map[string]listingDigest `json:"dirs"`
+	// IncludesNewest means that restic's check has also covered the newest backups.
+	IncludesNewest bool `json:"includes_newest"`
+}
 
 // listingDigest stands for the names and sizes of the objects in a directory. Newest separates them from later objects.
 type listingDigest struct {
@@ -39,7 +45,8 @@ func (w *worker) checkIfNeeded(ctx context.Context, r *repository, last sample) 
 		return w.checkRepository(ctx, r)
 	}
 	isIntact, err := checked.update(ctx, r, packDir, indexDir, keyDir)
-	if err == nil && (!isIntact || w.isUpkeepDue(last)) {
+	checked.IncludesNewest = !isIntact || w.isUpkeepDue(last)
+	if err == nil && checked.IncludesNewest {
 		err = w.checkRepository(ctx, r)
 	}
 	if err == nil {
@@ -48,15 +55,27 @@ func (w *worker) checkIfNeeded(ctx context.Context, r *repository, last sample) 
 	return err
 }
 
+// checkBeforeExpiry keeps the retention from removing a good backup in favor of one that restic has not checked.
+func (w *worker) checkBeforeExpiry(ctx context.Context, r *repository) error {
+	if !w.Automatic || !w.lastSample(r).isLarge() || w.lastChecked(r).IncludesNewest {
+		return nil
+	}
+	err := w.checkRepository(ctx, r)
+	if errors.Is(err, restic.ErrDamaged) {
+		return errors.Join(err, volumes.MarkDamaged(ctx, r.store, r.Path, err))
+	}
+	return err
+}
+
 func (w *worker) noteChecked(r *repository, checked checkedObjects) {
 	_ = durable.WriteJSON(w.noteFile(r, "checked"), checked) // a failure costs only another check
 }
 
-// lastChecked returns an empty map if the note is missing or unreadable.
+// lastChecked returns no directories if the note is missing or unreadable.
 func (w *worker) lastChecked(r *repository) checkedObjects {
 	stored, _ := durable.ReadJSON[checkedObjects](w.noteFile(r, "checked"), "digests")
-	if stored == nil || *stored == nil {
-		return checkedObjects{}
+	if stored == nil || stored.Dirs == nil {
+		return checkedObjects{Dirs: map[string]listingDigest{}}
 	}
 	return *stored
 }
@@ -68,7 +87,7 @@ func (w *worker) requireCheck(r *repository) error { return durable.Remove(w.not
 // exclusive lock.
 func (w *worker) acceptRewrite(ctx context.Context, r *repository, dirs ...string) {
 	checked := w.lastChecked(r)
-	if len(checked) == 0 {
+	if len(checked.Dirs) == 0 {
 		return
 	}
 	if _, err := checked.update(ctx, r, dirs...); err == nil {
@@ -80,7 +99,7 @@ func (w *worker) acceptRewrite(ctx context.Context, r *repository, dirs ...strin
 func (c checkedObjects) update(ctx context.Context, r *repository, dirs ...string) (isIntact bool, err error) {
 	isIntact = true
 	for _, dir := range dirs {
-		previous := c[dir]
+		previous := c.Dirs[dir]
 		all := sha256.New()
 		earlier := sha256.New()
 		var newest time.Time
@@ -100,7 +119,7 @@ func (c checkedObjects) update(ctx context.Context, r *repository, dirs ...strin
 			}
 		}
 		isIntact = isIntact && fmt.Sprintf("%x", earlier.Sum(nil)) == previous.Digest
-		c[dir] = listingDigest{Digest: fmt.Sprintf("%x", all.Sum(nil)), Newest: newest}
+		c.Dirs[dir] = listingDigest{Digest: fmt.Sprintf("%x", all.Sum(nil)), Newest: newest}
 	}
 	return isIntact, context.Cause(ctx)
 }

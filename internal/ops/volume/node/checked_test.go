@@ -158,3 +158,23 @@ func TestFailedCheckIsRepeated(t *testing.T) {
 	l.edit(`s/"snapshots":2\b/"snapshots":51/`, l.stateFiles("volume-sample-*")[0])
 	l.wantPass("after a failed check", true)
 }
+
+// TestRetentionWaitsForCheck loses a pack before any listing has shown it.
+func TestRetentionWaitsForCheck(t *testing.T) {
+	l := newLargeRig(newRig(t, 1))
+	expire := func(c node.Copy) node.Request {
+		return node.Request{Op: node.Forget, Snapshots: []string{fullID(l.rig, c)}, Automatic: true}
+	}
+	l.must(expire(l.first))
+	require.NoError(t, os.Remove(l.checked))
+
+	want := nodetest.Files(t, l.restoreElsewhere(l.last))
+	l.backUpRows("its pack gets lost")
+	l.spoil("rm " + newestPack)
+	l.wantPass("after the loss", false)
+	l.fails("the repository is damaged", expire(l.last))
+	l.want(l.restoreElsewhere(l.last), want)
+	if next := l.backUpRows("again"); next.Repository == l.last.Repository {
+		t.Error("the next backup has used the damaged repository")
+	}
+}

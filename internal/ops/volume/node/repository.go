@@ -198,6 +198,9 @@ func (w *worker) forget(ctx context.Context) error {
 		if len(ids) == 0 {
 			return nil
 		}
+		if err := w.checkBeforeExpiry(ctx, r); err != nil {
+			return err
+		}
 		w.step("removing expired data from %s", r.store.URL())
 		pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
 		prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
