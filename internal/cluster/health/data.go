@@ -158,7 +158,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		return nil, errors.New("the cluster ID is not known")
 	}
 	found, err := queryStores(stores, func(s snapshot.Store) ([]*volumes.Backup, error) {
-		listed := listings.Listings(s, cluster, model.Policy().Runs)
+		listed := listings.Listings(s, cluster, model)
 		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
 			return nil, err

@@ -44,7 +44,7 @@ func (r *backupRun) readSavedIndex(ctx context.Context) (*volumes.Index, error) 
 	if err != nil {
 		return nil, err
 	}
-	index, err := r.cache.ReadSaved(ctx, stores, r.self.ClusterID, trusted, r.inventory.Model.Policy().Runs)
+	index, err := r.cache.ReadSaved(ctx, stores, r.self.ClusterID, trusted, r.inventory.Model)
 	if err == nil {
 		r.limitToOwn(index)
 	}

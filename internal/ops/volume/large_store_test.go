@@ -175,12 +175,35 @@ func TestRunSavesItsListing(t *testing.T) {
 func TestEmptiedVolumeIsSuspectInLargeStore(t *testing.T) {
 	t.Parallel()
 	w := newLargeWorld(t)
-	w.addService("uploads")
-	dir := w.nodes["n1"].VolumeDir("uploads")
-	for i := range 100 {
-		w.write(dir, files{fmt.Sprint(i, ".jpg"): strings.Repeat("x", 20_000)})
-	}
+	dir := w.addUploads()
 	w.backUpPlainly()
 	w.empty(dir)
 	w.wantError(w.tryBackUpPlainly(), "suspect")
+}
+
+// TestRecoveryOutdatesSavedListing recovers the very state for which this host has saved its listing.
+func TestRecoveryOutdatesSavedListing(t *testing.T) {
+	t.Parallel()
+	w := newLargeWorld(t)
+	runsInSnapshot := w.state.Policy.Runs
+	ownStateDir := w.host.Config.StateDir
+
+	w.host.Config.StateDir = t.TempDir() // another manager makes the last run before the loss
+	dir := w.addUploads()
+	w.backUpPlainly("uploads")
+
+	w.host.Config.StateDir = ownStateDir
+	w.state.Policy.Runs = runsInSnapshot
+	w.beginTimeline()
+	w.empty(dir)
+	w.wantError(w.tryBackUpPlainly(), "suspect")
+}
+
+// addUploads adds a service with enough data for a loss to be suspect, and returns the directory of its volume.
+func (w *world) addUploads() string {
+	w.addService("uploads")
+	for i := range 100 {
+		w.write(w.uploads(), files{fmt.Sprint(i, ".jpg"): strings.Repeat("x", 20_000)})
+	}
+	return w.uploads()
 }

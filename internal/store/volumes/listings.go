@@ -34,6 +34,8 @@ type Listings struct {
 }
 
 type savedListings struct {
+	// Timeline is needed because a recovery resets the swarm's record of its runs, while the store keeps their backups.
+	Timeline string `json:"timeline"`
 	// LastRun is when the swarm's last run of backups ended, and Runs counts those that had begun.
 	LastRun  time.Time                    `json:"last_run"`
 	Runs     int                          `json:"runs"`
@@ -41,12 +43,12 @@ type savedListings struct {
 	ByPrefix map[string][]snapshot.Object `json:"by_prefix"`
 }
 
-// Listings returns the store with its saved listings, unless they are older than an hour, or lack a run that has ended.
-// Nothing may be removed on their evidence.
-func (c Cache) Listings(store snapshot.Store, cluster string, runs workload.Runs) *Listings {
+// Listings returns the store with its saved listings, unless they are older than an hour or than a recovery, or lack a
+// run that has ended. Nothing may be removed on their evidence.
+func (c Cache) Listings(store snapshot.Store, cluster string, swarm *workload.Model) *Listings {
 	l := c.newListings(store, cluster)
-	l.saved.setRuns(runs)
-	l.reuse(runs, listingLifetime)
+	l.saved.setRuns(swarm.Lineage(), swarm.Policy().Runs)
+	l.reuse(swarm, listingLifetime)
 	return l
 }
 
@@ -58,12 +60,13 @@ func (c Cache) newListings(store snapshot.Store, cluster string) *Listings {
 	return l
 }
 
-func (s *savedListings) setRuns(runs workload.Runs) {
+func (s *savedListings) setRuns(lineage workload.Lineage, runs workload.Runs) {
+	s.Timeline = lineage.Own().ID
 	s.LastRun = runs.Ended
 	s.Runs = runs.Log.Count
 }
 
-func (l *Listings) reuse(runs workload.Runs, lifetime time.Duration) {
+func (l *Listings) reuse(swarm *workload.Model, lifetime time.Duration) {
 	if l.file == "" {
 		return
 	}
@@ -71,7 +74,8 @@ func (l *Listings) reuse(runs workload.Runs, lifetime time.Duration) {
 	if saved == nil || saved.ByPrefix == nil {
 		return
 	}
-	if age := time.Since(saved.Taken); saved.LastRun.Equal(runs.Ended) && age >= 0 && age < lifetime {
+	hasAllRuns := saved.Timeline == swarm.Lineage().Own().ID && saved.LastRun.Equal(swarm.Policy().Runs.Ended)
+	if age := time.Since(saved.Taken); hasAllRuns && age >= 0 && age < lifetime {
 		l.saved = *saved
 		l.isReused = true
 	}

@@ -18,15 +18,16 @@ func TestSavedListings(t *testing.T) {
 	for name, c := range map[string]struct {
 		objects  int
 		found    Backup
-		between  func(cache Cache, lastRun *time.Time)
+		between  func(Cache, *workload.Swarm)
 		isReused bool
 	}{
 		"nothing has happened": {objects: many, isReused: true},
 		"a small store":        {objects: fewObjects},
 		"a damaged backup":     {objects: many, found: Backup{Damaged: true}},
-		"another run":          {objects: many, between: func(_ Cache, lastRun *time.Time) { *lastRun = lastRun.Add(-time.Second) }},
-		"an hour later":        {objects: many, between: func(Cache, *time.Time) { time.Sleep(time.Hour) }},
-		"a damaged cache": {objects: many, between: func(cache Cache, _ *time.Time) {
+		"another run":          {objects: many, between: func(_ Cache, s *workload.Swarm) { s.Policy.Runs.Ended = time.Now().Add(-time.Second) }},
+		"a recovery":           {objects: many, between: func(_ Cache, s *workload.Swarm) { s.Lineage = append(s.Lineage.OrInitial(), workload.Fork{ID: "next"}) }},
+		"an hour later":        {objects: many, between: func(Cache, *workload.Swarm) { time.Sleep(time.Hour) }},
+		"a damaged cache": {objects: many, between: func(cache Cache, _ *workload.Swarm) {
 			saved, _ := filepath.Glob(cache.Dir + "/*.json")
 			require.NoError(t, os.WriteFile(saved[0], []byte("{"), 0o600))
 		}},
@@ -38,9 +39,10 @@ func TestSavedListings(t *testing.T) {
 					require.WriteFile(t, fmt.Sprintf("%s/p/%d", dir, i), "x")
 				}
 				cache := Cache{Dir: t.TempDir()}
-				lastRun := time.Now()
+				var swarm workload.Swarm
+				swarm.Policy.Runs.Ended = time.Now()
 				check := func() int {
-					listings := cache.Listings(file.New(dir), "cluster", workload.Runs{Ended: lastRun})
+					listings := cache.Listings(file.New(dir), "cluster", workload.New(swarm))
 					names, err := list(t.Context(), listings, "p/")
 					require.NoError(t, err)
 					listings.Save([]*Backup{&c.found})
@@ -49,7 +51,7 @@ func TestSavedListings(t *testing.T) {
 				check()
 				require.NoError(t, os.Remove(dir+"/p/0"))
 				if c.between != nil {
-					c.between(cache, &lastRun)
+					c.between(cache, &swarm)
 				}
 				if got := check(); (got == c.objects) != c.isReused {
 					t.Errorf("after the removal of one of %d objects, %d are listed", c.objects, got)

@@ -23,13 +23,13 @@ var ErrOutdated = errors.New("the saved listings are out of date")
 // confirmedLifetime is how long runs reuse a listing. It lasts until the next daily retention, which lists everything.
 const confirmedLifetime = 25 * time.Hour
 
-// ReadSaved is like Read, but uses the saved listings of all stores. It returns ErrOutdated if they lack a run, even one
-// that has only begun. Call Confirm before relying on a backup.
-func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, runs workload.Runs) (*Index, error) {
+// ReadSaved is like Read, but uses the saved listings of all stores. It returns ErrOutdated if they precede a recovery,
+// or lack a run, even one that has only begun. Call Confirm before relying on a backup.
+func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, swarm *workload.Model) (*Index, error) {
 	x := c.newIndex(stores, cluster, trusted)
 	for _, l := range x.listings {
-		l.reuse(runs, confirmedLifetime)
-		if !l.isReused || l.saved.Runs != runs.Log.Count {
+		l.reuse(swarm, confirmedLifetime)
+		if !l.isReused || l.saved.Runs != swarm.Policy().Runs.Log.Count {
 			return nil, ErrOutdated
 		}
 	}
@@ -44,7 +44,7 @@ type Changes struct{ Added, Removed []*Backup }
 func (x *Index) SaveListings(ctx context.Context, runs workload.Runs, changes Changes, found []*Backup) {
 	for _, l := range x.listings {
 		if l.file != "" && l.isWorthSaving(found) && x.apply(ctx, l, changes) == nil {
-			l.saved.setRuns(runs)
+			l.saved.setRuns(x.lineage, runs)
 			l.isReused = false
 			l.Save(found)
 		}
