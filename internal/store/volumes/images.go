@@ -54,12 +54,13 @@ func (b *Backup) ReplacesImage(old *Backup) bool {
 func IsPinned(image string) bool { return strings.Contains(image, "sha256:") }
 
 // ImageCaution returns a sentence if a restore of b may start another image than the one that wrote the data. image is
-// the reference in the service's spec now. fingerprint belongs to the image that the node has or gets, if that is known.
+// the reference in the service's spec now, or empty for a volume without a service. fingerprint belongs to the image that
+// the node has or gets, if that is known.
 func (b *Backup) ImageCaution(image, fingerprint string) string {
 	const risk = "Another version may be unable to read the data."
 	wrote := b.Image
 	switch {
-	case wrote == nil || b.Method == workload.Save:
+	case wrote == nil || image == "" || b.Method == workload.Save:
 	case IsSameImage(fingerprint, wrote.Fingerprint):
 	case wrote.Name != image:
 		return fmt.Sprintf("The image %s wrote this data, but the service now has the image %s. %s", wrote.Name, image, risk)
