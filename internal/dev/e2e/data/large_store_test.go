@@ -2,6 +2,8 @@ package data_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -36,13 +38,7 @@ func TestRunAfterAgentsListing(t *testing.T) {
 	dir := v.VolumeDir("m1", "web")
 	v.Fill(dir)
 	v.Must("volume", "backup")
-	h := host.New(v.LoadConfig(v.Node("m1").ConfigFile()), host.Options{DockerHost: v.Node("m1").DockerHost()})
-	defer h.Close()
-	key, err := h.Signer()
-	v.Check(err)
-	first := newestBackup(v, h)
-	nodetest.NewHistory(t, first, h.Config.StateDir, key).Repeat(first, 260)
-	v.Must("volume", "backup")
+	h := addLongHistory(v)
 
 	agents := v.Agents()
 	letAgentList := func() {
@@ -87,6 +83,49 @@ func TestRunAfterAgentsListing(t *testing.T) {
 	v.Empty(dir)
 	v.Must(v.Confirmed("web")...)
 	v.WantFiles(dir, want)
+}
+
+// TestRunAfterRecovery recovers the very state for which the manager has saved its listing of a large store. The store
+// has a later backup, with which the next run must compare.
+func TestRunAfterRecovery(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	kit := filepath.Join(v.Dir, "kit.txt")
+	v.Write(v.Node("m1").ConfigFile(), v.BareConfigs()["m1"]+"\nretention: {last: 300}\n")
+	v.CreateService("web", lab.TaskImage)
+	v.SetUp("m1", "--store", v.Store(), "--new-kit", kit)
+	v.Fill(v.VolumeDir("m1", "web"))
+	v.Must("volume", "backup")
+	cache := health.RecordCache(addLongHistory(v)).Dir
+	v.Must("backup", "--mode", "hot")
+
+	v.Check(os.Rename(cache, cache+".aside")) // as if another manager made the next run
+	v.CreateService("uploads", lab.TaskImage)
+	want := v.Fill(v.VolumeDir("m1", "uploads"))
+	v.Must("volume", "backup", "uploads")
+	v.Check(os.RemoveAll(cache))
+	v.Check(os.Rename(cache+".aside", cache))
+
+	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force uploads")
+	flags := []string{"--kit", kit, "--snapshot", "latest"}
+	v.Must(e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
+	v.CreateService("uploads", lab.TaskImage)
+	v.Fails("suspect", "volume", "backup", "uploads")
+	_, rest, _ := strings.Cut(v.Fails("needs a confirmation", "volume", "restore", "uploads", "--into-volume", "check", "--kit", kit), " --confirm ")
+	v.Must("volume", "restore", "uploads", "--into-volume", "check", "--kit", kit, "--confirm", strings.Fields(rest)[0])
+	v.WantFiles(v.VolumeDir("m1", "check"), want)
+}
+
+// addLongHistory repeats the backup of web until the store counts as large, and then runs a backup. It returns m1.
+func addLongHistory(v *e2e.VolumeRig) *host.Host {
+	h := host.New(v.LoadConfig(v.Node("m1").ConfigFile()), host.Options{DockerHost: v.Node("m1").DockerHost()})
+	v.Cleanup(func() { h.Close() })
+	key, err := h.Signer()
+	v.Check(err)
+	first := newestBackup(v, h)
+	nodetest.NewHistory(v.T, first, h.Config.StateDir, key).Repeat(first, 260)
+	v.Must("volume", "backup")
+	return h
 }
 
 func newestBackup(v *e2e.VolumeRig, h *host.Host) *volumes.Backup {
