@@ -91,7 +91,7 @@ func latestManifest(ctx context.Context, s snapshot.Store, cluster, timeline str
 // lastShared returns the intact delta that reaches furthest into the log, and its
 // last entry. It returns nil if none ends in the log.
 func lastShared(ctx context.Context, s snapshot.Store, all []Stored, trusted []string, own OwnLog) (*Stored, Point, error) {
-	furthestFirst := slices.SortedFunc(slices.Values(all), func(a, b Stored) int { return cmp.Compare(b.Last, a.Last) })
+	furthestFirst := slices.SortedStableFunc(slices.Values(all), func(a, b Stored) int { return cmp.Compare(b.Last, a.Last) })
 	for _, d := range furthestFirst {
 		p, ok := own.point(d.Last)
 		if !ok || !d.EndsAt(p) {

@@ -263,7 +263,7 @@ func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []st
 	if t.deltas, err = listAfter(ctx, s, base, slices.Clone(t.merged)); err != nil {
 		return err
 	}
-	lastFirst := slices.SortedFunc(slices.Values(t.deltas), func(a, b Stored) int {
+	lastFirst := slices.SortedStableFunc(slices.Values(t.deltas), func(a, b Stored) int {
 		return cmp.Or(cmp.Compare(b.Leadership, a.Leadership), cmp.Compare(b.Last, a.Last))
 	})
 	for _, d := range lastFirst[:min(len(lastFirst), maxRequests)] {
@@ -310,7 +310,7 @@ func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted [
 func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest, merged []Stored) ([]Stored, error) {
 	log := LogOf(base)
 	from := base.Contents.Commit
-	slices.SortFunc(merged, byFirst)
+	slices.SortStableFunc(merged, byFirst)
 	if reach := Reach(base, merged); reach > base.Contents.Index {
 		from = reach
 	}

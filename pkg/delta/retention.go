@@ -99,7 +99,7 @@ func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified 
 // timeline keeps its last snapshot and the deltas after it.
 func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration, now time.Time) *Plan {
 	byTimeline := map[string][]Stored{}
-	for _, d := range slices.SortedFunc(slices.Values(deltas), byFirst) {
+	for _, d := range slices.SortedStableFunc(slices.Values(deltas), byFirst) {
 		byTimeline[d.Timeline] = append(byTimeline[d.Timeline], d)
 	}
 	h := History{Timelines: groupByTimeline(slices.DeleteFunc(slices.Clone(verified), func(m *snapshot.Manifest) bool {
@@ -198,7 +198,7 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 			rest = append(rest, d)
 		}
 	}
-	return slices.SortedFunc(slices.Values(append(rest, merged...)), byFirst)
+	return slices.SortedStableFunc(slices.Values(append(rest, merged...)), byFirst)
 }
 
 // addBases keeps each snapshot that deltas continue or end at, unless it is reachable from an earlier

@@ -47,7 +47,7 @@ func (h *History) Spans(ctx context.Context, t *Timeline) ([]Span, error) {
 
 // spansOf returns the spans of a log. all must have every merged delta of the log; spansOf lists the others.
 func spansOf(ctx context.Context, s snapshot.Store, log string, all []Stored) (_ []Span, err error) {
-	slices.SortFunc(all, byFirst)
+	slices.SortStableFunc(all, byFirst)
 	merged := newMerges(all, PointInTime{})
 	for from := uint64(1); from != 0; {
 		var small []Stored
@@ -56,7 +56,7 @@ func spansOf(ctx context.Context, s snapshot.Store, log string, all []Stored) (_
 		}
 		all = append(all, small...)
 	}
-	slices.SortFunc(all, byFirst)
+	slices.SortStableFunc(all, byFirst)
 	return joinSpans(all), nil
 }
 
