@@ -215,7 +215,12 @@ func (v *VolumeRig) RestoreArgs(service string, flags ...string) []string {
 // Confirmed returns the arguments of a restore, with the token that it asks for.
 func (v *VolumeRig) Confirmed(service string, flags ...string) []string {
 	v.Helper()
-	args := v.RestoreArgs(service, flags...)
+	return v.WithToken(v.RestoreArgs(service, flags...)...)
+}
+
+// WithToken returns the arguments of any command, with the token that it asks for.
+func (v *VolumeRig) WithToken(args ...string) []string {
+	v.Helper()
 	out := v.Fails("needs a confirmation", args...)
 	_, rest, found := strings.Cut(out, " --confirm ")
 	if !found {

@@ -125,11 +125,16 @@ func testIntoVolume(w *world) {
 	for mount, words := range map[string]string{"": "choose one of them with --mount", "/db": "needs a server", "/none": "choose one"} {
 		_, err := w.restore("wiki", RestoreOptions{IntoVolume: "old", Mount: mount})
 		w.wantError(err, words)
+		w.wantError(err, "restore volume old: ")
 	}
-	w.mustRestore("wiki", RestoreOptions{IntoVolume: "old", Mount: "/srv/up", On: "n2"})
+	step := w.mustRestore("wiki", RestoreOptions{IntoVolume: "old", Mount: "/srv/up", On: "n2"})
+	if text := step.String(); !strings.HasPrefix(text, "Restored volume old on n2 from the live copy of volume uploads ") || w.countSteps("_old") > 0 {
+		w.Errorf("got the step %q, after %q", text, w.steps)
+	}
 	w.want(w.nodes["n2"].VolumeDir("old"), files{"a [1].pdf": "one", "sub/b.pdf": "two", "sub/c": "three"})
 	_, err := w.restore("wiki", RestoreOptions{IntoVolume: "uploads", Mount: "uploads", KeepOld: true})
 	w.wantError(err, "still uses")
+	w.wantError(err, "restore volume uploads")
 }
 
 func testOtherSwarm(w *world) {

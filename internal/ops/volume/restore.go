@@ -130,7 +130,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return nil, err
 	}
 	if steps, err = r.plan(ctx, s); err != nil {
-		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
+		return nil, fmt.Errorf("restore %s: %w", describeTarget(s), err)
 	}
 	if len(r.Workers) == 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
 		var actions []string

@@ -74,9 +74,9 @@ func (s *Step) String() string {
 	if s.service != nil {
 		target = describeTarget(s.service)
 	}
-	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.Backup)
+	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.source())
 	if s.Done {
-		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.Backup)
+		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.source())
 	}
 	if s.Origin != "" {
 		text += " " + s.Origin
@@ -88,6 +88,26 @@ func (s *Step) String() string {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
 	}
 	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions), " ")
+}
+
+// describeDestination names included data by its volume or path, because the user has not typed the name of its service.
+func (s *Step) describeDestination() string {
+	if s.service != nil && s.service.IsIncluded() {
+		return describeTarget(s.service) + " on " + s.Hostname
+	}
+	return describe(s.Service, s.Hostname)
+}
+
+// source returns Backup with the names that its data had when it was made.
+func (s *Step) source() *volumes.Backup {
+	if s.names == nil {
+		return s.Backup
+	}
+	original := map[workload.Data]workload.Data{}
+	for before, after := range s.names {
+		original[after] = before
+	}
+	return s.Backup.Renamed(original)
 }
 
 // Cautions returns the sentences that a user must read before b is restored in place of skipped, which
@@ -232,7 +252,7 @@ func (r *restorer) planStep(s *volumes.Service, home workload.Home) (*Step, erro
 func (r *restorer) newStep(s *volumes.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
 	step := &Step{
 		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
-		home: home, node: target, service: s, report: stepsOf(r.Progress, s.Name, target.Name()),
+		home: home, node: target, service: s, report: stepsOf(r.Progress, cmp.Or(r.IntoVolume, s.Name), target.Name()),
 	}
 	if b == nil {
 		return step

@@ -315,7 +315,7 @@ func (r *restorer) cancel(ctx context.Context, step *Step) error {
 func errorOf(steps []*Step) (failed error) {
 	for _, s := range steps {
 		if s.err != nil {
-			failed = errors.Join(failed, fmt.Errorf("restore %s: %w", describe(s.Service, s.Hostname), s.err))
+			failed = errors.Join(failed, fmt.Errorf("restore %s: %w", s.describeDestination(), s.err))
 		}
 	}
 	return failed

@@ -111,8 +111,7 @@ func TestRunAfterRecovery(t *testing.T) {
 	v.Must(e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
 	v.CreateService("uploads", lab.TaskImage)
 	v.Fails("suspect", "volume", "backup", "uploads")
-	_, rest, _ := strings.Cut(v.Fails("needs a confirmation", "volume", "restore", "uploads", "--into-volume", "check", "--kit", kit), " --confirm ")
-	v.Must("volume", "restore", "uploads", "--into-volume", "check", "--kit", kit, "--confirm", strings.Fields(rest)[0])
+	v.Must(v.WithToken("volume", "restore", "uploads", "--into-volume", "check", "--kit", kit)...)
 	v.WantFiles(v.VolumeDir("m1", "check"), want)
 }
 
