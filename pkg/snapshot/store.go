@@ -62,6 +62,8 @@ type Object struct {
 	Name     string
 	Size     int64
 	Modified time.Time
+	// ETag changes with the contents. It is empty if the store lists none, and need not be a checksum.
+	ETag string
 }
 
 // maxRequests is the number of concurrent reads. It is high enough to hide the latency of a distant

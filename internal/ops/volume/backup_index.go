@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // readNewest is readBackups for a run. It reuses the listing of a large store that this host's agent or last run has
@@ -51,8 +52,10 @@ func (r *backupRun) readSavedIndex(ctx context.Context) (*volumes.Index, error) 
 	return index, err
 }
 
-// noteWritten takes the result of volumes.Put. It is safe for concurrent use.
-func (r *backupRun) noteWritten(b *volumes.Backup, err error) {
+// writeRecord is volumes.Put for a run. Each record must go through it, or the saved listing would lack that record.
+// It is safe for concurrent use.
+func (r *backupRun) writeRecord(ctx context.Context, store snapshot.Store, b *volumes.Backup) error {
+	err := r.cache.Put(ctx, store, b, r.signingKey)
 	r.indexMutex.Lock()
 	defer r.indexMutex.Unlock()
 	if err == nil {
@@ -60,12 +63,13 @@ func (r *backupRun) noteWritten(b *volumes.Backup, err error) {
 	} else if !errors.Is(err, volumes.ErrNotStored) {
 		r.hasUnknownChanges = true
 	}
+	return err
 }
 
 // saveListings spares the next run on this host the listing of a large store. ended is the swarm's state after this run.
-func (r *backupRun) saveListings(ctx context.Context, ended workload.Runs) {
+func (r *backupRun) saveListings(ended workload.Runs) {
 	if index := cmp.Or(r.expiryIndex, r.index); index != nil && !r.hasUnknownChanges {
-		index.SaveListings(ctx, ended, r.changes, r.newest)
+		index.SaveListings(ended, r.changes, r.newest)
 	}
 }
 

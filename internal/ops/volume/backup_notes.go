@@ -88,7 +88,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		return nil
 	})
 	if err == nil {
-		r.saveListings(ctx, ended)
+		r.saveListings(ended)
 	}
 	return err
 }

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,7 +35,7 @@ func TestCostOfHistory(t *testing.T) {
 	for services, minimum := range map[int]tier.Tier{30: tier.E2E, 300: tier.Soak} {
 		t.Run(fmt.Sprint(services), func(t *testing.T) {
 			tier.Need(t, minimum)
-			costs[services] = measureCosts(newCostWorld(t, services))
+			costs[services] = measureCosts(newCostWorld(t, s3test.LargeFake(t), services))
 		})
 	}
 	for services, c := range costs {
@@ -52,6 +54,45 @@ func TestCostOfHistory(t *testing.T) {
 			t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", run, small, large)
 		}
 	}
+}
+
+// TestRecordIsDownloadedOnce uses VersityGW, which lists whole seconds as Amazon S3 does.
+func TestRecordIsDownloadedOnce(t *testing.T) {
+	t.Parallel()
+	for name, history := range map[string]int{"small store": 0, "large store": longHistory} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newCostWorld(t, s3test.VersityGW(t), 1)
+			w.backUpChanged()
+			if history > 0 {
+				w.repeatBackups(history)
+				w.takeRecords() // the history was read back without the cache
+			}
+			const runs = 2
+			for range runs {
+				w.checkAsAgent()
+				w.backUpChanged()
+			}
+			w.checkAsAgent()
+			_, err := List(t.Context(), w.host, w.cluster, nil)
+			require.NoError(t, err)
+
+			downloads := w.takeRecords()
+			if records := len(slices.Compact(slices.Clone(downloads))); records != len(downloads) || records < history+runs {
+				t.Errorf("%d records needed %d downloads", records, len(downloads))
+			}
+		})
+	}
+}
+
+// takeRecords returns the sorted paths of the records that were downloaded since the last call.
+func (w *costWorld) takeRecords() []string {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	records := w.records
+	w.records = nil
+	slices.Sort(records)
+	return records
 }
 
 type cost struct{ requests, bytes int64 }
@@ -105,11 +146,14 @@ type costWorld struct {
 	dirs            []string
 	requests, bytes atomic.Int64
 	costs           map[string]cost
+
+	mutex sync.Mutex
+	// records has the path of each download of a record.
+	records []string
 }
 
-func newCostWorld(t *testing.T, services int) *costWorld {
+func newCostWorld(t *testing.T, server *s3test.Server, services int) *costWorld {
 	w := &costWorld{world: newWorld(t, "n0", "n1", "n2"), costs: map[string]cost{}}
-	server := s3test.LargeFake(t)
 	stores := []config.Store{{URL: "s3://" + server.Bucket(t) + "/p", Endpoint: w.count(server.Endpoint), CredentialsFile: server.CredentialsFile}}
 	w.host.Config.Stores = stores
 	for _, n := range w.nodes {
@@ -132,6 +176,11 @@ func (w *costWorld) count(endpoint string) string {
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
 		w.requests.Add(1)
+		if path := r.Request.URL.Path; r.Request.Method == http.MethodGet && r.Request.URL.RawQuery == "" && strings.Contains(path, "/volume-index/") {
+			w.mutex.Lock()
+			defer w.mutex.Unlock()
+			w.records = append(w.records, path)
+		}
 		r.Body = countedBody{r.Body, &w.bytes}
 		return nil
 	}

@@ -151,7 +151,7 @@ func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error
 			case seen[name] > maxRepeats:
 				err = fmt.Errorf("%w: it repeats %s", errEndlessListing, name)
 			}
-			if !yield(snapshot.Object{Name: name, Size: info.Size, Modified: info.LastModified}, err) || err != nil {
+			if !yield(snapshot.Object{Name: name, Size: info.Size, Modified: info.LastModified, ETag: info.ETag}, err) || err != nil {
 				return
 			}
 		}

@@ -28,9 +28,22 @@ func Get(ctx context.Context, s snapshot.Store, name string, limit int64) ([]byt
 // PutVerified stores an object, and reads it back with the limit that its readers pass to Get. Errors
 // wrap snapshot.ErrStore.
 func PutVerified(ctx context.Context, s snapshot.Store, name string, data []byte, limit int64) error {
+	if err := Put(ctx, s, name, data); err != nil {
+		return err
+	}
+	return Verify(ctx, s, name, data, limit)
+}
+
+// Put is the first half of PutVerified.
+func Put(ctx context.Context, s snapshot.Store, name string, data []byte) error {
 	if err := s.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		return Error(s, err)
 	}
+	return nil
+}
+
+// Verify is the second half of PutVerified.
+func Verify(ctx context.Context, s snapshot.Store, name string, data []byte, limit int64) error {
 	stored, err := Get(ctx, s, name, limit)
 	if err != nil {
 		return Error(s, err)

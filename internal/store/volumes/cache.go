@@ -13,7 +13,7 @@ import (
 )
 
 // Cache keeps the records that a host has downloaded. A copy is used only while the store lists its object with the
-// same size and time, and its signature is verified like that of any record. Errors of the cache cost only a download.
+// same size, time and ETag, and its signature is verified like any other. Errors of the cache cost only a download.
 // Any number of processes may share it. The zero value keeps nothing.
 type Cache struct {
 	// Dir is used only if it exists.
@@ -33,7 +33,7 @@ func (c Cache) dirOf(store snapshot.Store, cluster string) string {
 // cachedFile returns "" for an object whose listing might not show its next change.
 func cachedFile(dir string, o snapshot.Object) string {
 	const clockStep = time.Second // of the stores that list whole seconds
-	isCoarse := o.Modified.Nanosecond() == 0 && time.Since(o.Modified) < clockStep
+	isCoarse := o.ETag == "" && o.Modified.Nanosecond() == 0 && time.Since(o.Modified) < clockStep
 	if dir == "" || o.Modified.IsZero() || isCoarse {
 		return ""
 	}
@@ -42,7 +42,7 @@ func cachedFile(dir string, o snapshot.Object) string {
 
 // versionOf returns a digest of what a listing shows of an object.
 func versionOf(o snapshot.Object) string {
-	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano())))
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano(), " ", o.ETag)))
 }
 
 // download returns the record of an entry. It uses a copy only if accept does.
@@ -56,19 +56,52 @@ func (c Cache) download(ctx context.Context, e *entry, accept func([]byte) bool)
 	if err != nil {
 		return err
 	}
-	if accept(data) && e.cached != "" && os.MkdirAll(filepath.Dir(e.cached), 0o700) == nil {
-		_ = os.WriteFile(e.cached, data, 0o600) // a partial copy has no valid signature
+	if accept(data) {
+		keep(e.cached, data)
 	} else {
 		_ = os.Remove(e.cached) // there may be none
 	}
 	return nil
 }
 
-// evict removes the copies of all objects but the listed ones.
-func evict(dir string, isListed map[string]bool) {
+// keep takes a result of cachedFile.
+func keep(file string, data []byte) {
+	if file != "" && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
+		_ = os.WriteFile(file, data, 0o600) // a partial copy has no valid signature
+	}
+}
+
+// store writes a signed record, and keeps the copy that it reads back. It lists the record first, so that a change
+// after the download differs from the listed version.
+func (c Cache) store(ctx context.Context, b *Backup) error {
+	b.listed = snapshot.Object{}
+	if err := storeio.Put(ctx, b.Store, b.object(), b.signed); err != nil {
+		return err
+	}
+	dir := c.dirOf(b.Store, b.Cluster)
+	if dir != "" {
+		for o, err := range b.Store.List(ctx, b.object()) {
+			if err == nil && o.Name == b.object() {
+				b.listed = o
+			}
+		}
+	}
+	if err := storeio.Verify(ctx, b.Store, b.object(), b.signed, maxObject); err != nil {
+		return err
+	}
+	keep(cachedFile(dir, b.listed), b.signed)
+	return nil
+}
+
+// evict removes the copies of the objects that a listing lacks, unless they are newer than that listing.
+func evict(dir string, isListed map[string]bool, listed time.Time) {
 	files, _ := os.ReadDir(dir) // there may be none
 	for _, f := range files {
-		if path := filepath.Join(dir, f.Name()); !isListed[path] {
+		path := filepath.Join(dir, f.Name())
+		if isListed[path] {
+			continue
+		}
+		if info, err := f.Info(); err == nil && info.ModTime().Before(listed) {
 			_ = os.Remove(path) // another process may have done it
 		}
 	}

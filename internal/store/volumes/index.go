@@ -74,7 +74,11 @@ func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string
 func (c Cache) newIndex(stores []snapshot.Store, cluster string, trusted []string) *Index {
 	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, listings: map[string]*Listings{}}
 	for _, store := range stores {
-		x.listings[store.URL()] = c.newListings(store, cluster)
+		listings, ok := store.(*Listings)
+		if !ok {
+			listings = c.newListings(store, cluster)
+		}
+		x.listings[store.URL()] = listings
 	}
 	return x
 }
@@ -99,7 +103,8 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
 	isListed := map[string]bool{}
-	for o, err := range x.listings[store.URL()].List(ctx, prefix) {
+	listings := x.listings[store.URL()]
+	for o, err := range listings.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
@@ -110,7 +115,7 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 			isListed[e.cached] = true
 		}
 	}
-	evict(dir, isListed)
+	evict(dir, isListed, listings.saved.Taken)
 	return nil
 }
 
@@ -297,7 +302,12 @@ func (x *Index) Password(ctx context.Context, b *Backup, with *snapshot.Identiti
 
 // Put completes the IDs of a backup's restic snapshots, signs its record, stores it, and reads it back.
 // It returns ErrNotStored if the node has written to another store.
-func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (err error) {
+func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) error {
+	return Cache{}.Put(ctx, s, b, signingKey)
+}
+
+// Put is like the function Put, but keeps the record in the cache.
+func (c Cache) Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (err error) {
 	b.Parts = slices.Clone(b.Parts)
 	b.Store = s
 	complete := map[string]string{}
@@ -312,7 +322,7 @@ func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (e
 	if b.signed, err = b.sign(signingKey); err != nil {
 		return err
 	}
-	return storeio.PutVerified(ctx, s, b.object(), b.signed, maxObject)
+	return c.store(ctx, b)
 }
 
 // IsLocked reports whether the store would refuse to remove the record of a backup.

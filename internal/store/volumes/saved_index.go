@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -36,14 +35,14 @@ func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster s
 	return x.listAll(ctx, stores)
 }
 
-// Changes are all the records that a run has written or removed.
+// Changes are all the records that a run has written with Cache.Put, or removed.
 type Changes struct{ Added, Removed []*Backup }
 
 // SaveListings keeps large listings for the next run and for the agent, with the changes of a run. runs is the state
 // after that run, and no other may have overlapped with it. found is as for Listings.Save. Errors cost only a listing.
-func (x *Index) SaveListings(ctx context.Context, runs workload.Runs, changes Changes, found []*Backup) {
+func (x *Index) SaveListings(runs workload.Runs, changes Changes, found []*Backup) {
 	for _, l := range x.listings {
-		if l.file != "" && l.isWorthSaving(found) && x.apply(ctx, l, changes) == nil {
+		if l.file != "" && l.isWorthSaving(found) && x.apply(l, changes) == nil {
 			l.saved.setRuns(x.lineage, runs)
 			l.isReused = false
 			l.Save(found)
@@ -51,7 +50,7 @@ func (x *Index) SaveListings(ctx context.Context, runs workload.Runs, changes Ch
 	}
 }
 
-func (x *Index) apply(ctx context.Context, l *Listings, changes Changes) error {
+func (x *Index) apply(l *Listings, changes Changes) error {
 	prefix := indexPrefix + x.cluster + "/"
 	records, isKnown := l.saved.ByPrefix[prefix]
 	if !isKnown {
@@ -61,40 +60,24 @@ func (x *Index) apply(ctx context.Context, l *Listings, changes Changes) error {
 	for _, o := range records {
 		isListed[o.Name] = true
 	}
-	added := slices.DeleteFunc(slices.Clone(changes.Added), func(b *Backup) bool { return b.Store.URL() != l.URL() || isListed[b.object()] })
-	found := make([]snapshot.Object, len(added))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxRequests)
-	for i, b := range added {
+	for _, b := range changes.Added {
+		if b.Store.URL() != l.URL() || isListed[b.object()] {
+			continue
+		}
+		if b.listed.Name == "" {
+			return ErrOutdated
+		}
 		isListed[b.object()] = true
+		records = append(records, b.listed)
 		l.addSnapshots(b)
-		g.Go(func() (err error) {
-			found[i], err = x.cacheRecord(ctx, b)
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return err
 	}
 	for _, b := range changes.Removed {
 		if b.Store.URL() == l.URL() {
 			delete(isListed, b.object())
 		}
 	}
-	l.saved.ByPrefix[prefix] = slices.DeleteFunc(append(records, found...), func(o snapshot.Object) bool { return !isListed[o.Name] })
+	l.saved.ByPrefix[prefix] = slices.DeleteFunc(records, func(o snapshot.Object) bool { return !isListed[o.Name] })
 	return nil
-}
-
-// cacheRecord lists a new record and then downloads it, so that the cached copy is not older than the listed time.
-func (x *Index) cacheRecord(ctx context.Context, b *Backup) (snapshot.Object, error) {
-	for o, err := range b.Store.List(ctx, b.object()) {
-		if err != nil || o.Name != b.object() {
-			break
-		}
-		e := &entry{store: b.Store, object: o.Name, cached: cachedFile(x.cache.dirOf(b.Store, x.cluster), o)}
-		return o, x.cache.download(ctx, e, func(data []byte) bool { return bytes.Equal(data, b.signed) })
-	}
-	return snapshot.Object{}, ErrOutdated
 }
 
 // addSnapshots needs no request, because Put has read them. Their size only has to differ from zero.
