@@ -135,6 +135,13 @@ func testIntoVolume(w *world) {
 	_, err := w.restore("wiki", RestoreOptions{IntoVolume: "uploads", Mount: "uploads", KeepOld: true})
 	w.wantError(err, "still uses")
 	w.wantError(err, "restore volume uploads")
+
+	cfg := &w.nodes["n2"].Host.Config.Volumes
+	failing := filepath.Join(w.TempDir(), "restic")
+	w.writeProgram(failing, `case "$*" in *" restore "*) exit 1;; esac; exec `+cfg.Restic+` "$@"`)
+	cfg.Restic = failing
+	_, err = w.restore("wiki", RestoreOptions{IntoVolume: "lost", Mount: "/srv/up", On: "n2"})
+	w.wantError(err, "restore volume lost on n2: ")
 }
 
 func testOtherSwarm(w *world) {
