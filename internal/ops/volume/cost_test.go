@@ -76,12 +76,23 @@ func TestRecordIsDownloadedOnce(t *testing.T) {
 			w.checkAsAgent()
 			_, err := List(t.Context(), w.host, w.cluster, nil)
 			require.NoError(t, err)
+			w.mustRestore("s0", RestoreOptions{IntoVolume: "copy"})
+			_, err = ReadFiles(t.Context(), w.host, "s0", nil, w.restoreOptions(RestoreOptions{Cluster: w.cluster}))
+			require.NoError(t, err)
 
 			downloads := w.takeRecords()
 			if records := len(slices.Compact(slices.Clone(downloads))); records != len(downloads) || records < history+runs {
 				t.Errorf("%d records needed %d downloads", records, len(downloads))
 			}
 		})
+	}
+}
+
+func (w *costWorld) noteRecord(r *http.Request) {
+	if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/volume-index/") {
+		w.mutex.Lock()
+		defer w.mutex.Unlock()
+		w.records = append(w.records, r.URL.Path)
 	}
 }
 
@@ -176,11 +187,7 @@ func (w *costWorld) count(endpoint string) string {
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
 		w.requests.Add(1)
-		if path := r.Request.URL.Path; r.Request.Method == http.MethodGet && r.Request.URL.RawQuery == "" && strings.Contains(path, "/volume-index/") {
-			w.mutex.Lock()
-			defer w.mutex.Unlock()
-			w.records = append(w.records, path)
-		}
+		w.noteRecord(r.Request)
 		r.Body = countedBody{r.Body, &w.bytes}
 		return nil
 	}

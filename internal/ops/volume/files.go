@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -37,7 +38,7 @@ type File struct {
 // ReadFiles lists the entries of a service's backup that match a pattern of workload.MatchesFile, or all of them. Of the
 // options, it uses Source, Cluster, Timeline, From and Suspect. A pattern without a match is an error.
 func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []string, o RestoreOptions) (*Files, error) {
-	index, err := ReadIndex(ctx, h, o.Cluster)
+	index, err := readIndex(ctx, h, o.Cluster, health.RecordCache(h))
 	if err != nil {
 		return nil, err
 	}

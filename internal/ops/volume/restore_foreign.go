@@ -40,7 +40,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 		}
 	}
 	r.origin = cmp.Or(service, "/")
-	if r.index, err = ReadIndex(ctx, r.host, cluster); err != nil {
+	if r.index, err = readIndex(ctx, r.host, cluster, r.cache); err != nil {
 		return "", err
 	}
 	if cluster == r.self.ClusterID && r.Timeline == "" {

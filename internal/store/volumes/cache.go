@@ -72,7 +72,7 @@ func keep(file string, data []byte) {
 }
 
 // store writes a signed record, and keeps the copy that it reads back. It lists the record first, so that a change
-// after the download differs from the listed version.
+// after the download differs from the listed version. A failed listing costs only a later download.
 func (c Cache) store(ctx context.Context, b *Backup) error {
 	b.listed = snapshot.Object{}
 	if err := storeio.Put(ctx, b.Store, b.object(), b.signed); err != nil {
