@@ -87,7 +87,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 }
 
 // WatchDataBackups is ReadDataBackups for a check that is repeated every few minutes. It lists a large store only after
-// another host's run of backups, and otherwise once an hour.
+// another host's run of backups, and otherwise at an interval that grows with the store.
 func WatchDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
 	return readDataBackups(ctx, h, cluster, model, check, RecordCache(h))
 }
@@ -158,7 +158,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		return nil, errors.New("the cluster ID is not known")
 	}
 	found, err := queryStores(stores, func(s snapshot.Store) ([]*volumes.Backup, error) {
-		listed := listings.Listings(s, cluster, model)
+		listed := listings.Listings(ctx, s, cluster, model)
 		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
 			return nil, err

@@ -47,6 +47,9 @@ func TestCostOfHistory(t *testing.T) {
 	if len(costs) < 2 {
 		return
 	}
+	if small, large := costs[30][watchOneDay], costs[300][watchOneDay]; large.exceeds(2, small) {
+		t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", watchOneDay, small, large)
+	}
 	for _, run := range append([]string{backUpDaily}, ordinaryRuns...) {
 		small, large := costs[30][run], costs[300][run]
 		t.Logf("%s: ten times the services download %.1f times as much", run, float64(large.bytes)/float64(small.bytes))
@@ -117,6 +120,7 @@ const (
 	backUpDaily = "volume backup, with the daily upkeep"
 	backUpOne   = "volume backup SERVICE"
 	checkAgain  = "the agent's next check"
+	watchOneDay = "the agent's checks of a day"
 )
 
 // ordinaryRuns follow the daily one. No agent lists the store for them.
@@ -149,6 +153,7 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.state.Policy.Runs.Ended = time.Now()
 	w.measure("the agent's check after another manager's run", w.checkAsAgent)
 	w.measure(checkAgain, w.checkAsAgent)
+	w.measure(watchOneDay, w.watchForADay)
 	return w.costs
 }
 
@@ -237,9 +242,38 @@ func (w *world) tryBackUpPlainly(services ...string) error {
 // checkAsAgent does what each agent does after a run.
 func (w *world) checkAsAgent() {
 	w.Helper()
-	d := health.WatchDataBackups(w.Context(), w.host, w.cluster, w.open().inventory.Model, nil)
+	d := w.watch()
 	if d.Error != "" || len(d.Services) != len(w.state.Services) || d.Services[0].At.IsZero() {
 		w.Errorf("the agent finds %d services: %s", len(d.Services), d.Error)
+	}
+}
+
+func (w *world) watch() *health.DataBackups {
+	return health.WatchDataBackups(w.Context(), w.host, w.cluster, w.open().inventory.Model, nil)
+}
+
+// watchForADay does what the agent does while other managers make the runs.
+func (w *world) watchForADay() {
+	for hour := range 24 {
+		if hour%6 == 0 {
+			w.state.Policy.Runs.Ended = time.Now()
+		}
+		w.checkAsAgent()
+		w.ageListings(time.Hour)
+	}
+}
+
+func (w *world) ageListings(by time.Duration) {
+	names, _ := filepath.Glob(health.RecordCache(w.host).Dir + "/*.json")
+	for _, name := range names {
+		saved, err := durable.ReadJSON[map[string]any](name, "listing")
+		require.NoError(w, err)
+		for _, field := range []string{"taken", "spot_checked"} {
+			if at, err := time.Parse(time.RFC3339, fmt.Sprint((*saved)[field])); err == nil {
+				(*saved)[field] = at.Add(-by)
+			}
+		}
+		require.NoError(w, durable.WriteJSON(name, saved))
 	}
 }
 

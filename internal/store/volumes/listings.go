@@ -3,6 +3,7 @@ package volumes
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"sync"
@@ -16,8 +17,11 @@ import (
 const (
 	// fewObjects is the size up to which listings cost too little to be kept.
 	fewObjects = 500
-	// listingLifetime limits how long an agent overlooks a deleted object.
-	listingLifetime = time.Hour
+	// An agent keeps a listing for one hour per objectsPerHour, so that its downloads do not grow with the store. It can
+	// overlook a single deleted object for that long. The maximum exceeds the six hours between two runs.
+	objectsPerHour     = 5000
+	minListingLifetime = time.Hour
+	maxListingLifetime = 8 * time.Hour
 )
 
 // Listings is a store that answers each listing only once. It is safe for concurrent use.
@@ -37,18 +41,22 @@ type savedListings struct {
 	// Timeline is needed because a recovery resets the swarm's record of its runs, while the store keeps their backups.
 	Timeline string `json:"timeline"`
 	// LastRun is when the swarm's last run of backups ended, and Runs counts those that had begun.
-	LastRun  time.Time                    `json:"last_run"`
-	Runs     int                          `json:"runs"`
-	Taken    time.Time                    `json:"taken"`
-	ByPrefix map[string][]snapshot.Object `json:"by_prefix"`
+	LastRun     time.Time                    `json:"last_run"`
+	Runs        int                          `json:"runs"`
+	Taken       time.Time                    `json:"taken"`
+	SpotChecked time.Time                    `json:"spot_checked,omitzero"`
+	ByPrefix    map[string][]snapshot.Object `json:"by_prefix"`
 }
 
-// Listings returns the store with its saved listings, unless they are older than an hour or than a recovery, or lack a
-// run that has ended. Nothing may be removed on their evidence.
-func (c Cache) Listings(store snapshot.Store, cluster string, swarm *workload.Model) *Listings {
+// Listings returns the store with its saved listings, unless they have expired, precede a recovery, lack a run that has
+// ended, or fail a spot check. Nothing may be removed on their evidence.
+func (c Cache) Listings(ctx context.Context, store snapshot.Store, cluster string, swarm *workload.Model) *Listings {
 	l := c.newListings(store, cluster)
 	l.saved.setRuns(swarm.Lineage(), swarm.Policy().Runs)
-	l.reuse(swarm, listingLifetime)
+	saved := l.load(swarm)
+	if saved != nil && isRecent(saved.Taken, saved.lifetime()) && l.passesSpotCheck(ctx, saved) {
+		l.reuse(saved)
+	}
 	return l
 }
 
@@ -66,19 +74,65 @@ func (s *savedListings) setRuns(lineage workload.Lineage, runs workload.Runs) {
 	s.Runs = runs.Log.Count
 }
 
-func (l *Listings) reuse(swarm *workload.Model, lifetime time.Duration) {
+func (s *savedListings) count() (objects int) {
+	for _, listing := range s.ByPrefix {
+		objects += len(listing)
+	}
+	return objects
+}
+
+func (s *savedListings) lifetime() time.Duration {
+	hours := time.Duration(s.count()/objectsPerHour) * time.Hour
+	return min(max(hours, minListingLifetime), maxListingLifetime)
+}
+
+// isRecent is false for a time in the future, which follows a change of the clock.
+func isRecent(t time.Time, limit time.Duration) bool {
+	age := time.Since(t)
+	return age >= 0 && age < limit
+}
+
+// load returns nil unless the saved listings belong to this timeline, and include each run that has ended.
+func (l *Listings) load(swarm *workload.Model) *savedListings {
 	if l.file == "" {
-		return
+		return nil
 	}
 	saved, _ := durable.ReadJSON[savedListings](l.file, "listing") // without them, the store is asked
 	if saved == nil || saved.ByPrefix == nil {
-		return
+		return nil
 	}
-	hasAllRuns := saved.Timeline == swarm.Lineage().Own().ID && saved.LastRun.Equal(swarm.Policy().Runs.Ended)
-	if age := time.Since(saved.Taken); hasAllRuns && age >= 0 && age < lifetime {
-		l.saved = *saved
-		l.isReused = true
+	if saved.Timeline != swarm.Lineage().Own().ID || !saved.LastRun.Equal(swarm.Policy().Runs.Ended) {
+		return nil
 	}
+	return saved
+}
+
+func (l *Listings) reuse(saved *savedListings) {
+	l.saved = *saved
+	l.isReused = true
+}
+
+// passesSpotCheck asks the store once an hour for a random object of each listing. That shows an unavailable store and
+// the loss of a whole directory as early as in a smaller store.
+func (l *Listings) passesSpotCheck(ctx context.Context, saved *savedListings) bool {
+	if isRecent(saved.Taken, minListingLifetime) || isRecent(saved.SpotChecked, minListingLifetime) {
+		return true
+	}
+	for _, objects := range saved.ByPrefix {
+		if len(objects) > 0 && !l.isStoredAlone(ctx, objects[rand.IntN(len(objects))].Name) {
+			return false
+		}
+	}
+	saved.SpotChecked = time.Now()
+	_ = durable.WriteJSON(l.file, saved) // a failure costs only another spot check
+	return true
+}
+
+// isStoredAlone is false after an error, so that a new listing reports it. It is also false for the config of a repository
+// that has a marker of damage, which a killed run may have left.
+func (l *Listings) isStoredAlone(ctx context.Context, name string) bool {
+	sizes, _ := list(ctx, l.Store, name)
+	return len(sizes) == 1 && sizes[name] > 0
 }
 
 // List implements snapshot.Store, except that the objects that a run has added come last.
@@ -130,9 +184,5 @@ func (l *Listings) Save(found []*Backup) {
 }
 
 func (l *Listings) isWorthSaving(found []*Backup) bool {
-	count := 0
-	for _, objects := range l.saved.ByPrefix {
-		count += len(objects)
-	}
-	return count > fewObjects && !slices.ContainsFunc(found, func(b *Backup) bool { return b.Damaged || b.EarlierDamaged })
+	return l.saved.count() > fewObjects && !slices.ContainsFunc(found, func(b *Backup) bool { return b.Damaged || b.EarlierDamaged })
 }

@@ -27,10 +27,11 @@ const confirmedLifetime = 25 * time.Hour
 func (c Cache) ReadSaved(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string, swarm *workload.Model) (*Index, error) {
 	x := c.newIndex(stores, cluster, trusted)
 	for _, l := range x.listings {
-		l.reuse(swarm, confirmedLifetime)
-		if !l.isReused || l.saved.Runs != swarm.Policy().Runs.Log.Count {
+		saved := l.load(swarm)
+		if saved == nil || !isRecent(saved.Taken, confirmedLifetime) || saved.Runs != swarm.Policy().Runs.Log.Count {
 			return nil, ErrOutdated
 		}
+		l.reuse(saved)
 	}
 	return x.listAll(ctx, stores)
 }
