@@ -226,7 +226,7 @@ func (v *VolumeRig) WithToken(args ...string) []string {
 	if !found {
 		v.FailNow()
 	}
-	return append(args, "--confirm", strings.Fields(rest)[0])
+	return append(args, "--confirm", strings.Trim(strings.Fields(rest)[0], "`"))
 }
 
 // nodeProcesses returns the `volume node` processes of m1, and those among them that guard a pause.

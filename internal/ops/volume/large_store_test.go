@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -204,6 +205,62 @@ func TestRecoveryOutdatesSavedListing(t *testing.T) {
 	w.beginTimeline()
 	w.empty(dir)
 	w.wantError(w.tryBackUpPlainly(), "suspect")
+}
+
+// TestRemovalOutdatesSavedListing removes the backups on another manager.
+func TestRemovalOutdatesSavedListing(t *testing.T) {
+	t.Parallel()
+	w := newLargeWorld(t)
+	w.addService("shop")
+	w.backUpPlainly("shop")
+	w.checkAsAgent()
+
+	agentsStateDir := w.host.Config.StateDir
+	w.host.Config.StateDir = t.TempDir()
+	o := RemoveOptions{Services: []string{"shop"}, Progress: w.progress}
+	_, err := w.open().removeSelected(t.Context(), o)
+	unconfirmed, ok := errors.AsType[UnconfirmedError](err)
+	if !ok {
+		t.Fatalf("got %v, want a token", err)
+	}
+	o.Token = unconfirmed.Token
+	_, err = w.open().removeSelected(t.Context(), o)
+	require.NoError(t, err)
+
+	w.host.Config.StateDir = agentsStateDir
+	for _, b := range w.watch().Services {
+		if hasBackup := !b.At.IsZero(); hasBackup != (b.Service == "web") {
+			t.Errorf("the agent finds a backup of %s: %v", b.Service, hasBackup)
+		}
+	}
+}
+
+// TestSpotCheckShowsDamage changes a store that is so large that the agent keeps its listing for two hours.
+func TestSpotCheckShowsDamage(t *testing.T) {
+	t.Parallel()
+	w := newLargeWorld(t)
+	repository := filepath.Join(w.store, w.backups("web")[0].Repository)
+	for i := range 10_000 {
+		require.WriteFile(t, fmt.Sprint(repository, "/snapshots/", i, "-filler"), "x")
+	}
+	for name, c := range map[string]struct{ damage, repair string }{
+		"a marker of a killed run": {"echo x >config.damaged", "rm config.damaged"},
+		"a lost config":            {"mv config ../aside", "mv ../aside config"},
+		"lost snapshots":           {"mv snapshots ../aside", "mv ../aside snapshots"},
+	} {
+		run := func(script string) {
+			require.NoError(t, exec.Command("env", "-C", repository, "sh", "-c", script).Run())
+		}
+		w.state.Policy.Runs.Ended = time.Now()
+		w.checkAsAgent()
+		run(c.damage)
+		w.checkAsAgent() // it has its saved listing
+		w.ageListings(time.Hour)
+		if b := w.watch().Services[0]; !b.NewestDamaged {
+			t.Errorf("an hour after %s, the agent finds %+v", name, b)
+		}
+		run(c.repair)
+	}
 }
 
 // addUploads adds a service with enough data for a loss to be suspect, and returns the directory of its volume.

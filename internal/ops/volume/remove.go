@@ -99,8 +99,23 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	}
 	if err = confirm(o.Token, s.self.ClusterID+" remove", names); err == nil {
 		_, err = s.remove(ctx, removal{all: all, doomed: doomed, progress: o.Progress})
+		s.noteRemoval(ctx)
 	}
 	return s.summarize(doomed), err
+}
+
+// noteRemoval makes all managers discard their saved listings, even after an interruption.
+func (s *swarm) noteRemoval(ctx context.Context) {
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		p.Runs.Ended = time.Now().UTC()
+		return nil
+	})
+	if err != nil {
+		s.host.Noticef("warning: the removal is not recorded in the swarm, so the agents may report these backups until the next run: %v", err)
+	}
 }
 
 func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []Series, err error) {
@@ -123,6 +138,7 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	for _, u := range records {
 		err = errors.Join(err, u.Delete(ctx))
 	}
+	s.noteRemoval(ctx)
 	return selected, err
 }
 

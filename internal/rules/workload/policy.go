@@ -65,8 +65,8 @@ type Runs struct {
 	// Log and Machines tell a manual copy of the swarm from the original.
 	Log      RunLog   `json:"log,omitzero"`
 	Machines Machines `json:"machines,omitzero"`
-	// Ended is when the last run of backups ended. Accounted is the same for the last run of all services that had no
-	// error but those which Failures and the records show.
+	// Ended is when the last run or removal of backups ended. Accounted is the same for the last run of all services that
+	// had no error but those which Failures and the records show.
 	Ended     time.Time `json:"ended,omitzero"`
 	Accounted time.Time `json:"accounted,omitzero"`
 	// Expired is when the retention last covered all services. It is zero after a failure of the retention.

@@ -81,8 +81,7 @@ func testPrunedVolume(v *e2e.VolumeRig) {
 	if out := v.Must("volume", "list"); !strings.Contains(out, "the service is removed") {
 		v.Errorf("the list does not name the unused backups:\n%s", out)
 	}
-	_, rest, _ := strings.Cut(v.Fails("needs a confirmation", "volume", "remove"), " --confirm ")
-	v.Must("volume", "remove", "--confirm", strings.Trim(strings.Fields(rest)[0], "`"))
+	v.Must(v.WithToken("volume", "remove")...)
 	if left := v.Succeed("m1", "find "+v.StoreDir()+" -type f -size +100k"); len(backups(v, "ledger")) > 0 || left != "" {
 		v.Errorf("the removal has left %s", left)
 	}
