@@ -18,7 +18,7 @@ const (
 	// fewObjects is the size up to which listings cost too little to be kept.
 	fewObjects = 500
 	// An agent keeps a listing for one hour per objectsPerHour, so that its downloads do not grow with the store. It can
-	// overlook a single deleted object for that long. The maximum exceeds the six hours between two runs.
+	// overlook deleted objects for that long. The maximum exceeds the six hours between two runs.
 	objectsPerHour     = 5000
 	minListingLifetime = time.Hour
 	maxListingLifetime = 8 * time.Hour
@@ -40,7 +40,7 @@ type Listings struct {
 type savedListings struct {
 	// Timeline is needed because a recovery resets the swarm's record of its runs, while the store keeps their backups.
 	Timeline string `json:"timeline"`
-	// LastRun is when the swarm's last run of backups ended, and Runs counts those that had begun.
+	// LastRun is when the swarm's last run or removal of backups ended, and Runs counts the runs that had begun.
 	LastRun     time.Time                    `json:"last_run"`
 	Runs        int                          `json:"runs"`
 	Taken       time.Time                    `json:"taken"`
@@ -113,7 +113,7 @@ func (l *Listings) reuse(saved *savedListings) {
 }
 
 // passesSpotCheck asks the store once an hour for a random object of each listing. That shows an unavailable store and
-// the loss of a whole directory as early as in a smaller store.
+// the loss of all objects of a listing as early as in a smaller store. It usually misses the loss of one service's backups.
 func (l *Listings) passesSpotCheck(ctx context.Context, saved *savedListings) bool {
 	if isRecent(saved.Taken, minListingLifetime) || isRecent(saved.SpotChecked, minListingLifetime) {
 		return true
