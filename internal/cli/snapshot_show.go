@@ -74,7 +74,7 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 		t.Row("  bad", formatMarker(d.Bad))
 	}
 	if !d.LockedUntil.IsZero() {
-		t.Row("  locked", "until "+units.Timestamp(d.LockedUntil))
+		t.Row("  locked", snapshot.DescribeLock(d.LockedUntil))
 	}
 	return t.Flush()
 }

@@ -40,8 +40,17 @@ func extend(ctx context.Context, locks Locker, name Name, until time.Time) (bool
 	extended := false
 	for _, object := range []string{name.Archive(), name.Manifest()} {
 		now, err := locks.LockedUntil(ctx, object)
-		if err == nil && now.Before(until) {
-			extended, err = true, locks.Lock(ctx, object, until)
+		switch {
+		case err != nil:
+		case now.Before(until):
+			extended = true
+			err = locks.Lock(ctx, object, until)
+		case now.Equal(LegalHold()): // it hides the object's own lock, and can be lifted at any time
+			err = locks.Lock(ctx, object, until)
+			extended = extended || err == nil
+			if errors.Is(err, ErrLocked) { // that lock is longer
+				err = nil
+			}
 		}
 		if err != nil && !errors.Is(err, ErrNotExist) {
 			return false, err

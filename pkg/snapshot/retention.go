@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // ErrEmptyPolicy is returned by NewPlan for a policy that keeps nothing: that is
@@ -51,7 +49,7 @@ type Candidate struct {
 	Bad       bool   `json:"bad,omitempty"`
 	Problem   string `json:"problem,omitempty"`
 	Protected bool   `json:"protected,omitempty"`
-	// LockedUntil is when the store's lock expires, or zero without a lock.
+	// LockedUntil is as Locker.LockedUntil returns it.
 	LockedUntil time.Time `json:"locked_until,omitzero"`
 	// Timeline is the ID of its timeline. It is empty for InitialTimeline, and if unknown.
 	Timeline string `json:"timeline,omitempty"`
@@ -191,7 +189,7 @@ func addReasons(policy Policy, all []Kept, now, written time.Time) {
 		}
 		if c.LockedUntil.After(now) {
 			c.Leaving = len(c.Reasons) == 0
-			c.reason("locked until " + units.Timestamp(c.LockedUntil))
+			c.reason("locked " + DescribeLock(c.LockedUntil))
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 var (
@@ -52,9 +54,20 @@ type Locker interface {
 	// extend a lock but not shorten it: that is ErrLocked. ErrNoLock means that
 	// the store has no locks, ErrNotExist that there is no such object.
 	Lock(ctx context.Context, name string, until time.Time) error
-	// LockedUntil returns the zero time for an object without a lock, and
-	// ErrNotExist if there is no such object.
+	// LockedUntil returns the zero time for an object without a lock, LegalHold for
+	// one whose lock has no end, and ErrNotExist if there is no such object.
 	LockedUntil(ctx context.Context, name string) (time.Time, error)
+}
+
+// LegalHold returns the time that stands for a lock without an end. It is later than the end of any other lock.
+func LegalHold() time.Time { return time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC) }
+
+// DescribeLock returns the words that follow "locked", for a time from Locker.LockedUntil.
+func DescribeLock(until time.Time) string {
+	if until.Equal(LegalHold()) {
+		return "by a legal hold"
+	}
+	return "until " + units.Timestamp(until)
 }
 
 // Object describes a stored object. Size is in bytes.

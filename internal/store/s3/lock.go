@@ -117,7 +117,10 @@ func (s *Store) LockedUntil(ctx context.Context, name string) (time.Time, error)
 	if err != nil {
 		return time.Time{}, err
 	}
-	until, _, err := s.locked(ctx, key)
+	until, held, err := s.locked(ctx, key)
+	if held == legalHold {
+		return snapshot.LegalHold(), nil
+	}
 	if missing(err) {
 		err = snapshot.ErrNotExist
 	}

@@ -80,6 +80,41 @@ func TestLegalHoldIsALock(t *testing.T) {
 	}
 }
 
+// The manifest is removed first, so the bucket's refusal to delete the archive would come too late.
+func TestLegalHoldOnArchiveKeepsSnapshot(t *testing.T) {
+	server := s3test.Any(t)
+	o := server.Options(server.LockBucket(t))
+	o.LockMode = "governance"
+	s := s3test.Open(t, o)
+	held := snapshot.Candidate{Name: snapshot.NewName("c", "n", time.Now()), Size: 100}
+	for _, object := range []string{held.Name.Archive(), held.Name.Manifest()} {
+		require.NoError(t, s.Put(t.Context(), object, fill(parts[:held.Size])))
+	}
+	setHold := func(status minio.LegalHoldStatus) {
+		t.Helper()
+		require.NoError(t, server.Client(t).PutObjectLegalHold(t.Context(), o.Bucket, held.Name.Archive(), minio.PutObjectLegalHoldOptions{Status: &status}))
+	}
+	setHold(minio.LegalHoldEnabled)
+
+	done, err := snapshot.Expire(t.Context(), s, &snapshot.Plan{Remove: []snapshot.Candidate{held}})
+	require.NoError(t, err)
+	entries, err := snapshot.Entries(t.Context(), s, "")
+	if err != nil || len(done.Locked) != 1 || len(entries) != 1 || !entries[0].Manifest {
+		t.Fatalf("the expiry gives %+v, and leaves %+v: %v", done, entries, err)
+	}
+
+	// A hold can be lifted at any time, so it does not replace the lock.
+	until := time.Now().Add(time.Hour).Truncate(time.Second)
+	for _, end := range []time.Time{until, until.Add(-time.Minute)} {
+		_, err = snapshot.ExtendLocks(t.Context(), s, &snapshot.Plan{Keep: []snapshot.Kept{{Candidate: held}}}, end)
+		require.NoError(t, err)
+	}
+	setHold(minio.LegalHoldDisabled)
+	if got, err := s.LockedUntil(t.Context(), held.Name.Archive()); err != nil || !got.Equal(until) {
+		t.Errorf("without the hold, the archive is locked until %s, want %s: %v", got, until, err)
+	}
+}
+
 // versitygw's response to GetObjectRetention is unreadable, but the object's headers contain the same
 // data. It never reuses the name of a deleted object.
 func TestVersityGWLocks(t *testing.T) {
