@@ -68,9 +68,10 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	report := func(count, timeline string) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
 	}
-	expired = withoutClaimed(expired, claims, report)
-	images, err := r.chooseExpiredImages(ctx, byService, without(all, expired))
-	expired, lockErr := withoutLocked(ctx, append(expired, withoutClaimed(images, claims, report)...))
+	expired, lockErr := withoutLocked(ctx, withoutClaimed(expired, claims, report))
+	images, err := r.chooseExpiredImages(ctx, byService, without(all, expired)) // a locked backup keeps its image
+	images, imageLockErr := withoutLocked(ctx, withoutClaimed(images, claims, report))
+	expired = append(expired, images...)
 	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	r.expiryIndex = index
 	r.changes.Removed = removed
@@ -79,7 +80,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
 	r.hasExpiredAll = len(r.Services) == 0 && len(jobs) == planned && len(removed) == len(expired)
-	return errors.Join(failed, err, lockErr, removeErr)
+	return errors.Join(failed, err, lockErr, imageLockErr, removeErr)
 }
 
 // mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space

@@ -10,42 +10,61 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
+
+// lockWorld has one node, and a bucket with object lock. Its retention keeps one backup.
+type lockWorld struct {
+	*world
+	client *minio.Core
+	bucket string
+}
+
+func newLockWorld(t *testing.T) lockWorld {
+	server := s3test.MinIO(t)
+	w := lockWorld{newWorld(t, "n1"), server.Client(t), server.LockBucket(t)}
+	w.host.Config.Stores = []config.Store{{URL: "s3://" + w.bucket, Endpoint: server.Endpoint, CredentialsFile: server.CredentialsFile}}
+	w.nodes["n1"].Host.Config.Stores = w.host.Config.Stores
+	w.host.Config.Retention = config.Retention{Last: 1}
+	w.setPolicy(workload.AllData, PolicyChange{})
+	return w
+}
+
+func recordKey(b *volumes.Backup) string {
+	return "volume-index/" + b.Cluster + "/" + b.Name() + ".txt"
+}
+
+func (w lockWorld) retain(b *volumes.Backup) {
+	o := minio.PutObjectRetentionOptions{Mode: new(minio.Governance), RetainUntilDate: new(time.Now().Add(time.Hour))}
+	require.NoError(w, w.client.PutObjectRetention(w.Context(), w.bucket, recordKey(b), o))
+}
+
+func (w lockWorld) hold(b *volumes.Backup) { w.setHold(b, minio.LegalHoldEnabled) }
+
+func (w lockWorld) setHold(b *volumes.Backup, status minio.LegalHoldStatus) {
+	require.NoError(w, w.client.PutObjectLegalHold(w.Context(), w.bucket, recordKey(b), minio.PutObjectLegalHoldOptions{Status: &status}))
+}
 
 // The data of a backup is removed before its record, so a bucket's refusal to delete the record would come too late.
 func TestLockedRecordKeepsItsData(t *testing.T) {
 	t.Parallel()
-	for name, lock := range map[string]func(t *testing.T, client *minio.Core, bucket, key string) error{
-		"retention period": func(t *testing.T, client *minio.Core, bucket, key string) error {
-			o := minio.PutObjectRetentionOptions{Mode: new(minio.Governance), RetainUntilDate: new(time.Now().Add(time.Hour))}
-			return client.PutObjectRetention(t.Context(), bucket, key, o)
-		},
-		"legal hold": func(t *testing.T, client *minio.Core, bucket, key string) error {
-			return client.PutObjectLegalHold(t.Context(), bucket, key, minio.PutObjectLegalHoldOptions{Status: new(minio.LegalHoldEnabled)})
-		},
-	} {
+	for name, lock := range map[string]func(lockWorld, *volumes.Backup){"retention period": lockWorld.retain, "legal hold": lockWorld.hold} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			server := s3test.MinIO(t)
-			bucket := server.LockBucket(t)
-			w := newWorld(t, "n1")
-			w.host.Config.Stores = []config.Store{{URL: "s3://" + bucket, Endpoint: server.Endpoint, CredentialsFile: server.CredentialsFile}}
-			w.nodes["n1"].Host.Config.Stores = w.host.Config.Stores
-			w.host.Config.Retention = config.Retention{Last: 1}
-			w.deploy("app", labels("=true"), volumeAt("data", "/data"))
+			w := newLockWorld(t)
+			w.deploy("app", nil, volumeAt("data", "/data"))
 			dir := w.nodes["n1"].VolumeDir("data")
 			w.write(dir, files{"file": "evidence"})
 			locked := w.backUp("")[0].Backup
-			require.NoError(t, lock(t, server.Client(t), bucket, "volume-index/"+w.cluster+"/"+locked.Name()+".txt"))
+			lock(w, locked)
 
 			for _, text := range []string{"second", "third"} {
 				w.write(dir, files{"file": text})
 				w.backUpPlainly()
 			}
-			if left := w.backups("app"); len(left) != 2 {
-				t.Errorf("%d backups are left, want the locked one and the newest", len(left))
-			}
+			w.wantBackups("app", 2)
 			_, err := w.open().removeSelected(t.Context(), RemoveOptions{Services: []string{"app"}, Progress: w.progress})
 			if !errors.Is(err, snapshot.ErrLocked) {
 				t.Errorf("the removal has the error %v", err)
@@ -54,4 +73,26 @@ func TestLockedRecordKeepsItsData(t *testing.T) {
 			w.want(w.nodes["n1"].VolumeDir("copy"), files{"file": "evidence"})
 		})
 	}
+}
+
+func TestLockedRecordKeepsItsImage(t *testing.T) {
+	t.Parallel()
+	w := newLockWorld(t)
+	w.deployImage("web", "app:1", "n1")
+	w.edit("web", func(s *workload.Service) { s.Mounts = []workload.Mount{volumeAt("files", "/data")} })
+	w.write(w.nodes["n1"].VolumeDir("files"), files{"page": "text"})
+	w.releaseImage("1")
+	locked := w.backups("web")[0]
+	w.hold(locked)
+	w.releaseImage("2")
+	w.editWebImageRecords(makeOld)
+
+	w.backUpPlainly()
+	w.wantBackups("web", 2)
+	w.wantBackups("_image.web", 2)
+
+	w.setHold(locked, minio.LegalHoldDisabled)
+	w.backUp("")
+	w.wantBackups("web", 1)
+	w.wantBackups("_image.web", 1)
 }
