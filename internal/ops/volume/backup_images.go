@@ -162,22 +162,34 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 	return failed
 }
 
-// chooseExpiredImages returns the images of the run's services that nothing needs any more. byService has the backups of
-// this timeline, and kept has all that stay.
-func (r *backupRun) chooseExpiredImages(ctx context.Context, byService map[string][]*volumes.Backup, kept []*volumes.Backup) (expired []*volumes.Backup, err error) {
-	written := map[string][]string{}
+// neededImages has, by service, the fingerprints of the images that have written the data of some backups.
+type neededImages map[string][]string
+
+func imagesNeededBy(kept []*volumes.Backup) neededImages {
+	needed := neededImages{}
 	for _, b := range kept {
 		if b.Image != nil && b.Method != workload.Save {
-			written[b.Service] = append(written[b.Service], b.Image.Fingerprint)
+			needed[b.Service] = append(needed[b.Service], b.Image.Fingerprint)
 		}
 	}
+	return needed
+}
+
+// include reports whether b is the backup of such an image.
+func (n neededImages) include(b *volumes.Backup) bool {
+	isSame := func(fingerprint string) bool { return volumes.IsSameImage(fingerprint, b.Image.Fingerprint) }
+	return b.Method == workload.Save && b.Image != nil && slices.ContainsFunc(n[b.Subject().Name], isSame)
+}
+
+// chooseExpiredImages returns the images of the run's services that nothing needs any more. byService has the backups of
+// this timeline.
+func (r *backupRun) chooseExpiredImages(ctx context.Context, byService map[string][]*volumes.Backup, needed neededImages) (expired []*volumes.Backup, err error) {
 	snapshotTimes := sync.OnceValues(func() ([]time.Time, error) { return r.snapshotTimes(ctx) })
 	for _, s := range slices.DeleteFunc(r.inventory.Model.Services(), func(s workload.Service) bool { return !r.isNamed(s) }) {
 		series := byService[workload.ImageOf(s.Name).String()]
 		for _, b := range series {
 			replaced := r.replacedAt(s, b, series)
-			hasWritten := func(fingerprint string) bool { return volumes.IsSameImage(fingerprint, b.Image.Fingerprint) }
-			if replaced.IsZero() || r.now().Sub(replaced) < keepReplacedImage || slices.ContainsFunc(written[s.Name], hasWritten) {
+			if replaced.IsZero() || r.now().Sub(replaced) < keepReplacedImage || needed.include(b) {
 				continue
 			}
 			times, err := snapshotTimes()

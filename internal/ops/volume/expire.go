@@ -69,7 +69,9 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
 	}
 	expired, lockErr := withoutLocked(ctx, withoutClaimed(expired, claims, report))
-	images, err := r.chooseExpiredImages(ctx, byService, without(all, expired)) // a locked backup keeps its image
+	needed := imagesNeededBy(without(all, expired))
+	expired = slices.DeleteFunc(expired, needed.include) // the images of removed services
+	images, err := r.chooseExpiredImages(ctx, byService, needed)
 	images, imageLockErr := withoutLocked(ctx, withoutClaimed(images, claims, report))
 	expired = append(expired, images...)
 	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})

@@ -77,22 +77,45 @@ func TestLockedRecordKeepsItsData(t *testing.T) {
 
 func TestLockedRecordKeepsItsImage(t *testing.T) {
 	t.Parallel()
-	w := newLockWorld(t)
-	w.deployImage("web", "app:1", "n1")
-	w.edit("web", func(s *workload.Service) { s.Mounts = []workload.Mount{volumeAt("files", "/data")} })
-	w.write(w.nodes["n1"].VolumeDir("files"), files{"page": "text"})
-	w.releaseImage("1")
-	locked := w.backups("web")[0]
-	w.hold(locked)
+	for name, c := range map[string]struct {
+		outdate func(lockWorld)
+		// newer is how many backups of the data, and of the image, stay without the lock.
+		newer int
+	}{
+		"next build":      {lockWorld.replaceWebImage, 1},
+		"removed service": {lockWorld.removeWebLongAgo, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newLockWorld(t)
+			w.deployImage("web", "app:1", "n1")
+			w.edit("web", func(s *workload.Service) { s.Mounts = []workload.Mount{volumeAt("files", "/data")} })
+			w.write(w.nodes["n1"].VolumeDir("files"), files{"page": "text"})
+			w.releaseImage("1")
+			locked := w.backups("web")[0]
+			w.hold(locked)
+			c.outdate(w)
+
+			w.backUpPlainly()
+			w.wantBackups("web", c.newer+1)
+			w.wantBackups("_image.web", c.newer+1)
+
+			w.setHold(locked, minio.LegalHoldDisabled)
+			w.backUp("")
+			w.wantBackups("web", c.newer)
+			w.wantBackups("_image.web", c.newer)
+		})
+	}
+}
+
+func (w lockWorld) replaceWebImage() {
 	w.releaseImage("2")
 	w.editWebImageRecords(makeOld)
+}
 
-	w.backUpPlainly()
-	w.wantBackups("web", 2)
-	w.wantBackups("_image.web", 2)
-
-	w.setHold(locked, minio.LegalHoldDisabled)
+func (w lockWorld) removeWebLongAgo() {
+	w.host.Config.Volumes.ExpireRemoved = config.Duration(time.Hour)
+	w.removeService("web")
 	w.backUp("")
-	w.wantBackups("web", 1)
-	w.wantBackups("_image.web", 1)
+	w.elapsed = 2 * time.Hour
 }
