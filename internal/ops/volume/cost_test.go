@@ -43,6 +43,12 @@ func TestCostOfHistory(t *testing.T) {
 		if hasGrown || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
 			t.Errorf("%d services: %+v", services, c)
 		}
+		for run, base := range map[string]string{backUpDaily: backUpNewDaily, backUpOneDay: backUpNewDay} {
+			t.Logf("%s: the history of %d services %s", run, services, c[run].compare(c[base]))
+			if c[run].requests > 2*c[base].requests { // the downloads miss this target
+				t.Errorf("%s: %d services cost %+v, and %+v on a new store", run, services, c[run], c[base])
+			}
+		}
 	}
 	if len(costs) < 2 {
 		return
@@ -50,9 +56,9 @@ func TestCostOfHistory(t *testing.T) {
 	if small, large := costs[30][watchOneDay], costs[300][watchOneDay]; large.exceeds(2, small) {
 		t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", watchOneDay, small, large)
 	}
-	for _, run := range append([]string{backUpDaily}, ordinaryRuns...) {
+	for _, run := range append([]string{backUpOneDay, backUpDaily}, ordinaryRuns...) {
 		small, large := costs[30][run], costs[300][run]
-		t.Logf("%s: ten times the services download %.1f times as much", run, float64(large.bytes)/float64(small.bytes))
+		t.Logf("%s: the step from 30 to 300 services %s", run, large.compare(small))
 		if large.exceeds(12, small) {
 			t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", run, small, large)
 		}
@@ -115,16 +121,27 @@ func (c cost) exceeds(factor int64, base cost) bool {
 	return c.requests > factor*base.requests || c.bytes > factor*base.bytes
 }
 
+func (c cost) compare(base cost) string {
+	return fmt.Sprintf("multiplies the requests by %.2f, and the downloads by %.2f",
+		float64(c.requests)/float64(base.requests), float64(c.bytes)/float64(base.bytes))
+}
+
 const (
-	backUpNew   = "volume backup, new store"
-	backUpDaily = "volume backup, with the daily upkeep"
-	backUpOne   = "volume backup SERVICE"
-	checkAgain  = "the agent's next check"
-	watchOneDay = "the agent's checks of a day"
+	backUpNew      = "volume backup, new store"
+	backUpNewDaily = "volume backup, new store, with the daily upkeep"
+	backUpNewDay   = "the four runs of a day, new store"
+	backUpOneDay   = "the four runs of a day"
+	backUpDaily    = "volume backup, with the daily upkeep"
+	backUpOne      = "volume backup SERVICE"
+	checkAgain     = "the agent's next check"
+	watchOneDay    = "the agent's checks of a day"
 )
 
 // ordinaryRuns follow the daily one. No agent lists the store for them.
 var ordinaryRuns = []string{"volume backup, 6 hours later", "volume backup, 12 hours later", "volume backup, 18 hours later"}
+
+// laterNewRuns follow backUpNew.
+var laterNewRuns = []string{"volume backup, new store, 12 hours later", "volume backup, new store, 18 hours later"}
 
 func measureCosts(w *costWorld) map[string]cost {
 	const history = 80
@@ -132,6 +149,12 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.backUpChanged()
 	w.backUpChanged()
 	w.measure(backUpNew, w.backUpChanged)
+	for _, run := range laterNewRuns {
+		w.measure(run, w.backUpChanged)
+	}
+	w.makeDue()
+	w.measure(backUpNewDaily, w.backUpChanged)
+	w.addUp(backUpNewDay, append([]string{backUpNew, backUpNewDaily}, laterNewRuns...))
 	w.repeatBackups(history - 1)
 	w.host.Config.Retention = config.Retention{Last: history}
 	for range 2 { // they fill the caches
@@ -144,6 +167,7 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure(backUpOne, func() { w.backUpPlainly("s0") })
 	w.makeDue()
 	w.measure(backUpDaily, w.backUpChanged)
+	w.addUp(backUpOneDay, append([]string{backUpDaily}, ordinaryRuns...))
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
 		if err != nil || len(l.Backups) != history*len(w.dirs) {
@@ -216,8 +240,21 @@ func (w *costWorld) measure(name string, work func()) {
 	w.requests.Store(0)
 	w.bytes.Store(0)
 	work()
-	w.costs[name] = cost{w.requests.Load(), w.bytes.Load()}
-	w.Logf("%s: %d requests, %.3f MB", name, w.requests.Load(), float64(w.bytes.Load())/1e6)
+	w.noteCost(name, cost{w.requests.Load(), w.bytes.Load()})
+}
+
+func (w *costWorld) addUp(name string, runs []string) {
+	var sum cost
+	for _, run := range runs {
+		sum.requests += w.costs[run].requests
+		sum.bytes += w.costs[run].bytes
+	}
+	w.noteCost(name, sum)
+}
+
+func (w *costWorld) noteCost(name string, c cost) {
+	w.costs[name] = c
+	w.Logf("%s: %d requests, %.3f MB", name, c.requests, float64(c.bytes)/1e6)
 }
 
 func (w *costWorld) backUpChanged() {
