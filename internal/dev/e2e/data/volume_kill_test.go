@@ -88,6 +88,10 @@ func testPauseKilled(v *e2e.VolumeRig) {
 	}
 	container := strings.TrimSpace(v.Succeed("m1", "echo "+e2e.ContainerOf("app")))
 	state := func() string {
+		// An inspection of a paused container can deadlock Docker 20.10, as the manual says.
+		if v.Succeed("m1", "docker ps --quiet --filter status=paused --filter id="+container) != "" {
+			return "paused"
+		}
 		return strings.TrimSpace(v.Succeed("m1", "docker inspect --format '{{.State.Status}} {{.State.Health.Status}}' "+container))
 	}
 	wantResumed := func() {
