@@ -103,31 +103,6 @@ func (c *Client) Pause(ctx context.Context, id string) error {
 	})
 }
 
-// Unpause resumes a container. A container that is gone or not paused is not an error.
-func (c *Client) Unpause(ctx context.Context, id string) error {
-	return c.call(ctx, "unpause container "+id, callTimeout, func(ctx context.Context) error {
-		paused, err := c.isPaused(ctx, id)
-		if paused {
-			_, err = c.api.ContainerUnpause(ctx, id, client.ContainerUnpauseOptions{})
-		}
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
-	})
-}
-
-// isPaused does not inspect a container that dockerd lists as paused. If the pause has interrupted the start of a health
-// check, Docker 20.10 answers that request only after the pause, and blocks the request that would end it.
-func (c *Client) isPaused(ctx context.Context, id string) (bool, error) {
-	list, err := c.api.ContainerList(ctx, client.ContainerListOptions{Filters: client.Filters{}.Add("id", id).Add("status", "paused")})
-	if err == nil && len(list.Items) > 0 {
-		return true, nil
-	}
-	found, err := c.api.ContainerInspect(ctx, id, client.ContainerInspectOptions{}) // it waits for a pause that is under way
-	return err == nil && found.Container.State != nil && found.Container.State.Paused, err
-}
-
 // ContainerState is the state of a container. It is zero for one that is gone or has exited.
 type ContainerState struct {
 	// Root is the container's root directory as this process sees it, or empty if it cannot.

@@ -88,7 +88,7 @@ func testPauseKilled(v *e2e.VolumeRig) {
 	}
 	container := strings.TrimSpace(v.Succeed("m1", "echo "+e2e.ContainerOf("app")))
 	state := func() string {
-		// An inspection of a paused container can deadlock Docker 20.10, as the manual says.
+		// Docker 20.10 may not answer an inspection before the pause has ended.
 		if v.Succeed("m1", "docker ps --quiet --filter status=paused --filter id="+container) != "" {
 			return "paused"
 		}
