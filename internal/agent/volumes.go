@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -52,10 +54,11 @@ func (a *Agent) cleanUpAfterPause(ctx context.Context) error {
 	if err == nil {
 		err = n.Resume(ctx)
 	}
-	if err != nil || !n.HasAbandonedCopy() {
+	// The agent's sandbox can neither thaw a cgroup nor remove the files of other users.
+	needsOwnUnit := errors.Is(err, syscall.EROFS) || (err == nil && n.HasAbandonedCopy())
+	if !needsOwnUnit {
 		return err
 	}
-	// The agent's sandbox cannot remove the files of other users.
 	request, _ := json.Marshal(node.Request{Op: node.Clean}) // it has only a string
 	result, err := a.ServeVolumes(ctx, request, func(string) {})
 	if err == nil {
