@@ -20,14 +20,14 @@ const unpauseTimeout = 5 * time.Second
 // If the pause has hit the start of a health check or another exec, Docker 20.10 waits for that frozen process, and holds
 // locks that the end of the pause needs. So after a failure, Unpause thaws the container's cgroup, if this host has it.
 func (c *Client) Unpause(ctx context.Context, id string) error {
-	f := findFreezer(id)
 	nothing := func() error { return nil }
-	if f == nil {
-		return c.unpause(ctx, id, callTimeout, nothing)
-	}
 	err := c.unpause(ctx, id, unpauseTimeout, nothing)
 	if err == nil {
 		return nil
+	}
+	f := findFreezer(id)
+	if f == nil {
+		return c.unpause(ctx, id, callTimeout, nothing)
 	}
 	if thawErr := f.thaw(); thawErr != nil {
 		return errors.Join(err, thawErr)
