@@ -78,7 +78,7 @@ func (r *run) chooseShape(ctx context.Context) error {
 		a.SingleManager = new(r.host.IsSingleManager() || (!r.recovered() && (first.NodeID == "" || first.NodeID == r.node.NodeID)))
 	}
 	if *a.SingleManager {
-		r.progressf("Managers", "recorded that %s is intended to be the only manager", r.node.Hostname)
+		r.progressf("Managers", "%s is intended to be the only manager", r.node.Hostname)
 	}
 	return nil
 }
