@@ -12,24 +12,44 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// unpauseTimeout is how long dockerd may take before Unpause assumes a deadlock.
-const unpauseTimeout = 5 * time.Second
+const (
+	// thawDelay is how much longer a container stays frozen if dockerd is slow or in a deadlock.
+	thawDelay = 500 * time.Millisecond
+	// unpauseTimeout limits the first attempt, so that a caller that may not thaw the container can soon ask another process.
+	unpauseTimeout = 5 * time.Second
+)
 
 // Unpause resumes a container. A container that is gone or not paused is not an error.
 //
-// If the pause has hit the start of a health check or another exec, Docker 20.10 waits for that frozen process, and holds
-// locks that the end of the pause needs. So after a failure, Unpause thaws the container's cgroup, if this host has it.
+// If the pause has hit the start of a health check, Docker 20.10 waits for that frozen process, and holds locks that the
+// end of the pause needs. So after a delay or a failure, Unpause thaws the container's cgroup, if this host has it.
 func (c *Client) Unpause(ctx context.Context, id string) error {
 	nothing := func() error { return nil }
-	err := c.unpause(ctx, id, unpauseTimeout, nothing)
-	if err == nil {
-		return nil
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err = c.unpause(ctx, id, unpauseTimeout, nothing)
+	}()
+	select {
+	case <-done:
+		if err == nil {
+			return nil
+		}
+	case <-time.After(thawDelay):
 	}
 	f := findFreezer(id)
-	if f == nil {
-		return c.unpause(ctx, id, callTimeout, nothing)
+	var thawErr error
+	if f != nil {
+		thawErr = f.thaw()
 	}
-	if thawErr := f.thaw(); thawErr != nil {
+	<-done
+	switch {
+	case err == nil:
+		return nil
+	case f == nil:
+		return c.unpause(ctx, id, callTimeout, nothing)
+	case thawErr != nil:
 		return errors.Join(err, thawErr)
 	}
 	// dockerd may still count the container as paused, and runc refuses to resume one that is not frozen.

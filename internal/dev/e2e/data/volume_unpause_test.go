@@ -1,35 +1,61 @@
 package data_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// The container is almost always starting a health check, so Docker 20.10 deadlocks in several of these pauses.
+// TestPauseDuringHealthCheck pauses a container while its health check starts, which deadlocks Docker 20.10.
 func TestPauseDuringHealthCheck(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := newRigOnExt4(t, lab.Options{Managers: 1})
-	v.ImportShellImage()
-	id := strings.TrimSpace(v.Succeed("m1", "docker run --detach --network none --health-cmd 'sleep 0.01' --health-interval 10ms "+e2e.ShellImage))
-	client, err := engine.Connect(v.Node("m1").DockerHost(), engine.Options{})
-	require.NoError(t, err)
-	defer client.Close()
-	for i := range 16 {
-		time.Sleep(time.Duration(5*i) * time.Millisecond)
-		require.NoError(t, client.Pause(t.Context(), id))
-		begin := time.Now()
-		require.NoError(t, client.Unpause(t.Context(), id))
-		t.Logf("pause %d has ended after %s", i, time.Since(begin))
-		v.Succeed("m1", "timeout 30 docker exec "+id+" sh -c :")
+	for _, dockerd := range labtest.Engines(t) {
+		t.Run(e2e.EngineName(dockerd), func(t *testing.T) {
+			v := newRigOnExt4(t, lab.Options{Managers: 1, Dockerd: dockerd})
+			v.ImportShellImage()
+			etc := t.TempDir()
+			id := strings.TrimSpace(v.Succeed("m1", "docker run --detach --network none --volume "+etc+":/etc --health-cmd : --health-interval 200ms "+e2e.ShellImage))
+			client, err := engine.Connect(v.Node("m1").DockerHost(), engine.Options{})
+			require.NoError(t, err)
+			defer client.Close()
+			mustDeadlock := strings.HasPrefix(v.Succeed("m1", "docker version --format '{{.Server.Version}}'"), "20.10.")
+			for _, length := range []time.Duration{0, time.Second, 0, time.Second} {
+				release := e2e.HoldHealthCheck(t, etc)
+				require.NoError(t, client.Pause(t.Context(), id))
+				release()
+				isStuck := length > 0 && hangs(t, client, id, length)
+				if length > 0 && mustDeadlock && !isStuck {
+					t.Error("dockerd answers, so the test has not caused the deadlock")
+				}
+				begin := time.Now()
+				require.NoError(t, client.Unpause(t.Context(), id))
+				t.Logf("a pause of %s has ended after another %s; dockerd was seen to hang: %t", length, time.Since(begin), isStuck)
+				if time.Since(begin) > e2e.MaxUnpause {
+					t.Fatal("the pause has ended too late")
+				}
+				v.Succeed("m1", "timeout 30 docker exec "+id+" sh -c :")
+				v.WaitFor("a passed health check", func() bool {
+					return strings.TrimSpace(v.Succeed("m1", "docker inspect --format '{{.State.Health.Status}}' "+id)) == "healthy"
+				})
+			}
+		})
 	}
-	v.WaitFor("a passed health check", func() bool {
-		return strings.TrimSpace(v.Succeed("m1", "docker inspect --format '{{.State.Health.Status}}' "+id)) == "healthy"
-	})
+}
+
+// hangs waits for the given time, and reports whether dockerd then takes as long to describe the container.
+func hangs(t *testing.T, client *engine.Client, id string, wait time.Duration) bool {
+	time.Sleep(wait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait)
+	defer cancel()
+	_, err := client.ContainerState(ctx, id)
+	return errors.Is(err, context.DeadlineExceeded)
 }
