@@ -79,11 +79,14 @@ ifeq ($(IN),./...)
 	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
 endif
 
-# Requests through the routing mesh after two recoveries, on Debian's own kernel in QEMU.
+# On Debian's own kernel in QEMU: the pause and the priority of a backup, and requests through the routing mesh after two recoveries.
+SUBJECTS ?= systemd recovery
 guest: build
 	@testfixtures/setup.sh guest
-	$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e/recovery
-	testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test
+	set -e; for subject in $(SUBJECTS); do \
+		$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e/$$subject; \
+		testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test; \
+	done
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.
