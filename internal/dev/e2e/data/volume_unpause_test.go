@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -42,13 +43,26 @@ func TestPauseDuringHealthCheck(t *testing.T) {
 				if time.Since(begin) > e2e.MaxUnpause {
 					t.Fatal("the pause has ended too late")
 				}
-				v.Succeed("m1", "timeout 30 docker exec "+id+" sh -c :")
-				v.WaitFor("a passed health check", func() bool {
-					return strings.TrimSpace(v.Succeed("m1", "docker inspect --format '{{.State.Health.Status}}' "+id)) == "healthy"
-				})
+				wantHealthy(v, id)
 			}
+
+			t.Log("a dockerd that is only slow must also agree that the container runs, after swarmdr has thawed it")
+			require.NoError(t, client.Pause(t.Context(), id))
+			pid := v.Node("m1").PID()
+			require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+			time.AfterFunc(2*time.Second, func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
+			require.NoError(t, client.Unpause(t.Context(), id))
+			wantHealthy(v, id)
 		})
 	}
+}
+
+func wantHealthy(v *e2e.VolumeRig, id string) {
+	v.Helper()
+	v.Succeed("m1", "timeout 30 docker exec "+id+" sh -c :")
+	v.WaitFor("a passed health check", func() bool {
+		return strings.TrimSpace(v.Succeed("m1", "docker inspect --format '{{.State.Health.Status}}' "+id)) == "healthy"
+	})
 }
 
 // hangs waits for the given time, and reports whether dockerd then takes as long to describe the container.
