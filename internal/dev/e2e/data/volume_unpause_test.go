@@ -49,6 +49,9 @@ func TestPauseDuringHealthCheck(t *testing.T) {
 			t.Log("a dockerd that is only slow must also agree that the container runs, after swarmdr has thawed it")
 			require.NoError(t, client.Pause(t.Context(), id))
 			pid := v.Node("m1").PID()
+			if pid == 0 {
+				t.Fatal("dockerd of m1 is not running")
+			}
 			require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
 			time.AfterFunc(2*time.Second, func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
 			require.NoError(t, client.Unpause(t.Context(), id))

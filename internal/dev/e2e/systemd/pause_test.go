@@ -2,7 +2,6 @@ package systemd_test
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +22,7 @@ func TestPauseInDeadlock(t *testing.T) {
 	h.testPauseInDeadlock(t, program(t))
 }
 
-// TestGuest uses the guest itself as the host, because only cgroup v2 has weights, and its freezer is a different one.
+// TestGuest uses the guest itself as the host, because the weights need the controllers of cgroup v2.
 func TestGuest(t *testing.T) {
 	if os.Getenv(e2e.GuestVariable) == "" {
 		t.Skip("`make guest` runs it")
@@ -71,7 +70,9 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 		require.WriteFile(t, h.path("/usr/local/bin/"+name), wrapper)
 		h.must(t, "chmod", "+x", "/usr/local/bin/"+name)
 	}
-	thaw := "for d in $(find /sys/fs/cgroup -name '*" + id + "*'); do echo THAWED >$d/freezer.state || echo 0 >$d/cgroup.freeze; done 2>/dev/null; "
+	thaw := "for d in $(find /sys/fs/cgroup -name '*" + id + "*'); do " +
+		"echo THAWED >$d/freezer.state || echo 0 >$d/cgroup.freeze; done 2>/dev/null; "
+	var duringPause string
 	for _, c := range []struct{ name, action string }{
 		{"the backup is killed", "systemctl kill --signal KILL --kill-who=main " + unit},
 		{"its guard is killed too", "systemctl kill --signal KILL " + unit},
@@ -95,6 +96,7 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 		release()
 		h.follow(t, "timeout 3 docker inspect "+id+"; test $? = 124")
 
+		duringPause = h.must(t, "cat", counter)
 		last := h.must(t, "tail", "-n1", counter)
 		h.follow(t, c.action)
 		begin := time.Now()
@@ -104,13 +106,14 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 			t.Fatalf("%s: the pause has ended too late", c.name)
 		}
 		h.await(t, "the same task is healthy", "docker ps --no-trunc --filter health=healthy | grep "+id)
-		if err := <-result; (err != nil) != strings.Contains(c.action, "KILL") {
+		isKilled := strings.Contains(c.action, "KILL")
+		if err := <-result; (err != nil) != isKilled {
 			t.Errorf("%s: the backup ends with %v", c.name, err)
 		}
 	}
 	h.follow(t, "swarmdr volume restore files --into-volume copy --kit "+kitPath)
 	restored := h.must(t, "cat", "/var/lib/docker/volumes/copy/_data/counter")
-	if !regexp.MustCompile(`^1\n2\n`).MatchString(restored) || !strings.HasPrefix(h.must(t, "cat", counter), restored+"\n") {
-		t.Errorf("the restored counter is not a beginning of the live one: %.100q", restored)
+	if restored != duringPause {
+		t.Errorf("the restored counter of %d bytes differs from the %d bytes during the last pause", len(restored), len(duringPause))
 	}
 }
