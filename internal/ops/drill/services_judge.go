@@ -116,9 +116,12 @@ func (r *rehearsal) lastTaskError(ctx context.Context, s *subject) (text string,
 	tasks := slices.DeleteFunc(w.Tasks, func(t workload.Task) bool { return t.ServiceID != s.id || t.NodeID == "" })
 	hasRun := slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.HasContainer })
 	tasks = slices.DeleteFunc(tasks, func(t workload.Task) bool { return strings.Contains(t.Error, "meets constraints") }) // the restore has stopped it
-	slices.SortFunc(tasks, func(a, b workload.Task) int { return a.Created.Compare(b.Created) })
+	var newest time.Time
 	for _, t := range tasks {
-		text = cmp.Or(t.Error, text)
+		if t.Error != "" && !t.Created.Before(newest) {
+			text = t.Error
+			newest = t.Created
+		}
 		wasRejected = wasRejected || t.State == "rejected"
 	}
 	return text, wasRejected && !hasRun
