@@ -24,15 +24,18 @@ const (
 // If the pause has hit the start of a health check, Docker 20.10 waits for that frozen process, and holds locks that the
 // end of the pause needs. So after a delay or a failure, Unpause thaws the container's cgroup, if this host has it.
 func (c *Client) Unpause(ctx context.Context, id string) error {
-	nothing := func() error { return nil }
 	var err error
+	wasPaused := false
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		err = c.unpause(ctx, id, unpauseTimeout, nothing)
+		err = c.unpause(ctx, id, unpauseTimeout, func() error { wasPaused = true; return nil })
 	}()
 	select {
 	case <-done:
+		if err == nil && !wasPaused {
+			return c.thawLeftover(ctx, id)
+		}
 		if err == nil {
 			return nil
 		}
@@ -48,7 +51,7 @@ func (c *Client) Unpause(ctx context.Context, id string) error {
 	case err == nil:
 		return nil
 	case f == nil:
-		return c.unpause(ctx, id, callTimeout, nothing)
+		return c.unpause(ctx, id, callTimeout, doNothing)
 	case thawErr != nil:
 		return errors.Join(err, thawErr)
 	}
@@ -58,6 +61,19 @@ func (c *Client) Unpause(ctx context.Context, id string) error {
 	}
 	return nil
 }
+
+// thawLeftover is for a container that dockerd counts as running. An Unpause that was killed may have frozen it again
+// just after dockerd had completed the first attempt.
+func (c *Client) thawLeftover(ctx context.Context, id string) error {
+	f := findFreezer(id)
+	if f == nil || !f.isFrozen() {
+		return nil
+	}
+	// Somebody may have paused it meanwhile, and dockerd cannot resume a container that is already thawed.
+	return errors.Join(c.unpause(ctx, id, callTimeout, doNothing), f.thaw())
+}
+
+func doNothing() error { return nil }
 
 // unpause calls prepare if the container is paused.
 func (c *Client) unpause(ctx context.Context, id string, timeout time.Duration, prepare func() error) error {
@@ -102,6 +118,11 @@ func findFreezer(id string) *freezer {
 		}
 	}
 	return nil
+}
+
+func (f *freezer) isFrozen() bool {
+	state, err := os.ReadFile(f.path)
+	return err == nil && strings.TrimSpace(string(state)) != f.thawed
 }
 
 func (f *freezer) freeze() error { return os.WriteFile(f.path, []byte(f.frozen), 0o600) }

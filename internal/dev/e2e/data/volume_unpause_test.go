@@ -3,6 +3,9 @@ package data_test
 import (
 	"context"
 	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,4 +78,40 @@ func hangs(t *testing.T, client *engine.Client, id string, wait time.Duration) b
 	defer cancel()
 	_, err := client.ContainerState(ctx, id)
 	return errors.Is(err, context.DeadlineExceeded)
+}
+
+// TestUnpauseThawsRunningContainer freezes the cgroup by hand. Unpause leaves that state if it is killed after its second
+// freeze, and dockerd has just completed the first request.
+func TestUnpauseThawsRunningContainer(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := newRigOnExt4(t, lab.Options{Managers: 1})
+	v.ImportShellImage()
+	data := t.TempDir()
+	id := strings.TrimSpace(v.Succeed("m1", "docker run --detach --network none --volume "+data+":/data "+e2e.ShellImage))
+	v.Succeed("m1", "docker exec --detach "+id+" sh -c 'while sleep 0.1; do : >/data/alive; done'")
+	client, err := engine.Connect(v.Node("m1").DockerHost(), engine.Options{})
+	require.NoError(t, err)
+	defer client.Close()
+	writes := func() bool {
+		require.NoError(t, os.RemoveAll(filepath.Join(data, "alive")))
+		time.Sleep(time.Second)
+		_, err := os.Stat(filepath.Join(data, "alive"))
+		return err == nil
+	}
+	setFreezer := func(v1, v2 string) {
+		const script = `cd /sys/fs/cgroup # like runc, prefer v1 if the host has both
+			if test -e freezer/tasks; then echo $1 >"$(find freezer/ -name "*$0*")/freezer.state"
+			else echo $2 >"$(find . -name "*$0*")/cgroup.freeze"; fi`
+		require.NoError(t, exec.Command("sh", "-c", script, id, v1, v2).Run())
+	}
+	v.WaitFor("the container writes", writes)
+	defer setFreezer("THAWED", "0")
+	setFreezer("FROZEN", "1")
+	v.WaitFor("the container is frozen", func() bool { return !writes() })
+	if paused := v.Succeed("m1", "docker inspect --format '{{.State.Paused}}' "+id); strings.TrimSpace(paused) != "false" {
+		t.Fatalf("dockerd has noticed the freeze: %s", paused)
+	}
+	require.NoError(t, client.Unpause(t.Context(), id))
+	v.Succeed("m1", "timeout 30 docker exec "+id+" sh -c :")
+	v.WaitFor("the container writes again", writes)
 }
