@@ -45,9 +45,12 @@ func TestCostOfHistory(t *testing.T) {
 		}
 		for run, base := range map[string]string{backUpDaily: backUpNewDaily, backUpOneDay: backUpNewDay} {
 			t.Logf("%s: the history of %d services %s", run, services, c[run].compare(c[base]))
-			if c[run].requests > 2*c[base].requests { // the downloads miss this target
+			if c[run].requests > 2*c[base].requests {
 				t.Errorf("%s: %d services cost %+v, and %+v on a new store", run, services, c[run], c[base])
 			}
+		}
+		if c[backUpOneDay].exceeds(2, c[backUpNewDay]) { // the downloads of the daily run alone miss this target
+			t.Errorf("a day: %d services cost %+v, and %+v on a new store", services, c[backUpOneDay], c[backUpNewDay])
 		}
 	}
 	if len(costs) < 2 {

@@ -262,9 +262,15 @@ func (r *Repository) Read(ctx context.Context, id, path string, w io.Writer) err
 	return r.runReading(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
 }
 
-// Forget removes snapshots and, with prune, the data that no other snapshot needs.
+// Forget removes snapshots, if there are any. With prune, it removes the data that no other snapshot needs.
 func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error {
-	return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
+	switch {
+	case len(ids) > 0:
+		return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
+	case prune:
+		return r.runUnlocked(ctx, call{args: []string{"prune", "--quiet"}})
+	}
+	return nil
 }
 
 // MergeIndex replaces the index files by as few as possible. It lists the packs and no snapshot. A pack that the store

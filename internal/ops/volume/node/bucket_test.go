@@ -83,6 +83,10 @@ func TestCurrentResticFindsParentWithoutListing(t *testing.T) {
 // useBucket makes a bucket the only store. before is called for each request.
 func (r *rig) useBucket(before func(*http.Request)) {
 	server := s3test.MinIO(r.T)
+	r.useBucketOf(server, server.Bucket(r.T), before)
+}
+
+func (r *rig) useBucketOf(server *s3test.Server, bucket string, before func(*http.Request)) {
 	target, err := url.Parse(server.Endpoint)
 	require.NoError(r.T, err)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -90,5 +94,5 @@ func (r *rig) useBucket(before func(*http.Request)) {
 		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, request)
 	}))
 	r.Cleanup(proxy.Close)
-	r.Host.Config.Stores = []config.Store{{URL: "s3://" + server.Bucket(r.T), Endpoint: proxy.URL, CredentialsFile: server.CredentialsFile}}
+	r.Host.Config.Stores = []config.Store{{URL: "s3://" + bucket, Endpoint: proxy.URL, CredentialsFile: server.CredentialsFile}}
 }

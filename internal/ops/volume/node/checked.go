@@ -17,9 +17,10 @@ import (
 // that the store still lists each earlier object with its size. Any doubt leads to restic's check.
 
 const (
-	packDir  = "/data/"
-	indexDir = "/index/"
-	keyDir   = "/keys/"
+	packDir     = "/data/"
+	indexDir    = "/index/"
+	keyDir      = "/keys/"
+	snapshotDir = "/snapshots/"
 )
 
 // checkedObjects describes these directories of a repository that has lost nothing since it passed restic's check.

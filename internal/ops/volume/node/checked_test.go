@@ -162,17 +162,14 @@ func TestFailedCheckIsRepeated(t *testing.T) {
 // TestRetentionWaitsForCheck loses a pack before any listing has shown it.
 func TestRetentionWaitsForCheck(t *testing.T) {
 	l := newLargeRig(newRig(t, 1))
-	expire := func(c node.Copy) node.Request {
-		return node.Request{Op: node.Forget, Snapshots: []string{fullID(l.rig, c)}, Automatic: true}
-	}
-	l.must(expire(l.first))
+	l.must(expiryOf(fullID(l.rig, l.first)))
 	require.NoError(t, os.Remove(l.checked))
 
 	want := nodetest.Files(t, l.restoreElsewhere(l.last))
 	l.backUpRows("its pack gets lost")
 	l.spoil("rm " + newestPack)
 	l.wantPass("after the loss", false)
-	l.fails("the repository is damaged", expire(l.last))
+	l.fails("the repository is damaged", expiryOf(fullID(l.rig, l.last)))
 	l.want(l.restoreElsewhere(l.last), want)
 	if next := l.backUpRows("again"); next.Repository == l.last.Repository {
 		t.Error("the next backup has used the damaged repository")

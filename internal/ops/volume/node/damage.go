@@ -77,7 +77,7 @@ func (r *repository) confirmPacks(ctx context.Context, c restic.Complaints) erro
 
 // confirmHashes reads the objects up to the first damaged one, and the packs last.
 func (r *repository) confirmHashes(ctx context.Context) error {
-	for _, dir := range []string{keyDir, indexDir, "/snapshots/", packDir} {
+	for _, dir := range []string{keyDir, indexDir, snapshotDir, packDir} {
 		names, err := r.objects(ctx, dir)
 		if err != nil {
 			return err
@@ -91,9 +91,9 @@ func (r *repository) confirmHashes(ctx context.Context) error {
 	return nil
 }
 
-// objects returns the sorted names of the objects in a directory of the repository that are named by their hashes.
-func (r *repository) objects(ctx context.Context, dir string) (names []string, err error) {
-	for o, err := range r.store.List(ctx, r.Path+dir) {
+// objects returns the sorted names of the objects with a prefix in the repository that are named by their hashes.
+func (r *repository) objects(ctx context.Context, prefix string) (names []string, err error) {
+	for o, err := range r.store.List(ctx, r.Path+prefix) {
 		if err != nil {
 			return nil, err
 		}

@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -158,13 +156,9 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 	return false, nil
 }
 
-const (
-	// pruneWait is how long a prune waits for other backups. A later run repeats it.
-	pruneWait = 30 * time.Second
-	// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the check, the sample and the
-	// retention of a large store. It is shorter than a day, so that a daily schedule with jitter misses none.
-	UpkeepInterval = 20 * time.Hour
-)
+// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the check, the sample and the
+// retention of a large store. It is shorter than a day, so that a daily schedule with jitter misses none.
+const UpkeepInterval = 20 * time.Hour
 
 // noteFile returns the path of a file in which the host notes something about a repository.
 func (w *worker) noteFile(r *repository, topic string) string {
@@ -172,47 +166,3 @@ func (w *worker) noteFile(r *repository, topic string) string {
 }
 
 func (r *repository) noteID() string { return digest(r.store.URL() + " " + r.Path) }
-
-// forget removes each snapshot from the store that has it, and prunes each repository once.
-func (w *worker) forget(ctx context.Context) error {
-	waiting, cancel := context.WithTimeout(ctx, pruneWait)
-	defer cancel()
-	if err := w.hold(waiting, repositoryLock, durable.LockFile); errors.Is(err, durable.ErrLocked) {
-		return ErrBusy
-	} else if err != nil {
-		return err
-	}
-	return errors.Join(w.inEachStore(ctx, func(r *repository) error {
-		var ids, unrecorded []string
-		abandoned := w.abandoned(r)
-		for o, err := range r.store.List(ctx, r.Path+"/snapshots/") {
-			if err != nil {
-				return err
-			}
-			if id := filepath.Base(o.Name); slices.Contains(w.Snapshots, id) {
-				ids = append(ids, id)
-			} else if slices.ContainsFunc(abandoned, func(prefix string) bool { return strings.HasPrefix(id, prefix) }) {
-				unrecorded = append(unrecorded, id)
-			}
-		}
-		if len(ids) == 0 {
-			return nil
-		}
-		if err := w.checkBeforeExpiry(ctx, r); err != nil {
-			return err
-		}
-		w.step("removing expired data from %s", r.store.URL())
-		pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
-		prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
-		if err := r.Forget(ctx, append(ids, unrecorded...), prunes); err != nil {
-			return err
-		}
-		if prunes {
-			w.acceptRewrite(ctx, r, packDir, indexDir) // a prune fails if a snapshot lacks data
-			if err := errors.Join(durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()), durable.Remove(w.indexCounter(r))); err != nil {
-				return err
-			}
-		}
-		return durable.Remove(w.abandonedDir(r))
-	})...)
-}

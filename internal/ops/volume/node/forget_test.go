@@ -1,0 +1,142 @@
+package node_test
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+func expiryOf(ids ...string) node.Request {
+	return node.Request{Op: node.Forget, Snapshots: ids, Automatic: true}
+}
+
+func (r *rig) firstStore() snapshot.Store {
+	stores, err := r.Host.Stores()
+	require.NoError(r.T, err)
+	return stores[0]
+}
+
+func (r *rig) findSnapshot(c node.Copy) (string, error) {
+	return volumes.FindSnapshot(r.Context(), r.firstStore(), c.Repository, c.Parts[0].Snapshot)
+}
+
+func (r *rig) packs(c node.Copy) (names []string) {
+	for o, err := range r.firstStore().List(r.Context(), c.Repository+"/data/") {
+		require.NoError(r.T, err)
+		names = append(names, o.Name)
+	}
+	return names
+}
+
+// expireFirst applies the retention to the first backup, and verifies that only it is gone, with some data.
+func (l *largeRig) expireFirst() {
+	l.Helper()
+	id, err := l.findSnapshot(l.first)
+	require.NoError(l.T, err)
+	before := l.packs(l.first)
+	l.must(expiryOf(id))
+	if _, err := l.findSnapshot(l.first); !errors.Is(err, volumes.ErrNotStored) {
+		l.Errorf("the expired snapshot: %v", err)
+	}
+	if after := l.packs(l.first); len(after) >= len(before) {
+		l.Errorf("%d of %d packs are left", len(after), len(before))
+	}
+	want := nodetest.Files(l.T, l.VolumeDir("app"))
+	l.want(l.restoreElsewhere(l.last), want)
+}
+
+// TestRetentionListsSnapshotsTwice expects restic's check and its prune.
+func TestRetentionListsSnapshotsTwice(t *testing.T) {
+	for _, version := range []string{"installed", "current"} {
+		t.Run(version, func(t *testing.T) {
+			r := newRig(t, 0)
+			if version == "current" {
+				r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
+			}
+			var listings atomic.Int64
+			r.useBucket(func(request *http.Request) {
+				if strings.HasSuffix(request.URL.Query().Get("prefix"), "/snapshots/") {
+					listings.Add(1)
+				}
+			})
+			l := newLargeRig(r)
+			id, err := l.findSnapshot(l.first)
+			require.NoError(t, err)
+			listings.Store(0)
+			l.must(expiryOf(id))
+			if got := listings.Load(); got != 2 {
+				t.Errorf("the retention has listed the snapshots %d times", got)
+			}
+			if result := l.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 {
+				t.Errorf("the check: %+v", result)
+			}
+		})
+	}
+}
+
+func TestRetentionOfLargeRepository(t *testing.T) {
+	t.Run("directory", func(t *testing.T) { newLargeRig(newRig(t, 1)).expireFirst() })
+	t.Run("bucket", func(t *testing.T) {
+		r := newRig(t, 0)
+		r.useBucket(func(*http.Request) {})
+		newLargeRig(r).expireFirst()
+	})
+	t.Run("default retention", func(t *testing.T) {
+		r := newRig(t, 0)
+		server := s3test.MinIO(t)
+		bucket := server.LockBucket(t)
+		require.NoError(t, server.Client(t).SetObjectLockConfig(t.Context(), bucket, new(minio.Governance), new(uint(1)), new(minio.Days)))
+		r.useBucketOf(server, bucket, func(*http.Request) {})
+		newLargeRig(r).expireFirst()
+	})
+}
+
+func TestRetentionDeletesOnlySnapshots(t *testing.T) {
+	l := newLargeRig(newRig(t, 1))
+	dir := filepath.Join(l.stores[0], l.first.Repository)
+	before := nodetest.Files(t, dir)
+	keys, err := os.ReadDir(filepath.Join(dir, "keys"))
+	require.NoError(t, err)
+	l.must(expiryOf("../keys/"+keys[0].Name(), "../config", "", fullID(l.rig, l.first)[:8], strings.Repeat("0", 64)))
+	l.want(dir, before)
+}
+
+func TestRetentionRemovesDamagedSnapshot(t *testing.T) {
+	l := newLargeRig(newRig(t, 1))
+	id := fullID(l.rig, l.first)
+	l.spoil("echo damage > snapshots/" + id)
+	l.must(expiryOf(id))
+	if result := l.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 {
+		t.Errorf("the check: %+v", result)
+	}
+}
+
+func TestRetentionRemovesAbandonedSnapshot(t *testing.T) {
+	l := newLargeRig(newRig(t, 1))
+	snapshots := func() int { return len(nodetest.Files(t, filepath.Join(l.stores[0], l.first.Repository, "snapshots"))) }
+	before := snapshots()
+	request := instantOf(volume("app"))
+	request.Timeout = time.Nanosecond
+	l.fails("within a pause of", request)
+	if snapshots() == before {
+		t.Fatal("the failed backup has left no snapshot")
+	}
+	l.expireFirst()
+	if got := snapshots(); got != before-1 {
+		t.Errorf("%d snapshots are left, want %d", got, before-1)
+	}
+}
