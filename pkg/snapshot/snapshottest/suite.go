@@ -125,6 +125,7 @@ func testList(t *testing.T, s snapshot.Store) {
 	wantList(t, s, "", "a-b/n/1", "a.b/n/1", "a/n/1", "a/n/1.json", "a/n/2", "ab/n/1", "b/n/2")
 	wantList(t, s, "a/", "a/n/1", "a/n/1.json", "a/n/2")
 	wantList(t, s, "a/n/1", "a/n/1", "a/n/1.json")
+	wantList(t, s, "a", "a-b/n/1", "a.b/n/1", "a/n/1", "a/n/1.json", "a/n/2", "ab/n/1") // a prefix may end inside the name of a directory
 	wantList(t, s, "z")
 	for o, err := range s.List(t.Context(), "") {
 		if err != nil || o.Size != int64(len(o.Name)) || o.Modified.IsZero() {
