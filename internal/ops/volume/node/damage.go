@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -29,7 +25,7 @@ func (w *worker) checkRepository(ctx context.Context, r *repository) error {
 		return failure
 	}
 	w.step("checking the repository in %s again, without this host's cache", r.store.URL())
-	emptyCache(r.CacheDir)
+	r.EmptyCache()
 	uncached := *r.Repository
 	uncached.CacheDir = ""
 	complaints, failure = uncached.Check(ctx)
@@ -111,15 +107,4 @@ func (r *repository) checkHash(ctx context.Context, name string) error {
 		return err
 	}
 	return nil
-}
-
-// emptyCache keeps the directories and the unfinished files, because other runs of restic may be using them.
-func emptyCache(dir string) {
-	isCached := regexp.MustCompile(`/[0-9a-f]{64}$`).MatchString
-	_ = filepath.WalkDir(dir+"/", func(name string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() && isCached(name) {
-			_ = os.Remove(name) // a file that stays costs another check
-		}
-		return nil
-	})
 }

@@ -41,6 +41,7 @@ func (w *worker) forgetIn(ctx context.Context, r *repository) error {
 	}
 	w.step("removing expired data from %s", r.store.URL())
 	if w.expiresFew(r) { // restic would list all snapshots for the removal, and again for the prune
+		r.UncacheSnapshots(ids)
 		if ids, err = volumes.DeleteSnapshots(ctx, r.store, r.Path, ids); err != nil {
 			return err
 		}

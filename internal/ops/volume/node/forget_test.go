@@ -12,6 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
@@ -48,7 +49,11 @@ func (l *largeRig) expireFirst() {
 	id, err := l.findSnapshot(l.first)
 	require.NoError(l.T, err)
 	before := l.packs(l.first)
+	cached := l.stateFiles("restic-cache/*/snapshots/*/" + id)[0]
 	l.must(expiryOf(id))
+	if _, err := os.Stat(cached); !errors.Is(err, os.ErrNotExist) {
+		l.Errorf("restic's cache still has the expired snapshot: %v", err)
+	}
 	if _, err := l.findSnapshot(l.first); !errors.Is(err, volumes.ErrNotStored) {
 		l.Errorf("the expired snapshot: %v", err)
 	}
@@ -94,6 +99,19 @@ func TestRetentionOfLargeRepository(t *testing.T) {
 		r := newRig(t, 0)
 		r.useBucket(func(*http.Request) {})
 		newLargeRig(r).expireFirst()
+	})
+	t.Run("server that hides missing keys", func(t *testing.T) {
+		r := newRig(t, 0)
+		server := s3test.MinIO(t)
+		r.Host.Config.Stores = []config.Store{{
+			URL:             "s3://" + server.Bucket(t),
+			Endpoint:        s3test.HideMissing(t, server).Endpoint,
+			Region:          "us-east-1",
+			CredentialsFile: server.CredentialsFile,
+		}}
+		l := newLargeRig(r)
+		l.must(expiryOf(strings.Repeat("0", 64))) // a snapshot of another store
+		l.expireFirst()
 	})
 	t.Run("default retention", func(t *testing.T) {
 		r := newRig(t, 0)
