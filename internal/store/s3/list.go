@@ -130,6 +130,7 @@ var errEndlessListing = errors.New("the server's listing does not end")
 func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error] {
 	root := l.s.root()
 	options := minio.ListObjectsOptions{Prefix: root + l.prefix, Recursive: true, MaxKeys: l.page}
+	options.FetchOwner = new(false) // by default, minio-go downloads the owner with each name
 	if l.after != "" {
 		// No name lies between the two. Given the name of an object, rclone would omit all older ones.
 		options.StartAfter = root + l.after + "!"
