@@ -44,6 +44,7 @@ type hashRange struct{ start, length float64 }
 // dueHashes goes through all hashes once in each period. restic names its objects by their hashes, so each sample has its
 // share of them, and it needs no listing of the others.
 func dueHashes(from, to time.Time, period time.Duration) hashRange {
+	period = max(period, time.Millisecond)
 	return hashRange{
 		start:  fraction(float64(from.UnixMilli()) / float64(period.Milliseconds())),
 		length: float64(to.UnixMilli()-from.UnixMilli()) / float64(period.Milliseconds()),

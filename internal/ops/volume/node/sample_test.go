@@ -77,6 +77,15 @@ func TestSampleAfterChangeOfClock(t *testing.T) {
 	}
 }
 
+func TestTinyPeriodReadsEverything(t *testing.T) {
+	r, all := newHashedRepository(t, 200)
+	now := time.Now()
+	names, _, err := r.dueObjects(t.Context(), dueHashes(now.Add(-time.Second), now, time.Nanosecond), sample{Snapshots: 200})
+	if err != nil || len(names) != len(all) {
+		t.Errorf("%d of %d objects are due: %v", len(names), len(all), err)
+	}
+}
+
 // TestOnlyExactCountMakesRepositorySmall matters because the next run would repeat the whole daily upkeep.
 func TestOnlyExactCountMakesRepositorySmall(t *testing.T) {
 	large, _ := newHashedRepository(t, fewSnapshots+1)
