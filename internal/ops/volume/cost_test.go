@@ -29,13 +29,19 @@ import (
 
 // TestCostOfHistory counts the requests to a bucket and the bytes of the answers, with warm caches. The services are on three
 // nodes, and each run changes one small file of each. The history repeats a backup, so it has no data of its own.
+// MinIO compresses restic's listings. The fake stands for a server that does not.
 func TestCostOfHistory(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Run("MinIO", func(t *testing.T) { checkCosts(t, s3test.MinIO) })
+	t.Run("uncompressed", func(t *testing.T) { checkCosts(t, s3test.LargeFake) })
+}
+
+func checkCosts(t *testing.T, startServer func(testing.TB) *s3test.Server) {
 	costs := map[int]map[string]cost{}
 	for services, minimum := range map[int]tier.Tier{30: tier.E2E, 300: tier.Soak} {
 		t.Run(fmt.Sprint(services), func(t *testing.T) {
 			tier.Need(t, minimum)
-			costs[services] = measureCosts(newCostWorld(t, s3test.LargeFake(t), services))
+			costs[services] = measureCosts(newCostWorld(t, startServer(t), services))
 		})
 	}
 	for services, c := range costs {
