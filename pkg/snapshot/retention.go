@@ -1,11 +1,11 @@
 package snapshot
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -99,7 +99,7 @@ func (p *Plan) retain(names []Name, reason string) {
 		}
 	}
 	p.Remove = slices.DeleteFunc(p.Remove, named)
-	slices.SortFunc(p.Keep, func(a, b Kept) int { return cmp.Compare(a.Name, b.Name) })
+	sort.Slice(p.Keep, func(i, j int) bool { return p.Keep[i].Name < p.Keep[j].Name })
 	for i := range p.Keep {
 		if k := &p.Keep[i]; named(k.Candidate) {
 			k.Leaving = false
@@ -167,7 +167,7 @@ func newPlan(policy Policy, candidates []Candidate, now, written time.Time) (*Pl
 }
 
 func addReasons(policy Policy, all []Kept, now, written time.Time) {
-	slices.SortFunc(all, func(a, b Kept) int { return cmp.Compare(b.Name, a.Name) })
+	sort.Slice(all, func(i, j int) bool { return all[i].Name > all[j].Name })
 	kinds := map[kind][]*Kept{}
 	var present []*Kept
 	for i := range all {

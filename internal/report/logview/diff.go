@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sort"
 
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -92,7 +93,7 @@ func (d *Diff) print(p diffPrinter) (found bool, err error) {
 	counts := map[raftlog.Op]int{}
 	changes := raftlog.Diff(d.Before.state, d.After.state, d.Kinds...)
 	order := byName(raftlog.Kinds())
-	slices.SortFunc(changes, func(a, b raftlog.Change) int { return order(a.Object(), b.Object()) })
+	sort.Slice(changes, func(i, j int) bool { return order(changes[i].Object(), changes[j].Object()) < 0 })
 	for _, c := range changes {
 		if d.Stack != "" && c.Object().Label(stackLabel) != d.Stack {
 			continue
