@@ -1,6 +1,8 @@
 package s3_test
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -62,6 +64,31 @@ func TestListingRequestsNoOwner(t *testing.T) {
 	})
 	if got, err := listAfter(t, s, ""); err != nil || !slices.Equal(got, []string{name}) {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// TestCompressedListing uses a proxy to cut the answer short. MinIO's own compression is part of its other tests.
+func TestCompressedListing(t *testing.T) {
+	var whole bytes.Buffer
+	compressor := gzip.NewWriter(&whole)
+	fmt.Fprint(compressor, "<ListBucketResult><Contents><Key>a</Key></Contents><Contents><Key>b</Key></Contents></ListBucketResult>")
+	require.NoError(t, compressor.Close())
+	server := s3test.Fake(t)
+	through, proxy := proxied(t, server)
+	s := s3test.Open(t, through.Options(server.Bucket(t)))
+	for _, size := range []int{whole.Len(), whole.Len() - 20, 5, 0} {
+		proxy.with(func(w http.ResponseWriter, r *http.Request, _ int) bool {
+			if r.Header.Get("Accept-Encoding") != "gzip" {
+				return false
+			}
+			w.Header().Set("Content-Encoding", "gzip")
+			_, _ = w.Write(whole.Bytes()[:size])
+			return true
+		})
+		got, err := listAfter(t, s, "")
+		if isWhole := size == whole.Len(); isWhole != (err == nil) || (isWhole && !slices.Equal(got, []string{"a", "b"})) {
+			t.Errorf("%d of %d bytes: got %q, %v", size, whole.Len(), got, err)
+		}
 	}
 }
 

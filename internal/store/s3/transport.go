@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,8 +23,8 @@ import (
 // stallTimeout is how long a connection may go without traffic.
 const stallTimeout = 2 * time.Minute
 
-// transport limits the bandwidth, reads the server's clock, and revokes request
-// bodies.
+// transport limits the bandwidth, reads the server's clock, revokes request
+// bodies, and accepts compressed listings.
 type transport struct {
 	base     *http.Transport
 	up, down *rate.Limiter // nil: no limit
@@ -93,6 +94,11 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			req.Body = &limitedBody{body, req.Context(), t.up}
 		}
 	}
+	isListing := req.URL.Query().Has("list-type")
+	if isListing {
+		req = req.Clone(req.Context())
+		req.Header.Set("Accept-Encoding", "gzip")
+	}
 	sent := time.Now()
 	resp, err := t.base.RoundTrip(req)
 	if err != nil {
@@ -109,6 +115,23 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.down != nil {
 		resp.Body = &limitedBody{resp.Body, req.Context(), t.down}
 	}
+	if isListing && resp.Header.Get("Content-Encoding") == "gzip" {
+		return decompress(resp)
+	}
+	return resp, nil
+}
+
+func decompress(resp *http.Response) (*http.Response, error) {
+	text, err := gzip.NewReader(resp.Body)
+	if err != nil {
+		resp.Body.Close()
+		return nil, fmt.Errorf("decompress the listing: %w", err)
+	}
+	resp.ContentLength = -1
+	resp.Body = struct {
+		io.Reader
+		io.Closer
+	}{text, resp.Body}
 	return resp, nil
 }
 
