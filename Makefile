@@ -62,7 +62,7 @@ test:
 # the race detector. It needs cgo, so the first run compiles everything again. The
 # detector distorts allocation counts and slows scrypt down, so those tests are skipped.
 RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
-	./internal/docker/lease ./internal/docker/portforward ./internal/docker/probe ./internal/report/notify \
+	./internal/docker/lease ./internal/docker/portforward ./internal/docker/probe ./internal/report/notify ./internal/store/relay \
 	./pkg/delta ./pkg/raftlog ./pkg/recover/... ./pkg/snapshot/...
 race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
