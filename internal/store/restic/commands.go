@@ -54,11 +54,16 @@ func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Sna
 	for _, pattern := range files.Exclude {
 		args = append(args, "--exclude", pattern)
 	}
+	searchesFor := ""
+	if r.Program.listsForParent() {
+		searchesFor = files.Parent
+	}
 	begin := time.Now().Add(-time.Second)
 	unread := ""
 	removed := false
 	err = r.runUnlocked(ctx, call{
 		args: slices.Concat(args, []string{"--"}, files.Paths), out: r.summary(&s),
+		searchesFor: searchesFor,
 		errs: &lineWriter{handle: func(line []byte) {
 			var e struct{ Item string }
 			switch {
@@ -206,7 +211,8 @@ func Printed(path string) string {
 // report the directories above them. A missing snapshot is an error, although restic only warns of it.
 func (r *Repository) List(ctx context.Context, id string, paths []string, each func(Entry)) error {
 	exists := false
-	err := r.runReading(ctx, call{args: append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...), out: &lineWriter{handle: func(line []byte) {
+	args := append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...)
+	err := r.runReading(ctx, call{args: args, searchesFor: id, out: &lineWriter{handle: func(line []byte) {
 		var e Entry
 		if json.Unmarshal(line, &e) != nil {
 			return

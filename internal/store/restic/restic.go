@@ -21,6 +21,8 @@ import (
 
 	"golang.org/x/mod/semver"
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 )
 
 // ErrUnusable means that restic is missing or too old.
@@ -70,6 +72,8 @@ func (b Backend) String() string { return b.URL }
 type Repository struct {
 	Program Program
 	Backend Backend
+	// Bucket, if set, is the store of Backend. Backup and List then need no listing of all snapshots.
+	Bucket *s3.Store
 	// Path is the repository's place in the store.
 	Path     string
 	Password string
@@ -100,6 +104,9 @@ type call struct {
 	in             *os.File
 	out, errs      io.Writer
 	reportsWritten bool
+	// searchesFor is the only snapshot that restic needs, although it lists them all.
+	searchesFor  string
+	inBackground bool
 }
 
 // runUnlocked repeats a call that the lock of a killed restic has blocked.
@@ -139,7 +146,7 @@ func (w *usedWriter) Write(p []byte) (int, error) {
 
 func (r *Repository) run(ctx context.Context, c call) error {
 	if r.Admit == nil {
-		return r.execute(ctx, c)
+		return r.connect(ctx, c)
 	}
 	inBackground, release, err := r.Admit(ctx)
 	if err != nil {
@@ -147,12 +154,13 @@ func (r *Repository) run(ctx context.Context, c call) error {
 	}
 	defer release()
 	if !inBackground {
-		return r.execute(ctx, c)
+		return r.connect(ctx, c)
 	}
+	c.inBackground = true
 	done := make(chan error)
 	go func() {
 		lowerPriority()
-		done <- r.execute(ctx, c)
+		done <- r.connect(ctx, c)
 	}()
 	return <-done
 }
@@ -169,14 +177,23 @@ func lowerPriority() {
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, ioprioWhoProcess, uintptr(unix.Gettid()), lowestBestEffort)
 }
 
-func (r *Repository) execute(ctx context.Context, c call) error {
-	cmd := exec.CommandContext(ctx, r.Program.Path, slices.Concat([]string{"--repo", r.String()}, r.Backend.Flags)...)
+// passRepository adds the flags with which restic reaches the repository: through a relay, or else directly.
+func (r *Repository) passRepository(cmd *exec.Cmd, relayURL string) error {
+	if relayURL != "" {
+		return passFile(cmd, "--repository-file", []byte("rest:"+relayURL))
+	}
+	cmd.Args = slices.Concat(cmd.Args, []string{"--repo", r.String()}, r.Backend.Flags)
+	return passFile(cmd, "--cacert", withSystemRoots(r.Backend.CA))
+}
+
+func (r *Repository) execute(ctx context.Context, c call, relayURL string) error {
+	cmd := exec.CommandContext(ctx, r.Program.Path)
 	defer func() {
 		for _, f := range cmd.ExtraFiles {
 			f.Close()
 		}
 	}()
-	if err := errors.Join(passFile(cmd, "--password-file", []byte(r.Password)), passFile(cmd, "--cacert", withSystemRoots(r.Backend.CA))); err != nil {
+	if err := errors.Join(r.passRepository(cmd, relayURL), passFile(cmd, "--password-file", []byte(r.Password))); err != nil {
 		return err
 	}
 	if r.CacheDir == "" {

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -57,27 +58,68 @@ func TestServerThatHidesMissingKeys(t *testing.T) {
 	r.want(r.VolumeDir("restored"), files{"rows": "the new ones"})
 }
 
-// TestCurrentResticFindsParentWithoutListing is the reason why docs/volumes.md recommends it for large volumes.
-func TestCurrentResticFindsParentWithoutListing(t *testing.T) {
-	r := newRig(t, 0)
-	r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
-	arguments := filepath.Join(t.TempDir(), "arguments")
-	require.NoError(t, exec.Command("sed", "-i", `2i echo "$*" >`+arguments, r.Host.Config.Volumes.Restic).Run())
+// withEachRestic runs a test with the restic in PATH and with the current one.
+func withEachRestic(t *testing.T, test func(*rig)) {
+	t.Run("installed", func(t *testing.T) { test(newRig(t, 0)) })
+	t.Run("current", func(t *testing.T) {
+		r := newRig(t, 0)
+		r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
+		test(r)
+	})
+}
+
+// useCountingBucket returns the number of the listings of all snapshots.
+func (r *rig) useCountingBucket() *atomic.Int64 {
 	var listings atomic.Int64
-	r.useBucket(func(request *http.Request) {
+	server := s3test.Any(r.T)
+	r.useBucketOf(server, server.Bucket(r.T), func(request *http.Request) {
 		if strings.HasSuffix(request.URL.Query().Get("prefix"), "/snapshots/") {
 			listings.Add(1)
 		}
 	})
+	return &listings
+}
+
+// TestBusyVolumeNeedsNoListing changes a file during each upload. restic then looks for a parent, and for the upload.
+func TestBusyVolumeNeedsNoListing(t *testing.T) {
+	withEachRestic(t, func(r *rig) {
+		listings := r.useCountingBucket()
+		dir := r.startOn("ext4")
+		r.write(dir, files{"constant": "the same", "busy": "at first"})
+		log := filepath.Join(r.TempDir(), "log")
+		script := fmt.Sprintf(`2i { echo "$*"; env; } >>%s; case "$*" in *' backup '*' %s') date +%%N >%[2]s/busy;; esac`, log, dir)
+		require.NoError(r.T, exec.Command("sed", "-i", script, r.Host.Config.Volumes.Restic).Run())
+		first := r.must(instantOf(bind(dir))).Copies[0]
+		second := r.must(instantOf(bind(dir))).Copies[0]
+
+		if got := listings.Load(); got > 0 {
+			r.Errorf("the backups have listed all snapshots %d times", got)
+		}
+		calls, err := os.ReadFile(log)
+		require.NoError(r.T, err)
+		for text, want := range map[string]bool{"--parent " + first.Parts[0].Snapshot: true, " ls ": true, "rest:": false} {
+			if strings.Contains(string(calls), text) != want {
+				r.Errorf("restic's arguments and environment contain %q: %v", text, !want)
+			}
+		}
+		if cached := r.stateFiles("restic-cache/*/snapshots/*/*"); len(cached) < len(first.SnapshotIDs())+len(second.SnapshotIDs()) {
+			r.Errorf("restic's cache has only %d snapshots left", len(cached))
+		}
+		r.want(r.restoreElsewhere(second), nodetest.Files(r.T, dir))
+	})
+}
+
+func TestRefusedUploadNamesTheCause(t *testing.T) {
+	r := newRig(t, 0)
+	server := s3test.MinIO(t)
+	bucket := server.Bucket(t)
+	r.useBucketOf(server, bucket, func(*http.Request) {})
 	r.start("app", nil)
-	first := r.backUpRows("first")
-	listings.Store(0)
-	r.backUpRows("second")
-	last, err := os.ReadFile(arguments)
+	r.backUpRows("first")
+	keys, err := os.ReadFile(server.ReadOnlyCredentials(t, bucket))
 	require.NoError(t, err)
-	if !strings.Contains(string(last), "--force=false --parent "+first.Parts[0].Snapshot) || listings.Load() > 0 {
-		t.Errorf("%d listings of the snapshots by restic %s", listings.Load(), last)
-	}
+	require.WriteFile(t, server.CredentialsFile, string(keys))
+	r.fails("Access Denied", backupOf(workload.Live, volume("app")))
 }
 
 // useBucket makes a bucket the only store. before is called for each request.

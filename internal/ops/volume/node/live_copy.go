@@ -42,8 +42,6 @@ const (
 	parentsDir = "volume-parents"
 	// maxTorn keeps restic's command line short. With more, restic reads all files again.
 	maxTorn = 1000
-	// Reading up to smallBytes again costs less than the listing of all snapshots with which restic 0.14 finds a parent.
-	smallBytes = 64 << 20
 )
 
 // parentFile keeps the uploads of the method live apart, because their torn files are not known.
@@ -102,7 +100,7 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 // lastUpload returns the zero value if there is none that restic may rely on.
 func (b *backup) lastUpload(ctx context.Context, r *repository, root source) upload {
 	last, err := durable.ReadJSON[upload](b.parentFile(r, root), "the last upload")
-	if last == nil || err != nil || (last.Bytes <= smallBytes && b.lastSample(r).Snapshots > fewSnapshots) {
+	if last == nil || err != nil {
 		return upload{}
 	}
 	if _, err := volumes.FindSnapshot(ctx, r.store, r.Path, last.ID); err != nil {
@@ -249,11 +247,11 @@ func (w *worker) abandonedDir(r *repository) string {
 // if that fails.
 func (w *worker) abandon(r *repository, id string) {
 	if id != "" && durable.MkdirAll(w.abandonedDir(r)) == nil {
-		_ = durable.WriteFile(filepath.Join(w.abandonedDir(r), id), nil, 0o600)
+		_ = durable.WriteFile(filepath.Join(w.abandonedDir(r), r.FullID(id)), nil, 0o600)
 	}
 }
 
-// abandoned returns the ID prefixes of the restic snapshots that abandon has noted.
+// abandoned returns the IDs of the restic snapshots that abandon has noted. They may be abbreviated.
 func (w *worker) abandoned(r *repository) (ids []string) {
 	entries, _ := os.ReadDir(w.abandonedDir(r)) // there may be none
 	for _, e := range entries {

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -63,6 +64,7 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 	r := &repository{w.newRepository(path, password), store, exists}
 	r.CacheDir = statePath(w.Host, backupCache)
 	r.AddedIndexFile = func() { w.countIndexFile(r) }
+	r.Bucket, _ = store.(*s3.Store)
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
 }
