@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
@@ -67,25 +68,42 @@ func (w *worker) expiresFew(r *repository) bool {
 }
 
 // findExpired returns the snapshots of the request that a repository has. If it has any, the abandoned ones are added.
-// Only a listing finds those, because their IDs may be abbreviated.
 func (w *worker) findExpired(ctx context.Context, r *repository) ([]string, error) {
 	abandoned := w.abandoned(r)
-	if len(abandoned) == 0 && w.expiresFew(r) {
-		return volumes.StoredSnapshots(ctx, r.store, r.Path, w.Snapshots)
+	isAbbreviated := func(id string) bool { return !restic.IsFullID(id) }
+	if !w.expiresFew(r) || slices.ContainsFunc(abandoned, isAbbreviated) {
+		return w.listExpired(ctx, r, abandoned)
 	}
-	var ids, unrecorded []string
+	ids, err := volumes.StoredSnapshots(ctx, r.store, r.Path, w.Snapshots)
+	if err != nil || len(ids) == 0 {
+		return nil, err
+	}
+	unrecorded, err := volumes.StoredSnapshots(ctx, r.store, r.Path, abandoned)
+	return append(ids, unrecorded...), err
+}
+
+// listExpired is findExpired with a listing. An abbreviation that matches two snapshots selects neither, because a backup
+// may need one of them.
+func (w *worker) listExpired(ctx context.Context, r *repository, abandoned []string) (ids []string, err error) {
+	matches := make([][]string, len(abandoned))
 	for o, err := range r.store.List(ctx, r.Path+snapshotDir) {
 		if err != nil {
 			return nil, err
 		}
-		if id := path.Base(o.Name); slices.Contains(w.Snapshots, id) {
+		id := path.Base(o.Name)
+		if slices.Contains(w.Snapshots, id) {
 			ids = append(ids, id)
-		} else if slices.ContainsFunc(abandoned, func(prefix string) bool { return strings.HasPrefix(id, prefix) }) {
-			unrecorded = append(unrecorded, id)
+		} else if i := slices.IndexFunc(abandoned, func(prefix string) bool { return strings.HasPrefix(id, prefix) }); i >= 0 {
+			matches[i] = append(matches[i], id)
 		}
 	}
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	return append(ids, unrecorded...), nil
+	for _, found := range matches {
+		if len(found) == 1 {
+			ids = append(ids, found[0])
+		}
+	}
+	return ids, nil
 }

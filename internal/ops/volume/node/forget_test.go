@@ -2,11 +2,11 @@ package node_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,31 +66,31 @@ func (l *largeRig) expireFirst() {
 
 // TestRetentionListsSnapshotsTwice expects restic's check and its prune.
 func TestRetentionListsSnapshotsTwice(t *testing.T) {
-	for _, version := range []string{"installed", "current"} {
-		t.Run(version, func(t *testing.T) {
-			r := newRig(t, 0)
-			if version == "current" {
-				r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
-			}
-			var listings atomic.Int64
-			r.useBucket(func(request *http.Request) {
-				if strings.HasSuffix(request.URL.Query().Get("prefix"), "/snapshots/") {
-					listings.Add(1)
-				}
-			})
-			l := newLargeRig(r)
-			id, err := l.findSnapshot(l.first)
-			require.NoError(t, err)
-			listings.Store(0)
-			l.must(expiryOf(id))
-			if got := listings.Load(); got != 2 {
-				t.Errorf("the retention has listed the snapshots %d times", got)
-			}
-			if result := l.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 {
-				t.Errorf("the check: %+v", result)
-			}
-		})
-	}
+	withEachRestic(t, func(r *rig) {
+		listings := r.useCountingBucket()
+		l := newLargeRig(r)
+		l.abandonUpload()
+		id, err := l.findSnapshot(l.first)
+		require.NoError(l.T, err)
+		listings.Store(0)
+		l.must(expiryOf(id))
+		if got := listings.Load(); got != 2 {
+			l.Errorf("the retention has listed the snapshots %d times", got)
+		}
+		if result := l.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 {
+			l.Errorf("the check: %+v", result)
+		}
+	})
+}
+
+// abandonUpload lets a backup fail after its upload, and returns the file that notes the upload.
+func (l *largeRig) abandonUpload() (note string) {
+	request := instantOf(volume("app"))
+	request.Timeout = time.Nanosecond
+	script := fmt.Sprintf(`2i case "$*" in *' backup '*) touch '%s/rows';; esac`, l.VolumeDir("app"))
+	l.edit(script, l.Host.Config.Volumes.Restic) // an unchanged volume needs no pause
+	l.fails("within a pause of", request)
+	return l.stateFiles("volume-abandoned/*/*")[0]
 }
 
 func TestRetentionOfLargeRepository(t *testing.T) {
@@ -147,14 +147,35 @@ func TestRetentionRemovesAbandonedSnapshot(t *testing.T) {
 	l := newLargeRig(newRig(t, 1))
 	snapshots := func() int { return len(nodetest.Files(t, filepath.Join(l.stores[0], l.first.Repository, "snapshots"))) }
 	before := snapshots()
-	request := instantOf(volume("app"))
-	request.Timeout = time.Nanosecond
-	l.fails("within a pause of", request)
+	l.abandonUpload()
 	if snapshots() == before {
 		t.Fatal("the failed backup has left no snapshot")
 	}
 	l.expireFirst()
 	if got := snapshots(); got != before-1 {
 		t.Errorf("%d snapshots are left, want %d", got, before-1)
+	}
+}
+
+// TestAbbreviatedAbandonedSnapshot has the notes that an emptied cache causes. Real collisions of eight digits are too rare for a
+// test, so it makes backups until two IDs share their first digit.
+func TestAbbreviatedAbandonedSnapshot(t *testing.T) {
+	l := newLargeRig(newRig(t, 1))
+	note := l.abandonUpload()
+	notes, abandoned := filepath.Split(note)
+	require.NoError(t, os.Rename(note, notes+abandoned[:8]))
+	seen := map[string]bool{}
+	for {
+		l.last = l.backUpRows("another one")
+		digit := l.last.Parts[0].Snapshot[:1]
+		if seen[digit] && digit != abandoned[:1] {
+			require.WriteFile(t, notes+digit, "")
+			break
+		}
+		seen[digit] = true
+	}
+	l.expireFirst()
+	if _, err := volumes.FindSnapshot(t.Context(), l.firstStore(), l.last.Repository, abandoned); !errors.Is(err, volumes.ErrNotStored) {
+		t.Errorf("the abandoned snapshot: %v", err)
 	}
 }
