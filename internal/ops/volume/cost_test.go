@@ -9,6 +9,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,9 +30,11 @@ import (
 
 // TestCostOfHistory counts the requests to a bucket and the bytes of the answers, with warm caches. The services are on three
 // nodes, and each run changes one small file of each. The history repeats a backup, so it has no data of its own.
-// MinIO compresses restic's listings. The fake stands for a server that does not.
+// Every tenth service also writes during its upload.
+// MinIO compresses its listings. The fake stands for a server that does not.
 func TestCostOfHistory(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Setenv("TMPDIR", "/var/tmp") // on tmpfs, a backup copies all files during the pause, and uses no parent
 	t.Run("MinIO", func(t *testing.T) { checkCosts(t, s3test.MinIO) })
 	t.Run("uncompressed", func(t *testing.T) { checkCosts(t, s3test.LargeFake) })
 }
@@ -41,7 +44,9 @@ func checkCosts(t *testing.T, startServer func(testing.TB) *s3test.Server) {
 	for services, minimum := range map[int]tier.Tier{30: tier.E2E, 300: tier.Soak} {
 		t.Run(fmt.Sprint(services), func(t *testing.T) {
 			tier.Need(t, minimum)
-			costs[services] = measureCosts(newCostWorld(t, startServer(t), services))
+			w := newCostWorld(t, startServer(t), services)
+			w.makeBusy()
+			costs[services] = measureCosts(w)
 		})
 	}
 	for services, c := range costs {
@@ -177,6 +182,7 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.makeDue()
 	w.measure(backUpDaily, w.backUpChanged)
 	w.addUp(backUpOneDay, append([]string{backUpDaily}, ordinaryRuns...))
+	w.wantOnlyRecordedSnapshots()
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
 		if err != nil || len(l.Backups) != history*len(w.dirs) {
@@ -188,6 +194,28 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure(checkAgain, w.checkAsAgent)
 	w.measure(watchOneDay, w.watchForADay)
 	return w.costs
+}
+
+// wantOnlyRecordedSnapshots shows that the measured runs have done all their work.
+func (w *costWorld) wantOnlyRecordedSnapshots() {
+	backups := w.backups("")
+	recorded := 0
+	for _, b := range backups {
+		recorded += len(b.SnapshotIDs())
+	}
+	if recorded == len(backups) {
+		w.Errorf("no backup has both an upload and a paused part: %s must be on ext4 or XFS", os.TempDir())
+	}
+	stored := 0
+	for o, err := range backups[0].Store.List(w.Context(), "volume-data/") {
+		require.NoError(w, err)
+		if strings.Contains(o.Name, "/snapshots/") {
+			stored++
+		}
+	}
+	if stored != recorded {
+		w.Errorf("after the retention, the store has %d restic snapshots, and the records name %d", stored, recorded)
+	}
 }
 
 type costWorld struct {
@@ -216,6 +244,17 @@ func newCostWorld(t *testing.T, server *s3test.Server, services int) *costWorld 
 		w.dirs = append(w.dirs, w.nodes[w.preferred].VolumeDir(name))
 	}
 	return w
+}
+
+// makeBusy changes a file of every tenth service between the node's listing and restic's upload.
+func (w *costWorld) makeBusy() {
+	const write = `for dir; do :; done; case "$*" in *' backup '*) [ -f "$dir/busy" ] && date +%N >"$dir/busy";; esac`
+	for _, n := range w.nodes {
+		require.NoError(w, exec.Command("sed", "-i", "2i "+write, n.Host.Config.Volumes.Restic).Run())
+	}
+	for i := 0; i < len(w.dirs); i += 10 {
+		w.write(w.dirs[i], files{"busy": "at first"})
+	}
 }
 
 // count returns the URL of a proxy.

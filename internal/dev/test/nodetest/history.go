@@ -55,17 +55,27 @@ func NewHistory(t testing.TB, b *volumes.Backup, stateDir, signingKey string) *H
 
 // Repeat copies a backup of one mount to earlier times, six hours apart. It changes b.
 func (h *History) Repeat(b *volumes.Backup, times int) {
-	s := h.originals[b.Parts[0].Snapshot]
+	original := b.Parts[0]
 	for range times {
 		b.Started = b.Started.Add(-6 * time.Hour)
 		b.Finished = b.Started
-		s["time"] = b.Started
-		data := encrypt(h.masterKey, s)
-		b.Parts[0].Snapshot = fmt.Sprintf("%x", sha256.Sum256(data))
-		require.NoError(h.t, b.Store.Put(h.t.Context(), b.Repository+"/snapshots/"+b.Parts[0].Snapshot, func(w io.Writer) error {
-			_, err := w.Write(data)
-			return err
-		}))
+		b.Parts[0].Snapshot = h.copySnapshot(b, original.Snapshot)
+		if original.Later != "" {
+			b.Parts[0].Later = h.copySnapshot(b, original.Later)
+		}
 		require.NoError(h.t, volumes.Put(h.t.Context(), b.Store, b, h.signingKey))
 	}
+}
+
+// copySnapshot stores a restic snapshot again with the time of a backup, and returns the ID of the copy.
+func (h *History) copySnapshot(b *volumes.Backup, original string) string {
+	s := h.originals[original]
+	s["time"] = b.Started
+	data := encrypt(h.masterKey, s)
+	id := fmt.Sprintf("%x", sha256.Sum256(data))
+	require.NoError(h.t, b.Store.Put(h.t.Context(), b.Repository+"/snapshots/"+id, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}))
+	return id
 }
