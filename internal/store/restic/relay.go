@@ -14,7 +14,7 @@ func (p Program) listsForParent() bool { return !p.atLeast("0.15") }
 // connect runs a call, through a relay if that saves the listing of all snapshots.
 func (r *Repository) connect(ctx context.Context, c call) error {
 	if r.Bucket == nil || c.searchesFor == "" {
-		return r.execute(ctx, c, "")
+		return r.execute(ctx, c, nil)
 	}
 	o := relay.Options{Bucket: r.Bucket, Repository: r.Path, Snapshot: c.searchesFor, Cached: r.cachedSnapshots()}
 	if c.inBackground {
@@ -25,9 +25,13 @@ func (r *Repository) connect(ctx context.Context, c call) error {
 		return err
 	}
 	defer server.Close()
-	err = r.execute(ctx, c, server.URL())
-	if failure := server.Failure(); err != nil && failure != nil && ctx.Err() == nil {
-		return fmt.Errorf("%w; the last error of the bucket was: %v", err, failure)
+	return r.execute(ctx, c, server)
+}
+
+// explain summarizes restic's error output. It adds the cause that only the relay knows, if there is one.
+func explain(stderr string, via *relay.Relay) string {
+	if via == nil || via.Failure() == nil {
+		return summarize(stderr)
 	}
-	return err
+	return fmt.Sprintf("%s; the last error of the bucket was: %v", summarize(stderr), via.Failure())
 }

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/mod/semver"
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/store/relay"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 )
 
@@ -178,22 +179,22 @@ func lowerPriority() {
 }
 
 // passRepository adds the flags with which restic reaches the repository: through a relay, or else directly.
-func (r *Repository) passRepository(cmd *exec.Cmd, relayURL string) error {
-	if relayURL != "" {
-		return passFile(cmd, "--repository-file", []byte("rest:"+relayURL))
+func (r *Repository) passRepository(cmd *exec.Cmd, via *relay.Relay) error {
+	if via != nil {
+		return passFile(cmd, "--repository-file", []byte("rest:"+via.URL()))
 	}
 	cmd.Args = slices.Concat(cmd.Args, []string{"--repo", r.String()}, r.Backend.Flags)
 	return passFile(cmd, "--cacert", withSystemRoots(r.Backend.CA))
 }
 
-func (r *Repository) execute(ctx context.Context, c call, relayURL string) error {
+func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) error {
 	cmd := exec.CommandContext(ctx, r.Program.Path)
 	defer func() {
 		for _, f := range cmd.ExtraFiles {
 			f.Close()
 		}
 	}()
-	if err := errors.Join(r.passRepository(cmd, relayURL), passFile(cmd, "--password-file", []byte(r.Password))); err != nil {
+	if err := errors.Join(r.passRepository(cmd, via), passFile(cmd, "--password-file", []byte(r.Password))); err != nil {
 		return err
 	}
 	if r.CacheDir == "" {
@@ -205,7 +206,7 @@ func (r *Repository) execute(ctx context.Context, c call, relayURL string) error
 	cmd.Args, cmd.Env = append(cmd.Args, c.args...), r.environment()
 	retries := &lineWriter{handle: func(line []byte) {
 		if r.Retrying != nil && bytes.Contains(line, []byte("retrying after")) {
-			r.Retrying(summarize(string(line)))
+			r.Retrying(explain(string(line), via))
 		}
 	}}
 	cmd.Stdout, cmd.Stderr = c.out, io.MultiWriter(limited{&message}, retries, cmp.Or(c.errs, io.Discard))
@@ -228,7 +229,7 @@ func (r *Repository) execute(ctx context.Context, c call, relayURL string) error
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, summarize(message.String()))
+		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, explain(message.String(), via))
 	}
 	return nil
 }
