@@ -69,9 +69,8 @@ func withEachRestic(t *testing.T, test func(*rig)) {
 }
 
 // useCountingBucket returns the number of the listings of all snapshots.
-func (r *rig) useCountingBucket() *atomic.Int64 {
+func (r *rig) useCountingBucket(server *s3test.Server) *atomic.Int64 {
 	var listings atomic.Int64
-	server := s3test.Any(r.T)
 	r.useBucketOf(server, server.Bucket(r.T), func(request *http.Request) {
 		if strings.HasSuffix(request.URL.Query().Get("prefix"), "/snapshots/") {
 			listings.Add(1)
@@ -83,7 +82,7 @@ func (r *rig) useCountingBucket() *atomic.Int64 {
 // TestBusyVolumeNeedsNoListing changes a file during each upload. restic then looks for a parent, and for the upload.
 func TestBusyVolumeNeedsNoListing(t *testing.T) {
 	withEachRestic(t, func(r *rig) {
-		listings := r.useCountingBucket()
+		listings := r.useCountingBucket(s3test.Any(r.T))
 		dir := r.startOn("ext4")
 		r.write(dir, files{"constant": "the same", "busy": "at first"})
 		log := filepath.Join(r.TempDir(), "log")

@@ -67,7 +67,7 @@ func (l *largeRig) expireFirst() {
 // TestRetentionListsSnapshotsTwice expects restic's check and its prune.
 func TestRetentionListsSnapshotsTwice(t *testing.T) {
 	withEachRestic(t, func(r *rig) {
-		listings := r.useCountingBucket()
+		listings := r.useCountingBucket(s3test.MinIO(r.T)) // with whole seconds, a backup in the second of a check causes another one
 		l := newLargeRig(r)
 		l.abandonUpload()
 		id, err := l.findSnapshot(l.first)
