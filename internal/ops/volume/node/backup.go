@@ -251,7 +251,7 @@ func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) e
 		b.reportProgress(r.Repository, "copying "+root.Data.String())
 		files := root.files()
 		files.Parent = b.lastUpload(ctx, r, root).ID
-		stored, err := r.Backup(ctx, files, "swarmdr")
+		stored, err := b.uploadFiles(ctx, r, files)
 		if err == nil {
 			err = b.rememberUpload(r, root, upload{Snapshot: stored})
 		}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -100,12 +101,26 @@ func TestLargeRepositoryShowsLossAtOnce(t *testing.T) {
 	}
 }
 
+// TestMergeOfLargeRepositoryHidesNoLoss also shows that a backup is complete although its parent has lost something.
 func TestMergeOfLargeRepositoryHidesNoLoss(t *testing.T) {
-	l := newLargeRig(newRig(t, 1))
-	l.spoil("rm " + oldestPack)
-	l.pretendIndexFiles(32)
-	l.wantIndexFiles(l.backUpRows("after a merge"), 2)
-	l.wantDamage()
+	for name, pack := range map[string]string{
+		"contents of a constant file": `ls -t data/*/* | tail -2 | xargs ls -S | tail -1`,
+		"directories of the first":    `ls -t data/*/* | tail -2 | xargs ls -S | head -1`,
+		"directories of the parent":   `ls -t data/*/* | head -2 | xargs ls -S | head -1`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLargeRig(newRig(t, 1))
+			l.spoil(`rm "$(` + pack + `)"`)
+			l.pretendIndexFiles(32)
+			time.Sleep(time.Second) // an error about a younger file is taken for its replacement
+			next := l.backUpRows("after a merge")
+			counted, err := os.ReadFile(l.stateFiles("volume-index-files-*")[0])
+			require.NoError(t, err)
+			l.wantIndexFiles(next, 1+len(counted)) // the merged file, and one for each upload since
+			l.want(l.restoreElsewhere(next), nodetest.Files(t, l.VolumeDir("app")))
+			l.wantDamage()
+		})
+	}
 }
 
 // TestPruneHidesNoLoss is the evidence that a successful prune may stand for a check.

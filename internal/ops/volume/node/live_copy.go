@@ -129,16 +129,31 @@ func (b *backup) uploadSince(ctx context.Context, r *repository, c *liveCopy, pa
 		files.Parent = ""
 		files.Reread = true
 	case torn > 0:
-		if stored, err = r.Backup(ctx, withoutTorn, "swarmdr"); err != nil {
+		if stored, err = b.uploadFiles(ctx, r, withoutTorn); err != nil {
 			return stored, fmt.Errorf("copy %s: %w", c.Data, err)
 		}
 		files.Parent = stored.ID
 		b.abandon(r, stored.ID)
 	}
-	if stored, err = r.Backup(ctx, files, "swarmdr"); err != nil {
+	if stored, err = b.uploadFiles(ctx, r, files); err != nil {
 		return stored, fmt.Errorf("copy %s: %w", c.Data, err)
 	}
 	return stored, nil
+}
+
+// uploadFiles repeats an upload that restic calls incomplete, with that upload as the parent. If the repository has lost
+// a part of the first parent, restic stores it again, but reports it like a file that it cannot read.
+func (b *backup) uploadFiles(ctx context.Context, r *repository, files restic.Files) (restic.Snapshot, error) {
+	stored, err := r.Backup(ctx, files, "swarmdr")
+	if err != nil && stored.ID != "" && files.Parent != "" {
+		b.abandon(r, stored.ID)
+		files.Parent = stored.ID
+		stored, err = r.Backup(ctx, files, "swarmdr")
+	}
+	if err != nil {
+		b.abandon(r, stored.ID)
+	}
+	return stored, err
 }
 
 // identity is what restic 0.14 shows of an entry. It lacks the inode.
