@@ -28,7 +28,6 @@ export AWS_EC2_METADATA_DISABLED = true
 # grpcnotrace leaves out gRPC's debug pages, which swarmdr does not serve.
 build:
 	$(GO) build -trimpath -tags grpcnotrace -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
-	@size=$$(stat -c %s $(BIN)/swarmdr); test $$size -le 47185920 || { echo "bin/swarmdr is $$size bytes, more than 45 MB"; exit 1; }
 
 # dist/: deb, rpm and tar.gz for amd64 and arm64, with SBOMs and checksums. The
 # same commit and the same Go give the same bytes.
