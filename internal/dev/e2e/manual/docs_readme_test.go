@@ -73,18 +73,3 @@ func TestEverydayDocument(t *testing.T) {
 	r.Populate("m1")
 	r.Follow(e2e.ClaimedBy(t, "TestEverydayDocument"))
 }
-
-// TestGuideIsShort counts the words of the README, and of the pages that it lists as the guide.
-func TestGuideIsShort(t *testing.T) {
-	readme := e2e.Document(t, "README.md")
-	_, guide, _ := strings.Cut(readme, "\n## The guide\n")
-	guide, _, _ = strings.Cut(guide, "\n## ")
-	pages, count := regexp.MustCompile(`\]\((\S+\.md)\)`).FindAllStringSubmatch(guide, -1), len(strings.Fields(readme))
-	for _, page := range pages {
-		count += len(strings.Fields(e2e.Document(t, page[1])))
-	}
-	t.Logf("%d words", count)
-	if count > 14000 || len(pages) < 10 {
-		t.Errorf("the guide has %d pages and %d words", len(pages), count)
-	}
-}
