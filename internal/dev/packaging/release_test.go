@@ -95,6 +95,7 @@ func checkout(t *testing.T) string {
 // instead of in source, to reuse the build cache.
 func release(t *testing.T, source, arches string) string {
 	t.Helper()
+	tier.DisableCache()
 	out := filepath.Join(t.TempDir(), "dist")
 	cmd := exec.Command("go", "run", "./cmd", "--source", source,
 		"--version", "v1.2.3", "--epoch", epoch, "--arch", arches, "--nfpm", nfpm(t), "--out", out)

@@ -50,6 +50,7 @@ func Build(t testing.TB, pkg string) string {
 
 // BuildTo is like Build, but writes the file exe.
 func BuildTo(exe, pkg string) error {
+	tier.DisableCache()
 	cmd := exec.Command("go", "run", "-pgo=off", "-buildvcs=false", "-exec", "cp -T", pkg, exe)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	building.Lock()
