@@ -55,7 +55,7 @@ unit:
 # twenty swarms, three at a time. make lint runs go vet.
 test:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test
-	$(RUN) $(GO) test -vet=off -parallel 3 -timeout 60m ./...
+	$(RUN) testfixtures/test.sh $(GO) test -vet=off -parallel 3 -timeout 60m ./...
 
 # The packages that start goroutines and whose quick tests need no real dockerd, under
 # the race detector. It needs cgo, so the first run compiles everything again. The
@@ -73,7 +73,7 @@ ONLY ?= .
 IN   ?= ./...
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
 e2e: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN)
+	$(RUN) SWARMDR_TIER=e2e testfixtures/test.sh $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN)
 ifeq ($(IN),./...)
 	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
 endif

@@ -251,7 +251,7 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 // TestUnlockKeyByHand runs the commands that docs/restore-by-hand.md has for the records of a kit.
 func TestUnlockKeyByHand(t *testing.T) {
 	if _, err := exec.LookPath("age"); err != nil {
-		tier.Missing(t, "age is not installed")
+		tier.Missing(t, "the command age")
 	}
 	text, err := os.ReadFile("../../docs/restore-by-hand.md")
 	require.NoError(t, err)

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
@@ -54,9 +55,9 @@ func exits() {
 // without links, and passes its exit code on. Root is not needed if user namespaces are allowed.
 func isolated() {
 	cmd := command(os.Args[1:])
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if os.Geteuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
+	cmd.SysProcAttr = tier.OwnNetwork()
+	if cmd.SysProcAttr == nil {
+		fatal(errors.New("this machine allows no network namespace"))
 	}
 	os.Exit(exitCode(cmd.Run()))
 }

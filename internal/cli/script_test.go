@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,8 +29,11 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	tier.Need(t, tier.Quick)
 	testscript.Run(t, testscript.Params{
-		Dir:   "testdata/script",
-		Setup: setup,
+		Dir: "testdata/script",
+		Setup: func(env *testscript.Env) error {
+			needIsolation(env.T().(testing.TB))
+			return setup(env)
+		},
 		Condition: func(cond string) (bool, error) {
 			if cond != "root" {
 				return false, fmt.Errorf("unknown condition %q", cond)
@@ -49,6 +53,17 @@ func TestScripts(t *testing.T) {
 			"webhook":   webhook,
 		},
 	})
+}
+
+// needIsolation stops a script that uses the program isolated, if this machine cannot run that.
+func needIsolation(t testing.TB) {
+	script, err := os.ReadFile("testdata/script/" + filepath.Base(t.Name()) + ".txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if bytes.Contains(script, []byte("isolated ")) {
+		tier.NeedOwnNetwork(t)
+	}
 }
 
 // scriptKeys are the keys that encrypt and sign a script's snapshots.

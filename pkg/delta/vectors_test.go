@@ -94,7 +94,7 @@ func TestDeltaVectors(t *testing.T) {
 func TestOpenDeltaByHand(t *testing.T) {
 	for _, tool := range []string{"age", "zstd"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			tier.Missing(t, tool)
+			tier.Missing(t, "the command "+tool)
 		}
 	}
 	_, script, _ := strings.Cut(string(readVector(t, "../../docs/format.md")), "```sh\n")

@@ -102,7 +102,7 @@ func (v vector) wantVerified(t *testing.T, fsys fs.FS) {
 
 // Within the scope of their checks, the commands reject the same snapshots as swarmdr.
 func TestRestoreByHandRefuses(t *testing.T) {
-	tier.NeedRoot(t) // only root can remove what tar unpacks from some of these
+	tier.NeedRootUser(t) // only root can remove what tar unpacks from some of these
 	broken := []string{
 		"truncated", "flipped-byte", "appended", "empty", "wrong-digest", "changed-text", "other-signer", "flipped-byte-described",
 		"truncated-described", "truncated-at-a-chunk", "not-sealed", "other-recipient", "zstd-truncated", "zstd-checksum", "zstd-appended",

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"syscall"
 	"testing"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 const isolated = "SWARMDR_RELAY_TEST_ISOLATED"
@@ -18,18 +19,16 @@ const isolated = "SWARMDR_RELAY_TEST_ISOLATED"
 func TestMain(m *testing.M) {
 	if os.Getenv(isolated) != "" {
 		if err := loopbackUp(); err != nil {
-			fmt.Fprintln(os.Stderr, "loopback:", err)
-			os.Exit(1)
+			exitUntested() // AppArmor may allow a user namespace, but no capability in it
 		}
 		os.Exit(m.Run())
 	}
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
 	cmd.Env = append(os.Environ(), isolated+"=yes")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if os.Geteuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-		cmd.SysProcAttr.AmbientCaps = []uintptr{capNetAdmin, capNetBind}
+	cmd.SysProcAttr = tier.OwnNetwork()
+	if cmd.SysProcAttr == nil {
+		exitUntested()
 	}
 	err := cmd.Run()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
@@ -41,11 +40,14 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// From linux/capability.h.
-const (
-	capNetBind  = 10
-	capNetAdmin = 12
-)
+func exitUntested() {
+	if err := tier.ReportMissing("network namespaces"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	fmt.Println("NOT TESTED, missing: network namespaces")
+	os.Exit(0)
+}
 
 func loopbackUp() error {
 	lo, err := netlink.LinkByName("lo")

@@ -1,9 +1,7 @@
 package drill
 
 import (
-	"errors"
 	"io"
-	"os"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -15,10 +13,8 @@ import (
 
 // TestMemory checks that files in the directory are not on disk, and persist until it is closed.
 func TestMemory(t *testing.T) {
+	tier.NeedRoot(t)
 	dir, err := Memory()
-	if os.Geteuid() != 0 && errors.Is(err, ErrNotAllowed) {
-		tier.Missing(t, "root")
-	}
 	require.NoError(t, err)
 	f, err := durable.Scratch(dir.Name())
 	require.NoError(t, err)

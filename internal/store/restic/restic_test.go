@@ -54,7 +54,7 @@ type repository struct{ restic.Repository }
 func newRepository(t *testing.T) *repository {
 	p, err := restic.Find(t.Context(), "")
 	if err != nil {
-		tier.Missing(t, "apt-get install restic")
+		tier.Missing(t, "the command restic")
 	}
 	p.Path = script(t, `echo $$ > "$0.pid"; { echo "$@"; env; } >> "$0.log"; exec `+p.Path+` "$@"`)
 	r := &repository{restic.Repository{Program: p, Backend: restic.Backend{URL: t.TempDir()}, Path: "repo", Password: password}}
@@ -148,7 +148,8 @@ func TestStreams(t *testing.T) {
 // The real restic runs without root's right to read every file. Its messages are delayed, so that the
 // file can be removed after restic has failed to read it.
 func TestUnreadableFile(t *testing.T) {
-	tier.NeedRoot(t)
+	tier.NeedRootUser(t)
+	tier.NeedCommands(t, "setpriv")
 	r, dir := newRepository(t), t.TempDir()
 	file, program := filepath.Join(dir, "file"), r.Program.Path
 	require.NoError(t, os.WriteFile(file, []byte("content"), 0))

@@ -38,7 +38,7 @@ func TestRestoreVolumeByHand(t *testing.T) {
 	tier.Need(t, tier.Quick)
 	program, err := restic.Find(t.Context(), "")
 	if err != nil {
-		tier.Missing(t, "apt-get install restic")
+		tier.Missing(t, "the command restic")
 	}
 	m, volume := newManager(t, t.TempDir()), t.TempDir()
 	r := restic.Repository{Program: program, Backend: restic.Backend{URL: m.dir}, Path: RepositoryPath("c", "w1", password), Password: password}
@@ -67,7 +67,7 @@ func TestRestoreVolumeByHand(t *testing.T) {
 func TestRestoreInstantByHand(t *testing.T) {
 	program, err := restic.Find(t.Context(), "")
 	if err != nil {
-		tier.Missing(t, "apt-get install restic")
+		tier.Missing(t, "the command restic")
 	}
 	tier.NeedCommands(t, "jq")
 	m, volume, staged := newManager(t, t.TempDir()), t.TempDir(), t.TempDir()

@@ -18,18 +18,12 @@ import (
 // Command is the default package for the lab's executable.
 const Command = "github.com/swarmdr/swarmdr/cmd/swarmdr"
 
-// Need skips or fails the test unless this process is root and has a dockerd.
+// Need skips or fails the test unless this process may create namespaces, and Docker is installed.
 func Need(t testing.TB) {
 	t.Helper()
-	tier.Need(t, tier.Quick)
-	if os.Geteuid() != 0 {
-		tier.Missing(t, "a real swarm needs root")
-	}
-	if _, err := exec.LookPath("dockerd"); err != nil {
-		if _, err := os.Stat("/usr/sbin/dockerd"); err != nil {
-			tier.Missing(t, "a real swarm needs dockerd: apt-get install docker.io")
-		}
-	}
+	tier.NeedRoot(t)
+	tier.NeedCommands(t, "docker")
+	installed(t)
 }
 
 // building allows one Build at a time: two would compile the same packages,
@@ -130,11 +124,13 @@ func Engine(t testing.TB, major string) string {
 
 func installed(t testing.TB) string {
 	t.Helper()
-	dockerd, err := exec.LookPath("dockerd")
-	if err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"dockerd", "/usr/sbin/dockerd"} {
+		if dockerd, err := exec.LookPath(name); err == nil {
+			return dockerd
+		}
 	}
-	return dockerd
+	tier.Missing(t, "the command dockerd")
+	return ""
 }
 
 func enginesDir() string {

@@ -21,6 +21,9 @@ func MountDiskOfSize(t *testing.T, fileSystem, dir, size string) {
 	script := `mount -t tmpfs -o size="$3" tmpfs "$2"`
 	if fileSystem != "tmpfs" {
 		tier.NeedCommands(t, "mkfs."+fileSystem)
+		if _, err := os.Stat("/dev/loop-control"); err != nil {
+			tier.Missing(t, "loop devices")
+		}
 		script = `truncate -s "$3" "$1" && mkfs."$0" -q "$1" && mount -o loop "$1" "$2"`
 	}
 	if out, err := exec.Command("sh", "-c", script, fileSystem, filepath.Join(t.TempDir(), "image"), dir, size).CombinedOutput(); err != nil {

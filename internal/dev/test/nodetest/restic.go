@@ -35,7 +35,7 @@ func fastRestic(t testing.TB) string {
 	tier.Need(t, tier.Quick)
 	program, err := findRestic()
 	if err != nil {
-		tier.Missing(t, "apt-get install restic")
+		tier.Missing(t, "the command restic")
 	}
 	return wrapRestic(t, program)
 }

@@ -69,6 +69,7 @@ func SmallMinIO(t testing.TB, size string) *Server {
 	t.Helper()
 	tier.Need(t, tier.E2E)
 	s := newServer(t, "http")
+	tier.NeedRoot(t)
 	require.NoError(t, unix.Mount("tmpfs", s.Dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() {
 		if err := unix.Unmount(s.Dir, 0); err != nil {
@@ -229,7 +230,7 @@ func Command(t testing.TB, name string) string {
 	dir := cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")
 	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); err != nil {
-		tier.Missing(t, fmt.Sprintf("%v: make setup installs it", err))
+		tier.Missing(t, "the program "+name+", which make setup installs")
 	}
 	return path
 }

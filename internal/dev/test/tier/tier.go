@@ -14,7 +14,6 @@ package tier
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -65,34 +64,3 @@ func Need(t testing.TB, minimum Tier) {
 // Timeout is the timeout that keeps a waiting test from hanging. It is long enough for a very busy
 // machine. Checks of speed belong in benchmarks.
 const Timeout = 5 * time.Minute
-
-// Missing stops a test whose prerequisite is missing. The test fails if CI is set in the environment,
-// and is otherwise skipped with a message.
-func Missing(t testing.TB, what string) {
-	t.Helper()
-	Need(t, Quick)
-	if os.Getenv("CI") != "" {
-		t.Fatalf("missing: %s", what)
-	}
-	t.Skipf("NOT TESTED, missing: %s", what)
-}
-
-// NeedRoot reports Missing unless the test runs as root.
-func NeedRoot(t testing.TB) {
-	t.Helper()
-	Need(t, Quick)
-	if os.Getuid() != 0 {
-		Missing(t, "root")
-	}
-}
-
-// NeedCommands reports Missing unless the commands are installed.
-func NeedCommands(t testing.TB, names ...string) {
-	t.Helper()
-	Need(t, Quick)
-	for _, n := range names {
-		if _, err := exec.LookPath(n); err != nil {
-			Missing(t, "the command "+n)
-		}
-	}
-}

@@ -16,6 +16,8 @@ func TestMain(m *testing.M) {
 
 func TestProbe(t *testing.T) {
 	switch os.Getenv("PROBE") {
+	case "missing":
+		tier.NeedCommands(t, "no-such-program")
 	case "test":
 		tier.DisableCache()
 	}
