@@ -37,6 +37,7 @@ type Agent struct {
 	initial    config.Config
 	configCopy string // see loadConfig; empty without a configuration file
 	dir        string // the swarm directory
+	pageError  string // see listenForPage
 	program    program
 	log        *slog.Logger
 	reload     <-chan os.Signal
@@ -97,7 +98,8 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	}
 	defer a.host().Close()
 	defer a.agents.Close()
-	server, err := rpc.Listen(a.serverOptions())
+	options := a.serverOptions()
+	server, err := rpc.Listen(options)
 	if err != nil {
 		return fmt.Errorf("serve other agents: %w", err)
 	}
@@ -109,6 +111,9 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 			}
 			return nil
 		})
+	}
+	if page := a.listenForPage(options.Local); page != nil {
+		start("serve the status page", page.Serve)
 	}
 	start("serve requests", server.Serve)
 	start("run schedules", a.runner.Run)

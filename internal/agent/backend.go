@@ -34,9 +34,23 @@ func (a *Agent) serverOptions() rpc.ServerOptions {
 		local["GET /debug/pprof/profile"] = http.HandlerFunc(pprof.Profile)
 	}
 	return rpc.ServerOptions{
-		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Plain: c.HTTP, Local: local, Log: a.log,
+		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Local: local, Log: a.log,
 		Standby: a.spare, Volumes: a,
 	}
+}
+
+// listenForPage returns nil if there is no status page. An error becomes a finding, because the backups do not need
+// the page. The agent does not try again: it would take the port from a service that is only restarting.
+func (a *Agent) listenForPage(handlers map[string]http.Handler) *rpc.Server {
+	if a.initial.Agent.HTTP == "" {
+		return nil
+	}
+	page, err := rpc.Listen(rpc.ServerOptions{Plain: a.initial.Agent.HTTP, Local: handlers, Log: a.log})
+	if err != nil {
+		a.pageError = err.Error()
+		a.log.Warn("the agent runs without its status page. Set agent.http to a free port", "err", err)
+	}
+	return page
 }
 
 // Local implements rpc.Backend.

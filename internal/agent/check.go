@@ -126,7 +126,7 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 	}
 	o := health.Options{
 		Known: l.knownVoters(ctx), Log: l.refreshVoters, ZoneLabel: l.a.config().ZoneLabel, Shipping: l.a.shippingHealth(),
-		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")), Undelivered: l.a.notifier.failing(),
+		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")), Undelivered: l.a.notifier.failing(), PageError: l.a.pageError,
 		SingleManager: l.a.host().IsSingleManager(), Cluster: host.ReadClusterRecord(l.a.initial.StateDir),
 		Ages: func(context.Context) (backup, drill quorum.Age) {
 			if r := l.a.Newest(); r != nil {

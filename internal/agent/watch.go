@@ -163,6 +163,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 		local.Failing = r.Failing()
 		local.UnitDisabled = r.Local.UnitDisabled
 		local.Undelivered = r.Local.Undelivered
+		local.PageError = r.Local.PageError
 		local.Autopilot = r.Autopilot.QuorumFindings()
 		local.Alerts = w.a.notifier.alerts()
 		local.Succeeded = map[string]time.Time{}

@@ -19,7 +19,7 @@ type Agent struct {
 	Socket string `yaml:"socket"`
 	// HTTP is a loopback HOST:PORT for metrics and the status page, without TLS. If it is
 	// empty, only the socket serves them.
-	HTTP string `yaml:"http" example:"127.0.0.1:2379"`
+	HTTP string `yaml:"http" example:"127.0.0.1:23780"`
 	// Interval is how often the agent checks this manager and the swarm.
 	Interval Duration `yaml:"interval"`
 	// PeersTimeout is the timeout for requests to the other agents.
@@ -39,7 +39,7 @@ func (a *Agent) check(addProblem func(field, text string)) {
 		checkAddr("agent.listen", a.Listen, addProblem)
 	}
 	if a.HTTP != "" && checkAddr("agent.http", a.HTTP, addProblem) && !isLoopback(a.HTTP) {
-		addProblem("agent.http", "expected a loopback address, such as 127.0.0.1:2379, because this listener has no authentication")
+		addProblem("agent.http", "expected a loopback address, such as 127.0.0.1:23780, because this listener has no authentication")
 	}
 	if len(a.Socket) > maxSocketPath {
 		addProblem("agent.socket", fmt.Sprintf("the path has %d bytes, but a socket path can have at most %d", len(a.Socket), maxSocketPath))

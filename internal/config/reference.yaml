@@ -213,7 +213,7 @@ agent:
   socket: /run/swarmdr/agent.sock
   # http is a loopback HOST:PORT for metrics and the status page, without TLS.
   # If it is empty, only the socket serves them.
-  # http: 127.0.0.1:2379
+  # http: 127.0.0.1:23780
   # interval is how often the agent checks this manager and the swarm.
   interval: 15s
   # peers_limit is the timeout for requests to the other agents.

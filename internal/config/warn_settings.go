@@ -168,7 +168,7 @@ func (r *reviewer) reviewAgent() {
 	r.warnIf(httpPort == "2377" || httpPort == "7946", "agent.http", swarmPort)
 	r.warnIf(isLoopback(a.Listen), "agent.listen", `The agents of other managers cannot reach a loopback address. Write ":PORT", or "" to turn the listener off.`)
 	overlaps := listenHost == "" || listenHost == httpHost || net.ParseIP(listenHost).IsUnspecified()
-	r.warnIf(a.HTTP != "" && httpPort == listenPort && overlaps, "agent.http", "agent.listen uses the same port. Choose another one, such as 2379.")
+	r.warnIf(a.HTTP != "" && httpPort == listenPort && overlaps, "agent.http", "agent.listen uses the same port. Choose another one, such as 23780.")
 	r.warnIf(a.ShareSettings && a.Listen == "", "agent.share_settings", "It has no effect, because agent.listen is off. Remove one of them.")
 	r.warnIf(r.Metrics.Textfile != "" && !strings.HasSuffix(r.Metrics.Textfile, ".prom"), "metrics.textfile", "node_exporter reads only files whose names end in .prom. Write a name such as swarmdr.prom.")
 }

@@ -84,6 +84,8 @@ type Options struct {
 	UnitDisabled, Follows bool
 	// Undelivered is as in Local.
 	Undelivered []string
+	// PageError is as in Local.
+	PageError string
 	// SingleManager is as in quorum.View. Cluster is the swarm that this host is expected to be in.
 	SingleManager bool
 	Cluster       host.ClusterRecord

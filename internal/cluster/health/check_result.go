@@ -22,6 +22,7 @@ func (f *survey) result(o Options) Result {
 	f.local.Kit = o.Kit
 	f.local.UnitDisabled = o.UnitDisabled
 	f.local.Undelivered = o.Undelivered
+	f.local.PageError = o.PageError
 	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
@@ -155,7 +156,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
-		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered,
+		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered, PageError: l.PageError,
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed

@@ -99,9 +99,9 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(), AskAgents: records.AskAgents,
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
-		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens,
-		Data:    report.Data.requested(report.Schedules, false),
-		Ages:    func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
+		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens, PageError: report.Local.PageError,
+		Data: report.Data.requested(report.Schedules, false),
+		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {
 		return result, err

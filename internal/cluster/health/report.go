@@ -152,6 +152,8 @@ type Local struct {
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
 	// Undelivered lists the destinations that the agent's notifications do not reach, and why.
 	Undelivered []string `json:"undelivered,omitempty"`
+	// PageError is why the agent cannot listen on agent.http.
+	PageError string `json:"page_error,omitempty"`
 	// Term, Index and Commit come from the log on disk. dockerd does not expose its applied index, but
 	// it applies entries before it writes more (swarmkit raft.go, Run). If applying hangs, the log
 	// falls behind.

@@ -128,9 +128,21 @@ func (r *run) startAgent(ctx context.Context) error {
 	}
 	r.progressf("Agent", "running and enabled at boot; schedules: %s", cmp.Or(strings.Join(names, ", "), "none"))
 	if cfg.Agent.HTTP != "" {
-		r.progressf("Page", "http://%s/", cfg.Agent.HTTP)
+		r.showPage(ctx, cfg.Agent)
 	}
 	return nil
+}
+
+// showPage prints the address of the status page, unless another program answers there.
+func (r *run) showPage(ctx context.Context, agent config.Agent) {
+	socket := r.openSocket(agent.Socket)
+	defer socket.Close()
+	if report, err := socket.Report(ctx); err == nil && report.Local.PageError != "" {
+		r.warnf("the status page of %s is unavailable: %s. Set agent.http to a free port in %s, then run `swarmdr setup` again",
+			r.node.Hostname, report.Local.PageError, r.manager.ConfigPath)
+		return
+	}
+	r.progressf("Page", "http://%s/", agent.HTTP)
 }
 
 // backUp makes a backup unless this manager has one since the last recovery, and nothing has changed.

@@ -61,7 +61,7 @@ The ´cluster´ label is needed only if one Prometheus monitors several swarms. 
 node_exporter on the managers, use that job instead of adding a second one.
 
 A collector that runs on the manager itself can scrape the agent directly. Set ´agent.http´ to
-´127.0.0.1:2379´, use that address as the target, and set the ´instance´ label to the manager's name.
+´127.0.0.1:23780´, use that address as the target, and set the ´instance´ label to the manager's name.
 
 ## Stale and missing series
 

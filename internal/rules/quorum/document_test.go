@@ -149,6 +149,7 @@ func codeSections() []codeSection {
 			{CodeAgent, warning, "A manager's agent is unreachable."},
 			{CodeNotSetUp, warning, "`swarmdr setup` has not been run on a manager, so it has no agent and no backup."},
 			{CodeDisabled, warning, "The agent's systemd unit is disabled, so it will not start after a reboot."},
+			{CodePage, warning, "The agent cannot listen on `agent.http`, usually because another program uses the port."},
 			{CodeSchedule, warning, "The last run of a schedule failed. The runbook depends on the schedule's command."},
 			{CodeNotify, warning, "Notifications from a manager are not delivered."},
 			{CodeAutopilot, warning, "The autopilot recommends a step, needs an operator, or took a step that affects services."},

@@ -43,6 +43,8 @@ type Facts struct {
 	Autopilot []Finding
 	// Undelivered lists the recipients that its notifications do not reach, with the reasons.
 	Undelivered []string
+	// PageError is why its agent serves no status page.
+	PageError string
 }
 
 // Hold records that dockerd is kept stopped for the recovery of another manager. It must have the

@@ -25,6 +25,9 @@ func (v View) findNode(f *Findings, m Voter) {
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
+	if m.Facts != nil && m.Facts.PageError != "" {
+		f.Add(StatusWarning, CodePage, name, "the status page of %s is unavailable: %s. Backups continue. Set agent.http to a free port in the configuration, then run `systemctl restart swarmdr` on %[1]s", name, m.Facts.PageError)
+	}
 	if m.Facts != nil && len(m.Facts.Undelivered) > 0 {
 		f.Add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s. Correct the cause, then run `swarmdr notify test` and `systemctl reload swarmdr` on %[1]s", name, strings.Join(m.Facts.Undelivered, "; "))
 	}

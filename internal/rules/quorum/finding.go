@@ -76,6 +76,7 @@ const (
 	CodeReplaced      = "replaced"
 	CodeNotSetUp      = "not-set-up"
 	CodeDisabled      = "agent-disabled"
+	CodePage          = "page-unavailable"
 	CodeNoKit         = "no-kit"
 	CodeKitDiffers    = "kit-differs"
 	CodeKitUntrusted  = "kit-untrusted"
@@ -138,7 +139,7 @@ func Codes() []string {
 		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeGossip, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
-		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
+		CodeNotSetUp, CodeDisabled, CodePage, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
 		CodeSwarmReplaced, CodeOnHost, CodeNotify, CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataSuspect, CodeDataDamaged,
 	}
 }

@@ -209,6 +209,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Undelivered = append(f.Undelivered, value)
 	case "disabled":
 		f.UnitDisabled = true
+	case "page-error":
+		f.PageError = value
 	case "failing":
 		f.Failing = append(f.Failing, quorum.Failing{Name: value, Runs: 2, Error: "the bucket is full"})
 	case "index":

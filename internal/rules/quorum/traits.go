@@ -63,6 +63,7 @@ var traits = map[string]Traits{
 	CodeSchedule:        {GroupTitle: "a schedule fails on"},
 	CodeNotSetUp:        {Runbook: "agent-down", GroupTitle: "swarmdr is not set up on"},
 	CodeDisabled:        {Runbook: "agent-down", GroupTitle: "the agent will not start after a reboot on"},
+	CodePage:            {Runbook: "agent-down"},
 	CodeNoKit:           {Runbook: "backup-failing", GroupTitle: "the recovery kit is not maintained on"},
 	CodeKitDiffers:      {Runbook: "backup-failing", RisksRecovery: true},
 	CodeKitUntrusted:    {Runbook: "backup-failing", RisksRecovery: true, GroupTitle: "the recovery kit does not trust the backups of"},

@@ -144,7 +144,7 @@ func (h agentHost) wantSetupHarmless(t *testing.T) {
 
 func (h agentHost) page(t *testing.T, path string) string {
 	t.Helper()
-	return h.must(t, "bash", "-c", fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/2379; printf 'GET %s HTTP/1.0\r\nHost: 127.0.0.1:2379\r\n\r\n' >&3; cat <&3`, path))
+	return h.must(t, "bash", "-c", fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/23780; printf 'GET %s HTTP/1.0\r\nHost: 127.0.0.1:23780\r\n\r\n' >&3; cat <&3`, path))
 }
 
 // follow runs lines in root's home, and returns what they print.

@@ -29,8 +29,8 @@ func TestRetire(t *testing.T) {
 		if state := h.must(t, "docker", "info", "--format", "{{.Swarm.LocalNodeState}}"); state != "inactive" {
 			t.Errorf("%s, the swarm state is %s", when, state)
 		}
-		if ports := h.must(t, "cat", "/proc/net/tcp", "/proc/net/tcp6"); regexp.MustCompile(`:094[9AB] 0+:0000 0A`).MatchString(ports) {
-			t.Errorf("%s, the manager or its agent listens on a port from 2377 to 2379:\n%s", when, ports)
+		if ports := h.must(t, "cat", "/proc/net/tcp", "/proc/net/tcp6"); regexp.MustCompile(`:(094[9AB]|5CE4) 0+:0000 0A`).MatchString(ports) {
+			t.Errorf("%s, the manager or its agent listens on a port from 2377 to 2379, or on 23780:\n%s", when, ports)
 		}
 	}
 
