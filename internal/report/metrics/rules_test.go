@@ -47,7 +47,7 @@ func rules(t *testing.T) []rule {
 
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
-	cmd := exec.Command("promtool", args...)
+	cmd := exec.Command(tier.Program(t, "promtool"), args...)
 	cmd.Dir = rulesDir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)

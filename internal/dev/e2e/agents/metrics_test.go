@@ -54,7 +54,7 @@ func metrics(f *e2e.Fixture, node string) string {
 	f.On(node, "metrics", "--textfile", path, "--store", f.Store())
 	data, err := os.ReadFile(path)
 	f.Check(err)
-	check := exec.Command("promtool", "check", "metrics")
+	check := exec.Command(tier.Program(f, "promtool"), "check", "metrics")
 	check.Stdin = strings.NewReader(string(data))
 	if out, err := check.CombinedOutput(); err != nil {
 		f.Errorf("promtool check metrics: %v\n%s", err, out)
