@@ -289,6 +289,7 @@ func labHints() []hintEntry {
 		{lab.ErrNoNode, exitUsage, "`swarmdr lab ls` lists the hosts"},
 		{lab.ErrNoLab, exitFailed, "create a lab with `swarmdr lab up`, or select another with --dir"},
 		{sandbox.ErrNoEngine, exitFailed, "run apt-get install docker.io, or pass the path of dockerd with --dockerd"},
+		{lab.ErrNotAllowed, exitFailed, "an ordinary container does not allow a lab. Use a virtual machine or a privileged container"},
 		{lab.ErrNotStatic, exitFailed, "build swarmdr with CGO_ENABLED=0"},
 		{lab.ErrNotRoot, exitFailed, "run the command with sudo"},
 	}

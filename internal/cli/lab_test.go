@@ -160,3 +160,19 @@ func TestLabNeedsRoot(t *testing.T) {
 		t.Errorf("up as nobody: %v, %s", err, out)
 	}
 }
+
+func TestLabNeedsCapabilities(t *testing.T) {
+	labtest.Need(t)
+	tier.NeedCommands(t, "setpriv")
+	exe := labtest.Build(t, labtest.Command)
+	for _, drop := range []string{"-sys_admin", "-net_admin"} {
+		dir := labtest.Dir(t)
+		out, err := exec.CommandContext(t.Context(), "setpriv", "--bounding-set="+drop, "--inh-caps="+drop, exe, "lab", "up", "--dir", dir).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "a lab needs CAP_SYS_ADMIN") || !strings.Contains(string(out), "virtual machine") {
+			t.Errorf("up with %s: %v, %s", drop, err, out)
+		}
+		if _, err := os.Lstat(dir); err == nil {
+			t.Errorf("up with %s left its directory", drop)
+		}
+	}
+}

@@ -32,6 +32,8 @@ const DefaultDir = "/var/lib/swarmdr/lab"
 var (
 	// ErrNotRoot is returned by Up, Load and Remnants: namespaces need root.
 	ErrNotRoot = errors.New("a lab needs root")
+	// ErrNotAllowed is returned by Up if root may not create namespaces, mounts or links.
+	ErrNotAllowed = errors.New("a lab needs CAP_SYS_ADMIN and CAP_NET_ADMIN")
 	// ErrNoLab is returned by Load when the directory holds no lab.
 	ErrNoLab = errors.New("no lab")
 	// ErrNotOurs is returned by Up when the directory holds something else.

@@ -128,7 +128,11 @@ func (l *Lab) onAll(ctx context.Context, f func(*Node, context.Context) error) e
 }
 
 func (l *Lab) makeHosts(context.Context) error {
-	if err := l.makeBridge(); err != nil {
+	err := l.makeBridge()
+	if errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("%w: %v", ErrNotAllowed, err)
+	}
+	if err != nil {
 		return err
 	}
 	for _, n := range l.nodes {
