@@ -42,10 +42,9 @@ $(NFPM):
 	mv $(BIN)/nfpm $@
 
 # A demonstration on a real swarm: three autolocked managers, a
-# backup, the loss of the quorum, the recovery.
+# backup, the loss of the quorum, the recovery. Where no swarm can run, it backs up a recorded manager.
 demo: build
-	@testfixtures/setup.sh engine
-	@PATH=$(BIN):$$PATH docs/demo.sh
+	@docs/demo.sh $(BIN)
 
 # The tests that need no root, no Docker and no installed server, without those that take seconds. It installs nothing.
 unit:

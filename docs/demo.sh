@@ -1,164 +1,45 @@
-#!/usr/bin/env bash
-# A backup and a recovery of a real swarm. `make demo` runs this script:
-# swarmdr is on PATH, and dockerd is installed. It exits non-zero unless every
-# sentence that begins with "ok" was checked.
-set -euo pipefail
+#!/bin/sh
+# Runs the demo on a real swarm if this machine allows one, and otherwise on a recorded manager.
+#
+#	demo.sh [DIR]
+#
+# DIR contains swarmdr. The default is bin, where `make build` puts it.
+set -eu
 
-LAB=$(mktemp -d /tmp/swarmdr-demo.XXXX)
-export DOCKER_HIDE_LEGACY_COMMANDS=1 DOCKER_CLI_HINTS=false
-on() { local node=$1; shift; swarmdr lab exec --dir "$LAB/lab" "$node" -- "$@"; }
-lab() { local verb=$1; shift; swarmdr lab "$verb" --dir "$LAB/lab" "$@"; }
-trap 'code=$?; lab down >/dev/null 2>&1 || true; rm -rf "$LAB"; [ $code = 0 ] || echo "demo: FAILED with exit code $code" >&2; exit $code' EXIT
+docs=$(CDPATH= cd "$(dirname "$0")" && pwd)
+bin=${1:-$docs/../bin}
+[ -x "$bin/swarmdr" ] || { echo "demo: $bin/swarmdr does not exist. Run \`make demo\`." >&2; exit 1; }
+PATH=$(CDPATH= cd "$bin" && pwd):$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin
 
-bold() { if [ -t 1 ]; then printf '\n\033[1m%s\033[0m\n' "$*"; else printf '\n%s\n' "== $*"; fi; }
-say() { printf '%s\n' "   $*"; }
-ok() { printf '%s\n' "ok $*"; }
-die() { printf '%s\n' "NOT OK $*"; exit 1; }
-show() { printf '%s\n' "\$ $(pretty "$@")"; "$@" 2>&1 | indent; }
-indent() { sed "s|$LAB/||g; s/^/   | /"; }
-pretty() { # "on m1 docker ..." is shown as "[m1] docker ..."
-	local words="$*"
-	[ "$1" != on ] || words="[$2] ${*:3}"
-	printf '%s' "${words//$LAB\//}"
-}
-fails() { # NODE COMMAND...: must fail; a leader takes some seconds to notice that it has lost the quorum
-	printf '%s\n' "\$ [$1] ${*:2}"
-	local code=0
-	for _ in $(seq 60); do
-		code=0
-		out=$(on "$1" timeout 40 "${@:2}" 2>&1 </dev/null) || code=$?
-		[ $code = 0 ] || break
-		sleep 0.5
-	done
-	printf '%s\n' "$out" | indent
-	[ $code != 0 ] || die "this should have failed"
-	[ $code != 124 ] || say "(no answer within 40 s)"
-}
-healthy() { # one more manager may fail
-	for _ in $(seq 180); do
-		! on "$1" swarmdr quorum --safe-to-stop >/dev/null || return 0
-		sleep 1
-	done
-	on "$1" swarmdr quorum || die "the quorum is not healthy"
-}
-quorum() { # a slow disk causes a warning: exit code 1
-	show on "$1" swarmdr quorum || [ $? = 1 ]
-}
-running() { [ "$(on "$1" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ]; }
-table() { printf '%s/orders' "$(on "$1" docker volume inspect --format '{{.Mountpoint}}' dbdata)"; }
-objects() { # IDs of all objects in the swarm
-	on "$1" docker service ls -q | sort
-	on "$1" docker secret ls -q | sort
-	on "$1" docker config ls --format '{{.ID}} {{.Name}}' | grep -v ' swarmdr-' | cut -d ' ' -f 1 | sort # without swarmdr's lease
-	on "$1" docker network ls -q --no-trunc --filter scope=swarm | sort
+recorded() { # REASON REMEDY
+	echo "demo: a real swarm cannot run because $1. Using a recorded manager instead."
+	"$docs/demo-recorded.sh"
+	echo "Not shown: the recovery of a real swarm and its data. To see it, read docs/demo.txt, or $2."
+	exit
 }
 
-bold "1. A swarm: three managers with autolock, and a worker, each a real dockerd"
-lab up --managers 3 --workers 1 --autolock 2>&1 | indent
+capable() { # NUMBER, as in linux/capability.h
+	[ $((0x0$(sed -n 's/^CapEff:[[:space:]]*//p' /proc/self/status) >> $1 & 1)) = 1 ]
+}
 
-bold "2. A workload: networks, configs, secrets, services, and a volume with data"
-{
-	on m1 docker network create -d overlay front
-	on m1 docker network create -d overlay back
-	printf 'workers=4\n' | on m1 docker config create app.conf -
-	for s in db-password api-token tls-key; do head -c 32 /dev/urandom | on m1 docker secret create "$s" -; done
-	on m1 docker service create -d --no-resolve-image --name web --network front --secret api-token --config app.conf --replicas 3 swarmdr/task:1
-	on m1 docker service create -d --no-resolve-image --name queue --network back --constraint node.role==worker swarmdr/task:1
-	on m1 docker service create -d --no-resolve-image --name db --network back --secret db-password --mount src=dbdata,dst=/data --constraint node.hostname==m3 swarmdr/task:1
-} >/dev/null
-for _ in $(seq 100); do
-	running m1 && break
-	sleep 0.3
-done
-on m1 docker service update -d --no-resolve-image --constraint-rm node.hostname==m3 db >/dev/null
-echo "42 orders" >"$(table m3)"
-show on m1 docker service ls --format 'table {{.Name}}\t{{.Mode}}\t{{.Replicas}}'
-running m1 || die "the services do not run"
-say "db has written \"42 orders\" to its volume on m3; nothing pins it to that node"
-healthy m1
-quorum m1
+need() { # COMMAND PRODUCT
+	command -v "$1" >/dev/null || recorded "$1 is not installed" "install $2 and run \`make demo\` again"
+}
 
-bold "3. A backup of a follower. The decryption key is not on the managers"
-recipient=$(swarmdr key new "$LAB/identity.txt")
-store=file://$LAB/snapshots
-follower=m2
-show on $follower swarmdr backup --store "$store" --recipient "$recipient"
-show swarmdr snapshot verify latest --store "$store" --identity "$LAB/identity.txt" --unlock-key-file "$LAB/lab/unlock.key"
-down_ms=$(swarmdr snapshot list --long --store "$store" -o json | sed -n 's/.*"down_ms": \([0-9]*\).*/\1/p')
-ok "the manager was down for $down_ms ms; its snapshot was decrypted and replayed"
-now=$(on m1 swarmdr quorum) || true
-[[ $now == *" 3 reachable"* ]] || die "the backup cost a manager: $now"
-ok "three of three managers are healthy after the backup"
+# These checks come first, so that nothing is installed in vain.
+elsewhere='run `make demo` on a virtual machine'
+[ "$(id -u)" = 0 ] || recorded "you are not root" 'run `sudo docs/demo.sh`'
+capable 21 || recorded "root lacks CAP_SYS_ADMIN here, as in a container" "$elsewhere"
+capable 12 || recorded "root lacks CAP_NET_ADMIN here, as in a container" "$elsewhere"
+grep -Eq '^[^ ]+ [^ ]+ cgroup2? rw' /proc/mounts || recorded "no cgroups are writable" "$elsewhere"
+[ -O /proc/sys ] || recorded "root is confined to a user namespace" "$elsewhere"
+need bash bash
 
-bold "4. One more write is acknowledged, then two of three managers fail and lose their swarm directories"
-survivor=$(on m1 docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' | awk '$2 == "Leader" { print $1 }')
-lost=$(printf 'm1\nm2\nm3\n' | grep -v "$survivor")
-before=$(objects "$survivor")
-last=$(printf 'the last words' | on "$survivor" docker secret create last-words -)
-before=$(printf '%s\n%s\n' "$before" "$last" | sort)
-containers=$(on w1 docker ps -q --no-trunc | sort)
-[ -n "$containers" ] || die "no container runs on the worker"
-lab kill $lost 2>&1 | indent
-for m in $lost; do rm -rf "$LAB/lab/$m/data/swarm"; done
-say "$survivor survives; $(echo $lost | sed 's/ / and /') are gone"
+CI= "$docs/../testfixtures/setup.sh" engine
+need dockerd "Docker Engine"
+need docker "Docker's client"
 
-bold "5. Docker alone cannot recover the swarm"
-fails "$survivor" docker service ls
-fails "$survivor" docker swarm init --force-new-cluster --advertise-addr "$(lab ls -o json | grep -A2 "\"name\": \"$survivor\"" | sed -n 's/.*"address": "\(.*\)".*/\1/p')"
-say "the documented recovery fails on every tested version: moby#36852, open since 2018"
-fails "$survivor" docker service ls
-
-bold "6. swarmdr: first a plan, which changes nothing"
-flags=(--fenced "$(echo $lost | tr ' ' ',')")
-for m in $lost; do flags+=(--manager "$m=unix://$LAB/lab/$m/docker.sock"); done
-show on "$survivor" swarmdr recover plan "${flags[@]}"
-token=$(on "$survivor" swarmdr recover plan "${flags[@]}" -o json | sed -n 's/.*"token": "\(.*\)".*/\1/p')
-[ -n "$token" ] || die "no token"
-
-bold "7. The two hosts are started; then the plan runs"
-lab start $lost 2>&1 | indent
-show on "$survivor" swarmdr recover run --confirm "$token" "${flags[@]}"
-
-bold "8. The result"
-healthy "$survivor"
-quorum "$survivor"
-ok "three of three managers are reachable"
-[ "$(objects "$survivor" | sort)" = "$before" ] || die "objects are missing"
-ok "every service, secret, config and network is there, the last acknowledged secret too"
-[ "$(on "$survivor" docker swarm unlock-key -q)" = "$(cat "$LAB/lab/unlock.key")" ] || die "another unlock key"
-ok "autolock is on, with the same unlock key"
-[ "$(on w1 docker ps -q --no-trunc | sort)" = "$containers" ] || die "containers on the worker changed"
-ok "no container on the worker has stopped"
-for m in $lost; do on "$m" docker node ls >/dev/null || die "$m does not serve"; done
-ok "each manager serves the API"
-running "$survivor" || die "the services do not run"
-ok "the services run with all their replicas"
-node=$(on "$survivor" docker service ps --filter desired-state=running --format '{{.Node}}' db)
-[ "$(cat "$(table "$node")")" = "42 orders" ] || die "db runs on $node without its data"
-ok "db runs on $node, and its volume has the 42 orders"
-
-bold "9. The data of db is backed up, and a drill starts db on that backup"
-kit=$LAB/kit.txt
-on "$node" docker service update -d --no-resolve-image --constraint-add "node.hostname==$node" db >/dev/null
-on "$node" swarmdr setup --no-agent --store "file://$LAB/backups" --volumes all --new-kit "$kit" >/dev/null 2>&1
-show on "$node" swarmdr volume backup db
-on "$node" swarmdr backup --mode hot >/dev/null
-show on "$node" swarmdr drill --kit "$kit" --service db
-ok "db has run on its restored data in a sandbox"
-
-bold "10. The disk with that data is lost, and the data returns"
-on "$node" docker service scale -d db=0 >/dev/null
-for _ in $(seq 100); do
-	on "$node" docker container prune --force >/dev/null
-	! on "$node" docker volume rm dbdata >/dev/null 2>&1 || break
-	sleep 0.3
-done
-on "$node" docker service scale db=1 >/dev/null
-[ ! -e "$(table "$node")" ] || die "the data is still there"
-say "Swarm has started db on an empty volume, and reports no error"
-token=$(on "$node" swarmdr volume restore db --kit "$kit" -o json 2>/dev/null | sed -n 's/.*"token": "\(.*\)".*/\1/p') || true
-show on "$node" swarmdr volume restore db --kit "$kit" --confirm "$token"
-running "$node" && [ "$(cat "$(table "$node")")" = "42 orders" ] || die "db lacks its data"
-ok "db runs again, and its volume has the 42 orders"
-
-bold "The swarm and its data are recovered. ($SECONDS s)"
+code=0
+"$docs/demo-swarm.sh" || code=$?
+[ $code != 77 ] || recorded "of the error above" "$elsewhere"
+exit $code

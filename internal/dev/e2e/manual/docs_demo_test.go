@@ -14,15 +14,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestDemo runs the same demo as make demo. Its output must have the stable lines of docs/demo.txt,
-// apart from numbers and names.
+// TestDemo runs what make demo runs on a real swarm. Its output must have the stable lines of
+// docs/demo.txt, apart from numbers and names.
 func TestDemo(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	labtest.Need(t)
 	ctx, cancel := context.WithTimeout(t.Context(), e2e.RunTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, e2e.Root+"/docs/demo.sh")
+	cmd := exec.CommandContext(ctx, e2e.Root+"/docs/demo-swarm.sh")
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(e2e.Exe)+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
