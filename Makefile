@@ -1,5 +1,5 @@
-# The targets need Go, and all but build, lint and unit need root and Debian 12. Each target installs its other
-# dependencies.
+# The targets need Go. build, lint, unit, demo and test run on any Linux, and the others need root and Debian 12.
+# Each target installs its other dependencies.
 
 GO       ?= go
 BIN      := $(CURDIR)/bin
