@@ -46,8 +46,12 @@ func resolve(path string) string {
 func compareMounts(own, host mounts, dir string) error {
 	ours, okOurs := own.at(dir)
 	theirs, okTheirs := host.at(dir)
+	ourRoot, _ := own.at("/")
+	theirRoot, _ := host.at("/")
 	switch {
 	case !okOurs || !okTheirs || ours.place(dir) == theirs.place(dir):
+		return nil
+	case ourRoot.place("/") != theirRoot.place("/"): // in a chroot, the same path is another directory
 		return nil
 	case !own.pins(ours): // a container's volume or BindPaths=, which differ on purpose
 		return nil

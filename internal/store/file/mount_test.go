@@ -16,6 +16,7 @@ func TestCompareMounts(t *testing.T) {
 		rootBind = `5 1 8:1 /mnt/my\040disk/swarm /mnt/my\040disk/swarm rw - ext4 /dev/sda1 rw` + "\n"
 		sibling  = `6 2 8:17 /metrics /mnt/my\040disk/metrics rw - ext4 /dev/sdb1 rw` + "\n"
 		volume   = `7 1 8:1 /data /mnt/my\040disk/swarm rw - ext4 /dev/sda1 rw` + "\n"
+		chroot   = "1 0 8:49 / / rw - ext4 /dev/sdd1 rw\n9 1 8:49 /var/lib/docker /var/lib/docker rw - ext4 /dev/sdd1 rw\n"
 		autofs   = `8 1 0:40 / /mnt/my\040disk rw - autofs systemd-1 rw` + "\n"
 		share    = `2 1 0:50 / /mnt/my\040disk rw - nfs4 nas:/x rw` + "\n" + `3 2 0:50 /swarm /mnt/my\040disk/swarm rw - nfs4 nas:/x rw` + "\n"
 	)
@@ -30,6 +31,7 @@ func TestCompareMounts(t *testing.T) {
 		"mounted after the start": {root + rootBind + other, root + other, false},
 		"mount did not propagate": {root + rootBind, root + other, true},
 		"a volume":                {root + volume, root, false},
+		"a chroot with dockerd":   {chroot, root, false},
 		"automounted disk gone":   {root + old + bind, root + autofs, true},
 		"automounted share idle":  {root + share, root + autofs, false},
 		"the host is hidden":      {root + old + bind, "", false},
