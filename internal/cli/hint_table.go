@@ -309,7 +309,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
 		{volume.ErrSuspect, exitFailed, "the last good backup is kept. If data is lost, run `swarmdr volume restore SERVICE --keep-old --kit FILE`. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
-		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
+		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice + ". If volumes.restic is set, it must name that file"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
 		{node.ErrHasData, exitRefused, "add --keep-old, which renames the existing data first"},

@@ -44,7 +44,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	style := terminal.Plain
 	if err != nil {
 		w.Status, w.ResticError = quorum.StatusWarning, err.Error()
-		text = w.ResticError
+		text = w.ResticError + ". On this host, " + restic.InstallAdvice
 		style = terminal.Warning
 	}
 	role := "This node is a worker. For the swarm and its backups, run `swarmdr status` on a manager."

@@ -162,12 +162,19 @@ func (c *hostCheck) checkPrograms(login engine.RemoteHost) {
 	for _, f := range result.Obstacles {
 		remedy := "Make that file system larger."
 		if errors.Is(f.Err(), restic.ErrUnusable) {
-			remedy = "Run `" + installCommand(login, "restic") + "` there. If that version is too old, run `restic self-update`."
+			remedy = resticRemedy(login)
 		} else if errors.Is(f.Err(), node.ErrUnreadable) {
 			remedy = "Check its route and firewall to the store. A directory must be mounted at the same path."
 		}
 		c.problemf("%s. %s", f.Error, remedy)
 	}
+}
+
+func resticRemedy(login engine.RemoteHost) string {
+	if login.HasRestic {
+		return "On that host, " + restic.InstallAdvice + "."
+	}
+	return "Run `" + installCommand(login, "restic") + "` there. If that version is too old, " + restic.InstallAdvice + "."
 }
 
 // installCommand follows the distribution and those that it is derived from.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -32,8 +33,28 @@ var ErrUnusable = errors.New("backups of volumes need restic 0.14 or newer")
 // Program is an installed restic.
 type Program struct{ Path, Version string }
 
+// InstallAdvice tells how to get a current restic on any distribution and processor. Ubuntu 22.04 packages 0.12.1,
+// and packages often lack `restic self-update`. The image has the static program of the release.
+const InstallAdvice = "run `docker run --rm --network none -v /usr/local/bin:/out --entrypoint cp restic/restic:0.18.1 /usr/bin/restic /out/`, " +
+	"or install the program from https://github.com/restic/restic/releases as " + localPath
+
+const localPath = "/usr/local/bin/restic"
+
 // Find checks the program at path, or else restic in PATH. Errors wrap ErrUnusable.
-func Find(ctx context.Context, path string) (p Program, err error) {
+func Find(ctx context.Context, path string) (Program, error) { return find(ctx, path, localPath) }
+
+// find falls back to local if PATH has the system's programs, because sudo and cron may omit /usr/local/bin.
+func find(ctx context.Context, path, local string) (Program, error) {
+	p, err := checkProgram(ctx, path)
+	if err != nil && path == "" && slices.Contains(filepath.SplitList(os.Getenv("PATH")), "/usr/bin") {
+		if other, err := checkProgram(ctx, local); err == nil {
+			return other, nil
+		}
+	}
+	return p, err
+}
+
+func checkProgram(ctx context.Context, path string) (p Program, err error) {
 	if p.Path, err = exec.LookPath(cmp.Or(path, "restic")); err != nil {
 		return p, fmt.Errorf("%w, but %s is not installed", ErrUnusable, cmp.Or(path, "restic"))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -147,7 +148,7 @@ func (x *Inventory) lostPolicyRemedy(s *Service) string {
 func (n NodeReport) Remedy() string {
 	switch {
 	case n.NoRestic:
-		return ". Install restic on " + n.Name()
+		return ". On " + n.Name() + ", " + restic.InstallAdvice
 	case n.NoAgent:
 		return ". Run `swarmdr setup` on " + n.Name() + ", or start its agent"
 	}

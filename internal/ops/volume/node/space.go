@@ -89,7 +89,7 @@ func (t target) checkInnerSpace(dir string) error {
 	return nil
 }
 
-const sparseAdvice = "restic 0.14 restores sparse files at their full size, so install restic 0.15 or newer"
+const sparseAdvice = "restic 0.14 restores sparse files at their full size, so install restic 0.15 or newer from https://github.com/restic/restic/releases as /usr/local/bin/restic"
 
 // fillsHoles reports whether this host's restic would need much more space for some data than it had. dir is on the file
 // system that gets the data.
