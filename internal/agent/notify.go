@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"sync"
@@ -26,7 +27,8 @@ type notifier struct {
 	mu      sync.Mutex
 	current *notify.Notifier
 	state   notify.State
-	unread  error // why the URLs could not be read
+	unread  error             // why the URLs could not be read
+	loaded  [sha256.Size]byte // the notify.Fingerprint of what was read last
 }
 
 func newNotifier(a *Agent) *notifier {
@@ -120,10 +122,20 @@ func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.loaded = notify.Fingerprint(targets, pings, kinds(c))
 	return notify.New(notify.Options{
-		Targets: targets, Pings: pings, On: kinds(c), Deliver: notify.Child(t.a.program.path, "notify", "deliver"),
+		Targets: targets, Pings: pings, On: kinds(c), Deliver: t.a.program.deliver(),
 		State: t.state, Save: t.save, Log: t.a.log,
 	}), nil
+}
+
+func (p program) deliver() notify.Deliver { return notify.Child(p.path, "notify", "deliver") }
+
+// uses reports whether alarms go to the targets with this notify.Fingerprint.
+func (t *notifier) uses(fingerprint [sha256.Size]byte) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.unread == nil && t.loaded == fingerprint
 }
 
 // serve delivers until the configuration changes.

@@ -299,6 +299,9 @@ func notifyHints() []hintEntry {
 	return []hintEntry{
 		{notify.ErrNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
 		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and their URL formats"},
+		{agent.ErrTargetsUnreadable, exitUsage, "the agent sees neither /root, /home and /tmp nor the variables of this shell. Keep the URLs in a file that root owns, below /etc/swarmdr"},
+		{agent.ErrTargetsNotLoaded, exitFailed, "run `systemctl reload swarmdr`, and repeat the test. If the agent rejects the configuration, `swarmdr config check` shows why"},
+		{agent.ErrNoAlarms, exitFailed, "run `systemctl start swarmdr`, and repeat the test"},
 		{notify.ErrPing, exitUsage, ""},
 	}
 }

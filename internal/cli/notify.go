@@ -2,12 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -32,9 +34,12 @@ func newNotifyTestCommand(s *terminal.Streams) *cobra.Command {
 passwords, so a target is shown only by its scheme and, for a server, its host. Each
 recipient of a URL gets its own message and its own line.
 
+The agent of this host sends the messages, with its own environment and sandbox. Without
+an agent, this command sends them, and prints a warning. In JSON, by_agent is then false.
+
 Exit codes:
   0    all messages were delivered
-  1    at least one delivery failed
+  1    a delivery failed, or the agent is stopped or needs a reload
   2    invalid usage or configuration, or no target is configured
   130  interrupted
 `,
@@ -42,7 +47,7 @@ Exit codes:
   swarmdr notify test --urls-file /root/new-urls`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-			return runNotifyTest(ctx, s, h.Config.Notify, &o)
+			return runNotifyTest(ctx, s, h, &o)
 		}),
 	}
 	o.hostOptions.AddFlags(c, configOnly)
@@ -51,19 +56,28 @@ Exit codes:
 	return c
 }
 
-func runNotifyTest(ctx context.Context, s *terminal.Streams, cfg config.Notify, o *notifyTestOptions) error {
-	if o.urlsFile != "" {
-		cfg = config.Notify{URLsFile: o.urlsFile}
-	}
-	all, err := notify.SendTests(ctx, cfg)
-	if err != nil {
+func runNotifyTest(ctx context.Context, s *terminal.Streams, h *host.Host, o *notifyTestOptions) error {
+	check, err := agent.CheckNotifications(ctx, h, o.urlsFile)
+	if len(check.Tests) == 0 || errors.Is(err, context.Canceled) {
 		return err
 	}
-	err = printNotifyTests(s, all, o.json())
-	if slices.ContainsFunc(all, func(r notify.TestResult) bool { return !r.Taken }) {
+	if err := printNotifyTests(s, check.Tests, o.json()); err != nil {
+		return err
+	}
+	byAgent := check.WithoutAgent == ""
+	if !byAgent && !o.json() {
+		h.Noticef("warning: this command sent the test itself, so the agent's alarms are untested. %s", check.WithoutAgent)
+	}
+	if !slices.ContainsFunc(check.Tests, func(r notify.TestResult) bool { return !r.Taken }) {
+		return err
+	}
+	if !byAgent {
 		return exitStatus{exitFailed}
 	}
-	return err
+	if advice := setup.EnvironmentAdvice(ctx); advice != "" {
+		return hinted{errors.New("the agent could not deliver every test message"), advice}
+	}
+	return exitStatus{exitFailed}
 }
 
 func printNotifyTests(s *terminal.Streams, all []notify.TestResult, asJSON bool) error {

@@ -171,6 +171,10 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	if errors.Is(err, setup.ErrRecovered) {
 		return hinted{host.UsageError{Err: err}, "run `swarmdr setup --kit FILE`. Without a kit, use --store and --recipient"}
 	}
+	// Setup has tested the stores with the variables of this shell.
+	if advice := setup.EnvironmentAdvice(ctx); advice != "" && !o.setup.NoAgent {
+		o.Notice("warning: " + advice)
+	}
 	if _, ok := errors.AsType[*setup.AgentBackupError](err); ok {
 		return hinted{err, "the agent is running, but cannot read /root or the variables of this shell. Fix the cause, and run `swarmdr setup` again"}
 	}

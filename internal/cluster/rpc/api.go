@@ -104,4 +104,6 @@ type answer struct {
 
 	Standby *membership.Report `json:"standby,omitempty"`
 	Volumes json.RawMessage    `json:"volumes,omitempty"`
+
+	NotifyTest *NotifyTestResult `json:"notify_test,omitempty"`
 }

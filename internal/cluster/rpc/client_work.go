@@ -53,7 +53,7 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 		}
 		alive()
 		line, err := parseAnswer(lines.Bytes())
-		isResult := line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil
+		isResult := line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil || line.NotifyTest != nil
 		if err != nil || isResult {
 			return line, err
 		}

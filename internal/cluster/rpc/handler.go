@@ -33,7 +33,7 @@ func (a *api) local(extra http.Handler) http.Handler {
 		{http.MethodGet, "/v1/report", a.getReport},
 		{http.MethodPost, "/v1/run", a.run},
 	}
-	return a.router(append(a.sharedRoutes(), own...), extra)
+	return a.router(slices.Concat(a.sharedRoutes(), own, a.notifyRoutes()), extra)
 }
 
 func (a *api) sharedRoutes() []route {

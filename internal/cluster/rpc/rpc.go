@@ -21,6 +21,7 @@
 //	POST /v1/backup            BackupRequest; lines
 //	GET  /v1/report            {"version":1,"report":{...}}  health.Report; socket only
 //	POST /v1/run?schedule=NAME lines; socket only
+//	POST /v1/notify-test       NotifyTestRequest; lines; socket only
 //	GET  /v1/settings          {"version":1,"settings":{...}}  Settings; agents only
 //	POST /v1/signer            {"signer":"..."}, with the same form of reply; agents only
 //	GET  /v1/unlock-vote       {"version":1,"unlock_vote":"..."}; agents only

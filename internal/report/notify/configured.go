@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -50,21 +51,27 @@ type TestResult struct {
 	Target string `json:"target"`
 	Taken  bool   `json:"taken"`
 	Error  string `json:"error,omitempty"`
+	// ByAgent is false if the command has sent the test itself, which shows nothing about the agent's environment.
+	ByAgent bool `json:"by_agent"`
 }
 
-// SendTests sends a test message to each configured target, through `swarmdr notify deliver`,
-// and pings each heartbeat. A failed delivery is a result, not an error.
-func SendTests(ctx context.Context, cfg config.Notify) ([]TestResult, error) {
-	targets, pings, err := ReadTargets(ctx, cfg)
-	if err != nil {
-		return nil, err
+// Fingerprint changes with the URLs and the kinds of messages. It is as secret as the URLs.
+func Fingerprint(targets []Target, pings []Ping, on []Kind) [sha256.Size]byte {
+	text := fmt.Appendln(nil, on)
+	for _, t := range targets {
+		text = fmt.Appendln(text, t.url())
 	}
+	for _, p := range pings {
+		text = fmt.Appendln(text, p.schedule, p.url())
+	}
+	return sha256.Sum256(text)
+}
+
+// SendTests sends a test message to each target, and pings each heartbeat. A failed delivery is a
+// result, not an error.
+func SendTests(ctx context.Context, deliver Deliver, targets []Target, pings []Ping) ([]TestResult, error) {
 	if len(targets)+len(pings) == 0 {
 		return nil, ErrNoTargets
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find the swarmdr executable: %w", err)
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
@@ -74,7 +81,6 @@ func SendTests(ctx context.Context, cfg config.Notify) ([]TestResult, error) {
 	add := func(name string, err error) {
 		all = append(all, TestResult{Target: name, Taken: err == nil, Error: errlist.Text(err)})
 	}
-	deliver := Child(self, "notify", "deliver")
 	for _, t := range targets {
 		add(t.String(), deliver(ctx, t, Test(hostname, time.Now())))
 	}
