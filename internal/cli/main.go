@@ -95,6 +95,7 @@ Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is
 	root.SetHelpFunc(printHelp)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return host.UsageError{Err: err} })
 	root.PersistentFlags().BoolVarP(&verbose, "verbose", "v", false, "show more detail, and log each step to stderr")
+	addVersionFlag(root)
 	addGroup(root, "Everyday commands", newStatusCommand(s), newQuorumCommand(s), newServicesCommand(s), newBackupCommand(s), newSnapshotCommand(s), newVolumeCommand(s))
 	addGroup(root, "Recovery", newRunbookCommand(s), newRecoverCommand(s), newLogCommand(s))
 	addGroup(root, "Rehearsal", newDrillCommand(s), newLabCommand(s))

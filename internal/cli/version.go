@@ -24,6 +24,20 @@ func adoptModuleVersion() {
 	}
 }
 
+func versionLine() string { return fmt.Sprintf("swarmdr %s (%s)\n", version, runtime.Version()) }
+
+// addVersionFlag does without cobra's own flag, which needs a template for this output.
+func addVersionFlag(root *cobra.Command) {
+	isSet := root.Flags().Bool("version", false, "print the version")
+	root.RunE = func(c *cobra.Command, _ []string) error {
+		if !*isSet {
+			return c.Help()
+		}
+		_, err := fmt.Fprint(c.OutOrStdout(), versionLine())
+		return err
+	}
+}
+
 func newVersionCommand(s *terminal.Streams) *cobra.Command {
 	out := outputOptions{}
 	c := &cobra.Command{
@@ -39,7 +53,7 @@ func newVersionCommand(s *terminal.Streams) *cobra.Command {
 			if out.json() {
 				return terminal.WriteJSON(s.Out, map[string]string{"version": version, "go": runtime.Version()})
 			}
-			_, err := fmt.Fprintf(s.Out, "swarmdr %s (%s)\n", version, runtime.Version())
+			_, err := fmt.Fprint(s.Out, versionLine())
 			return err
 		},
 	}
