@@ -90,7 +90,7 @@ func findSwarmDir(ctx context.Context, h *host.Host) (dir string, err error) {
 	defer cancel()
 	_ = await.Until(ctx, time.Second, func() (bool, error) {
 		dir, err = h.ReportedDir(ctx)
-		return err == nil, nil
+		return err == nil || errors.Is(err, fs.ErrPermission), nil
 	})
 	if err != nil {
 		return h.FallbackDir(err)

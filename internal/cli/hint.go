@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"os"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -67,7 +68,12 @@ type hinted struct {
 
 func (e hinted) Unwrap() error { return e.error }
 
-func hint(err error) string {
+func hint(err error) string { return hintFor(os.Geteuid() == 0, err) }
+
+func hintFor(isRoot bool, err error) string {
+	if !isRoot && needsRoot(err) {
+		return rootHint
+	}
 	if own := (hinted{}); errors.As(err, &own) {
 		return own.hint
 	}

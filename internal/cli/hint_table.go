@@ -342,7 +342,7 @@ func drillHints() []hintEntry {
 		{drill.ErrNotTested, exitFailed, "the report has the reason for each service"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
-		{drill.ErrNotAllowed, exitFailed, "run the drill as root. In a container or sandbox it needs CAP_SYS_ADMIN"},
+		{drill.ErrNotAllowed, exitFailed, "run the drill on the host itself, or give this container or sandbox CAP_SYS_ADMIN"},
 		{drill.ErrEngine, exitFailed, "see dockerd's output for the cause. If dockerd was killed, it ran out of memory. A real recovery may fail the same way. Run the drill with more memory and CPUs, or while the host is idle. --dockerd PATH selects another dockerd"},
 		{drill.ErrSlow, exitFailed, "a recovery on this host would be just as slow. Run the drill with more CPUs and memory, or while the host is idle"},
 		{drill.ErrHost, exitFailed, ""},
@@ -368,7 +368,7 @@ func agentHints() []hintEntry {
 		{rpc.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},
 		{rpc.ErrInUse, exitRefused, "only one agent can run on a host. Check systemctl status swarmdr"},
 		{rpc.ErrNotLoopback, exitUsage, "use 127.0.0.1:PORT or [::1]:PORT. Use your own proxy for remote access"},
-		{rpc.ErrNoIdentity, exitFailed, "run the command on a manager, as root"},
+		{rpc.ErrNoIdentity, exitFailed, "run the command on a manager"},
 		{agent.ErrAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents. `swarmdr config reference` shows the settings"},
 		{agent.ErrAutopilotIdle, exitFailed, "run the command on a manager. If you have just changed the configuration, run systemctl reload swarmdr"},
 		{rpc.ErrNoAgent, exitFailed, "check that `swarmdr agent` is running on that host (systemctl status swarmdr), and that port 2378 is open between the managers"},
@@ -380,7 +380,7 @@ func generalHints() []hintEntry {
 	return []hintEntry{
 		{syscall.ENOSPC, exitFailed, "free disk space, or set state_dir to a larger file system"},
 		{context.DeadlineExceeded, exitFailed, ""},
-		{fs.ErrPermission, exitFailed, "run the command as root"},
+		{fs.ErrPermission, exitFailed, "check the owner and the mode of the file. A container, a systemd sandbox, a security module or NFS can deny access even to root"},
 	}
 }
 

@@ -70,7 +70,7 @@ func TestHintWhenTheSnapshotsManagerIsRunning(t *testing.T) {
 func TestHintTable(t *testing.T) {
 	for _, a := range hints() {
 		err := fmt.Errorf("m1: %w", a.err)
-		if got, code := hint(err), exitCode(err); got != a.hint || code != a.code {
+		if got, code := hintFor(true, err), exitCode(err); got != a.hint || code != a.code {
 			t.Errorf("%v: exit code %d and hint %q, want %d and %q", a.err, code, got, a.code, a.hint)
 		}
 	}

@@ -122,6 +122,7 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	if o.Timeline != "" && o.snapshot == "" && !slices.ContainsFunc(points[:], isSnapshot) {
 		return errTimelineWithoutSnapshot
 	}
+	o.namesInput = isDir(points[0].Source)
 	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err

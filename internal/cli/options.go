@@ -17,6 +17,8 @@ import (
 // hostOptions are the flags that are passed to package host. They override the configuration.
 type hostOptions struct {
 	knowsRetirement bool // the command itself reports a retirement
+	namesInput      bool // an argument names what the command reads
+	command         *cobra.Command
 	host.Options
 	kitOptions
 }
@@ -33,6 +35,7 @@ const (
 )
 
 func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
+	o.command = c
 	c.Flags().StringVar(&o.ConfigFile, "config", "", "configuration `FILE` (default $SWARMDR_CONFIG, then "+config.DefaultPath+")")
 	if with&withEngine != 0 {
 		c.Flags().StringVarP(&o.DockerHost, "host", "H", "", "Docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
@@ -60,7 +63,7 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	if s.Terminal {
 		o.Terminal = volumeProgress(s)
 	}
-	h, err := host.Open(o.Options)
+	h, err := o.readConfig()
 	if err != nil {
 		return nil, err
 	}

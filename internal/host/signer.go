@@ -26,6 +26,10 @@ func (h *Host) TrustedSigners() ([]string, error) {
 	if len(h.Config.TrustedSigners) == 0 || h.Kit() != nil {
 		return slices.Clone(h.Config.TrustedSigners), nil
 	}
+	if _, err := os.Stat(h.revokedFile()); errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
+		h.Noticef("warning: this user may not read %s, so only trusted_signers applies, even if a kit has revoked one of them", h.Config.StateDir)
+		return slices.Clone(h.Config.TrustedSigners), nil
+	}
 	learned, err := h.LearnedSigners()
 	if err != nil {
 		return nil, err

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -32,6 +34,15 @@ func (h *Host) StateDir() (string, error) {
 		return "", fmt.Errorf("create state directory: %w", err)
 	}
 	return h.Config.StateDir, nil
+}
+
+// ScratchDir returns a directory for the unnamed files of a command that only reads. It creates
+// nothing. It prefers the state directory, because the temporary one may be in memory.
+func (h *Host) ScratchDir() string {
+	if unix.Access(h.Config.StateDir, unix.W_OK|unix.X_OK) == nil {
+		return h.Config.StateDir
+	}
+	return os.TempDir()
 }
 
 // LeaseSeenFile returns the file in which this host records its observations of the lease.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,6 +69,9 @@ func (r Result) withCauses(causes []cause.Cause) Result {
 // evidence returns false while a recovery keeps dockerd stopped: no fix may start it then.
 func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, bool) {
 	st, stErr := c.monitor.api.Status(ctx)
+	if errors.Is(stErr, fs.ErrPermission) {
+		return cause.Evidence{}, false // the state of dockerd is unknown
+	}
 	settings := c.host.EngineSettings(ctx)
 	e := cause.Evidence{
 		Now: time.Now(), State: stateOf(r, st, stErr), Error: st.Error, Verdict: r.Verdict, Self: r.Members.Self,

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
 
 	"github.com/moby/moby/client"
@@ -10,7 +11,8 @@ import (
 )
 
 // Every method of Client may return the errors of the first block. Swarm calls may also return the
-// errors of the second block. A timeout wraps context.DeadlineExceeded.
+// errors of the second block. A timeout wraps context.DeadlineExceeded, and a socket that this user
+// may not open fs.ErrPermission.
 var (
 	// ErrUnavailable: nothing listens at the host, or it cannot be reached.
 	ErrUnavailable = errors.New("dockerd is not running")
@@ -64,6 +66,9 @@ func classify(verb string, err error) error {
 
 func kindOf(err error) error {
 	if client.IsErrConnectionFailed(err) {
+		if strings.Contains(err.Error(), "permission denied while trying to connect") { // the client drops the cause
+			return fs.ErrPermission
+		}
 		return ErrUnavailable
 	}
 	return classifyMessage(err.Error())

@@ -194,6 +194,9 @@ func (c *Catalog) Drain(ctx context.Context) ([]Copied, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := c.host.StateDir(); err != nil {
+		return nil, err
+	}
 	lock, err := c.host.Lock(ctx, 0)
 	if err != nil {
 		return nil, err

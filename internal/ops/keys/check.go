@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"io/fs"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
@@ -77,7 +78,10 @@ func Check(ctx context.Context, h *host.Host, source host.Source) (*Report, erro
 		}
 	}
 	history, err := keyring.Load(h.Config.StateDir)
-	if err != nil {
+	if errors.Is(err, fs.ErrPermission) && (source.Dir != "" || source.Name != "") {
+		h.Noticef("warning: the key is not compared with this host's earlier keys: %v", err)
+		history = &keyring.History{}
+	} else if err != nil {
 		return nil, err
 	}
 	r := &Report{Fingerprint: key.Fingerprint()}

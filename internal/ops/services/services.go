@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -191,7 +192,7 @@ func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.S
 			result = client.CheckImage(ctx, s.Image, credentials)
 			results[key] = result
 		}
-		if ctx.Err() != nil || errors.Is(result, engine.ErrUnavailable) {
+		if ctx.Err() != nil || errors.Is(result, engine.ErrUnavailable) || errors.Is(result, fs.ErrPermission) {
 			return cmp.Or(ctx.Err(), result)
 		}
 		s.SetPullResult(result)

@@ -150,11 +150,7 @@ func (v *verifier) checkArchive(ctx context.Context, r *Result, m *snapshot.Mani
 		r.NeedsKey = m.Contents.KeyFingerprint
 		return v.checkUnopened(ctx, m, missing)
 	}
-	scratch, err := v.host.StateDir()
-	if err != nil {
-		return err
-	}
-	opened, err := snapshot.Fetch(ctx, v.store, m, v.ids, scratch)
+	opened, err := snapshot.Fetch(ctx, v.store, m, v.ids, v.host.ScratchDir())
 	if err != nil {
 		return err
 	}
@@ -184,11 +180,7 @@ func (v *verifier) checkReplay(ctx context.Context, r *Result, t pitr.Target) er
 	if v.ids == nil {
 		return host.KeyError{Err: host.ErrNoIdentity}
 	}
-	scratch, err := v.host.StateDir()
-	if err != nil {
-		return err
-	}
-	reader := pitr.Reader{Store: v.store, Identities: v.ids, Key: v.keys.ForManifest, Trusted: v.trusted, ScratchDir: scratch}
+	reader := pitr.Reader{Store: v.store, Identities: v.ids, Key: v.keys.ForManifest, Trusted: v.trusted, ScratchDir: v.host.ScratchDir()}
 	opened, err := reader.OpenDirectory(ctx, t)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -23,9 +24,13 @@ func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.
 		cluster = cmp.Or(cluster, k.Cluster)
 	}
 	if cluster == "" {
-		if cluster = h.ClusterID(ctx); cluster == "" {
-			return nil, host.Usagef("this host is not in a swarm: name the swarm with --kit or --cluster")
-		}
+		cluster = h.ClusterID(ctx)
+	}
+	switch {
+	case cluster == "" && os.Geteuid() != 0:
+		return nil, host.Usagef("only root can read which swarm this host is in. Name the swarm with --kit or --cluster")
+	case cluster == "":
+		return nil, host.Usagef("this host is not in a swarm: name the swarm with --kit or --cluster")
 	}
 	stores, err := h.Stores()
 	if err != nil {
