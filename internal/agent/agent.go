@@ -136,6 +136,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("join as a worker", a.spare.Run)
 	start("watch", a.watcher.run)
 	start("watch for a retirement", a.stopWhenRetired)
+	start("follow the data root", a.followDataRoot)
 	return ignoreRetired(g.Wait())
 }
 

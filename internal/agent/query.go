@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -28,6 +29,7 @@ const (
 	topicKit     = "kit"     // updates and reports the records of the recovery kit
 	topicCauses  = "causes"  // why this manager is down, or would be after a restart
 	topicRestart = "restart" // not a query: restarts a dockerd without overlay networks
+	topicSandbox = "sandbox" // not a query: restarts the agent with access to the current data root
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
 	TopicRuns = "runs"
@@ -86,6 +88,8 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 		return queryCauses(ctx, h)
 	case topicRestart:
 		return Observed{}, restartForOverlay(ctx, h)
+	case topicSandbox:
+		return Observed{}, setup.FollowDataRoot(ctx, h)
 	}
 	return Observed{}, host.Usagef("unknown topic %q", topic)
 }

@@ -70,11 +70,16 @@ func oneLine(text string) string {
 	return string(line)
 }
 
+// runsInUnit reports whether this process runs as swarmdr.service.
+func runsInUnit(root fs.FS) bool {
+	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup")
+	return strings.Contains(string(cgroups), "/swarmdr.service\n")
+}
+
 // unitIsDisabled reports whether this process runs as swarmdr.service, and no unit pulls that in at
 // boot. It reads the links of `systemctl enable`, which takes no process and no access to systemd.
 func unitIsDisabled(root fs.FS) bool {
-	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup")
-	if !strings.Contains(string(cgroups), "/swarmdr.service\n") {
+	if !runsInUnit(root) {
 		return false
 	}
 	for _, dir := range []string{"etc", "usr/local/lib", "usr/lib", "lib"} {

@@ -63,6 +63,17 @@ func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
+	for {
+		err := serveAgent(ctx, o, log, reload)
+		// systemd starts the next agent itself, with new mounts.
+		if !errors.Is(err, agent.ErrDataRootMoved) || os.Getenv("NOTIFY_SOCKET") != "" {
+			return err
+		}
+		log.Warn("the agent restarts", "cause", err)
+	}
+}
+
+func serveAgent(ctx context.Context, o *agentOptions, log *slog.Logger, reload <-chan os.Signal) error {
 	a, err := agent.New(ctx, o.Options, log)
 	if errors.Is(err, dockerd.ErrRetired) { // it was stopped while idle
 		return nil

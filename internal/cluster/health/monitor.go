@@ -90,6 +90,9 @@ func (m *Monitor) Local(ctx context.Context) (Local, error) {
 	})
 }
 
+// Status returns the status of dockerd that Check uses. It is safe for concurrent use if Local is.
+func (m *Monitor) Status(ctx context.Context) (engine.Status, error) { return m.api.Status(ctx) }
+
 // Dir returns the swarm directory.
 func (m *Monitor) Dir(ctx context.Context) (string, error) {
 	if m.o.Local.Dir != "" {

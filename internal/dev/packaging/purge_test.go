@@ -19,6 +19,7 @@ func TestPurge(t *testing.T) {
 		"state/store-ab12", "snapshots/.swarmdr-store-AB12", "state/kit/recovery-kit/c1/record",
 		"state/volume.lock", "state/volume-paused.lock", "state/volume-paused.json", "state/volume-restores.json", "state/restic-cache/ab/index",
 		"state/volume-records/ab12.json", "state/volume-index-files-ab12", "state/volume-parents/ab12",
+		"etc/systemd/system/swarmdr.service.d/data-root.conf", "state/sandbox-renewal",
 	}
 	if left, output := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub", "state/revoked-signers")); len(left) > 0 || strings.Contains(output, "irreplaceable") || !strings.Contains(output, "docker config ls") {
 		t.Errorf("left: %q\n%s", left, output)

@@ -200,11 +200,14 @@ func readDaemonJSON(path string) (file daemonJSON, err error) {
 	return daemonJSON{}, &SyntaxError{File: path, Line: 1 + bytes.Count(data[:max(offset-1, 0)], []byte("\n")), Err: err}
 }
 
+// HiddenDirs are the directories that the sandbox of swarmdr's units hides.
+var HiddenDirs = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
+
 // isMissing reports whether err proves that path does not exist. The sandbox of a unit
 // (ProtectHome=, PrivateTmp=) may hide what dockerd can see.
 func isMissing(path string, err error) bool {
-	hidden := slices.ContainsFunc([]string{"/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"}, func(dir string) bool {
-		return strings.HasPrefix(path, dir)
+	hidden := slices.ContainsFunc(HiddenDirs, func(dir string) bool {
+		return strings.HasPrefix(path, dir+"/")
 	})
 	return errors.Is(err, fs.ErrNotExist) && !(hidden && os.Getenv("INVOCATION_ID") != "")
 }

@@ -212,6 +212,9 @@ func (r *run) snapshotOptions(ctx context.Context, o Options) (b snapshot.Backup
 }
 
 func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
+	if err := r.host.CheckDirIsCurrent(ctx, r.Dir); err != nil {
+		return nil, err
+	}
 	need, err := snapshot.RequiredSpace(r.Dir, r.Mode)
 	if err != nil {
 		return nil, err

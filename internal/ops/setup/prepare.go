@@ -145,7 +145,7 @@ func (r *run) recoveredAt() time.Time {
 
 func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }
 
-func (r *run) makePlan(context.Context) (err error) {
+func (r *run) makePlan(ctx context.Context) (err error) {
 	if r.isFirst() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores") {
 		return host.Usagef("the first manager needs a store for the backups. Use --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
 	}
@@ -154,7 +154,8 @@ func (r *run) makePlan(context.Context) (err error) {
 		err = r.addKit()
 	}
 	if err == nil && !r.NoAgent {
-		err = errors.Join(r.systemd.addUnits(r.plan, r.manager.ConfigPath, r.node.DataRoot), checkShellVariables(r.plan.Config))
+		err = errors.Join(r.systemd.addUnits(r.plan, r.manager.ConfigPath), checkShellVariables(r.plan.Config))
+		r.plan.Files = append(r.plan.Files, r.systemd.dataRootFiles(r.node.DataRoot, r.host.EngineSettings(ctx).DataRoot)...)
 	}
 	if err != nil {
 		return host.UsageError{Err: err}

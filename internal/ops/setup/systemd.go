@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -63,14 +62,14 @@ func (s systemd) existsIn(name string, dirs ...string) bool {
 
 // addUnits adds the agent's unit if no package has installed it, and a drop-in if the sandbox must be
 // relaxed for this configuration. It refuses paths that the sandbox hides.
-func (s systemd) addUnits(p *Plan, configPath, dataRoot string) error {
+func (s systemd) addUnits(p *Plan, configPath string) error {
 	if err := s.checkVisible(p.Config, configPath); err != nil {
 		return err
 	}
 	if !s.existsIn(unitName, unitDir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system") {
 		p.Files = append(p.Files, File{Path: filepath.Join(s.root, unitDir, unitName), Kind: Unit, data: []byte(schedules.AgentUnit)})
 	}
-	if lines := dropIn(p.Config, configPath, dataRoot); lines != "" || s.existsIn(dropInPath, "/") {
+	if lines := dropIn(p.Config, configPath); lines != "" || s.existsIn(dropInPath, "/") {
 		p.Files = append(p.Files, File{Path: filepath.Join(s.root, dropInPath), Kind: Unit, data: []byte(dropInHead + lines)})
 	}
 	return nil
@@ -111,17 +110,13 @@ func writableDirs(cfg config.Config) []string {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" || isBelow(dir, "/var/lib/swarmdr") })
 }
 
-func dropIn(cfg config.Config, configPath, dataRoot string) string {
+func dropIn(cfg config.Config, configPath string) string {
 	var b strings.Builder
 	line := func(key, value string) {
-		fmt.Fprintf(&b, "%s=%s\n", key, strconv.Quote(strings.ReplaceAll(value, "%", "%%")))
+		fmt.Fprintf(&b, "%s=%s\n", key, quoteForUnit(value))
 	}
 	if configPath != config.DefaultPath {
 		line("Environment", "SWARMDR_CONFIG="+configPath)
-	}
-	if dataRoot != "/var/lib/docker" {
-		line("ReadWritePaths", "-"+dataRoot)
-		line("ReadOnlyPaths", "-"+dataRoot+"/swarm")
 	}
 	for _, dir := range writableDirs(cfg) {
 		line("ReadWritePaths", "-"+dir)
