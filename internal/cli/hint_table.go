@@ -261,6 +261,7 @@ func engineHints() []hintEntry {
 		{recovery.ErrAmbiguousName, exitUsage, "`swarmdr log state node` shows the address of each node. Every flag that takes a host name also takes a node ID"},
 		{recovery.ErrUnknownManager, exitUsage, "use the managers' host names, as `swarmdr log state node` shows them. For a new machine, use the name of the lost manager that it replaces"},
 		{compose.ErrNotFound, exitFailed, "list the services with `swarmdr log state service` or, " + removedHint},
+		{host.ErrStaleDir, exitFailed, "correct or remove swarm_dir if the configuration has it. Then run `systemctl restart swarmdr`"},
 		{host.ErrNoDir, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST. If dockerd is stopped, name the swarm directory with --dir, or with swarm_dir in the configuration"},
 		{engine.ErrUnavailable, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST"},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost. Check `swarmdr quorum`. `swarmdr recover plan` shows how to recover"},
