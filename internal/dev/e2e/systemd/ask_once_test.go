@@ -37,6 +37,7 @@ func (a *application) loseAllToAdmin(t *testing.T) (oldNames []string) {
 	}
 	a.lose(t, 0, 1, 2, 3)
 	a.hosts[0].follow(t, "mv /root/.ssh/id_ed25519 ~admin/.ssh && rm /root/.ssh/config && chown -R admin ~admin")
+	a.hosts[0].follow(t, "mv /usr/local/bin/swarmdr /usr/bin") // as in the package: sudo on Debian testing does not search /usr/local/bin
 	return oldNames
 }
 

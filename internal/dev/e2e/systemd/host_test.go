@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -26,6 +26,7 @@ type host struct {
 	pid        int // of its init, in the test's PID namespace
 	transcript *labtest.Transcript
 	dir        string // has its disks
+	system     system
 	nspawn     *exec.Cmd
 }
 
@@ -33,7 +34,12 @@ type host struct {
 // test ends.
 func startHost(t *testing.T) *host {
 	t.Helper()
-	h := newHost(t)
+	return startHostWith(t, defaultSystem())
+}
+
+func startHostWith(t *testing.T, s system) *host {
+	t.Helper()
+	h := newHostWith(t, s)
 	h.boot(t)
 	h.awaitDocker(t)
 	return h
@@ -42,31 +48,22 @@ func startHost(t *testing.T) *host {
 // newHost returns a host that is switched off.
 func newHost(t *testing.T) *host {
 	t.Helper()
+	return newHostWith(t, defaultSystem())
+}
+
+func newHostWith(t *testing.T, s system) *host {
+	t.Helper()
 	tier.NeedRoot(t)
 	tier.NeedCommands(t, "systemd-nspawn", "nsenter", "ip")
 	labtest.AwaitProcessors(t)
 	dir := require.TempDir(t)
-	root := overlay(t, baseRoot(t), dir)
-	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","storage-driver":"overlay2"}`)
-	saveProcessorTime(t, root)
-	return &host{transcript: labtest.NewTranscript(t), dir: dir}
-}
-
-// saveProcessorTime makes dockerd and containerd collect garbage less often. See containerdConfig in package sandbox.
-func saveProcessorTime(t *testing.T, root string) {
-	t.Helper()
-	config := filepath.Join(root, "etc/containerd/config.toml")
-	debian, err := os.ReadFile(config)
-	require.NoError(t, err)
-	require.WriteFile(t, config, string(debian)+"\n[plugins.\"io.containerd.gc.v1.scheduler\"]\npause_threshold = 0.0001\n")
-	for _, unit := range []string{"docker", "containerd"} {
-		require.WriteFile(t, filepath.Join(root, "usr/lib/systemd/system", unit+".service.d/collections.conf"), "[Service]\nEnvironment="+e2e.FewerCollections+"\n")
-	}
+	s.install(t, dir)
+	return &host{transcript: labtest.NewTranscript(t), dir: dir, system: s}
 }
 
 func (h *host) boot(t *testing.T) {
 	t.Helper()
-	nspawn := bootCommand(t, filepath.Join(h.dir, "root"), filepath.Join(h.dir, "docker"))
+	nspawn := bootCommand(t, h.dir)
 	h.nspawn = nspawn
 	t.Cleanup(func() { h.off(t, nspawn) })
 	t.Cleanup(func() { h.showJournal(t) })
@@ -83,47 +80,19 @@ func (h *host) awaitDocker(t *testing.T) {
 	require.Eventually(t, "docker.service", func() error { return h.wantState("docker.service", "active") })
 }
 
-// baseRoot is the cached root directory, made if need be.
-func baseRoot(t *testing.T) string {
-	t.Helper()
-	if _, err := exec.LookPath("mmdebstrap"); err != nil {
-		tier.NeedCommands(t, "mmdebstrap")
-	}
-	script := exec.Command("../../../../testfixtures/systemd-host.sh")
-	script.Stderr = os.Stderr
-	out, err := script.Output()
-	if err != nil {
-		t.Fatalf("make root directory: %v", err)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-func overlay(t *testing.T, lower, dir string) string {
-	t.Helper()
-	for _, d := range []string{"upper", "work", "root", "docker"} {
-		require.NoError(t, os.Mkdir(filepath.Join(dir, d), 0o755))
-	}
-	root := filepath.Join(dir, "root")
-	opts := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", lower, filepath.Join(dir, "upper"), filepath.Join(dir, "work"))
-	if err := syscall.Mount("overlay", root, "overlay", 0, opts); err != nil {
-		t.Fatalf("mount overlay: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(root, syscall.MNT_DETACH); err != nil {
-			t.Errorf("unmount overlay: %v", err)
-		}
-	})
-	return root
-}
-
-func bootCommand(t *testing.T, root, dockerDir string) *exec.Cmd {
+func bootCommand(t *testing.T, dir string) *exec.Cmd {
 	t.Helper()
 	cgroup, unified := hostCgroup(t)
 	const boot = `echo $$ >"$1/cgroup.procs" && ip link set lo up && shift && exec "$@"`
 	cmd := exec.Command("sh", "-c", boot, "sh", cgroup,
 		"systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--capability=all",
 		"--system-call-filter=@keyring bpf", // runc needs both for a container
-		"--bind="+dockerDir+":/var/lib/docker", "--console=pipe", "--directory="+root)
+		"--console=pipe", "--directory="+filepath.Join(dir, "root"))
+	for _, name := range []string{"docker", "containerd"} { // a container's overlay cannot write to the host's overlay
+		disk := filepath.Join(dir, name)
+		require.NoError(t, os.MkdirAll(disk, 0o755))
+		cmd.Args = append(cmd.Args, "--bind="+disk+":/var/lib/"+name)
+	}
 	cmd.Env = append(os.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network", "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY="+unified)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS}
 	return cmd
@@ -209,12 +178,24 @@ func (h *host) dockerHost() string { return "unix://" + h.path("/run/docker.sock
 func (h *host) run(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tier.Timeout)
 	defer cancel()
-	enter := append([]string{"-t", fmt.Sprint(h.pid), "-m", "-p", "-n", "-u", "-i"}, args...)
-	cmd := exec.CommandContext(ctx, "nsenter", enter...)
-	cmd.Env = []string{"HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
+	enter := append(h.enterCommand(), args...)
+	cmd := exec.CommandContext(ctx, enter[0], enter[1:]...)
+	cmd.Env = []string{"HOME=/root", noMetadata, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
 	out, err := cmd.CombinedOutput()
 	h.transcript.Ran("host", strings.Join(args, " "), cmd.ProcessState.ExitCode(), string(out))
 	return string(bytes.TrimSpace(out)), err
+}
+
+// enterCommand returns a command that runs its further arguments on the host.
+func (h *host) enterCommand() []string {
+	nsenter := []string{"nsenter", "-t", fmt.Sprint(h.pid), "-m", "-p", "-n", "-u", "-i"}
+	if h.system != currentSystem {
+		return nsenter
+	}
+	// Like a login, the command gets one of the host's cgroups. A drill needs that for its containers.
+	// Until the host's systemd has created init.scope, the path may still lead to this machine's cgroups.
+	const join = `cd "$0" && grep -qx "$1" init.scope/cgroup.procs && mkdir -p login && echo $$ >login/cgroup.procs && shift && exec "$@"`
+	return slices.Concat([]string{"sh", "-c", join, h.path("/sys/fs/cgroup"), fmt.Sprint(h.pid)}, nsenter, []string{"-C"})
 }
 
 // showJournal logs the last journal lines of dockerd and the agent if the test has failed.

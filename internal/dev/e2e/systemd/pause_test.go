@@ -17,7 +17,7 @@ func TestPauseInDeadlock(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	tier.NeedCommands(t, "restic")
 	t.Parallel()
-	h := agentHost{startHost(t)}
+	h := agentHost{startHostWith(t, localSystem)} // for Docker 20.10
 	h.installRestic(t)
 	h.testPauseInDeadlock(t, program(t))
 }

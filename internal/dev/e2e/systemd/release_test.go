@@ -24,7 +24,7 @@ func TestRPM(t *testing.T) {
 	tier.NeedRoot(t)
 	tier.NeedCommands(t, "rpm")
 	package1 := filepath.Join(release(t), "swarmdr-1.2.3-1.x86_64.rpm")
-	root := overlay(t, baseRoot(t), require.TempDir(t))
+	root := overlay(t, defaultSystem().baseRoot(t), require.TempDir(t))
 	rpm := func(args ...string) (string, error) {
 		all := append([]string{"--root", root, "--dbpath", "/var/lib/rpm", "--nodeps"}, args...)
 		out, err := exec.Command("rpm", all...).CombinedOutput()

@@ -1,13 +1,9 @@
 package systemd_test
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -16,20 +12,12 @@ import (
 func TestBackupWaitsForSlowContainer(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	t.Run("installed", func(t *testing.T) {
-		t.Parallel()
-		backUpBesideSlowContainer(t, startHost(t))
-	})
-	t.Run("newest", func(t *testing.T) {
-		t.Parallel()
-		h := newHost(t)
-		dockerd := filepath.Join(h.dir, "root/usr/sbin/dockerd")
-		require.NoError(t, os.Remove(dockerd))
-		copyFile(t, labtest.Engine(t, "28"), dockerd) // 29 needs a newer containerd than the host has
-		h.boot(t)
-		h.awaitDocker(t)
-		backUpBesideSlowContainer(t, h)
-	})
+	for _, s := range []system{localSystem, currentSystem} {
+		t.Run(string(s), func(t *testing.T) {
+			t.Parallel()
+			backUpBesideSlowContainer(t, startHostWith(t, s))
+		})
+	}
 }
 
 func backUpBesideSlowContainer(t *testing.T, h *host) {

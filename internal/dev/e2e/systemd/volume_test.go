@@ -157,7 +157,11 @@ func (s *dataRig) install(t *testing.T) {
 	}
 }
 
+// installRestic gives the host this machine's restic, unless it has its own.
 func (h agentHost) installRestic(t *testing.T) {
+	if h.system == currentSystem {
+		return
+	}
 	restic, err := exec.LookPath("restic")
 	require.NoError(t, err)
 	copyFile(t, restic, h.path("/usr/bin/restic"))
