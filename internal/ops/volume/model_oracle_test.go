@@ -56,6 +56,7 @@ func (m *model) noteBackup(b *volumes.Backup, isAccepted bool) {
 func (m *model) runBackups() {
 	outcomes := m.record(BackupOptions{})
 	inventory, claimed := m.inventory(), m.calledProtected()
+	m.checkDrillChoices(claimed)
 	for u, nodeID := range m.last {
 		isClaimed := slices.Contains(claimed, u.service) && !m.isExcluded(u)
 		if isClaimed || m.isWanted(u) {

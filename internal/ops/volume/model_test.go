@@ -30,7 +30,8 @@ var (
 //
 //   - each new backup restores exactly, and so does at the end each one that is not reported as damaged;
 //   - all data that the operator wants is in a good backup, or an error names it;
-//   - a new backup of data that was lost has a finding, and the backup that a restore chooses has data.
+//   - a new backup of data that was lost has a finding, and the backup that a restore chooses has data;
+//   - both drills choose the same backups, and refuse no service that is called protected.
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
@@ -111,6 +112,7 @@ func (m *model) run() {
 	for round := 1; round <= rounds && !m.Failed(); round++ {
 		for range 2 + m.random.IntN(3) {
 			m.event()
+			m.checkDrillChoices(nil)
 		}
 		if m.oneIn(4) || m.isCopyNewer || round == rounds {
 			m.checkClaims()
@@ -120,8 +122,9 @@ func (m *model) run() {
 		}
 		m.runBackups()
 	}
+	verified := m.checkDrill()
 	for _, b := range m.backups("") {
-		if !b.Damaged && !m.hasLostObject {
+		if !b.Damaged && !m.hasLostObject && !verified[b.Name()] {
 			m.checkRestore(b)
 		}
 	}

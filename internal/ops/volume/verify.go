@@ -39,9 +39,6 @@ type Verified struct {
 	Error   string          `json:"error,omitempty"`
 	// Cautions are doubts that a trial restore cannot remove.
 	Cautions []string `json:"cautions,omitempty"`
-
-	// archive is the restic snapshot of an image, which services may share.
-	archive string
 }
 
 // Verification is the result of Verify.
@@ -73,9 +70,12 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		return result, err
 	}
 	result.Verdicts = inventory.Judge(evidenceOf(index))
-	try := func(v Verified, b *volumes.Backup, err error) {
+	chosen, unprotected := chooseToVerify(inventory, evidenceOf(index))
+	for _, c := range chosen {
 		begin := time.Now()
-		if err == nil {
+		v := Verified{Service: c.service, Hostname: c.hostname}
+		err := c.err
+		if b := c.backup; b != nil {
 			v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
 			err = o.verify(ctx, h, index, b)
 		}
@@ -85,27 +85,6 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		}
 		result.Backups = append(result.Backups, v)
 	}
-	var unprotected []string
-	for _, s := range inventory.Services {
-		for _, n := range inventory.DataNeeds(s, evidenceOf(index)) {
-			c := n.Coverage
-			switch {
-			case c.IsUnprotected():
-				unprotected = append(unprotected, s.Name)
-			case n.Usable:
-				try(Verified{Service: s.Name, Hostname: c.Hostname}, itemOf(s, workload.Home{NodeID: c.NodeID}).Backup, nil)
-			case errorOfNeed(n) != nil:
-				try(Verified{Service: s.Name, Hostname: c.Hostname}, nil, errorOfNeed(n))
-			}
-		}
-	}
-	for _, s := range model.Services() {
-		for _, b := range inventory.ImageBackups(s) {
-			if !slices.ContainsFunc(result.Backups, func(v Verified) bool { return v.archive == b.Dump }) {
-				try(Verified{Service: b.Service, Hostname: b.Hostname, archive: b.Dump}, b, nil)
-			}
-		}
-	}
 	if ctx.Err() != nil {
 		return result, context.Cause(ctx)
 	}
@@ -113,6 +92,39 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		return result, fmt.Errorf("%w: there is no backup of %s", ErrNotRestorable, words.List(slices.Compact(unprotected)))
 	}
 	return result, failed
+}
+
+// toVerify is a backup to restore, or else the reason why requested data has none.
+type toVerify struct {
+	service, hostname string
+	backup            *volumes.Backup
+	err               error
+}
+
+// chooseToVerify also names the services with data of which no backup is requested.
+func chooseToVerify(x *volumes.Inventory, e volumes.Evidence) (all []toVerify, unprotected []string) {
+	for _, s := range x.Services {
+		for _, n := range x.DataNeeds(s, e) {
+			switch c := n.Coverage; {
+			case c.IsUnprotected():
+				unprotected = append(unprotected, s.Name)
+			case n.Usable:
+				all = append(all, toVerify{service: s.Name, hostname: c.Hostname, backup: n.Backup})
+			case errorOfNeed(n) != nil:
+				all = append(all, toVerify{service: s.Name, hostname: c.Hostname, err: errorOfNeed(n)})
+			}
+		}
+	}
+	hasArchive := map[string]bool{} // services may share the restic snapshot of an image
+	for _, s := range x.Model.Services() {
+		for _, b := range x.ImageBackups(s) {
+			if !hasArchive[b.Dump] {
+				hasArchive[b.Dump] = true
+				all = append(all, toVerify{service: b.Service, hostname: b.Hostname, backup: b})
+			}
+		}
+	}
+	return all, unprotected
 }
 
 // evidenceOf returns the evidence for a swarm that was read from a log, whose nodes cannot be queried.

@@ -351,12 +351,6 @@ func (w *world) backups(service string) []*volumes.Backup {
 	return all
 }
 
-func (w *world) drill() error {
-	o := VerifyOptions{Source: w.restoreOptions(RestoreOptions{}).Source, Cluster: w.cluster, Scratch: w.TempDir(), Progress: w.progress}
-	_, err := Verify(w.Context(), w.host, w.inventory().Model, o)
-	return err
-}
-
 // concurrently runs subtests at once, because they mostly wait for restic's locks and for the release
 // of a service.
 func concurrently(t *testing.T, tests map[string]func(*testing.T)) {

@@ -44,8 +44,10 @@ type Need struct {
 	Subject workload.Subject
 	// Reason is a clause such as "its backup is suspect". It explains any State but Protected.
 	State, Reason string
-	// Coverage is set for the data on one node.
-	Coverage *Coverage
+	// Coverage describes the data on one node. It is zero for any other need.
+	Coverage Coverage
+	// Backup is the one by which that data was judged, or nil. After a restore, it may be that of another node.
+	Backup *Backup
 	// Usable means that a backup has all of it, so that a drill can test it in spite of a doubt.
 	Usable bool
 	// Due means that the policy wants a backup of it, which the agent can make without the operator.
@@ -142,7 +144,7 @@ func (v *Verdict) Add(needs ...Need) {
 			v.Reason = n.Reason
 			v.Note = ""
 		}
-		if c := n.Coverage; c != nil && n.State != Excluded {
+		if c := n.Coverage; n.State != Excluded {
 			v.At = earliest(v.At, c.At, c.SharedAt)
 			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
 		}

@@ -19,7 +19,8 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 		c := x.CoverageOf(s, it)
 		n := x.dataNeed(s, it, c, e)
 		n.Subject = workload.ParseSubject(s.Name)
-		n.Coverage = &c
+		n.Coverage = c
+		n.Backup = it.Backup
 		n.IsObsolete = it.isSettled && s.Policy != nil
 		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && c.MovedFrom == "")
 		all = append(all, n)
