@@ -75,7 +75,7 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		begin := time.Now()
 		v := Verified{Service: c.service, Hostname: c.hostname}
 		err := c.err
-		if b := c.backup; b != nil {
+		if b := c.backup; err == nil {
 			v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
 			err = o.verify(ctx, h, index, b)
 		}
