@@ -77,8 +77,9 @@ ifeq ($(IN),./...)
 	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
 endif
 
-# On Debian's own kernel in QEMU: the pause and the priority of a backup, and requests through the routing mesh after two recoveries.
-SUBJECTS ?= systemd recovery
+# On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
+# and requests through the routing mesh after two recoveries.
+SUBJECTS ?= systemd drills recovery
 guest: build
 	@testfixtures/setup.sh guest
 	set -e; for subject in $(SUBJECTS); do \
