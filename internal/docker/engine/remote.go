@@ -186,11 +186,17 @@ func explainFailure(stderr string) string {
 	for line := range strings.Lines(stderr) {
 		if line = strings.TrimSpace(line); strings.Contains(line, "Permission denied") {
 			return line + ": ssh needs a key that works without a prompt"
-		} else if line != "" && !strings.HasPrefix(line, "Warning: Permanently added") {
+		} else if line != "" && !isSSHNotice(line) {
 			return line
 		}
 	}
 	return "no answer"
+}
+
+// isSSHNotice reports whether ssh prints the line for a successful login too. OpenSSH 10.1 and later begin
+// their warning about a server without a post-quantum key exchange with asterisks.
+func isSSHNotice(line string) bool {
+	return strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "** ")
 }
 
 // capped keeps only the start of its input. It must not have a ReadFrom, which would
