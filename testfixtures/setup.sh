@@ -171,6 +171,7 @@ for what in "$@"; do
 		need age age
 		need restic restic
 		need jq jq
+		need openssl openssl
 		need mkfs.ext4 e2fsprogs
 		need strace strace
 		need zstd zstd

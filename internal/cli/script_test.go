@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -31,7 +32,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
-			needIsolation(env.T().(testing.TB))
+			needPrograms(env.T().(testing.TB))
 			return setup(env)
 		},
 		Condition: func(cond string) (bool, error) {
@@ -55,14 +56,17 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// needIsolation stops a script that uses the program isolated, if this machine cannot run that.
-func needIsolation(t testing.TB) {
+// needPrograms stops a script that uses a program which this machine lacks or cannot run.
+func needPrograms(t testing.TB) {
 	script, err := os.ReadFile("testdata/script/" + filepath.Base(t.Name()) + ".txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Contains(script, []byte("isolated ")) {
 		tier.NeedOwnNetwork(t)
+	}
+	for _, call := range regexp.MustCompile(`(?m)(?:^exec|\|) (age|bash|flock|iconv|script) `).FindAllSubmatch(script, -1) {
+		tier.NeedCommands(t, string(call[1]))
 	}
 }
 

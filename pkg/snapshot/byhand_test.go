@@ -19,6 +19,7 @@ import (
 // the paths of this test.
 func byHand(t *testing.T, v vector, dir string) string {
 	t.Helper()
+	tier.NeedCommands(t, "bash", "age", "zstd", "tar", "openssl")
 	text, err := os.ReadFile("../../docs/restore-by-hand.md")
 	require.NoError(t, err)
 	unpack, _, found := strings.Cut(string(text), "\n## Put it in place")
@@ -72,6 +73,7 @@ func TestRestoreByHand(t *testing.T) {
 
 // age asks for a passphrase on a terminal; script(1) provides one.
 func TestRestoreByHandWithPassphrase(t *testing.T) {
+	tier.NeedCommands(t, "script")
 	for _, v := range vectors(t) {
 		if v.Passphrase == "" {
 			continue

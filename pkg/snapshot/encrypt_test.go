@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -90,6 +91,7 @@ func TestEncryptToEveryKind(t *testing.T) {
 
 // The age command decrypts files for every kind of key that it supports.
 func TestEncryptIsAge(t *testing.T) {
+	tier.NeedCommands(t, "age", "zstd")
 	dir := t.TempDir()
 	for name, pair := range everyKind(t) {
 		if name == "hybrid" {

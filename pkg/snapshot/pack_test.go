@@ -12,6 +12,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"pgregory.net/rapid"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 func noise(n int) []byte {
@@ -72,6 +74,7 @@ func TestPackAndUnpack(t *testing.T) {
 
 // Debian's zstd reads mixed frames.
 func TestPackIsZstd(t *testing.T) {
+	tier.NeedCommands(t, "zstd")
 	text := []byte(strings.Repeat("text ", 50_000))
 	random := noise(1 << 20)
 	c := exec.Command("zstd", "-dc")

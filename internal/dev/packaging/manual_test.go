@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cli"
 	"github.com/swarmdr/swarmdr/internal/dev/packaging"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 func testManual(t *testing.T) map[string]string {
@@ -70,6 +71,7 @@ func commands(c *cobra.Command) []*cobra.Command {
 
 // Each command has a man page that contains its whole help text.
 func TestManual(t *testing.T) {
+	tier.NeedCommands(t, "mandoc")
 	files := testManual(t)
 	for _, c := range commands(cli.Command()) {
 		t.Run(c.CommandPath(), func(t *testing.T) {
@@ -96,6 +98,7 @@ func TestManual(t *testing.T) {
 }
 
 func TestManualOfAll(t *testing.T) {
+	tier.NeedCommands(t, "mandoc")
 	files := testManual(t)
 	page := render(t, "swarmdr.1", files["man/man1/swarmdr.1"])
 	for _, want := range []string{"swarmdr 1.2.3", "2026-11-22", "swarmdr-backup(1)", "/etc/swarmdr/config.yaml", "--verbose"} {
@@ -116,9 +119,12 @@ func TestCompletions(t *testing.T) {
 	for shell, path := range map[string]string{
 		"bash": "bash-completion/completions/swarmdr", "zsh": "zsh/site-functions/_swarmdr", "fish": "fish/vendor_completions.d/swarmdr.fish",
 	} {
-		file := tempFile(t, "completion", files[path])
-		if out, err := exec.Command(shell, "-n", file).CombinedOutput(); err != nil || files[path] == "" {
-			t.Errorf("%s -n: %v\n%s", shell, err, out)
-		}
+		t.Run(shell, func(t *testing.T) {
+			tier.NeedCommands(t, shell)
+			file := tempFile(t, "completion", files[path])
+			if out, err := exec.Command(shell, "-n", file).CombinedOutput(); err != nil || files[path] == "" {
+				t.Errorf("%s -n: %v\n%s", shell, err, out)
+			}
+		})
 	}
 }

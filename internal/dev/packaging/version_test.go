@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 func TestPackageVersion(t *testing.T) {
@@ -33,6 +35,7 @@ func TestPackageVersion(t *testing.T) {
 
 // TestVersionsSort has dpkg compare each version with the next.
 func TestVersionsSort(t *testing.T) {
+	tier.NeedCommands(t, "dpkg")
 	day := time.Date(2026, 11, 22, 3, 9, 43, 0, time.UTC)
 	before := ""
 	for _, d := range []struct {

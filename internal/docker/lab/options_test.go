@@ -162,9 +162,7 @@ func TestCheckStatic(t *testing.T) {
 
 // TestOnThread checks that the calling thread and the main thread never change.
 func TestOnThread(t *testing.T) {
-	if err := requireRoot(); err != nil {
-		tier.Missing(t, err.Error())
-	}
+	tier.NeedRoot(t)
 	before := namespaceID("/proc/self/ns/net")
 	dir := t.TempDir()
 	for range 20 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 )
 
@@ -61,6 +62,7 @@ func freePort(t *testing.T) string {
 // mailServer starts Debian's aiosmtpd, which stores mails in a directory.
 func mailServer(t *testing.T, options ...string) (port, maildir string) {
 	t.Helper()
+	tier.NeedCommands(t, "aiosmtpd")
 	port, maildir = freePort(t), t.TempDir()+"/mail"
 	cmd := exec.Command("aiosmtpd", append(options, "-n", "-l", "127.0.0.1:"+port, "-c", "mailbox_handler.Handler", maildir)...)
 	cmd.Env = append(os.Environ(), "PYTHONPATH=testdata", "PYTHONDONTWRITEBYTECODE=1")

@@ -90,6 +90,7 @@ func program(t *testing.T) string {
 }
 
 func TestMain(m *testing.M) {
+	tier.DisableCache()
 	code := m.Run()
 	if err := errors.Join(os.RemoveAll(sharedRelease.dir), os.RemoveAll(sharedProgram.dir)); err != nil {
 		fmt.Fprintln(os.Stderr, err)

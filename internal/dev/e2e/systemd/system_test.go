@@ -59,7 +59,7 @@ func (s system) baseRoot(t *testing.T) string {
 	script.Stderr = os.Stderr
 	out, err := script.Output()
 	if err != nil {
-		t.Fatalf("make root directory: %v", err)
+		tier.Missing(t, "a Debian mirror, for testfixtures/systemd-host.sh ("+err.Error()+")")
 	}
 	return strings.TrimSpace(string(out))
 }
