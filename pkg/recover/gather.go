@@ -136,7 +136,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	if e.Tail, err = tailEntries(verified); err != nil {
 		return nil, err
 	}
-	if e.Demoted, err = e.recentlyDemoted(); err != nil {
+	if e.Demoted, err = e.recentlyDemoted(verified.Log.Entries(verified.Log.RaftSnapshot().Index + 1)); err != nil {
 		return nil, err
 	}
 	if o.RewindTo != nil {

@@ -26,24 +26,6 @@ func (e *Evidence) workers() []Worker {
 	return all
 }
 
-// recentlyDemoted returns nodes that were demoted but still have a manager's certificate.
-// Such a node would join the recovered swarm as a manager, learn that it is a worker,
-// stop, and leave its vote behind. The quorum would be lost again.
-func (e *Evidence) recentlyDemoted() ([]Worker, error) {
-	var all []Worker
-	for _, o := range e.state.OfKind(raftlog.KindNode) {
-		n, err := e.state.Node(o.ID)
-		if err != nil {
-			return nil, err
-		}
-		isWorker := n.Spec.DesiredRole == api.NodeRoleWorker && n.Certificate.Role == api.NodeRoleManager
-		if isWorker && n.Status.State != api.NodeStatus_DOWN && n.ID != e.Contents.NodeID && !o.Newer() {
-			all = append(all, Worker{o.ID, e.hostname(o.ID), e.zone(o.ID)})
-		}
-	}
-	return all, nil
-}
-
 // demoted returns the host name of a node that was demoted recently.
 func (e *Evidence) demoted(id string) string {
 	if w, ok := find(e.Demoted, func(w Worker) bool { return w.NodeID == id }); ok {

@@ -52,7 +52,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has reconnected, and wait until it is reachable", name)})
 	}
 	for _, w := range e.Demoted {
-		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("wait for %s and demote it again (it was just demoted, but still has a manager certificate)", w.Hostname)})
+		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("wait for %s and demote it again (it was just demoted, and may still have a manager certificate)", w.Hostname)})
 	}
 	all = append(all, Step{Kind: StepVerify, Text: "verify that all managers are reachable, the unlock key and autolock are unchanged, and writes work"})
 	if o.ProveFailover {

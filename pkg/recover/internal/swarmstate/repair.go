@@ -105,6 +105,7 @@ func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) 
 	case *api.Node:
 		if slices.Contains(r.Demoted, v.ID) {
 			v.Role, v.Spec.DesiredRole = api.NodeRoleManager, api.NodeRoleManager
+			v.Certificate.Role = api.NodeRoleManager // the CA signs a pending request with this role
 		}
 		if v.ID == r.Rekey {
 			v.Certificate.Status.State = api.IssuanceStateRotate
