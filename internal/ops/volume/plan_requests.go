@@ -19,6 +19,8 @@ import (
 type fill struct {
 	backup  *volumes.Backup
 	request node.Request
+	// delegated are the mounts that divide has left to other steps, or to an earlier run.
+	delegated []node.Mount
 }
 
 func (f *fill) fills(d workload.Data) bool {
@@ -37,6 +39,12 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 		r.divide(onNode)
 		for _, step := range onNode {
 			step.err = r.check(ctx, step)
+		}
+		for _, step := range onNode {
+			if !r.KeepOld && step.reclaimKept(onNode) {
+				step.Present = nil
+				step.err = r.check(ctx, step)
+			}
 		}
 	})
 }
@@ -173,7 +181,7 @@ func (r *restorer) divide(steps []*Step) {
 	for _, step := range steps {
 		isOthers := func(d workload.Data) bool { return owners[d] != step && slices.Contains(taken, d) }
 		for _, f := range step.fills {
-			f.request.Mounts = slices.DeleteFunc(f.request.Mounts, func(m node.Mount) bool {
+			f.request.Mounts, f.delegated = splitMounts(f.request.Mounts, func(m node.Mount) bool {
 				isInsideTaken := slices.ContainsFunc(taken, func(d workload.Data) bool { return contains(d, m.Data) })
 				return isOthers(m.Data) || slices.Contains(covered, m.Data) || (m.Uncovered && isInsideTaken)
 			})

@@ -54,6 +54,8 @@ type Step struct {
 	service   *volumes.Service
 	fills     []*fill // the first is from Backup
 	label     string  // of the hold, for nodes
+	// placed is the data that the node has confirmed to be in place.
+	placed []workload.Data
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)

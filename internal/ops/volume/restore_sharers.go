@@ -62,17 +62,16 @@ func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workl
 
 // allowSharers lets the services that share data with a step start on its node, if their data is complete there.
 func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
-	restored := r.restored[step.node.ID]
-	var unfinished []*Step
+	var done, unfinished []*Step
 	for _, other := range r.steps {
 		if other.node.ID == step.node.ID && other.Done {
-			restored = append(slices.Clone(restored), other.Backup)
+			done = append(done, other)
 		} else if other.node.ID == step.node.ID {
 			unfinished = append(unfinished, other)
 		}
 	}
 	isMissing := func(d workload.Data) bool {
-		return !slices.ContainsFunc(restored, func(b *volumes.Backup) bool { return hasInBackup(b, d) })
+		return !r.isPlaced(step.node.ID, d, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.hasFound(d) })
 	}
 	for _, s := range r.sharersOf(step) {
 		home, _ := step.awaits(s)

@@ -30,6 +30,9 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 		for _, step := range onNode {
 			step.err = r.fillMounts(ctx, step)
 		}
+		for _, step := range pending(onNode) {
+			step.err = r.checkDelegated(step, steps)
+		}
 		r.finishFiles(ctx, onNode, false)
 	})
 	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
@@ -207,6 +210,9 @@ func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
 			step.untouched = i == 0 && result.Untouched && step.Stops
 			return err
 		}
+		if err := step.notePlaced(f, result); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -256,7 +262,7 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 		})
 		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.
-			step.err = fmt.Errorf("it shares data with service %s, whose restore has failed", other.Service)
+			step.err = sharerError(other)
 		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {
 			step.err = r.finish(ctx, step)
 		}
@@ -275,20 +281,12 @@ func (r *restorer) finish(ctx context.Context, step *Step) error {
 	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
 		return err
 	}
-	var placed []workload.Data
-	for _, f := range step.fills {
-		for _, m := range f.request.Mounts {
-			if !m.Uncovered && (r.KeepOld || !slices.Contains(step.Present, m.Data)) {
-				placed = append(placed, m.Data)
-			}
-		}
-	}
 	err := r.editHeld(ctx, step.service.ID, func(s *workload.Service) {
 		if step.labels != nil {
 			*s = s.WithBackupLabels(step.labels)
 		}
 		s.FinishRestore(step.restoring)
-		s.AddReplicaData(step.node.ID, placed)
+		s.AddReplicaData(step.node.ID, step.placed)
 		s.Reschedule()
 	})
 	step.Done = err == nil

@@ -161,6 +161,8 @@ type Result struct {
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
+	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.
+	Placed []workload.Data `json:"placed,omitzero"`
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`
 	// Untouched means that a restore has failed before any attempt changed a mount, or that no image was loaded.

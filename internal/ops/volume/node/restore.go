@@ -98,7 +98,8 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 		}
 	}
 	t.prefetched = t.Snapshot != "" && j[t.prefetchDir()] == t.Snapshot && pathExists(t.prefetchDir())
-	if t.resumed = w.RestoreID != "" && j[t.path] == w.RestoreID && pathExists(t.path, t.stagingDir()); t.resumed || t.path == "" {
+	t.resumed = w.RestoreID != "" && j[t.path] == w.RestoreID && pathExists(t.path, t.stagingDir()) && !t.lacksFiles()
+	if t.resumed || t.path == "" {
 		return t, nil
 	}
 	if t.present, err = hasData(t.path, t.others...); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
@@ -107,6 +108,15 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 		err = cmp.Or(err, t.checkMovable())
 	}
 	return t, err
+}
+
+// lacksFiles reports whether the files of the backup are neither staged nor in place.
+func (t target) lacksFiles() bool {
+	if !t.HasFiles() || t.Files == 0 || t.Dumped != "" || pathExists(t.stagingDir()) {
+		return false
+	}
+	has, err := hasData(t.path)
+	return !has && err == nil
 }
 
 func (w *worker) check(ctx context.Context) error {
@@ -180,7 +190,12 @@ func (w *worker) restore(ctx context.Context) error {
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !w.KeepOld {
 		return fmt.Errorf("%s is not empty: %w", targets[i].Data, ErrHasData)
 	}
-	targets = nest(slices.DeleteFunc(targets, w.skips))
+	targets = slices.DeleteFunc(targets, w.skips)
+	placed := []workload.Data{}
+	for _, t := range targets { // nest keeps only one name of each path
+		placed = append(placed, t.Data)
+	}
+	targets = nest(targets)
 	// The manager has stopped the tasks, but their containers may take a while to exit.
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
 		return err
@@ -190,6 +205,7 @@ func (w *worker) restore(ctx context.Context) error {
 			return fmt.Errorf("restore %s: %w", t.Data, err)
 		}
 	}
+	w.result.Placed = placed
 	return nil
 }
 
