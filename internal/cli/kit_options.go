@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -20,6 +21,8 @@ const (
 type kitOptions struct {
 	kitFile, kitPassphraseFile string
 	flags                      *pflag.FlagSet
+	// typedPassphrase is kept for a dialogue, which reads the kit several times.
+	typedPassphrase []byte
 }
 
 func (o *kitOptions) addKitFlags(c *cobra.Command) {
@@ -40,7 +43,12 @@ func (o *kitOptions) kit(s *terminal.Streams) host.KitOptions {
 	case o.kitPassphraseFile != "":
 		k.Passphrase = o.readKitPassphrase
 	case s.IsInteractive():
-		k.Passphrase = func() ([]byte, error) { return s.AskSecret("Passphrase of the recovery kit") }
+		k.Passphrase = func() (_ []byte, err error) {
+			if o.typedPassphrase == nil {
+				o.typedPassphrase, err = s.AskSecret("Passphrase of the recovery kit")
+			}
+			return slices.Clone(o.typedPassphrase), err
+		}
 	}
 	return k
 }

@@ -55,7 +55,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or ID of a dead node to remove from a working swarm (repeatable)")
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
-	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice if the swarm moves)")
+	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice on a new host or if the swarm moves)")
 	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end")
@@ -121,23 +121,24 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	how.NoSetup = o.noSetup
 	how.ShareCredentials = o.shareCredentials
 	how.SkipChecks = o.skipChecks
-	if o.kitFile != "" && o.snapshot == "" {
-		o.snapshot = snapshot.Latest
+	source := o.snapshot
+	if o.kitFile != "" && source == "" {
+		source = snapshot.Latest
 		how.ImpliedSnapshot = true
 	}
-	if o.snapshot == "" && o.as != "" {
+	if source == "" && o.as != "" {
 		return how, usagef("--as needs --kit or --snapshot")
 	}
-	if o.snapshot == "" && o.plan.OtherSwarm {
+	if source == "" && o.plan.OtherSwarm {
 		return how, usagef("--other-swarm needs --snapshot")
 	}
-	if o.snapshot == "" && o.at.text != "" {
+	if source == "" && o.at.text != "" {
 		return how, usagef("--at needs --snapshot; to go back in this manager's log, use --rewind-to")
 	}
-	if o.snapshot == "" && o.Timeline != "" {
+	if source == "" && o.Timeline != "" {
 		return how, errTimelineWithoutSnapshot
 	}
-	how.Snapshot = host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at.PointInTime, AnySigner: o.anySigner}
+	how.Snapshot = host.SnapshotRef{Name: source, Identities: o.Identities, Latest: o.Latest, At: o.at.PointInTime, AnySigner: o.anySigner}
 	how.RewindTo = o.rewindTo.PointInTime
 	if o.snapshot != "" && !how.RewindTo.IsZero() {
 		err = usagef("--snapshot and --rewind-to cannot be combined: a rewind uses this manager's own log")

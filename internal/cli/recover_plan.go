@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,7 +25,13 @@ func newRecoverPlanCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "plan",
 		Short: "Show what is wrong and what a recovery would do; change nothing",
 		Long: `Show what is wrong, what a recovery would do, what it would lose, and the command that
-runs it. Nothing is changed. "swarmdr runbook NAME" has the details of each case.
+runs it. Whether a worker, a manager, the quorum or everything is lost, run this on a
+manager that is left, or else on a new host:
+  swarmdr recover plan
+
+On a terminal, it asks which host replaces each lost node, and for the recovery kit if it
+needs backups. It changes nothing unless you then agree to run the plan. Without a
+terminal, it prints a command like those below. "swarmdr runbook NAME" has the details.
 
 All managers are lost (all-managers-lost). On a new host:
   swarmdr recover plan --kit FILE
@@ -50,15 +57,28 @@ The address has changed (new-addresses):
 }
 
 func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
-	namesHosts := slices.ContainsFunc([]string{"manager", "worker", "fenced", "advertise-addr"}, c.Flags().Changed)
-	mayAsk := s.IsInteractive() && !o.json() && o.kitFile != "" && !namesHosts
-	_, q, err := printRecoverPlan(c, s, o, mayAsk)
+	_, q, err := printRecoverPlan(c, s, o, s.IsInteractive() && !o.json())
 	if q == nil {
 		return err
 	}
 	dialog := newHostDialog(c, s)
+	if len(q.Nodes) == 0 { // only the backups know them
+		if !dialog.askKit(o, q) {
+			return cmp.Or(dialog.err, err)
+		}
+		var p *recovery.Plan
+		if p, q, err = printRecoverPlan(c, s, o, true); q == nil {
+			if err != nil || p.Token == "" {
+				return err
+			}
+			return dialog.offerRun(o, p)
+		}
+	}
 	if err := dialog.askHosts(q); err != nil {
 		return err
+	}
+	if q.NeedsKit && len(o.Named)+len(o.workers) > 0 {
+		dialog.askKit(o, q)
 	}
 	return dialog.planAndRun(o)
 }
@@ -71,14 +91,19 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 		answered()
 		q := t.Question()
 		lacksHosts := err == nil || slices.ContainsFunc(answerable, func(kind error) bool { return errors.Is(err, kind) })
-		if q != nil && lacksHosts && mayAsk {
+		lacksHosts = q != nil && (lacksHosts || len(q.Nodes) == 0)
+		namesSnapshot := o.snapshot != "" && o.kitFile == ""
+		if lacksHosts && mayAsk && !how.NamesNodes() && !namesSnapshot {
 			ask = q
-			return nil
+			return err
 		}
 		if err == nil {
 			err = writePlan(c, s, o, t, p, how)
 		}
-		if q != nil && lacksHosts && !o.json() {
+		if lacksHosts && !o.json() {
+			if errors.Is(err, recovery.ErrNothingToDo) {
+				err = hinted{err, "if a listed node is lost, run the command above. To remove it without a replacement, add --remove NAME to this one"}
+			}
 			err = errors.Join(err, printQuestion(c, s.Out, q))
 		}
 		return err
@@ -89,6 +114,7 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 // answerable are the refusals for which the list of the old nodes helps.
 var answerable = []error{
 	recovery.ErrNotHere, recovery.ErrAmbiguousHost, recovery.ErrUnknownWorker, recovery.ErrUnknownManager, restore.ErrHostsNotReady,
+	recovery.ErrNothingToDo,
 }
 
 func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, p *recovery.Plan, how restore.Options) error {
@@ -110,14 +136,19 @@ func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *rest
 	}
 	pinFlag(c, "store", t.Source().URL)
 	pinFlag(c, "timeline", t.Source().Latest.Timeline)
+	if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
+		p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
+	}
+	return printPlan(s.Out, p, data, runFlags(c, s, o), isVerbose(c))
+}
+
+// runFlags returns the flags of the command that runs the plan.
+func runFlags(c *cobra.Command, s *terminal.Streams, o *recoverOptions) string {
 	flags := repeatFlags(c, newRecoverRunCommand(s))
 	if !o.at.IsZero() { // "90m" will mean a later point in time
 		flags = " --at " + o.at.PointInTime.String() + flags
 	}
-	if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
-		p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
-	}
-	return printPlan(s.Out, p, data, flags, isVerbose(c))
+	return flags
 }
 
 // isVerbose reports whether the global flag --verbose is set.

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -38,8 +39,8 @@ func printOldNodes(w io.Writer, q *restore.Question) error {
 }
 
 func withoutPort(addr string) string {
-	if host, _, err := net.SplitHostPort(addr); err == nil {
-		return host
+	if ip, _, err := net.SplitHostPort(addr); err == nil {
+		return ip
 	}
 	return addr
 }
@@ -54,6 +55,13 @@ func placeholderOf(n recovery.OldNode) string {
 // printQuestion writes the old nodes, and the command that gives each of them a host.
 func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
 	var missing string
+	if q.NeedsKit {
+		missing += " --kit KITFILE"
+	}
+	if q.NeedsKit && len(q.Open()) == 0 {
+		_, err := fmt.Fprintf(w, "\n%s Copy it to this host, and run:\n\n  swarmdr recover plan%s%s\n\n", whyKit(q), missing, repeatFlags(c, c))
+		return err
+	}
 	if q.NeedsFence && !c.Flags().Changed("as") {
 		missing += " --as " + shellQuote(q.Self.Name)
 	}
@@ -70,13 +78,25 @@ func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
 	if err := printOldNodes(w, q); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\nThis host takes the place of %s.\n", sanitize.Text(q.Self.Name))
+	if !q.HasSurvivor {
+		fmt.Fprintf(w, "\nThis host takes the place of %s.\n", sanitize.Text(q.Self.Name))
+	}
+	if q.NeedsKit {
+		fmt.Fprintf(w, "\n%s Copy it to this host as KITFILE.\n", whyKit(q))
+	}
 	printFirstLogins(w, q.Open())
 	_, err := fmt.Fprintf(w, "\nTo give each node a host, fill in the new addresses:\n\n  swarmdr recover plan%s%s\n\n"+
 		"Nodes with the same address share one host, which may be this one. Leave out a worker that still runs.\n"+
 		"Each host needs Docker Engine, swarmdr and restic. The command confirms that the old managers stay off.\n",
 		sanitize.Text(missing), repeatFlags(c, c))
 	return err
+}
+
+func whyKit(q *restore.Question) string {
+	if len(q.Nodes) == 0 {
+		return "This host is in no swarm. If a manager is left, run `swarmdr recover plan` there. Otherwise you need the recovery kit."
+	}
+	return "To restore the data of the lost nodes, you need the recovery kit."
 }
 
 // printFirstLogins writes the commands that let ssh learn the host keys. Without them, the next plan would be refused.
@@ -96,6 +116,8 @@ type hostDialog struct {
 	c *cobra.Command
 	// urls has the URLs of the other hosts.
 	urls []string
+	// same has the names of the nodes that return on their old hosts.
+	same []string
 }
 
 func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
@@ -111,6 +133,9 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 	fmt.Fprintln(d.s.Err)
 	self := d.askSelf(q)
 	own := withoutPort(self.Addr)
+	if q.HasSurvivor {
+		own = q.OwnAddress
+	}
 	if q.NeedsAddress {
 		own = d.askAddress(q.OwnAddress)
 		d.set("advertise-addr", own)
@@ -121,7 +146,7 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 	}
 	for _, n := range q.Nodes {
 		if n.NodeID != self.NodeID {
-			d.askHost(n, own)
+			d.askHost(q, n, own)
 		}
 	}
 	return d.err
@@ -151,21 +176,69 @@ func (d *hostDialog) askAddress(guess string) string {
 	return ""
 }
 
-func (d *hostDialog) askHost(n recovery.OldNode, ownAddress string) {
-	none := "none, it still runs"
-	if n.Manager {
-		none = "none"
+// askKit reports whether the operator has named a kit.
+func (d *hostDialog) askKit(o *recoverOptions, q *restore.Question) bool {
+	question := whyKit(q) + ` Answer with its path on this host, or with "none" if you have no kit.`
+	for d.err == nil {
+		named := o.kit(d.s)
+		switch named.File = d.prompt(d.c.Context(), question, "Kit file"); named.File {
+		case "":
+			continue
+		case "none":
+			return false
+		}
+		k, err := host.ReadKit(named)
+		if err == nil && q.Cluster != "" && k.Cluster != q.Cluster {
+			err = fmt.Errorf("it is for the swarm %s, and this is the swarm %s", k.Cluster, q.Cluster)
+		}
+		if err == nil {
+			d.set("kit", named.File)
+			return true
+		}
+		o.typedPassphrase = nil
+		question = sanitize.Text(fmt.Sprintf("That kit cannot be used: %v.", err))
 	}
-	question := fmt.Sprintf("Which host replaces the %s %s? Answer with [USER@]ADDRESS, or with \"here\" for this host.", roleOf(n), sanitize.Text(n.Name))
-	answer := d.prompt(d.c.Context(), question, "Host ["+none+"]")
-	if answer == "" || answer == "none" {
-		if n.Manager {
+	return false
+}
+
+// survivorTakes reports whether this host takes the place of a node that no other host replaces.
+func survivorTakes(q *restore.Question, n recovery.OldNode) bool {
+	return q.HasSurvivor && (n.Manager || q.HasQuorum)
+}
+
+func hostQuestion(q *restore.Question, n recovery.OldNode) (question, label string) {
+	question = fmt.Sprintf(`Which host replaces the %s %s? Answer with [USER@]ADDRESS, with "same" for its old address, or with `, roleOf(n), sanitize.Text(n.Name))
+	if survivorTakes(q, n) {
+		question += `"none", so that this host takes its services and data.`
+	} else {
+		question += `"here" for this host.`
+	}
+	if q.HasQuorum {
+		question += ` "skip" leaves the node as it is.`
+	}
+	if !n.Manager && !q.HasQuorum {
+		return question, "Host [none, it still runs]"
+	}
+	return question, "Host [none]"
+}
+
+func (d *hostDialog) askHost(q *restore.Question, n recovery.OldNode, ownAddress string) {
+	question, label := hostQuestion(q, n)
+	answer := cmp.Or(d.prompt(d.c.Context(), question, label), "none")
+	for answer == "same" && n.Addr == "" {
+		answer = cmp.Or(d.prompt(d.c.Context(), "Its old address is not known. Answer with [USER@]ADDRESS.", label), "none")
+	}
+	switch {
+	case answer == "here", answer == "none" && survivorTakes(q, n):
+		answer = ownAddress
+	case answer == "none", answer == "skip":
+		if n.Manager && !q.HasQuorum {
 			d.set("fenced", n.Name)
 		}
 		return
-	}
-	if answer == "here" {
-		answer = ownAddress
+	case answer == "same":
+		answer = withoutPort(n.Addr)
+		d.same = append(d.same, n.Name)
 	}
 	url := sshURL(answer)
 	if answer != ownAddress && !slices.Contains(d.urls, url) {
@@ -198,7 +271,7 @@ func (d *hostDialog) planAndRun(o *recoverOptions) error {
 			engine.OfferHostKey(ctx, url, terminal.File(d.s.Err))
 		}
 		p, _, err := printRecoverPlan(d.c, d.s, o, false)
-		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) {
+		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) && !errors.Is(err, recovery.ErrManagerUnreachable) {
 			return err
 		}
 		if err == nil && p.Token != "" {
@@ -206,10 +279,26 @@ func (d *hostDialog) planAndRun(o *recoverOptions) error {
 		}
 		if err != nil {
 			fmt.Fprintf(d.s.Err, "%v\n", err)
+		} else if d.askFences(p) {
+			continue
 		}
 		d.prompt(ctx, "Correct these problems on the hosts. Nothing was changed.", "Press Enter to check again, or Ctrl-C to stop")
 	}
 	return d.err
+}
+
+// askFences reports whether the operator has confirmed that the old hosts which do not answer are switched off.
+func (d *hostDialog) askFences(p *recovery.Plan) bool {
+	names := slices.DeleteFunc(p.Unfenced(), func(name string) bool { return !slices.Contains(d.same, name) })
+	if len(names) == 0 {
+		return false
+	}
+	question := "Will " + sanitize.Text(words.List(names)) + " stay switched off until the run waits for dockerd there?"
+	if !strings.EqualFold(d.prompt(d.c.Context(), question, "yes or no [no]"), "yes") {
+		return false
+	}
+	d.set("fenced", strings.Join(names, ","))
+	return true
 }
 
 func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
@@ -219,5 +308,9 @@ func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
 		return d.err
 	}
 	run := restore.RunOptions{Token: p.Token, Wait: defaultRecoverWait}
-	return runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
+	err := runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
+	if err != nil {
+		fmt.Fprintf(d.s.Err, "\nThe command to repeat is: %s\n", runCommand(p, runFlags(d.c, d.s, o)))
+	}
+	return err
 }

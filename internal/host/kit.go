@@ -44,6 +44,7 @@ type Kit struct {
 	Warnings []string
 
 	keysOnly bool
+	plain    *Host          // the host without the kit
 	managed  []config.Store // the stores in Settings, with the managers' credentials
 	keys     sync.Map       // fingerprint to unlock.Key; a hardware key may ask for a touch each time
 }
@@ -63,8 +64,8 @@ func ReadKit(o KitOptions) (*kit.Kit, error) {
 
 // WithKit returns a host that takes the stores, the identity, the trusted signers and the unlock keys
 // from a kit, and none of them from its own files. Options that name a store, an identity or an unlock
-// key still apply. It reads the stores, and fails if all are unreachable. Without a kit in o, it
-// returns h.
+// key still apply, and so does the host's own proxy for a store. It reads the stores, and fails if all
+// are unreachable. Without a kit in o, it returns h.
 func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	if o.File == "" {
 		return h.withKeysOfKit(ctx, o.Identities), nil
@@ -73,7 +74,7 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &Kit{Kit: file, Path: o.File}
+	k := &Kit{Kit: file, Path: o.File, plain: h}
 	if len(o.Identities.Files) > 0 {
 		k.Identities, err = o.Identities.Read()
 	} else {
@@ -89,6 +90,7 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	if cfg.Stores, err = storesOfKit(file); err != nil {
 		return nil, err
 	}
+	h.applyOwnProxies(cfg.Stores)
 	with := h.WithConfig(cfg)
 	k.Ledger = &kit.Ledger{Cluster: k.Cluster, Anchor: k.Verifier()}
 	// The settings in the kit's stores list the stores that were added later.
@@ -96,6 +98,7 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	failed := k.read(ctx, own)
 	k.readSettings()
 	with.Config.Stores = append(with.Config.Stores, without(k.managed, own)...)
+	h.applyOwnProxies(with.Config.Stores)
 	if more := without(with.StoreConfigs(), own); len(more) > 0 {
 		if err := k.read(ctx, more); err == nil || failed != nil {
 			failed = err
@@ -111,6 +114,29 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	with.Config.TrustedSigners = k.Ledger.Trusted()
 	with.kit = k
 	return with, nil
+}
+
+func (h *Host) applyOwnProxies(stores []config.Store) {
+	for i, c := range stores {
+		if own := slices.IndexFunc(h.Config.Stores, c.SameAs); own >= 0 {
+			stores[i].Proxy = h.Config.Stores[own].Proxy
+		}
+	}
+}
+
+// WithKeyOfDir returns a host with a kit whose unlock key is for the swarm directory dir. It prefers the host's own
+// source of that key, which a guard can read too.
+func (h *Host) WithKeyOfDir(ctx context.Context, dir string) (*Host, unlock.Key) {
+	plain := h.kit.plain
+	stored := h.kit.keyOfDir(dir)
+	own, err := plain.UnlockKey(ctx)
+	if err != nil || (!stored.IsZero() && own.Fingerprint() != stored.Fingerprint()) {
+		return h.WithUnlockKey(stored), stored
+	}
+	with := *h
+	with.Config.UnlockKeyFile = plain.Config.UnlockKeyFile
+	with.Config.UnlockKeyCommand = plain.Config.UnlockKeyCommand
+	return &with, own
 }
 
 // withKeysOfKit returns h unless an identity file is a kit, and a store has its records.

@@ -4,9 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 )
+
+// addressLister is a Daemon that can list the addresses of its host. It returns none if they are not known.
+type addressLister interface {
+	HostAddrs(ctx context.Context) []netip.Addr
+}
 
 // queryManagers asks all dockerd processes at once, because a host that is gone takes long to fail.
 func (e *Evidence) queryManagers(ctx context.Context, daemons []NamedDaemon) {
@@ -40,6 +46,9 @@ func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *P
 		m.Error, m.Stopped, m.hangs = err.Error(), errors.Is(err, ErrStopped), errors.Is(err, ErrTimeout)
 	}
 	m.Leads = m.Error == "" && m.Status.Control && hasLeader(ctx, d.Daemon)
+	if lister, ok := d.Daemon.(addressLister); ok && m.isEmpty() {
+		m.Addrs = lister.HostAddrs(ctx)
+	}
 	return m, m.queryPosition(ctx, d)
 }
 

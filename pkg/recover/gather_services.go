@@ -141,6 +141,9 @@ func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
 		i.dataRoot = filepath.Dir(e.Dir)
 		i.newDisk = e.Snapshot != nil && e.Snapshot.Local == nil
 	}
+	if h.Shares != nil && !i.newDisk && e.HasSurvivor() { // a volume with the same name is not the lost node's
+		i.isMember = true
+	}
 	if m.Error == "" || m.hangs {
 		i.editor, _ = d.Daemon.(ServiceEditor)
 	}

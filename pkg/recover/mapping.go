@@ -110,7 +110,7 @@ func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 	named = slices.DeleteFunc(slices.Clone(named), func(d NamedDaemon) bool { // this host needs no name for its own node
 		sharesThisHost := d.Shares != nil && d.Shares.Name == ""
-		return sharesThisHost && e.Snapshot != nil && !e.isOtherHost() && e.Snapshot.Manager.hasName(d.Name)
+		return sharesThisHost && !e.isOtherHost() && (d.Name == e.Hostname || d.Name == e.Contents.NodeID)
 	})
 	e.NewWorkers = make([]Manager, len(named))
 	var wg sync.WaitGroup
@@ -135,8 +135,8 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 // workersNamed returns the nodes with a host name or node ID. If some of them are not ready, it returns only these.
 func (e *Evidence) workersNamed(named Manager) []Worker {
 	all := slices.Clone(e.Workers)
-	if named.Shares != nil && e.Snapshot != nil {
-		for _, p := range append(slices.Clone(e.Peers), e.Snapshot.Manager) {
+	if named.Shares != nil && e.Rewind == nil {
+		for _, p := range append(slices.Clone(e.Peers), Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname}) {
 			all = append(all, Worker{NodeID: p.NodeID, Hostname: p.Hostname})
 		}
 	}
@@ -197,9 +197,12 @@ func (e *Evidence) hasNode(id string) bool {
 	return slices.ContainsFunc(e.Workers, func(w Worker) bool { return w.NodeID == id })
 }
 
-// mapping returns the hosts of Evidence.mapping, without the managers that keep working.
+// mapping returns the hosts of Evidence.mapping, without the managers that keep working and take no further place.
 func (p *Plan) mapping() []MappedHost {
-	return slices.DeleteFunc(p.Evidence.mapping(), func(h MappedHost) bool { return p.serves() && !h.Worker && !p.joins(h.NodeID) })
+	return slices.DeleteFunc(p.Evidence.mapping(), func(h MappedHost) bool {
+		isShared := slices.ContainsFunc(p.Evidence.NewWorkers, func(w Manager) bool { return w.Shares != nil && w.Shares.Name == h.Option })
+		return p.serves() && !h.Worker && !p.joins(h.NodeID) && !isShared
+	})
 }
 
 // planMapping adds the hosts and the replacements of workers to a plan whose other steps are complete.

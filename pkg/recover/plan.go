@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -53,7 +54,7 @@ type PlanOptions struct {
 	// ProveFailover stops the leader once, at the end, and verifies that another one is elected.
 	ProveFailover bool
 	// Addresses are those that managers will advertise, by name; the default is the address in the
-	// log, or dockerd's choice if the swarm moves.
+	// log, or dockerd's choice if the swarm moves or the host is a new one without that address.
 	Addresses map[string]string
 	// SetUp, if set, selects the hosts for which the run ends with RunOptions.SetUp. The token does not depend on it.
 	SetUp func(MappedHost) bool
@@ -123,6 +124,7 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 
 // planQuorumLost makes the survivor the only voter and joins the others to it.
 func planQuorumLost(p *Plan, e *Evidence, o PlanOptions) error {
+	o.Fenced = slices.Concat(o.Fenced, e.sharedManagers())
 	if err := refuse(e, o); err != nil {
 		return err
 	}

@@ -69,6 +69,23 @@ func (p *Plan) doubtAddress(m Manager) string {
 	return ""
 }
 
+// isEmpty reports whether its dockerd answers, and is in no swarm.
+func (m Manager) isEmpty() bool { return m.Error == "" && m.Status.State == StateInactive }
+
+// isNewElsewhere reports whether a manager's host is an empty one without the address in the log. Its dockerd then
+// chooses the address from which it reaches the swarm. Behind NAT that would be a wrong one.
+func (e *Evidence) isNewElsewhere(m Manager) bool {
+	old, _ := hostport.Split(m.Addr)
+	isBehindNAT := !isHere(e.Contents.Address, e.Addrs)
+	if !m.isEmpty() || m.reachedAt() == old || isBehindNAT {
+		return false
+	}
+	if len(m.Addrs) > 0 {
+		return !isHere(m.Addr, m.Addrs)
+	}
+	return m.Status.Hostname != "" && m.Hostname != "" && m.Status.Hostname != m.Hostname
+}
+
 // reachedAt returns the host of the Docker host URL, empty if it has none.
 func (m Manager) reachedAt() string {
 	u, err := url.Parse(m.Host)
@@ -87,8 +104,8 @@ func isElsewhere(logged, reported string) bool {
 	return wasErr == nil && nowErr == nil && was.Unmap() != now.Unmap() && !now.IsUnspecified() && !now.IsLoopback()
 }
 
-// placeBroken sets the address of each broken manager. Without a new address it keeps the
-// old one, and the plan warns if that may be wrong.
+// placeBroken sets the address of each broken manager. Unless it is given one or its host is a new one, it keeps
+// the old one, and the plan warns if that may be wrong.
 func (p *Plan) placeBroken(o PlanOptions) error {
 	left := len(o.Addresses) + boolToInt(o.Advertise != "")
 	for i := range p.Broken {
@@ -98,6 +115,10 @@ func (p *Plan) placeBroken(o PlanOptions) error {
 			addr = o.Advertise
 		}
 		if addr == "" {
+			m, _ := find(p.Evidence.Managers, func(m Manager) bool { return m.Name == b.Hostname })
+			if !b.Here && p.Evidence.isNewElsewhere(m) {
+				b.Addr = ""
+			}
 			p.warnOldPlace(*b)
 			continue
 		}

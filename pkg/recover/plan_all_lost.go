@@ -87,7 +87,7 @@ func (p *Plan) setAddresses(o PlanOptions) (err error) {
 			if m.Addr, err = hostport.Parse(addr, old); err != nil {
 				return fmt.Errorf("manager %s: %w", m.Name, err)
 			}
-		case p.Situation == AllLost && p.moved():
+		case p.Situation == AllLost && p.moved(), p.Evidence.isNewElsewhere(*m):
 			m.Addr = ""
 		case p.Evidence.isOtherVoter() && o.Advertise != "" && p.doubtAddress(*m) != "": // the others may have moved without this host
 			m.Addr = ""

@@ -20,7 +20,7 @@ func (e *Evidence) fencedElsewhere(fenced []string) []string {
 // run checks again after it has stopped that dockerd.
 func (e *Evidence) runsHere() bool {
 	if !e.isOtherVoter() {
-		return false
+		return e.Snapshot != nil && e.HasSurvivor()
 	}
 	mayRunNode := e.hangs || e.Engine.NodeID != ""
 	return e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && mayRunNode)

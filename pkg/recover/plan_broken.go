@@ -194,8 +194,11 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := p.placeBroken(o); err != nil {
 		return err
 	}
-	left := *e.Serving
-	left.Nodes = slices.Clone(left.Nodes)
+	left, demotions, err := e.demoteShared()
+	if err != nil {
+		return err
+	}
+	p.Steps = demotions
 	for _, b := range p.Broken {
 		p.planBrokenIdentity(b, o)
 		steps, err := b.steps(&left, e, p.keeps(b.NodeID))

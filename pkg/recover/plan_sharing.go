@@ -89,6 +89,58 @@ func (e *Evidence) sharedManagers() (ids []string) {
 	return ids
 }
 
+// demoteShared returns a swarm with a quorum without the votes of the managers that get no host of their own, and the
+// steps that remove these votes.
+func (e *Evidence) demoteShared() (Serving, []Step, error) {
+	c := cleanup{Serving: *e.Serving}
+	c.Nodes = slices.Clone(c.Nodes)
+	for _, w := range e.NewWorkers {
+		n, _ := c.node(w.NodeID)
+		if n.Voter && n.Reachable {
+			return Serving{}, nil, fmt.Errorf("%s is not a lost manager: %w", w.Name, ErrAlive)
+		}
+		if err := c.demote(n); err != nil {
+			return Serving{}, nil, err
+		}
+	}
+	return c.Serving, c.steps, nil
+}
+
+// HasSurvivor reports whether this host still has its own log, even if a newer snapshot takes the place of that log.
+func (e *Evidence) HasSurvivor() bool {
+	s := e.Snapshot
+	if s == nil {
+		return e.DirError == ""
+	}
+	if !s.Here || s.Local == nil || s.Local.NodeID != e.Contents.NodeID {
+		return false
+	}
+	return cmp.Or(cmp.Compare(e.Contents.Term, s.Local.Term), cmp.Compare(e.Contents.Index, s.Local.Index)) > 0
+}
+
+// LostNodes returns the OldNodes that may need another host. Without a quorum these include all workers, because
+// no manager knows their state.
+func (e *Evidence) LostNodes() []OldNode {
+	if e.state == nil {
+		return nil
+	}
+	return slices.DeleteFunc(e.OldNodes(), func(old OldNode) bool { return !e.mayBeLost(old.NodeID) })
+}
+
+func (e *Evidence) mayBeLost(nodeID string) bool {
+	if nodeID == e.Contents.NodeID {
+		return false
+	}
+	if e.Serving == nil {
+		peer, _ := find(e.Peers, func(p Peer) bool { return p.NodeID == nodeID })
+		return !peer.Alive && !peer.Replaced()
+	}
+	n, _ := e.Serving.node(nodeID)
+	isLostManager := n.Voter && !n.Reachable
+	isLostWorker := !n.Voter && !n.Manager && n.Down
+	return (isLostManager || isLostWorker) && successor(e.Serving.Nodes, n).ID == ""
+}
+
 // OldNode is a node as it was before the recovery.
 type OldNode struct {
 	NodeID string `json:"node_id"`

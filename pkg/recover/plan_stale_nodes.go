@@ -36,7 +36,11 @@ func (n note) String() string {
 // planStaleNodes removes what is left of managers that are gone, and promotes the named
 // workers. It plans each step only if the quorum survives it.
 func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
-	c, err := planCleanup(*e.Serving, o)
+	left, demotions, err := e.demoteShared()
+	if err != nil {
+		return err
+	}
+	c, err := planCleanup(left, o)
 	if err != nil {
 		return err
 	}
@@ -50,7 +54,7 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 		p.Warnings = append(p.Warnings, n.String())
 	}
 	p.Why = "the swarm has a quorum, so only dead nodes are removed"
-	p.Steps = append(c.steps, verifyRepairStep(c.tally()))
+	p.Steps = slices.Concat(demotions, c.steps, []Step{verifyRepairStep(c.tally())})
 	p.planSuccessors()
 	return nil
 }

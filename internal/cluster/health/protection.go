@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -74,8 +73,8 @@ func (a *assessment) findNode(n NodeReport) {
 	switch {
 	case n.Err == nil || len(services) == 0:
 	case !n.Ready && !n.Manager:
-		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan --kit FILE --worker %s=ssh://root@ADDRESS` with the address of a new host or of another node",
-			n.Name(), words.List(services), sanitize.ShellWord(n.Name()))
+		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan` on a manager",
+			n.Name(), words.List(services))
 	case n.NoRestic:
 		add(quorum.CodeRestic, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
 	default:

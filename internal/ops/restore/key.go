@@ -18,6 +18,8 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	key := t.gather.Key
 	if j, failed := recovery.OpenJournal(t.host.Config.StateDir); failed == nil && j.Plan.Token == token && j.Plan.Evidence.Snapshot != nil {
 		key, err = journalKey(t.host, j, key)
+	} else if t.snapshot != nil {
+		key = t.snapshot.Key
 	} else if t.snapshot, err = t.fetch(ctx, ref); err == nil {
 		key = t.snapshot.Key
 	}
@@ -28,29 +30,6 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	t.gather.Key = key
 	t.outage, err = uncheckedOutage(t.host)
 	return err
-}
-
-// useWorkingManager reports whether this host is a manager of the kit's swarm and has a leader. It then takes the
-// unlock key from dockerd. It is false for a recovery from a snapshot that the token has begun.
-func (t *Target) useWorkingManager(ctx context.Context, token string) bool {
-	if j, err := recovery.OpenJournal(t.host.Config.StateDir); err == nil && j.Plan.Token == token && j.Plan.Evidence.Snapshot != nil {
-		return false
-	}
-	st, err := t.gather.Survivor.Status(ctx)
-	if err != nil || !st.Control || st.ClusterID != t.Kit().Cluster {
-		return false
-	}
-	key, err := t.gather.Survivor.UnlockKey(ctx)
-	if err != nil {
-		return false
-	}
-	t.host = t.host.WithUnlockKey(key)
-	t.gather.Key = key
-	outage, err := uncheckedOutage(t.host)
-	if err == nil {
-		t.outage = outage
-	}
-	return err == nil
 }
 
 // journalKey returns the unlock key of the snapshot that a recovery has begun with: the given key, or

@@ -3,22 +3,32 @@ package restore
 import (
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"slices"
+	"sync"
+	"time"
 
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Question is what a recovery from a snapshot has yet to be told about the hosts.
+// Question is what a recovery has yet to be told about the hosts and the kit.
 type Question struct {
+	// Nodes are the nodes that are lost or may be. An empty host knows none until it has the kit.
 	Nodes []recovery.OldNode
+	// HasSurvivor means that this host keeps its own place. HasQuorum means that it knows which workers are down.
+	HasSurvivor, HasQuorum bool
+	// NeedsKit means that there are backups to restore, and no key for them. Cluster is the swarm, if it is known.
+	NeedsKit bool
+	Cluster  string
 	// Self is the manager that this host replaces. IsGuess means that it could as well replace another one.
 	Self    recovery.OldNode
 	IsGuess bool
 	// NeedsAddress means that this host lacks the address of Self, and none was given. NeedsFence means that the
 	// operator must confirm that the old Self stays off.
 	NeedsAddress, NeedsFence bool
-	// OwnAddress is set if this host has only one address that other hosts could reach.
+	// OwnAddress is set if this host has only one address that other hosts could reach. For a survivor, it
+	// is an address that names this host.
 	OwnAddress string
 }
 
@@ -27,14 +37,84 @@ func (q *Question) Open() []recovery.OldNode {
 	return slices.DeleteFunc(slices.Clone(q.Nodes), func(n recovery.OldNode) bool { return n.HasHost || n.NodeID == q.Self.NodeID })
 }
 
-// Question returns nil unless Plan has read a snapshot, and some host or address is missing. Plan may have failed.
+// Question returns nil unless Plan has found that a host, an address or the kit is missing. Plan may have failed.
 func (t *Target) Question() *Question { return t.question }
 
-func newQuestion(e *recovery.Evidence, o Options) *Question {
-	s := e.Snapshot
-	if s == nil || e.Leads {
+// newQuestion takes nil if no evidence could be gathered.
+func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
+	switch {
+	case e == nil && o.Snapshot.Name == "" && t.Kit() == nil && !t.gather.DirUnverified && t.isEmptyHost():
+		return &Question{NeedsKit: true}
+	case e == nil, e.Rewind != nil, e.Snapshot != nil && e.Leads:
+		return nil
+	case e.Serving != nil && !e.Leads: // this manager must rejoin first
+		return nil
+	case e.HasSurvivor():
+		return t.survivorsQuestion(ctx, e, o)
+	case e.Snapshot != nil:
+		return snapshotQuestion(e, o)
+	}
+	return nil
+}
+
+// NamesNodes reports whether the operator has decided what happens to some node.
+func (o Options) NamesNodes() bool {
+	p := o.Plan
+	return p.Advertise != "" || len(slices.Concat(o.Managers.Named, o.Workers, p.Fenced, p.Remove, p.Replace, p.Promote)) > 0
+}
+
+// survivorsQuestion asks only for the kit if the operator has named nodes.
+func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
+	q := &Question{Nodes: e.LostNodes(), HasSurvivor: true, HasQuorum: e.Serving != nil, Cluster: e.Contents.ClusterID, OwnAddress: "localhost"}
+	if o.NamesNodes() {
+		q.Nodes = slices.DeleteFunc(q.Nodes, func(n recovery.OldNode) bool { return !n.HasHost || !mayLackSomething(e, n) })
+	} else if !q.HasQuorum {
+		q.Nodes = withoutRunningWorkers(ctx, q.Nodes)
+	}
+	if own, err := netip.ParseAddrPort(e.Contents.Address); err == nil && slices.Contains(e.Addrs, own.Addr()) {
+		q.OwnAddress = own.Addr().String()
+	}
+	hasKey := t.Kit() != nil || len(o.Snapshot.Identities.Files) > 0
+	q.NeedsKit = !hasKey && slices.ContainsFunc(q.Nodes, func(n recovery.OldNode) bool { return t.data.HasBackupsFor(n.NodeID) })
+	if !q.NeedsKit && len(q.Open()) == 0 {
 		return nil
 	}
+	return q
+}
+
+func mayLackSomething(e *recovery.Evidence, n recovery.OldNode) bool {
+	needs, _ := find(e.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == n.NodeID })
+	return len(needs.Missing)+len(needs.Unchecked) > 0
+}
+
+// withoutRunningWorkers leaves out the workers that answer on the gossip port, which is open only in a swarm.
+func withoutRunningWorkers(ctx context.Context, nodes []recovery.OldNode) (silent []recovery.OldNode) {
+	dialer := net.Dialer{Timeout: 2 * time.Second}
+	runs := make([]bool, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		addr, err := netip.ParseAddr(n.Addr)
+		if n.Manager || err != nil || !addr.IsGlobalUnicast() {
+			continue
+		}
+		wg.Go(func() {
+			if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.Addr, "7946")); err == nil {
+				runs[i] = true
+				conn.Close()
+			}
+		})
+	}
+	wg.Wait()
+	for i, n := range nodes {
+		if !runs[i] {
+			silent = append(silent, n)
+		}
+	}
+	return silent
+}
+
+func snapshotQuestion(e *recovery.Evidence, o Options) *Question {
+	s := e.Snapshot
 	q := &Question{Nodes: e.OldNodes(), OwnAddress: onlyAddress(e.Addrs)}
 	q.Self, _ = find(q.Nodes, func(n recovery.OldNode) bool { return n.NodeID == e.Contents.NodeID })
 	if s.OtherHost != nil { // the snapshot's manager is named for another host

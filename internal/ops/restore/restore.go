@@ -36,7 +36,7 @@ type Options struct {
 	// Snapshot, if it has a name, is recovered from instead of this host's directory.
 	Snapshot host.SnapshotRef
 	// ImpliedSnapshot means that the user has given a kit, and named no snapshot. Snapshot is then ignored if this
-	// host is a working manager of that swarm, and other hosts are named.
+	// host has a log of that swarm that is at least as new.
 	ImpliedSnapshot bool
 	// As is recovery.SnapshotSource.As.
 	As string
@@ -111,8 +111,8 @@ func (t *Target) Close() {
 // configure reads no snapshot or survivor for the recovery with that token: a resumed recovery may no
 // longer need them, and they may be gone.
 func (t *Target) configure(ctx context.Context, o *Options, token string) (err error) {
-	if o.ImpliedSnapshot && len(o.Workers)+len(o.Managers.Named) > 0 && t.useWorkingManager(ctx, token) {
-		o.Snapshot.Name = ""
+	if err := t.chooseLog(ctx, o, token); err != nil {
+		return err
 	}
 	if err := t.useStoredKey(ctx, o.Snapshot, token); err != nil {
 		return err
@@ -168,10 +168,10 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 	}
 	t.data.Describe = true
 	e, err := t.gatherEvidence(ctx)
+	t.question = t.newQuestion(ctx, e, o)
 	if e == nil {
 		return nil, err
 	}
-	t.question = newQuestion(e, o)
 	if err != nil {
 		return nil, errors.Join(err, t.furtherRefusals(ctx, e, o))
 	}

@@ -32,17 +32,17 @@ func (t *Target) isHere(m host.Manager, advertise string) bool {
 }
 
 // assignHosts sets the managers and the workers of the recovery. The first node that names a host joins on it, and the
-// others share it. Only after the loss of all managers can a manager, or this host, be shared.
+// others share it. A rewind shares neither a manager nor this host.
 func (t *Target) assignHosts(o *Options) {
 	g := &t.gather
 	first := map[string]string{}
 	for i, m := range slices.Concat(t.managers, t.workers) {
 		isManager := i < len(t.managers)
-		mayShare := g.Snapshot != nil || !isManager
+		mayShare := g.RewindTo == nil || !isManager
 		d := namedDaemon(m)
 		name, isTaken := first[placeOf(m)]
 		switch {
-		case g.Snapshot != nil && t.isHere(m, o.Plan.Advertise):
+		case g.RewindTo == nil && t.isHere(m, o.Plan.Advertise):
 			d = recovery.NamedDaemon{Name: m.Name, Host: m.Target, Daemon: g.Survivor, Shares: &recovery.SharedHost{}}
 		case isTaken && mayShare && name != m.Name:
 			d.Shares = &recovery.SharedHost{Name: name}

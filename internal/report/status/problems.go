@@ -81,6 +81,12 @@ func (s Summary) problems() (rows []row) {
 	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && cause.Runbook(s.Causes) == "" {
 		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})
 	}
+	isLoss := func(p quorum.Finding) bool {
+		return p.Status != quorum.StatusOK && (p.Code == quorum.CodeUnreachable || p.Runbook == "worker-lost")
+	}
+	if len(s.Causes) == 0 && slices.ContainsFunc(s.Problems, isLoss) {
+		rows = append(rows, row{text: "If a host is lost for good, run `swarmdr recover plan`."})
+	}
 	return rows
 }
 

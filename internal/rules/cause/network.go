@@ -83,7 +83,7 @@ func (e Evidence) quorumLost() *Cause {
 			c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", cmp.Or(v.Hostname, v.ID), v.Addr))
 		}
 	}
-	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, recover the swarm as the runbook describes."})
+	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, run `swarmdr recover plan` on this manager."})
 	return c
 }
 
