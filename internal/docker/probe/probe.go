@@ -14,10 +14,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // DefaultTimeout is the default timeout of Peers.
@@ -61,7 +63,18 @@ func peer(ctx context.Context, addr string, quiet bool) (Answer, error) {
 	if err != nil {
 		return Answer{}, fmt.Errorf("probe %s: %w", addr, err)
 	}
+	if !isOfNode(leaf) {
+		return Answer{}, fmt.Errorf("probe %s: %w", addr, errNoNode)
+	}
 	return answer(addr, leaf), nil
+}
+
+// isOfNode reports whether a certificate names a swarm and a role in it. Its issuer and its dates do not matter: a manager
+// whose CA was rotated after a snapshot, or whose certificate has expired, is still running.
+func isOfNode(leaf *x509.Certificate) bool {
+	roles := leaf.Subject.OrganizationalUnit
+	hasRole := slices.Contains(roles, nodecert.ManagerRole) || slices.Contains(roles, nodecert.WorkerRole)
+	return hasRole && first(leaf.Subject.Organization) != ""
 }
 
 // Peers probes all addrs in parallel and returns the results in their order. It returns
@@ -106,6 +119,7 @@ func (r Result) Reach(nodeID string) quorum.Reach {
 
 var (
 	errNoCertificate = errors.New("no certificate")
+	errNoNode        = errors.New("the certificate does not belong to a swarm node")
 	errSlow          = errors.New("connected, but timed out waiting for a response")
 )
 
