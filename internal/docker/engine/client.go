@@ -6,6 +6,7 @@
 package engine
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"time"
 
 	"github.com/docker/cli/cli/connhelper/commandconn"
-	"github.com/docker/cli/cli/connhelper/ssh"
 	"github.com/docker/go-connections/tlsconfig"
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
@@ -134,7 +134,7 @@ func (c *Client) Offline(cause error) *Client {
 // Host is the docker host URL of dockerd.
 func (c *Client) Host() string { return c.host }
 
-// Close closes idle connections, which terminates their ssh processes.
+// Close closes idle connections, which ends their ssh sessions.
 func (c *Client) Close() error { return c.api.Close() }
 
 func transport(host string, opts Options) ([]client.Opt, error) {
@@ -172,33 +172,33 @@ func overTCP(host string, t TLS) ([]client.Opt, error) {
 	return []client.Opt{client.WithHTTPClient(http), client.WithHost(host)}, nil
 }
 
-// sshConnectTimeout limits the wait for a connection. loginTimeout limits the whole login, which
-// is slow on a busy host.
-const (
-	sshConnectTimeout = "-o ConnectTimeout=8" // seconds
-	loginTimeout      = 30 * time.Second
-)
+// loginTimeout limits the whole login, which is slow on a busy host.
+const loginTimeout = 30 * time.Second
 
 func overSSH(host string, flags []string) ([]client.Opt, error) {
-	if !strings.Contains(strings.Join(flags, " "), "ConnectTimeout") {
-		flags = append(slices.Clone(flags), sshConnectTimeout)
-	}
-	spec, err := ssh.ParseURL(host)
+	target, err := parseSSH(host, flags...)
 	if err != nil {
 		return nil, err
 	}
 	command := []string{"docker", "system", "dial-stdio"}
-	if strings.Trim(spec.Path, "/") != "" {
-		command = slices.Insert(command, 1, "--host=unix://"+spec.Path)
+	if strings.Trim(target.spec.Path, "/") != "" {
+		command = slices.Insert(command, 1, "--host=unix://"+target.spec.Path)
 	}
-	// A member of the group docker needs no sudo, which would log each attempt.
-	args, err := sshArguments(spec, append(slices.Clone(flags), "-T"), `[ -w /var/run/docker.sock ] || [ -n "$DOCKER_HOST" ] && exec "$@"; `+asRoot, command...)
-	if err != nil {
-		return nil, err
+	if target.spec.User != "root" {
+		// A member of the group docker needs no sudo, which would log each attempt.
+		command = throughScript(`[ -w /var/run/docker.sock ] || [ -n "$DOCKER_HOST" ] && exec "$@"; `+asRoot, command)
 	}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		program := sshProgram(ctx, host)
-		return commandconn.New(ctx, program[0], slices.Concat(program[1:], args)...)
+		argv, release, err := target.session(ctx, command...)
+		if err != nil {
+			return nil, err
+		}
+		conn, err := commandconn.New(ctx, argv[0], argv[1:]...)
+		if err != nil {
+			release()
+			return nil, err
+		}
+		return &dockerStream{Conn: conn, output: bufio.NewReader(conn), release: release}, nil
 	}
 	return []client.Opt{client.WithHost("http://" + client.DummyHost), client.WithDialContext(dial)}, nil
 }

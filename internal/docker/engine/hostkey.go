@@ -40,11 +40,15 @@ func hostKeyError(host, output string) error {
 	if file := find(`Offending \S+ key in ([\w./#-]+):\d`); file != "" {
 		forget += " -f " + file
 	}
-	return fmt.Errorf("%s %w; if you rebuilt it, run%s: %s && ssh %s true", name, ErrHostKeyChanged, describeCaller(host), forget, login)
+	return fmt.Errorf("%s %w; if you rebuilt it, run%s: %s && ssh %s true", name, ErrHostKeyChanged, describeCaller(), forget, login)
 }
 
 func isUnknownHost(output string) bool {
 	return strings.Contains(output, "Host key verification failed") && !strings.Contains(output, "IDENTIFICATION HAS CHANGED")
+}
+
+func isDenied(output string) bool {
+	return strings.Contains(output, "Permission denied") || strings.Contains(output, "Too many authentication failures")
 }
 
 // loginError returns the command that makes a login work, or nil if the output of ssh shows none.
@@ -59,16 +63,16 @@ func loginError(host, output string) error {
 	}
 	switch {
 	case isUnknownHost(output):
-		return fmt.Errorf("ssh does not know its host key. Run `ssh %s true`%s, and compare the fingerprint with the one on its console", login, describeCaller(host))
-	case strings.Contains(output, "Permission denied"):
-		return fmt.Errorf("the login fails, because ssh has no key for it that works without a prompt. Run `ssh-copy-id %s`%s, or load the key with `ssh-add`", login, describeCaller(host))
+		return fmt.Errorf("ssh does not know its host key. Run `ssh %s true`%s, and compare the fingerprint with the one on its console", login, describeCaller())
+	case isDenied(output):
+		return fmt.Errorf("the login fails, because ssh has no key for it that works without a prompt. Run `ssh-copy-id %s`%s, or load the key with `ssh-add`", login, describeCaller())
 	}
 	return nil
 }
 
 // describeCaller returns words with a leading space for the user whose ssh is used, or "" for this process's user.
-func describeCaller(host string) string {
-	if runsAsCaller(host) {
+func describeCaller() string {
+	if sudoCaller() != nil {
 		return " without sudo"
 	}
 	return ""

@@ -10,11 +10,8 @@ import (
 	"io/fs"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
-
-	"github.com/docker/cli/cli/connhelper/ssh"
 
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -52,7 +49,7 @@ func RemoteSwarmdr(ctx context.Context, host string, input []byte, result any, a
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(out.text, result); err != nil {
+	if err := json.Unmarshal([]byte(afterMarker(out.text)), result); err != nil {
 		return fmt.Errorf("read the output of swarmdr on %s: %v", host, err)
 	}
 	return nil
@@ -60,7 +57,7 @@ func RemoteSwarmdr(ctx context.Context, host string, input []byte, result any, a
 
 // RunSwarmdr is the one way to run swarmdr on the host of an ssh:// URL. It runs as root if the user may
 // use sudo without a password. run connects the command's input and output, and runs it. RunSwarmdr
-// explains its error, and returns ErrNoSwarmdr where swarmdr is not installed.
+// explains its error, and returns ErrNoSwarmdr where swarmdr is not installed. See also SkipLoginOutput.
 func RunSwarmdr(ctx context.Context, host string, run func(*exec.Cmd) error, args ...string) error {
 	message, err := runRemote(ctx, host, run, append([]string{"swarmdr"}, args...)...)
 	if err != nil && ctx.Err() == nil {
@@ -75,23 +72,52 @@ type RemoteHost struct {
 	IsRoot    bool
 	User      string
 	HasRestic bool
+	HasDocker bool
+	// Firewall is UFW or UFWWithDenials if ufw is active, and otherwise empty.
+	Firewall string
 	// Distributions are ID and ID_LIKE from /etc/os-release.
 	Distributions []string
 }
 
-const inspectScript = `test -r /etc/os-release && . /etc/os-release; command -v restic >/dev/null; echo "$? $(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`
+// The values of RemoteHost.Firewall. UFWWithDenials has rules that may take precedence over a new one.
+const (
+	UFW            = "ufw"
+	UFWWithDenials = "ufw-deny"
+)
 
-// InspectRemote needs no swarmdr on the host of the ssh:// URL.
+const inspectScript = `test -r /etc/os-release && . /etc/os-release; has() { command -v "$1" >/dev/null; echo $?; }; firewall=-; ` +
+	`grep -qs ^ENABLED=yes /etc/ufw/ufw.conf && firewall=` + UFW + ` && ` +
+	`grep -Eqs "^### tuple ### (deny|reject)" /etc/ufw/user.rules /etc/ufw/user6.rules && firewall=` + UFWWithDenials + `; ` +
+	`echo "$(has restic) $(has docker) $firewall $(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`
+
+// LoginError means that a login will not work until the operator corrects something. A host that is switched off
+// gives another error.
+type LoginError struct{ error }
+
+func (e LoginError) Unwrap() error { return e.error }
+
+// InspectRemote needs no swarmdr on the host of the ssh:// URL. Its error may be a LoginError.
 func InspectRemote(ctx context.Context, host string) (RemoteHost, error) {
 	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
 	out, message, err := remoteOutput(ctx, host, "sh", "-c", inspectScript)
 	h, ok := parseInspection(out)
-	if err != nil || !ok {
-		other := fmt.Errorf("the login fails: %s. Check that `ssh` reaches it from this host without a prompt", explainFailure(message))
-		return h, cmp.Or(hostKeyError(host, message), loginError(host, message), other)
+	known := cmp.Or(hostKeyError(host, message), loginError(host, message))
+	_, pathErr := exec.LookPath("ssh")
+	switch {
+	case err == nil && ok:
+		return h, nil
+	case pathErr != nil:
+		return h, LoginError{errors.New("the login fails, because this host has no ssh. Install the OpenSSH client on this host")}
+	case known != nil:
+		return h, LoginError{known}
 	}
-	return h, nil
+	reason := explainFailure(message + string(out))
+	other := fmt.Errorf("the login fails: %s. Check that `ssh` reaches it from this host without a prompt", reason)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() && exit.ExitCode() != sshFailed {
+		return h, LoginError{other} // the account may run no commands, like root in many cloud images
+	}
+	return h, other
 }
 
 // InspectLocal describes this host like InspectRemote. It returns the zero value after an error.
@@ -103,10 +129,13 @@ func InspectLocal(ctx context.Context) RemoteHost {
 
 func parseInspection(out []byte) (h RemoteHost, ok bool) {
 	fields := strings.Fields(string(out))
-	if len(fields) < 3 {
+	if len(fields) < 5 {
 		return h, false
 	}
-	return RemoteHost{HasRestic: fields[0] == "0", IsRoot: fields[1] == "0", User: fields[2], Distributions: fields[3:]}, true
+	return RemoteHost{
+		HasRestic: fields[0] == "0", HasDocker: fields[1] == "0", Firewall: strings.TrimPrefix(fields[2], "-"),
+		IsRoot: fields[3] == "0", User: fields[4], Distributions: fields[5:],
+	}, true
 }
 
 // RemoteIsEmptyDir implements recovery.NamedDaemon.IsEmptyDir for an ssh:// URL. It needs no
@@ -116,7 +145,7 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 		return false, fmt.Errorf("%q is not an absolute path", path)
 	}
 	out, message, err := remoteOutput(ctx, host, data.ExistsCommand(path)...)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && strings.HasSuffix(message, ": No such file or directory\n") {
+	if hasExitCode(err, 1) && strings.HasSuffix(message, ": No such file or directory\n") {
 		return false, fs.ErrNotExist
 	}
 	if err != nil { // not wrapped: a missing ssh program must not look like a missing path
@@ -127,33 +156,32 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 
 // asRoot runs its arguments with sudo, unless that is needless or impossible. sudo's own PATH lacks
 // /usr/local/bin on some distributions.
-const asRoot = `[ "$(id -u)" != 0 ] && sudo -n true 2>/dev/null && exec sudo -n env "PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin" "$@"; exec "$@"`
+const asRoot = `[ "$(id -u)" != 0 ] && sudo -n true >/dev/null 2>&1 && exec sudo -n env "PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin" "$@"; exec "$@"`
 
-// sshArguments returns the arguments of ssh for a command, which it quotes for the remote shell. Unless
-// the user is root, the command runs through script.
-func sshArguments(spec *ssh.Spec, flags []string, script string, command ...string) ([]string, error) {
-	if spec.User != "root" {
-		command = append([]string{"sh", "-c", script, "sh"}, command...)
-	}
-	return spec.Command(flags, command...)
+// throughScript passes a command to a script. The script replaces the login shell, which then prints nothing at its exit.
+func throughScript(script string, command []string) []string {
+	return append([]string{"exec", "sh", "-c", script, "sh"}, command...)
 }
 
 func runRemote(ctx context.Context, host string, run func(*exec.Cmd) error, command ...string) (stderr string, err error) {
-	spec, err := ssh.ParseURL(host)
+	target, err := parseSSH(host)
 	if err != nil {
 		return "", err
 	}
-	args, err := sshArguments(spec, []string{"-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=30", "-o", "BatchMode=yes", "-T"}, asRoot, command...)
+	argv, release, err := target.session(ctx, throughScript(markOutput+asRoot, command)...)
+	if failed, ok := errors.AsType[sshError](err); ok {
+		return failed.output, errors.New("ssh cannot log in")
+	}
 	if err != nil {
 		return "", err
 	}
-	program := sshProgram(ctx, host)
-	cmd := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], args)...)
+	defer release()
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	errs := capped{maxBytes: maxRemoteOutput}
 	cmd.Stderr = &errs
 	cmd.WaitDelay = time.Second
 	err = run(cmd)
-	return string(errs.text), err
+	return afterMarker(errs.text), err
 }
 
 func remoteOutput(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
@@ -162,7 +190,7 @@ func remoteOutput(ctx context.Context, host string, command ...string) (stdout [
 		cmd.Stdout = &out
 		return cmd.Run()
 	}, command...)
-	return out.text, stderr, err
+	return []byte(afterMarker(out.text)), stderr, err
 }
 
 // notFound is a shell's exit code for an unknown command.
@@ -172,7 +200,7 @@ func remoteError(host string, err error, message string) error {
 	if changed := hostKeyError(host, message); changed != nil {
 		return changed
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notFound {
+	if hasExitCode(err, notFound) {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
 	}
 	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, explainFailure(message))

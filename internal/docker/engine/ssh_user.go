@@ -2,7 +2,7 @@ package engine
 
 import (
 	"bytes"
-	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,76 +12,60 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-
-	"github.com/docker/cli/cli/connhelper/ssh"
 )
 
 // Under sudo, root often has neither the keys nor the known hosts of the operator. So ssh runs as the user who has
 // called sudo, unless root's own ssh reaches the host.
 
-// sshPrograms has the result of sshProgram for each URL.
-var sshPrograms sync.Map
+// sshUser is a local user who runs ssh.
+type sshUser struct {
+	// prefix is the command that changes to the user with this uid. It is nil for the user of this process.
+	prefix []string
+	uid    int
+	// isOperator is false for root under sudo.
+	isOperator bool
+}
 
-// sshProgram returns the command that starts ssh for a host, without its arguments.
-func sshProgram(ctx context.Context, host string) []string {
-	asCaller := callersSSH()
-	if asCaller == nil {
-		return []string{"ssh"}
+// sshUsers returns the users to try. Each attempt counts against a rate limit, so a root without settings is last.
+func sshUsers() []sshUser {
+	switch caller := sudoCaller(); {
+	case caller == nil:
+		return []sshUser{{isOperator: true}}
+	case rootUsesSSH():
+		return []sshUser{{}, *caller}
+	default:
+		return []sshUser{*caller, {}}
 	}
-	choose, _ := sshPrograms.LoadOrStore(host, sync.OnceValue(func() []string {
-		if _, err := tryLogin(context.WithoutCancel(ctx), []string{"ssh"}, host); err == nil {
-			return []string{"ssh"}
-		}
-		return asCaller
-	}))
-	return choose.(func() []string)()
 }
 
-// runsAsCaller reports whether sshProgram has chosen the caller of sudo.
-func runsAsCaller(host string) bool {
-	choose, isChosen := sshPrograms.Load(host)
-	return isChosen && len(choose.(func() []string)()) > 1
-}
-
-func tryLogin(ctx context.Context, program []string, host string) (output string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
-	defer cancel()
-	cmd, err := loginCommand(ctx, program, host, "-o", "BatchMode=yes")
+func rootUsesSSH() bool {
+	root, err := user.LookupId("0")
 	if err != nil {
-		return "", err
+		return true
 	}
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	files, _ := os.ReadDir(root.HomeDir + "/.ssh") // it may not exist
+	return slices.ContainsFunc(files, func(f os.DirEntry) bool { return !strings.HasPrefix(f.Name(), "authorized_keys") })
 }
 
-func loginCommand(ctx context.Context, program []string, host string, flags ...string) (*exec.Cmd, error) {
-	spec, err := ssh.ParseURL(host)
-	if err != nil {
-		return nil, err
-	}
-	args, err := spec.Command(append(flags, sshConnectTimeout, "-T"), "true")
-	return exec.CommandContext(ctx, program[0], slices.Concat(program[1:], args)...), err
+func (u sshUser) command(argv ...string) *exec.Cmd {
+	argv = slices.Concat(u.prefix, argv)
+	return exec.Command(argv[0], argv[1:]...)
 }
 
-// OfferHostKey lets ssh show an unknown host key on the terminal, and ask whether to trust it. It does nothing for a host
-// that is known or cannot be reached.
-func OfferHostKey(ctx context.Context, host string, terminal *os.File) {
-	if !strings.HasPrefix(host, "ssh://") {
-		return
+// socketDir makes a private directory. TMPDIR may be too long for a socket, or closed to the caller of sudo.
+func (u sshUser) socketDir() (string, error) {
+	dir, err := os.MkdirTemp("/tmp", "swarmdr-ssh-")
+	if err != nil || u.prefix == nil {
+		return dir, err
 	}
-	sshPrograms.Delete(host) // the operator may have given root a key since
-	program := sshProgram(ctx, host)
-	if output, _ := tryLogin(ctx, program, host); !isUnknownHost(output) {
-		return
+	if err := os.Lchown(dir, u.uid, -1); err != nil {
+		return "", errors.Join(err, os.Remove(dir))
 	}
-	if cmd, err := loginCommand(ctx, program, host, "-o", "StrictHostKeyChecking=ask", "-o", "NumberOfPasswordPrompts=0"); err == nil {
-		cmd.Stderr = terminal
-		_ = cmd.Run() // the next login reports what is left to do
-	}
+	return dir, nil
 }
 
-// callersSSH returns nil unless root runs this program through sudo.
-var callersSSH = sync.OnceValue(func() []string {
+// sudoCaller returns nil unless root runs this program through sudo.
+var sudoCaller = sync.OnceValue(func() *sshUser {
 	caller, err := user.LookupId(os.Getenv("SUDO_UID"))
 	setpriv, pathErr := exec.LookPath("setpriv")
 	if err != nil || pathErr != nil || os.Geteuid() != 0 || caller.Uid == "0" {
@@ -92,7 +76,8 @@ var callersSSH = sync.OnceValue(func() []string {
 	if socket := callersAgent(caller.Uid); socket != "" {
 		command = append(command, "SSH_AUTH_SOCK="+socket)
 	}
-	return append(command, "ssh")
+	uid, _ := strconv.Atoi(caller.Uid) // it is a number on Linux
+	return &sshUser{prefix: command, uid: uid, isOperator: true}
 })
 
 // callersAgent returns the socket of the ssh agent in the shell that has called sudo, which removes that variable.

@@ -24,16 +24,22 @@ var ErrHostsNotReady = errors.New("the hosts are not ready")
 type hostCheck struct {
 	recovery.MappedHost
 	url      string
+	client   *engine.Client
 	dockerd  recovery.Manager
 	restores []volume.Forecast
 	// inspect is nil if swarmdr cannot be started there.
-	inspect func() (node.Result, error)
-	version string
+	inspect   func(further ...node.Mount) (node.Result, error)
+	version   string
+	getsSetUp bool
+	// mayBeLate means that the run waits for this manager if it is down.
+	mayBeLate bool
+	login     engine.RemoteHost
 
-	problems, notes []string
+	// refusals are certain to make the run fail. Warnings are shown with them or with the plan, and notes only with the plan.
+	refusals, warnings, notes []string
 }
 
-// checkHosts refuses a plan if a host cannot join as a worker or get its data. For other hosts it adds warnings:
+// checkHosts refuses a plan if a host cannot join or get its data. Anything else, and anything uncertain, is a warning:
 // the managers must be recoverable with nothing but dockerd on them.
 func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (err error) {
 	t.forecasts = t.data.Forecasts(p)
@@ -45,20 +51,22 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		if h.Shares != nil {
 			continue
 		}
-		c := &hostCheck{MappedHost: h, url: t.urlOf(h), version: t.host.Options().Version}
+		c := &hostCheck{MappedHost: h, url: t.urlOf(h), client: t.clientOf(h), version: t.host.Options().Version}
 		c.restores = slices.DeleteFunc(slices.Clone(t.forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
 		c.dockerd, _ = find(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 		if h.IsHere() {
+			c.dockerd.Status.State = p.Evidence.Engine.State
 			c.dockerd.Status.DataRoot = filepath.Dir(p.Evidence.Dir)
 		}
-		getsSetUp := func() bool { return o.Plan.SetUp != nil && o.Plan.SetUp(h) }
+		c.mayBeLate = c.dockerd.Error != "" && !h.Worker && p.Evidence.Snapshot == nil
+		c.getsSetUp = o.Plan.SetUp != nil && o.Plan.SetUp(h)
 		getsData := len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://")
-		if getsData || (isSSH(c.url) && getsSetUp()) {
+		if getsData || (isSSH(c.url) && c.getsSetUp) {
 			if c.inspect, err = t.data.Inspection(ctx, c.url, c.dockerd.Status.DataRoot, c.restores); err != nil {
 				return err
 			}
 		}
-		if h.Worker && getsSetUp() {
+		if h.Worker && c.getsSetUp {
 			c.notes = t.checkWorkerStores(ctx, p, h, o)
 		}
 		checks = append(checks, c)
@@ -69,19 +77,10 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 	}
 	wg.Wait()
 	var lines, lesser []string
-	for _, c := range checks {
-		mayBeLate := c.dockerd.Error != "" && !c.Worker && p.Evidence.Snapshot == nil // the run waits for a manager that is down
-		for _, text := range c.problems {
-			if (c.Worker || len(c.restores) > 0) && !mayBeLate {
-				lines = append(lines, c.label()+": "+text)
-			} else {
-				c.notes = append(c.notes, text)
-				lesser = append(lesser, c.label()+": "+text)
-			}
-		}
-		for _, text := range c.notes {
-			p.Warnings = append(p.Warnings, c.label()+": "+text)
-		}
+	for _, c := range t.checkPorts(ctx, p, checks) {
+		lines = append(lines, c.labeled(c.refusals)...)
+		lesser = append(lesser, c.labeled(c.warnings)...)
+		p.Warnings = slices.Concat(p.Warnings, c.labeled(c.notes), c.labeled(c.warnings))
 	}
 	if len(lines) == 0 {
 		return ctx.Err()
@@ -99,11 +98,13 @@ func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
 func isSSH(url string) bool { return strings.HasPrefix(url, "ssh://") }
 
 // urlOf resolves the name of a docker context.
-func (t *Target) urlOf(h recovery.MappedHost) string {
+func (t *Target) urlOf(h recovery.MappedHost) string { return t.clientOf(h).Host() }
+
+func (t *Target) clientOf(h recovery.MappedHost) *engine.Client {
 	if m, found := find(slices.Concat(t.managers, t.workers), func(m host.Manager) bool { return m.Name == h.Option && m.Target == h.Host }); found {
-		return m.Client.Host()
+		return m.Client
 	}
-	return t.outage.Client.Host()
+	return t.outage.Client
 }
 
 func (c *hostCheck) label() string {
@@ -113,48 +114,81 @@ func (c *hostCheck) label() string {
 	return c.Host
 }
 
-func (c *hostCheck) problemf(format string, args ...any) {
-	c.problems = append(c.problems, fmt.Sprintf(format, args...))
+func (c *hostCheck) labeled(texts []string) (lines []string) {
+	for _, text := range texts {
+		lines = append(lines, c.label()+": "+text)
+	}
+	return lines
+}
+
+// isNew reports whether the host's dockerd is in no swarm.
+func (c *hostCheck) isNew() bool { return c.dockerd.Status.State == recovery.StateInactive }
+
+// isEssential is false for a manager that only has to join.
+func (c *hostCheck) isEssential() bool { return c.Worker || len(c.restores) > 0 }
+
+func (c *hostCheck) reportf(isFatal bool, format string, args ...any) {
+	if isFatal {
+		c.refusals = append(c.refusals, fmt.Sprintf(format, args...))
+	} else {
+		c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
+	}
+}
+
+func (c *hostCheck) problemf(format string, args ...any) { c.reportf(c.isEssential(), format, args...) }
+
+func (c *hostCheck) notef(format string, args ...any) {
+	c.notes = append(c.notes, fmt.Sprintf(format, args...))
 }
 
 func (c *hostCheck) run(ctx context.Context) {
-	if c.inspect == nil && !c.Worker && len(c.restores) == 0 {
+	isDown := c.dockerd.Error != ""
+	if c.inspect == nil && !c.isEssential() && (!isDown || !isSSH(c.url)) {
 		return
 	}
-	login := engine.RemoteHost{IsRoot: true}
+	c.login = engine.RemoteHost{IsRoot: true, HasDocker: true}
 	var err error
 	switch {
 	case isSSH(c.url):
-		login, err = engine.InspectRemote(ctx, c.url)
+		c.login, err = engine.InspectRemote(ctx, c.url)
 	case c.inspect != nil:
-		login = engine.InspectLocal(ctx) // only for the remedies
-		login.IsRoot = true
+		c.login = engine.InspectLocal(ctx) // only for the remedies
+		c.login.IsRoot, c.login.HasDocker = true, true
 	case len(c.restores) > 0:
-		c.notes = append(c.notes, "its data can be restored only if its agent is running. Name it with an ssh:// URL instead.")
+		c.notef("its data can be restored only if its agent is running. Name it with an ssh:// URL instead.")
 	}
+	mustAnswer := c.isEssential() && !c.mayBeLate
 	if err != nil {
-		c.problemf("%v", err)
+		_, isLasting := errors.AsType[engine.LoginError](err)
+		c.reportf(mustAnswer || (isDown && isLasting), "%v", err)
 		return
 	}
-	if !login.IsRoot {
-		c.problemf("the user %s is not root, and cannot use sudo without a password. As root there, run `%s` if sudo is missing, and `echo '%[1]s ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/swarmdr`.",
-			login.User, installCommand(login, "sudo"))
-	} else if c.dockerd.Error != "" {
+	isDenied := strings.Contains(c.dockerd.Error, "permission denied")
+	if !c.login.IsRoot {
+		c.reportf(c.isEssential() || isDenied,
+			"the user %s is not root, and cannot use sudo without a password. As root there, run `%s` if sudo is missing, and `echo '%[1]s ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/swarmdr`.",
+			c.login.User, installCommand(c.login, "sudo"))
+	}
+	switch {
+	case isDown && !c.login.HasDocker:
+		c.reportf(true, "the command docker is not installed. Install Docker Engine with its client, and run `systemctl enable --now docker`.")
+	case isDown && c.login.IsRoot && !c.mayBeLate: // an old manager may have been stopped on purpose, and the plan shows it
 		c.problemf("dockerd does not answer (%s). Install Docker Engine, and run `systemctl enable --now docker`.", c.dockerd.Error)
 	}
 	if c.inspect != nil {
-		c.checkPrograms(login)
+		c.checkPrograms(ctx)
 	}
 }
 
-func (c *hostCheck) checkPrograms(login engine.RemoteHost) {
-	result, err := c.inspect()
+func (c *hostCheck) checkPrograms(ctx context.Context) {
+	login := c.login
+	result, err := c.inspectWithImages(ctx)
 	if errors.Is(err, engine.ErrNoSwarmdr) {
 		c.problemf("swarmdr is not installed. Install the same package as on this host, or copy the program to /usr/local/bin.")
 	} else if err != nil && login.IsRoot {
 		c.problemf("swarmdr does not work as needed: %v.", err)
 	} else if err == nil && result.Version != c.version {
-		c.notes = append(c.notes, fmt.Sprintf("it has swarmdr %s, and this host has %s. Install the same version on both.", result.Version, c.version))
+		c.notef("it has swarmdr %s, and this host has %s. Install the same version on both.", result.Version, c.version)
 	}
 	if err != nil && len(c.restores) > 0 && !login.HasRestic {
 		result.Obstacles = []node.Failure{node.NoRestic}

@@ -15,7 +15,7 @@ import (
 
 // Inspection returns a function that asks a host whether it can restore these forecasts, which may be none. The
 // function needs no dockerd, and may run concurrently with others. dockerHost is local, or an ssh:// URL.
-func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, restores []Forecast) (func() (node.Result, error), error) {
+func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, restores []Forecast) (func(further ...node.Mount) (node.Result, error), error) {
 	request := node.Request{Op: node.Inspect, DataRoot: dataRoot}
 	for _, f := range restores {
 		for _, p := range f.Backup.Parts {
@@ -36,14 +36,19 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 		request.Repository = b.Repository
 		request.Backend = &backend
 	}
-	text, err := json.Marshal(request)
-	return func() (node.Result, error) {
+	return func(further ...node.Mount) (node.Result, error) {
+		request := request
+		request.Mounts = slices.Concat(further, request.Mounts)
+		text, err := json.Marshal(request)
+		if err != nil {
+			return node.Result{}, err
+		}
 		result, err := callAsRoot(ctx, r.Host, dockerHost, text, func(string) {})
 		if err != nil {
 			return node.Result{}, err
 		}
 		return node.ParseResult(result)
-	}, err
+	}, nil
 }
 
 // SettingsOf returns the settings that a node had at its last backup of data, or nil if it has none. For a record

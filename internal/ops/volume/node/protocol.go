@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -51,6 +52,8 @@ const (
 	Forget Op = "forget"
 	// Inspect changes nothing, and needs no dockerd. It reports what would keep a restore of the mounts from working.
 	Inspect Op = "inspect"
+	// CheckPorts either listens until its input ends, with a probe.Listening as its only step, or dials other hosts.
+	CheckPorts Op = "check-ports"
 	// Fetch downloads the files for a Restore where no container can reach them, as far as there is such a place.
 	// Discard removes them.
 	Fetch   Op = "fetch"
@@ -123,6 +126,9 @@ type Request struct {
 	Isolated bool `json:"isolated,omitempty"`
 	// DataRoot is dockerd's directory, for Inspect.
 	DataRoot string `json:"data_root,omitempty"`
+	// Listen and Dial are for CheckPorts.
+	Listen *probe.ListenOptions `json:"listen,omitempty"`
+	Dial   []probe.Endpoint     `json:"dial,omitempty"`
 }
 
 // Mount is a volume or a bind mount. A backup needs only its Data.
@@ -151,6 +157,8 @@ type Result struct {
 	// Version and Obstacles are the result of Inspect.
 	Version   string    `json:"version,omitempty"`
 	Obstacles []Failure `json:"obstacles,omitempty"`
+	// Outcomes are in the order of Request.Dial.
+	Outcomes []probe.Outcome `json:"outcomes,omitempty"`
 	// These are the result of Survey.
 	Found   []Found              `json:"found,omitempty"`
 	Tasks   []Task               `json:"tasks,omitempty"`
@@ -294,7 +302,7 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		return nil, err
 	}
 	_, _ = fmt.Fprintf(in, "%s\n", request) // the exit status is more useful
-	for lines := json.NewDecoder(out); result == nil; {
+	for lines := json.NewDecoder(engine.SkipLoginOutput(cmd, out)); result == nil; {
 		var l line
 		if lines.Decode(&l) != nil {
 			break

@@ -85,6 +85,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return w.clean(ctx)
 	case Inspect:
 		return w.inspect(ctx)
+	case CheckPorts:
+		return w.checkPorts(ctx)
 	case AwaitExit:
 		return w.awaitExit(ctx)
 	case Check:
