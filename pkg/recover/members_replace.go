@@ -154,7 +154,7 @@ func (m members) editServices(ctx context.Context, editOf func(workload.Service)
 	if err != nil {
 		return err
 	}
-	for _, s := range slices.SortedFunc(slices.Values(swarm.Services), func(a, b workload.Service) int { return cmp.Compare(a.Name, b.Name) }) {
+	for _, s := range workload.New(swarm).Services() {
 		if edit := editOf(s); edit != nil {
 			if err := d.EditService(ctx, s.ID, edit); err != nil {
 				return err

@@ -89,7 +89,8 @@ func (m Membership) Promote(ctx context.Context, id string) error {
 // ErrAlive and ErrOtherSwarm.
 func (m Membership) ReplaceWorker(ctx context.Context, id string, w NamedDaemon, progress func(text string)) (string, error) {
 	all := m.members()
-	all.progress, all.mayRewrite = progress, func(s workload.Service) bool { return !s.Job } // an update would run a job again
+	all.progress = progress
+	all.mayRewrite = func(s workload.Service) bool { return !s.Job && !s.Finished } // an update would run it again
 	editor, err := all.editor(ctx)
 	if err != nil {
 		return "", err

@@ -140,11 +140,12 @@ func (p *Plan) planConstraints() {
 }
 
 // mayRewrite reports whether the run may change the constraints of a service. An update runs a
-// job again. A host that has rejoined by other means may have a new disk, so a service with data
+// job or a finished service again. A host that has rejoined by other means may have a new disk, so a service with data
 // must be held first.
 func (p *Plan) mayRewrite(s workload.Service) bool {
 	held := slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.ServiceID == s.ID })
-	if s.Job {
+	wasRunning := p.Services != nil && p.Services.Running[s.ID] > 0 // a task may also complete because its dockerd stops
+	if s.Job || (s.Finished && !held && !wasRunning) {
 		return false
 	}
 	isScaledToZero := !s.Global && s.Replicas == 0

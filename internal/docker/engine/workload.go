@@ -78,7 +78,8 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 		}
 	}
 	for _, s := range services {
-		if len(s.LocalData()) == 0 && running[s.ID] >= s.Replicas {
+		mayHaveFinished := s.OneShot && running[s.ID] == 0
+		if len(s.LocalData()) == 0 && running[s.ID] >= s.Replicas && !mayHaveFinished {
 			continue
 		}
 		// The filter fails for a service that was just removed.
@@ -116,6 +117,9 @@ func workloadService(s swarm.Service) workload.Service {
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})
+	}
+	if r := task.RestartPolicy; r != nil {
+		w.OneShot = r.Condition == swarm.RestartPolicyConditionNone || r.Condition == swarm.RestartPolicyConditionOnFailure
 	}
 	if r := mode.Replicated; r != nil && r.Replicas != nil {
 		w.Replicas = int(*r.Replicas)

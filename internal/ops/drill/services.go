@@ -221,6 +221,8 @@ func (r *rehearsal) admit(ctx context.Context, s *subject) {
 		s.end(health.NotTested, "%s", optedOut)
 	case s.Job:
 		s.end(health.NotTested, "it is a job")
+	case s.Finished:
+		s.end(health.NotTested, "it is a one-shot service that has finished")
 	case !s.Global && s.Replicas == 0 && !isNamed:
 		s.end(health.NotTested, "it is stopped. Name it with --service to start it")
 	case s.Err != nil:

@@ -164,6 +164,9 @@ func (r *restorer) divide(steps []*Step) {
 	}
 	owners := map[workload.Data]*Step{}
 	replaces := func(step, old *Step, m node.Mount) bool {
+		if step.service.Finished != old.service.Finished { // only a hold lets an interrupted restore continue
+			return old.service.Finished
+		}
 		p, _ := old.Backup.Part(m.Data)
 		return step.loads(m.Data) || (!old.loads(m.Data) && (!m.LiveDatabase || p.LiveDatabase))
 	}

@@ -241,7 +241,7 @@ func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *volumes.Service)
 }
 
 func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
-	if s.IsIncluded() {
+	if isNeverHeld(s) {
 		return nil
 	}
 	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))

@@ -18,7 +18,7 @@ import (
 func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	r.steps = pending(steps)
 	for _, own := range groupBy(r.steps, serviceOf) {
-		if own[0].service.IsIncluded() {
+		if isNeverHeld(own[0].service) {
 			continue
 		}
 		if err := r.begin(ctx, own); err != nil {
@@ -47,6 +47,12 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	}
 }
 
+// isNeverHeld reports whether data is restored without a hold. Included data has no service, and a hold would run a
+// finished service again. A global one has homes if it will run again anyway, on a new node.
+func isNeverHeld(s *volumes.Service) bool {
+	return s.IsIncluded() || (s.Finished && len(s.Homes) == 0)
+}
+
 // ErrHoldEnded means that the tasks of a service could start before its data was complete.
 var ErrHoldEnded = errors.New("an update of the service, such as `docker stack deploy`, ended its hold during the restore")
 
@@ -54,7 +60,7 @@ var ErrHoldEnded = errors.New("an update of the service, such as `docker stack d
 // the next restore does not take what a task has written for its own files.
 func (r *restorer) holdAgain(ctx context.Context, steps []*Step) {
 	s := steps[0].service
-	if s.IsIncluded() || !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done }) {
+	if isNeverHeld(s) || !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done }) {
 		return
 	}
 	if _, held, err := r.manager.Hold(ctx, s.ID); held || err != nil {
@@ -271,7 +277,7 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 
 // finish lets the service start on the node of a step.
 func (r *restorer) finish(ctx context.Context, step *Step) error {
-	if step.service.IsIncluded() {
+	if isNeverHeld(step.service) {
 		step.Done = true
 		return r.editSharers(ctx, step, (*workload.Service).FinishRestore)
 	}

@@ -59,7 +59,7 @@ func (r *restorer) replaceWorker(ctx context.Context, service string, w host.Man
 		return errors.New("its node is ready or is a manager, so it is not a lost worker")
 	}
 	for _, s := range r.inventory.Services {
-		if home, found := homeOn(s, oldID); found && oldID != st.NodeID && !s.Job {
+		if home, found := homeOn(s, oldID); found && oldID != st.NodeID && !s.Job && !isNeverHeld(s) {
 			if _, err := r.hold(ctx, s, home, func(*workload.Service) {}); err != nil {
 				return err
 			}

@@ -86,11 +86,12 @@ func (m *Model) service(name string) *service {
 	return nil
 }
 
-// MayRun reports whether the constraints of a service allow a node, apart from its hold.
+// MayRun reports whether the constraints of a service allow a node, apart from its hold. A finished service keeps
+// the old name of its host in its constraints, so that host counts too.
 func (m *Model) MayRun(s Service, nodeID string) bool {
 	s.Unpin()
 	i, exists := m.byID[nodeID]
-	return exists && newService(s, nil).matches(&m.nodes[i])
+	return exists && (newService(s, nil).matches(&m.nodes[i]) || m.hasFinishedOn(s.Name, nodeID))
 }
 
 // Services returns all services, ordered by name.

@@ -62,6 +62,8 @@ type service struct {
 	lastStart map[string]time.Time
 	// abandoned are the tasks with data that Swarm has given up while they ran, and has not replaced.
 	abandoned []*Task
+	// finishedOn are the IDs of the nodes on which a Finished service has run last.
+	finishedOn []string
 }
 
 // slot is a task that should be running, with the history of its slot.
@@ -136,6 +138,8 @@ func newService(spec Service, tasks []*Task) *service {
 		}
 	}
 	s.abandoned = s.abandoned[:min(len(s.abandoned), max(s.Replicas-len(s.slots), 0))]
+	s.finishedOn = s.findFinished(tasks)
+	s.Finished = len(s.finishedOn) > 0
 	return s
 }
 

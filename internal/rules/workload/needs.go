@@ -81,7 +81,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 		ID: s.ID, Name: s.Name, Mode: s.mode(), Desired: s.Replicas, Constraints: s.Constraints, Platforms: s.Platforms,
 		Matching: len(matching), Data: s.data, HostPorts: s.HostPorts, Image: s.Image, Risks: []Risk{},
 	}
-	if s.Global || s.Job {
+	if s.Global || s.Job || s.Finished {
 		n.Desired = len(s.slots)
 	}
 	running := map[string]bool{}

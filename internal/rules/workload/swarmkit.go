@@ -64,6 +64,9 @@ func decodeService(s *api.Service) Service {
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == api.UpdateStatus_UPDATING || u.State == api.UpdateStatus_ROLLBACK_STARTED
 	}
+	if r := spec.Task.Restart; r != nil {
+		w.OneShot = r.Condition != api.RestartOnAny
+	}
 	if r := spec.GetReplicated(); r != nil {
 		w.Replicas = int(r.Replicas)
 	}
