@@ -59,6 +59,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			return b, false
 		}
 		copied.Parts = append(copied.Parts, c.Parts...)
+		j.noteOptions(&b, c)
 		b.Key = t.result.Key
 		b.Warnings = append(b.Warnings, c.Warnings...)
 		b.Dump, b.DumpBytes, b.DumpComplete = c.Dump, c.DumpBytes, c.DumpComplete // the dump is the last transfer

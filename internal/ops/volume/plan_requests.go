@@ -79,6 +79,9 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 		if err := r.setSource(ctx, step, f); err != nil {
 			return err
 		}
+		if err := f.addOptions(); err != nil {
+			return err
+		}
 	}
 	if request := &step.fills[0].request; b.Dump != "" {
 		step.Isolates = (s.Exposed || s.Isolated) && (s.Policy == nil || !s.Policy.Connected)
@@ -137,7 +140,7 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 	b := f.backup
 	request := &f.request
 	request.ServiceID = step.service.ID
-	request.Method = b.Method
+	request.Method = cmp.Or(request.Method, b.Method)
 	request.Timeout = r.Wait
 	request.Repository, request.Snapshots, request.RestoreID, request.KeepOld = b.Repository, b.SnapshotIDs(), step.restoring.ID, r.KeepOld
 	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
@@ -234,7 +237,7 @@ func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
 }
 
 func (s *Step) loads(d workload.Data) bool {
-	return volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
+	return s.isDump() && volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
 }
 
 // ErrIncomplete means that a service needs data that is neither in its backup nor on the node.
@@ -242,7 +245,7 @@ var ErrIncomplete = errors.New("it is neither in the backup nor on the node")
 
 // check refuses a restore that would leave the service without some data, or would do nothing.
 func (r *restorer) check(ctx context.Context, step *Step) error {
-	var covered, blocked []workload.Data
+	var covered, blocked, attached []workload.Data
 	for _, f := range step.fills {
 		request := f.request
 		request.Op = node.Check
@@ -255,6 +258,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 		if err != nil {
 			return err
 		}
+		attached = append(attached, result.Attached...)
 		image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
 		step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
 		for _, m := range request.Mounts {
@@ -273,8 +277,10 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 	}
 	if !r.KeepOld {
 		blocked = step.Present
+		step.keepSurvivingDatabase(attached)
 	}
-	if d, found := find(blocked, func(d workload.Data) bool { return len(blocked) == len(covered) || step.loads(d) }); found {
+	doesNothing := len(blocked) == len(covered) && len(attached) == 0
+	if d, found := find(blocked, func(d workload.Data) bool { return doesNothing || step.loads(d) }); found {
 		return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
 	}
 	return nil

@@ -19,7 +19,8 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 	request := node.Request{Op: node.Inspect, DataRoot: dataRoot}
 	for _, f := range restores {
 		for _, p := range f.Backup.Parts {
-			if !slices.Contains(f.Kept, p.Data) {
+			_, hasOwnDisk := f.Backup.VolumeOptions[p.Source] // it may have the data, so only the restore checks its space
+			if !slices.Contains(f.Kept, p.Data) && !hasOwnDisk {
 				request.Mounts = append(request.Mounts, node.Mount{Part: p})
 			}
 		}

@@ -63,6 +63,8 @@ type Step struct {
 	// unchecked means that the service has no health check while its dump is loaded. A built-in command waits for its
 	// server by itself, and a check may need what only the dump has.
 	unchecked bool
+	// skipsDump means that the database has survived on the disk of its volume.
+	skipsDump bool
 	// untouched means that the step has failed before it changed the data of a running service. canceled means that
 	// the service may run on that data again.
 	untouched, canceled bool
@@ -77,7 +79,9 @@ func (s *Step) String() string {
 		target = describeTarget(s.service)
 	}
 	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.source())
-	if s.Done {
+	if s.Done && len(s.Present) > 0 && len(s.placed) == 0 {
+		text = fmt.Sprintf("Found the data of %s on %s, so %s was not needed.", target, s.Hostname, s.source())
+	} else if s.Done {
 		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.source())
 	}
 	if s.Origin != "" {
@@ -130,7 +134,7 @@ func listData(all []workload.Data) string {
 	return words.List(names)
 }
 
-func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump }
+func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump && !s.skipsDump }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
 func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {

@@ -116,6 +116,8 @@ type Backup struct {
 type Contents struct {
 	// Parts are the mounts that were copied, or that the dump replaces.
 	Parts []Part `json:"parts"`
+	// VolumeOptions are those of the volumes that were created by hand, by name.
+	VolumeOptions map[string]VolumeOptions `json:"volume_options,omitempty"`
 	// Dump is the restic snapshot of the dump, if the method is workload.Dump.
 	Dump string `json:"dump,omitempty"`
 	// DumpComplete means that the node had evidence for the arrival of the dump's last byte.
@@ -295,6 +297,7 @@ func (b *Backup) Renamed(names map[workload.Data]workload.Data) *Backup {
 	}
 	renamed := *b
 	renamed.Parts = nil
+	renamed.VolumeOptions = nil // a copy must not use the disk of the original
 	for _, p := range b.Parts {
 		if name, isKept := names[p.Data]; isKept {
 			p.Data = name
@@ -385,7 +388,11 @@ func (b *Backup) Mounts() string {
 	}
 	var names []string
 	for _, p := range b.Parts {
-		names = append(names, p.Data.String())
+		name := p.Data.String()
+		if dir := b.VolumeOptions[p.Source].Directory; dir != "" {
+			name += " in " + dir
+		}
+		names = append(names, name)
 	}
 	return strings.Join(names, ", ")
 }

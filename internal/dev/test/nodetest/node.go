@@ -39,6 +39,7 @@ type Node struct {
 	mutex      sync.Mutex
 	containers []engine.Container
 	images     map[string]string // the IDs by name or ID
+	options    sync.Map          // of volumes, by name
 	states     map[string]engine.ContainerState
 }
 
@@ -139,15 +140,18 @@ func (n *Node) Volume(_ context.Context, name string) (*engine.Volume, error) {
 	if _, err := os.Stat(n.VolumeDir(name)); err != nil {
 		return nil, nil //nolint:nilerr // as engine.Client does
 	}
-	return &engine.Volume{Driver: "local", Mountpoint: n.VolumeDir(name)}, nil
+	stored, _ := n.options.Load(name)
+	options, _ := stored.(map[string]string)
+	return &engine.Volume{Driver: "local", Mountpoint: n.VolumeDir(name), Options: options}, nil
 }
 
 func (n *Node) VolumeNames(context.Context) ([]string, error) {
 	return fs.Glob(os.DirFS(filepath.Join(n.Dir, "volumes")), "*")
 }
 
-func (n *Node) CreateVolume(_ context.Context, name string, _ map[string]string) (*engine.Volume, error) {
-	return &engine.Volume{Driver: "local", Mountpoint: n.VolumeDir(name)}, os.MkdirAll(n.VolumeDir(name), 0o755)
+func (n *Node) CreateVolume(_ context.Context, name string, options map[string]string) (*engine.Volume, error) {
+	n.options.Store(name, options)
+	return &engine.Volume{Driver: "local", Mountpoint: n.VolumeDir(name), Options: options}, os.MkdirAll(n.VolumeDir(name), 0o755)
 }
 
 func (n *Node) Containers(context.Context) (all []engine.Container, _ error) {

@@ -235,6 +235,7 @@ func (b *backup) eachStore(work func(*repository) error) {
 func (b *backup) toEachStore(ctx context.Context, write func(context.Context, *repository, *volumes.Contents) error) {
 	b.eachStore(func(r *repository) error {
 		c := Copy{Location: r.location()}
+		c.VolumeOptions = encryptOptions(b.sources, r.Password)
 		for _, s := range b.sources {
 			c.Parts = append(c.Parts, volumes.Part{Data: s.Data, File: s.isFile})
 		}

@@ -138,6 +138,8 @@ type Mount struct {
 	Databases []string `json:"databases,omitempty"`
 	// Options are those with which a missing volume is created.
 	Options map[string]string `json:"options,omitempty"`
+	// ByHand means that the options come from the backup, because the service's spec has none.
+	ByHand bool `json:"by_hand,omitempty"`
 	// Uncovered means that the backup does not have this mount. Only Check looks at it.
 	Uncovered bool `json:"uncovered,omitempty"`
 }
@@ -169,6 +171,8 @@ type Result struct {
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
+	// Attached are those among them whose disk has survived, so that the restore only creates their volume.
+	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.
 	Placed []workload.Data `json:"placed,omitzero"`
 	// OldPaths are where the earlier data is kept.

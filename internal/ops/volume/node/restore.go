@@ -24,6 +24,7 @@ import (
 // journal maps each path to the last restore that has taken it over. From then on, the path
 // contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
 // to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
+// It has a volumeKey for each volume that a restore has created on existing data.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
@@ -67,6 +68,9 @@ func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err 
 		if t.present {
 			w.result.Present = append(w.result.Present, m.Data)
 		}
+		if t.present && t.ByHand && (t.isMissing || j[w.volumeKey(t)] != "") {
+			w.result.Attached = append(w.result.Attached, m.Data)
+		}
 	}
 	return all, nil
 }
@@ -74,6 +78,16 @@ func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err 
 func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, err error) {
 	t.Mount = m
 	if t.location, err = w.locate(ctx, m); err != nil {
+		return t, err
+	}
+	if m.ByHand && t.onDevice { // see createByHand
+		t.path = ""
+		if isOwnTmpfs := t.isTmpfs() && j[w.volumeKey(t)] != ""; t.isMissing || isOwnTmpfs {
+			return t, nil
+		}
+		return t, w.deviceError(t)
+	}
+	if err := t.checkRecordedPath(); err != nil {
 		return t, err
 	}
 	if !m.Uncovered && t.onDevice {
@@ -144,7 +158,7 @@ func (w *worker) check(ctx context.Context) error {
 	return err
 }
 
-func (w *worker) skips(t target) bool { return t.Uncovered || (t.present && !w.KeepOld) }
+func (w *worker) skips(t target) bool { return t.Uncovered || t.onDevice || (t.present && !w.KeepOld) }
 
 // source returns the repository that has the snapshots of a restore.
 func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
@@ -190,6 +204,7 @@ func (w *worker) restore(ctx context.Context) error {
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !w.KeepOld {
 		return fmt.Errorf("%s is not empty: %w", targets[i].Data, ErrHasData)
 	}
+	byHand := slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return !t.ByHand })
 	targets = slices.DeleteFunc(targets, w.skips)
 	placed := []workload.Data{}
 	for _, t := range targets { // nest keeps only one name of each path
@@ -206,7 +221,7 @@ func (w *worker) restore(ctx context.Context) error {
 		}
 	}
 	w.result.Placed = placed
-	return nil
+	return w.createByHand(ctx, byHand, j)
 }
 
 func (w *worker) noteDump(targets []target) {

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -242,6 +243,9 @@ type location struct {
 	onDevice bool
 	// volumeDir is Docker's directory of a volume, which no container can reach.
 	volumeDir string
+	// options are those that a volume has, or will get if isMissing is set. They may contain a password.
+	options   map[string]string
+	isMissing bool
 }
 
 func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
@@ -259,9 +263,11 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 		if v != nil {
 			l.path, l.volumeDir, options = v.Mountpoint, filepath.Dir(v.Mountpoint), v.Options
 		}
-		if l.onDevice = options["device"] != ""; l.onDevice && strings.Contains(options["o"], "bind") {
+		if l.onDevice = options["device"] != ""; volumes.BoundDirectory(options) != "" {
 			l = location{path: options["device"], onHost: true}
 		}
+		l.options = options
+		l.isMissing = v == nil
 	}
 	if l.onHost {
 		l.named = filepath.Clean(l.path)

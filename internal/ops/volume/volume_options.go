@@ -1,0 +1,52 @@
+package volume
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// noteOptions records the options of the volumes for which the service's spec has none.
+func (j *job) noteOptions(b *volumes.Backup, c node.Copy) {
+	for _, f := range j.found {
+		options, found := c.VolumeOptions[f.Source]
+		if !found || f.Kind != workload.Volume || len(j.service.MountOf(f.Data).Options) > 0 {
+			continue
+		}
+		if b.VolumeOptions == nil {
+			b.VolumeOptions = map[string]volumes.VolumeOptions{}
+		}
+		b.VolumeOptions[f.Source] = options
+	}
+}
+
+// addOptions gives the recorded options to the mounts that have none. The request must have its password.
+func (f *fill) addOptions() (err error) {
+	for i := range f.request.Mounts {
+		m := &f.request.Mounts[i]
+		recorded, found := f.backup.VolumeOptions[m.Source]
+		if !found || m.Uncovered || len(m.Options) > 0 {
+			continue
+		}
+		m.ByHand = true
+		if m.Options, err = recorded.Decrypt(f.request.Password); err != nil {
+			return fmt.Errorf("%s: %w", m.Data, err)
+		}
+	}
+	return nil
+}
+
+// keepSurvivingDatabase leaves out the dump if all that it would replace is on disks that have survived.
+func (s *Step) keepSurvivingDatabase(attached []workload.Data) {
+	needsDump := func(p volumes.Part) bool { return s.loads(p.Data) && !slices.Contains(attached, p.Data) }
+	if !s.isDump() || len(attached) == 0 || slices.ContainsFunc(s.Backup.Parts, needsDump) {
+		return
+	}
+	s.skipsDump = true
+	s.Isolates = false
+	s.unchecked = false
+	s.fills[0].request.Method = workload.Live
+}
