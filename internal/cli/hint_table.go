@@ -71,6 +71,7 @@ func backupHints() []hintEntry {
 		{lease.ErrHeld, exitRefused, "wait for the other operation to finish, or use --lock-wait. If the holder has crashed, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr process may be stopping managers. Check `swarmdr quorum`, then run the command again. --newer-than skips the managers that are already backed up"},
 		{backup.ErrIncomplete, exitFailed, "make those managers reachable again (see `swarmdr quorum`). Then back them up with `swarmdr backup --all --newer-than 12h`"},
+		{dockerd.ErrContainerStopped, exitAtRisk, "correct the cause, and run `docker start NAME` on that host"},
 		{dockerd.ErrNoRestart, exitRefused, "fix that first, and run the same command again. `swarmdr backup --mode hot` stops nothing"},
 		{dockerd.ErrOtherHost, exitRefused, "run the command on that manager, or select the local Docker host with --host, DOCKER_HOST or host in the configuration"},
 		{dockerd.ErrUnsafe, exitRefused, "check `swarmdr quorum`. `swarmdr backup --mode hot` stops nothing"},

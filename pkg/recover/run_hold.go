@@ -13,6 +13,9 @@ var errNoAgents = errors.New("no agents are reachable from this host")
 // hold asks a manager's agent to stop its dockerd. The agent's report that dockerd has exited confirms
 // it. hold also checks that the log has not grown meanwhile.
 func (r *run) hold(ctx context.Context, nodeID string) error {
+	if err := r.noteContainers(ctx, nodeID); err != nil {
+		return err
+	}
 	p, err := r.peer(nodeID)
 	if err != nil {
 		return err

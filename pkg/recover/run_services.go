@@ -31,6 +31,7 @@ const (
 	problemNoOverlay     = "no-overlay"
 	problemOldAddresses  = "old-addresses"
 	problemOutsideGossip = "outside-gossip"
+	problemContainer     = "container-stopped"
 )
 
 // kind returns Kind. Earlier releases stored none, so it falls back to the text that they wrote.
@@ -204,6 +205,9 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.startContainers(ctx); err != nil { // a service may need one, such as a registry
+		return err
+	}
 	before := maps.Collect(maps.All(r.plan().Services.Running))
 	for _, g := range r.plan().guards() { // a task that is still pending at the release could start anywhere
 		before[g.ServiceID] = allTasks
@@ -287,6 +291,9 @@ func (r *run) finish(ctx context.Context) (err error) {
 	}
 	if err == nil && r.journal.Finished.IsZero() {
 		err = r.runPlan(ctx)
+	}
+	if err == nil && r.plan().Services == nil { // otherwise checkServices does it
+		err = r.startContainers(ctx)
 	}
 	if err == nil && len(r.journal.Problems) > 0 {
 		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)

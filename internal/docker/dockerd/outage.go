@@ -75,6 +75,7 @@ func (o *Outage) path() string { return filepath.Join(o.StateDir, "engine-down.j
 // Stop stops dockerd if a majority stays reachable without this manager. Otherwise it changes nothing
 // and returns ErrUnsafe. It returns ErrNoRestart like CheckStop.
 func (o *Outage) Stop(ctx context.Context) error {
+	running := o.Containers().running(ctx) // first, so that nothing slow follows the checks
 	nodeID, err := o.mayStop(ctx)
 	if err != nil {
 		return err
@@ -84,6 +85,9 @@ func (o *Outage) Stop(ctx context.Context) error {
 	}
 	if err := o.Guard(ctx); err != nil {
 		return errors.Join(fmt.Errorf("start guard: %w", err), durable.Remove(o.path()))
+	}
+	if err := o.Containers().add(running); err != nil {
+		return errors.Join(err, durable.Remove(o.path()))
 	}
 	return o.Control.Stop(ctx)
 }
@@ -182,6 +186,9 @@ func (o *Outage) Start(ctx context.Context) error {
 	}
 	if err := o.restoreOverlay(ctx, r); err != nil {
 		return err
+	}
+	if r != nil && r.NodeID != "" { // otherwise the node may not be in a swarm yet, and the caller starts them
+		o.startContainers(ctx)
 	}
 	return durable.Remove(o.path())
 }

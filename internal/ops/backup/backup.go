@@ -73,6 +73,7 @@ type Result struct {
 // Run backs up this manager. It calls host.SaveMemory, which affects the whole process. If it returns
 // both a result and an error, some store does not have the snapshot yet, or dockerd did not start
 // after an earlier run had stopped it. Run does not start a dockerd that was stopped by someone else.
+// It also returns a result with dockerd.ErrContainerStopped.
 func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	o.setDefaults()
 	r, err := newRun(ctx, h, o)
@@ -98,6 +99,9 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	}
 	r.host = withoutActivation(ctx, h)
 	result, err := r.backUp(ctx, o, wait)
+	if err == nil && r.stopped {
+		err = r.outage.Containers().Finish(ctx)
+	}
 	return result, errors.Join(notStarted, err)
 }
 

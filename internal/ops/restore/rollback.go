@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 
@@ -40,7 +41,13 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 		defer a.close()
 		o.Agents = a
 	}
-	return recovery.Rollback(ctx, token, o)
+	if j, err = recovery.Rollback(ctx, token, o); err != nil {
+		return j, err
+	}
+	if err := outage.Containers().Finish(ctx); err != nil {
+		return j, fmt.Errorf("the recovery is rolled back, but %w: %w", recovery.ErrServicesDown, err)
+	}
+	return j, nil
 }
 
 // renamedDir returns the recovered directory once the rollback has renamed it, and nil

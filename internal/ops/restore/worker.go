@@ -56,7 +56,8 @@ func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recove
 	if err != nil {
 		return nil, err
 	}
-	return r, rejoinGossip(ctx, h, outage, r, o.Restart)
+	err = rejoinGossip(ctx, h, outage, r, o.Restart)
+	return r, errors.Join(err, outage.Containers().Finish(ctx))
 }
 
 // ErrOutsideGossip means that the worker knows its managers, but that overlay networks do not connect it with them.

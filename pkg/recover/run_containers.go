@@ -1,0 +1,43 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"slices"
+)
+
+// ContainerStarter is an optional interface of an Overlay. It starts the containers outside the swarm that Docker
+// could not restart, usually because their overlay networks were missing then.
+type ContainerStarter interface {
+	// NoteContainers is called with the name of one of GatherOptions.Managers before its agent stops dockerd.
+	NoteContainers(ctx context.Context, manager string) error
+	// StartContainers starts those containers, and the ones that Control has stopped on this host, whose name is
+	// here. It returns a Problem for each that stays stopped, and can be repeated.
+	StartContainers(ctx context.Context, here string) ([]Problem, error)
+}
+
+func (r *run) noteContainers(ctx context.Context, nodeID string) error {
+	starter, ok := r.o.Overlay.(ContainerStarter)
+	m, isNamed := find(r.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+	if !ok || !isNamed {
+		return nil
+	}
+	return starter.NoteContainers(ctx, m.Name)
+}
+
+func (r *run) startContainers(ctx context.Context) error {
+	starter, ok := r.o.Overlay.(ContainerStarter)
+	if !ok {
+		return nil
+	}
+	stopped, err := starter.StartContainers(ctx, cmp.Or(r.plan().Evidence.Hostname, "this host"))
+	if err != nil {
+		return err
+	}
+	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Kind == problemContainer })
+	for _, p := range stopped {
+		p.Kind = problemContainer
+		problems = append(problems, p)
+	}
+	return r.saveProblems(ctx, problems)
+}
