@@ -62,7 +62,8 @@ func (p *Plan) planData() {
 		h, isMapped := p.HostOf(b.NodeID)
 		needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
 		isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
-		mayNeedImage := isMissing || h.Worker || p.Evidence.Snapshot != nil
+		isUnchecked := strings.Contains(b.Image, "@") && p.disturbs(b.NodeID) // no host is asked for a digest
+		mayNeedImage := isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil
 		return b.Image == "" || !isMapped || !mayNeedImage
 	})
 	if len(p.Services.Restores)+len(p.Services.Images) > 0 {

@@ -214,7 +214,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	var excused []string
 	var workers []Problem
-	model, short, err := awaitServices(ctx, d, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
+	read := func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
 		if err != nil {
 			return swarm, err
@@ -225,7 +225,11 @@ func (r *run) checkServices(ctx context.Context) error {
 		excused = r.plan().excuseWorkers(swarm.Nodes)
 		workers = r.plan().workerProblems(swarm, excused)
 		return swarm, nil
-	})
+	}
+	model, short, err := awaitServices(ctx, d, r.o.Wait, before, true, read)
+	if err == nil && r.switchImages(ctx, model, short) {
+		model, short, err = awaitServices(ctx, d, r.o.Wait, before, true, read)
+	}
 	if err != nil {
 		return err
 	}

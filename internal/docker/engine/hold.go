@@ -88,7 +88,7 @@ func (d Daemon) EditService(ctx context.Context, id string, edit func(*workload.
 	return err
 }
 
-// editedSpec returns the spec of a service with the labels and the placement of s. It never
+// editedSpec returns the spec of a service with the labels, the image and the placement of s. It never
 // removes the placement itself, because swarmkit's orchestrator dereferences it.
 func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	var raw struct{ Spec map[string]any }
@@ -106,6 +106,9 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	placement["Constraints"], placement["MaxReplicas"] = s.Constraints, s.MaxPerNode
 	labels := maps.Collect(maps.All(s.Labels))
 	raw.Spec["Labels"], task["Placement"], task["ForceUpdate"] = labels, placement, s.Restarts
+	if container, ok := task["ContainerSpec"].(map[string]any); ok && s.Image != "" {
+		container["Image"] = s.Image
+	}
 	if err := setIsolated(raw.Spec, task, labels, s.Isolated); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.IsolatedLabel, err)
 	}

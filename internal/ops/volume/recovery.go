@@ -215,6 +215,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	}
 	r.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return len(s.service.Homes) == 0 && errors.Is(s.err, node.ErrHasData) })
+	r.switchImagesForDumps(ctx, p, steps)
 	r.carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
 	for _, step := range steps {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -95,8 +94,8 @@ func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, er
 // imageCautions returns the sentences about the image that a service starts on the data of b. fingerprint is set if
 // the node has an image with that name.
 func imageCautions(inventory *volumes.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {
-	if tag, _, isPinned := strings.Cut(s.Image, "@"); isPinned && b.Method == workload.Save {
-		return []string{fmt.Sprintf("Docker finds a digest only in a registry. If that registry does not return, run `docker service update --no-resolve-image --image %s %s`.", tag, s.Name)}
+	if volumes.IsPinned(s.Image) && b.Method == workload.Save {
+		return []string{fmt.Sprintf("It names a digest. If its registry does not supply that, the run starts the service on the restored image, as %s.", restoredName(s.Image))}
 	}
 	if stored := inventory.ImageBackup(s, inventory.PlatformOf(b)); stored != nil && fingerprint == "" {
 		fingerprint = stored.Image.Fingerprint

@@ -203,7 +203,7 @@ func (s *service) remedyForTask() string {
 	switch {
 	case errorContains("bind source path does not exist"):
 		return "Copy that path to the node. Swarm then starts the task again."
-	case slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, errorContains):
+	case s.lackedImage():
 		return "Load or build image " + s.Image + " on the node, or push it to a registry. Swarm then starts the task again."
 	}
 	return "See `docker service ps --no-trunc " + s.Name + "` and `docker service logs " + s.Name + "`."

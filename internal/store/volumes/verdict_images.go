@@ -35,7 +35,7 @@ func pinnedNote(spec workload.Service, images []Need) string {
 	if len(images) == 0 || !IsPinned(spec.Image) {
 		return ""
 	}
-	return "it names its image by a digest, so without its registry it starts only after a command that the plan of its recovery prints"
+	return "it names its image by a digest, so without its registry a recovery starts it on the saved image, under another tag"
 }
 
 func (p *Problem) adviseRegistry(image string) {

@@ -37,8 +37,7 @@ var followedElsewhere = map[string]string{
 	"docker service update --detach --env-add --env-rm --secret-add": "TestMySQLDumps",
 	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
 
-	"docker node rm": "TestAdviceOnTwoNodes",
-	"docker service update --image --no-resolve-image": "TestImageFromLostRegistry",
+	"docker node rm":                       "TestAdviceOnTwoNodes",
 	"swarmdr setup":                        "TestAdviceToSetUp",
 	"docker service update --force":        "TestImageThatCannotBeSaved",
 	"swarmdr recover plan --kit --worker":  "TestRunbook",

@@ -134,9 +134,9 @@ func TestImageFromLostRegistry(t *testing.T) {
 		flags := []string{"--kit", kit}
 		plan := strings.Join(strings.Fields(v.Must(e2e.RecoverPlan(flags)...)), " ")
 		out, said, code := v.Try("m1", e2e.RecoverRun(v.Plan("m1", flags).Token, append(flags, "--wait", "15s"))...)
-		t.Logf("the run exits with %d:\n%s%s", code, said, out)
-		remedy := printedCommand(v, plan, "docker service update --image --no-resolve-image")
-		v.Succeed("m1", remedy)
+		if code != 0 || !strings.Contains(plan, "app:restored-") {
+			t.Fatalf("the run exits with %d:\n%s\n%s%s", code, plan, said, out)
+		}
 		if got := v.AwaitInTask("web", "cat /version"); got != "pushed\n" {
 			t.Errorf("the service has the image %q", got)
 		}

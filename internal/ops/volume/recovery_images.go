@@ -1,0 +1,93 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+var _ recovery.ImageSwitcher = (*Recovery)(nil)
+
+// restoredName returns the name under which a node finds an image that is named by a digest, which Docker's classic
+// store finds only in a registry. The image's own tag would not do: on a node or in the registry, it may mean another build.
+func restoredName(image string) string {
+	repository, digest, _ := strings.Cut(image, "@")
+	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
+		repository = repository[:i]
+	}
+	_, hash, _ := strings.Cut(digest, ":")
+	return fmt.Sprintf("%s:restored-%.12s", repository, hash)
+}
+
+// pinnedImage returns the plan's backup of an image that a service names by a digest.
+func pinnedImage(p *recovery.Plan, service string) (recovery.DataBackup, bool) {
+	return find(p.Services.Images, func(b recovery.DataBackup) bool { return b.Service == service && volumes.IsPinned(b.Image) })
+}
+
+// SwitchImage implements recovery.ImageSwitcher.
+func (r *Recovery) SwitchImage(ctx context.Context, p *recovery.Plan, service string) (bool, error) {
+	b, found := pinnedImage(p, service)
+	if !found {
+		return false, nil
+	}
+	s, err := openSwarm(ctx, r.Host)
+	if err != nil {
+		return false, err
+	}
+	if err := s.readBackups(ctx, r.Point(&p.Evidence)); err != nil {
+		return false, err
+	}
+	return true, s.newRestorer(ctx, r.RestoreOptions).switchImage(ctx, b)
+}
+
+// switchImage loads an image as its restoredName wherever the service may run, and updates the service.
+func (r *restorer) switchImage(ctx context.Context, b recovery.DataBackup) error {
+	model := r.inventory.Model
+	s, exists := find(model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
+	if !exists {
+		return nil
+	}
+	name := restoredName(b.Image)
+	var steps []*Step
+	for _, n := range r.nodes {
+		if n.Ready && model.MayRun(s, n.ID) {
+			step := r.recoveredImageStep(ctx, s, n, b.Name)
+			step.service.Image = name
+			steps = append(steps, step)
+		}
+	}
+	r.loadImages(ctx, steps)
+	isLoaded := slices.ContainsFunc(steps, func(s *Step) bool { return s.err == nil })
+	// The update replaces the running tasks too, so their nodes must not lack the image.
+	if err := errorOf(steps); !isLoaded || (err != nil && model.HasRunningTask(s.Name)) {
+		return err
+	}
+	r.Progress(fmt.Sprintf("service %s cannot pull its image, so it starts on the restored one, %s. Deploy it again when its registry is back", s.Name, name))
+	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+		if s.Image == b.Image {
+			s.Image = name
+		}
+	})
+}
+
+// switchImagesForDumps cannot wait for a registry in the swarm, because a dump is loaded into a running task.
+func (r *restorer) switchImagesForDumps(ctx context.Context, p *recovery.Plan, steps []*Step) {
+	for _, own := range groupBy(pending(steps), serviceOf) {
+		b, found := pinnedImage(p, own[0].Service)
+		if !found || !slices.ContainsFunc(own, (*Step).isDump) {
+			continue
+		}
+		client, err := r.host.Engine()
+		if err == nil && client.CheckImage(ctx, b.Image, "") != nil {
+			err = r.switchImage(ctx, b)
+		}
+		if err != nil { // the node may be able to pull it, with the credentials of the service
+			r.Progress(fmt.Sprintf("warning: service %s cannot start on its restored image: %v", b.Service, err))
+		}
+	}
+}
