@@ -48,32 +48,6 @@ func TestApplication(t *testing.T) {
 	a.hosts[3].follow(t, "grep :9000 /etc/swarmdr/config.yaml")
 }
 
-// TestApplicationWithoutLabels protects the application with one command on each host. No new host has any image.
-// Before the recovery, one of them drills the services and gets one file back, with only the kit.
-func TestApplicationWithoutLabels(t *testing.T) {
-	tier.Need(t, tier.E2E)
-	t.Parallel()
-	r := startRack(t, 3)
-	r.addWorker(t)
-	a := startApplication(t, r, 1, 3, false)
-	a.hosts[0].follow(t, "! docker service inspect $(docker stack services -q shop) | grep swarmdr", deploy)
-	a.awaitShop(t)
-	a.hosts[0].follow(t, `swarmdr volume policy --set 'shop_proxy:check=busybox wget -qO- http://127.0.0.1/shop | grep -c "row 2\|upload 2" | grep -x 2'`)
-	a.orderAndBackUp(t)
-	flags := a.lose(t, 0, 1, 2, 3)
-
-	bare := a.hosts[0]
-	said := bare.follow(t, "swarmdr drill --services --pull --logs --kit "+kitPath)
-	for _, name := range []string{"db", "files", "proxy", "registry", "web"} {
-		wantContains(t, said, "shop_"+name+": passed")
-	}
-	bare.follow(t, "swarmdr volume restore shop_web --target /root/out --include /uploads/2 --kit "+kitPath, "grep -x 'upload 2' /root/out/uploads/2", "test ! -e /srv/shop")
-
-	a.recoverWith(t, flags)
-	a.wantProtected(t)
-	bare.await(t, "status shows the drill", "swarmdr status | tr -s ' \\n' ' ' | grep 'shop_web passed'")
-}
-
 func TestApplicationOnOneServer(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -147,7 +121,7 @@ services:
       placement: {constraints: [node.hostname == m1]}
       labels: *backup
 networks:
-  back:
+  back: {attachable: true}
   host: {external: true}
 configs:
   registry: {file: registry.yaml}
@@ -185,6 +159,13 @@ type application struct {
 const deploy = "docker stack deploy --resolve-image never --compose-file shop.yaml shop"
 
 func startApplication(t *testing.T, r *rack, web, db int, labelled bool) *application {
+	a := deployApplication(t, r, web, db, labelled)
+	a.protect(t, 5)
+	a.orderAndBackUp(t)
+	return a
+}
+
+func deployApplication(t *testing.T, r *rack, web, db int, labelled bool) *application {
 	a := &application{dataRig: newDataRig(t, r), labelled: labelled}
 	stack := applicationStack
 	if !labelled {
@@ -212,20 +193,24 @@ func startApplication(t *testing.T, r *rack, web, db int, labelled bool) *applic
 	r.hosts[web].follow(t, "docker create --name build 127.0.0.1/postgres sh && docker cp /etc/hostname build:/built-on && docker commit build shop-web && docker rm build")
 	first.follow(t, "docker node update --label-add web=true "+r.name(web), deploy)
 	r.hosts[web].await(t, "the image is pushed", "docker tag 127.0.0.1/postgres 127.0.0.1:5000/web && docker push -q 127.0.0.1:5000/web")
-	if labelled {
+	return a
+}
+
+// protect sets up each host with one command.
+func (a *application) protect(t *testing.T, services int) {
+	first := a.hosts[0]
+	if a.labelled {
 		first.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres --exclude image:127.0.0.1:5000/web")
 		a.setUpFirst(t, " --bind-path /srv/shop")
 		a.setUpOthers(t, "")
 	}
-	r.hosts[db].await(t, "the table exists", inDB+"psql -U postgres -c 'TABLE orders' app")
+	a.hosts[a.db].await(t, "the table exists", inDB+"psql -U postgres -c 'TABLE orders' app")
 	a.awaitShop(t)
-	if !labelled {
+	if !a.labelled {
 		a.setUpFirst(t, " --volumes all")
 		a.setUpOthers(t, " --volumes all")
-		awaitFirstBackups(t, first, 5)
+		awaitFirstBackups(t, first, services)
 	}
-	a.orderAndBackUp(t)
-	return a
 }
 
 func (a *application) awaitShop(t *testing.T) {

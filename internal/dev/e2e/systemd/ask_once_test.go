@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -19,6 +18,7 @@ func TestAskOnce(t *testing.T) {
 	r := startRack(t, 3)
 	r.addWorker(t)
 	a := startApplication(t, r, 1, 3, false)
+	a.hosts[0].follow(t, "! docker service inspect $(docker stack services -q shop) | grep swarmdr", deploy)
 	a.hosts[0].follow(t, "docker service update --detach --constraint-add node.role==worker shop_db")
 	a.hosts[3].await(t, "the database runs", inDB+"psql -U postgres -c 'TABLE orders' app")
 	a.awaitShop(t)
@@ -30,18 +30,14 @@ func TestAskOnce(t *testing.T) {
 	a.grow(t)
 }
 
-// loseAllToAdmin leaves the ssh key of the first new host with its user admin alone.
 func (a *application) loseAllToAdmin(t *testing.T) (oldNames []string) {
 	for i := range a.hosts {
 		oldNames = append(oldNames, a.name(i))
 	}
 	a.lose(t, 0, 1, 2, 3)
-	a.hosts[0].follow(t, "mv /root/.ssh/id_ed25519 ~admin/.ssh && rm /root/.ssh/config && chown -R admin ~admin")
-	a.hosts[0].follow(t, "mv /usr/local/bin/swarmdr /usr/bin") // as in the package: sudo on Debian testing does not search /usr/local/bin
+	a.hosts[0].admitAdmin(t)
 	return oldNames
 }
-
-func asAdmin(line string) string { return fmt.Sprintf("runuser -l admin -c %q", line) }
 
 // printedLine returns the last command with this beginning.
 func printedLine(t *testing.T, output, beginning string) string {
@@ -116,23 +112,13 @@ func (a *application) timeUntilAnswer(t *testing.T, what string, work func()) {
 
 // recoverOnOneHost types one command on a terminal, and answers its questions.
 func (a *application) recoverOnOneHost(t *testing.T) {
-	a.loseAllToAdmin(t)
+	o := operator{hosts: map[string]string{}}
+	for _, name := range a.loseAllToAdmin(t) {
+		o.hosts[name] = "here"
+	}
 	first := a.hosts[0]
-	// The terminal gets each answer only when its question has appeared.
-	require.WriteFile(t, first.path("/home/admin/operator"), `: >screen; mkfifo keys; script -qefc "sudo swarmdr recover plan --kit `+kitPath+`" screen <keys >/dev/null &
-		exec 3>keys; answered=0
-		while kill -0 $! 2>/dev/null; do
-			asked=$(grep -cE '^(Name|IP address|Host|yes or no) \[.*\]: ' screen)
-			if [ $asked -gt $answered ]; then
-				answered=$asked
-				case $(tail -1 screen) in Host*) echo here;; yes*) echo yes;; *) echo;; esac >&3
-			fi
-			! grep -q 'Press Enter' screen || { cat screen; kill $!; exit 1; }
-			sleep 0.1
-		done
-		cat screen; wait $!`)
 	a.timeUntilAnswer(t, "one host", func() {
-		wantContains(t, first.follow(t, asAdmin("sh operator")), "Run this plan now?", "node.role==worker")
+		wantContains(t, o.run(t, first, "sudo swarmdr recover plan --kit "+kitPath), "Run this plan now?", "node.role==worker")
 	})
 	a.wantAnswers(t)
 	a.logSteps(t)

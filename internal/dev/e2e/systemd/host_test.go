@@ -178,12 +178,17 @@ func (h *host) dockerHost() string { return "unix://" + h.path("/run/docker.sock
 func (h *host) run(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tier.Timeout)
 	defer cancel()
-	enter := append(h.enterCommand(), args...)
-	cmd := exec.CommandContext(ctx, enter[0], enter[1:]...)
-	cmd.Env = []string{"HOME=/root", noMetadata, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
+	cmd := h.command(ctx, args...)
 	out, err := cmd.CombinedOutput()
 	h.transcript.Ran("host", strings.Join(args, " "), cmd.ProcessState.ExitCode(), string(out))
 	return string(bytes.TrimSpace(out)), err
+}
+
+func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
+	enter := append(h.enterCommand(), args...)
+	cmd := exec.CommandContext(ctx, enter[0], enter[1:]...)
+	cmd.Env = []string{"HOME=/root", noMetadata, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
+	return cmd
 }
 
 // enterCommand returns a command that runs its further arguments on the host.

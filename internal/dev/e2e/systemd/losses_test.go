@@ -1,0 +1,165 @@
+package systemd_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// loss is a disaster, and what the operator has to replace the lost hosts.
+type loss struct {
+	name string
+	// slots are the lost hosts. The manager in slot 1 has the uploads and the registry, and the worker in slot 3 the database.
+	slots []int
+	// noHosts leaves the data to the survivor. Otherwise each lost host gets a successor with a new name and address.
+	noHosts bool
+	// closedPort is closed on the new hosts until swarmdr names it.
+	closedPort string
+}
+
+var losses = []loss{
+	{name: "a worker", slots: []int{3}},
+	{name: "one manager", slots: []int{1}},
+	{name: "two managers", slots: []int{1, 2}},
+	{name: "everything", slots: []int{0, 1, 2, 3}, closedPort: "2377/tcp"},
+	{name: "two managers for good", slots: []int{1, 2}, noHosts: true},
+}
+
+func (l loss) isTotal() bool { return slices.Contains(l.slots, 0) }
+
+// TestLosses recovers one application from each kind of loss in turn, with one command on a terminal. Its operator has
+// sudo, and knows only `swarmdr status`, the kit and the new addresses. All hosts run ufw, and no new host has an image.
+func TestLosses(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	a := startGuardedApplication(t)
+	for _, l := range losses {
+		passed := t.Run(l.name, func(sub *testing.T) {
+			o := a.suffer(t, l) // the new hosts outlive the subtest
+			a.recoverFrom(sub, l, o)
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+// startGuardedApplication adds a firewall, a one-shot service, an image that is named by its digest in the swarm's own
+// registry, and a proxy outside the swarm.
+func startGuardedApplication(t *testing.T) *application {
+	r := startRack(t, 3)
+	r.addWorker(t)
+	for _, h := range r.hosts {
+		h.enableFirewall(t, "")
+	}
+	a := deployApplication(t, r, 1, 3, false)
+	first := r.hosts[0]
+	r.hosts[1].follow(t,
+		"docker tag shop-web 127.0.0.1:5000/shop:1 && docker push -q 127.0.0.1:5000/shop:1",
+		"docker service update --quiet --image 127.0.0.1:5000/shop:1 shop_web",
+		"docker service inspect shop_web | grep shop:1@sha256",
+		"docker service create --detach --no-resolve-image --name shop_init --restart-condition none --constraint node.hostname==m2 "+
+			"--mount src=shop_uploads,dst=/uploads 127.0.0.1/postgres sh -c 'echo initialized >>/uploads/settings'")
+	first.await(t, "the one-shot service has finished", "docker service ps shop_init | grep Complete")
+	first.follow(t, startFront)
+	first.admitAdmin(t)
+	a.protect(t, 6)
+	first.follow(t, `swarmdr volume policy --set 'shop_proxy:check=busybox wget -qO- http://127.0.0.1/shop | grep -c "row 1\|upload 1" | grep -x 2'`)
+	a.orderAndBackUp(t)
+	return a
+}
+
+const startFront = "docker run --detach --name front --restart always --stop-signal KILL --network shop_back " +
+	"--volume /srv/shop/proxy/proxy.conf:/proxy.conf:ro 127.0.0.1/postgres nginx -c /proxy.conf -e stderr"
+
+// enableFirewall opens the ports of docs/install.md but one, and refuses the sixth ssh connection in 30 seconds.
+func (h agentHost) enableFirewall(t *testing.T, closedPort string) {
+	script := "ufw limit ssh"
+	for _, port := range []string{"2377/tcp", "2378/tcp", "7946", "4789/udp"} {
+		if port != closedPort {
+			script += "; ufw allow " + port
+		}
+	}
+	h.must(t, "sh", "-ec", script+"; ufw --force enable")
+}
+
+// suffer returns an operator who knows what replaces each lost host.
+func (a *application) suffer(t *testing.T, l loss) *operator {
+	o := &operator{self: a.name(0), hosts: map[string]string{}}
+	old := map[int]string{}
+	for _, i := range l.slots {
+		old[i] = a.name(i)
+		o.hosts[old[i]] = "none"
+	}
+	if l.noHosts {
+		a.switchOff(t, l.slots...)
+		require.WriteFile(t, a.hosts[0].path(kitPath), a.kit)
+		return o
+	}
+	a.lose(t, l.slots...)
+	for _, i := range l.slots {
+		a.hosts[i].enableFirewall(t, l.closedPort)
+		o.hosts[old[i]] = a.address(i)
+	}
+	if l.isTotal() {
+		a.hosts[0].admitAdmin(t)
+	}
+	return o
+}
+
+func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
+	first := a.hosts[0]
+	if l.isTotal() {
+		a.tryWithOnlyTheKit(t)
+	}
+	if l.closedPort != "" {
+		o.correct = func(screen string) {
+			wantContains(t, screen, "ufw allow "+l.closedPort)
+			for _, h := range a.hosts[:a.managers] {
+				h.follow(t, asAdmin("sudo ufw allow "+l.closedPort))
+			}
+		}
+	}
+	const command = "swarmdr recover plan"
+	first.await(t, "status names the command", asAdmin("sudo swarmdr status 2>&1")+" | tee /root/status | tr -s ' \\n' ' ' | grep '"+command+"'")
+	first.follow(t, "cat status")
+	var screen string
+	a.timeUntilAnswer(t, l.name, func() { screen = o.run(t, first, "sudo "+command) })
+	if o.correct != nil {
+		t.Errorf("the plan has not noticed that port %s is closed", l.closedPort)
+	}
+	a.wantAnswers(t)
+	if l.isTotal() {
+		wantContains(t, strings.Join(strings.Fields(screen), " "), "are not recovered: front")
+		first.follow(t, startFront)
+		first.await(t, "status shows the drill", "swarmdr status | tr -s ' \\n' ' ' | grep 'shop_web passed'")
+	}
+	wantContains(t, first.follow(t, "docker exec front busybox wget -qO- http://127.0.0.1/shop"), a.page)
+	if l.noHosts {
+		a.files = 0
+		a.managers = 1
+	}
+	a.wantProtected(t)
+	if runs := strings.Count(a.page, "initialized"); runs != 1 {
+		t.Errorf("the one-shot service has run %d times", runs)
+	}
+	if slices.Contains(l.slots, 1) {
+		a.hosts[a.files].follow(t, "! docker ps --all | grep shop_init")
+	}
+}
+
+// tryWithOnlyTheKit drills the services on an empty host, and gets one file back.
+func (a *application) tryWithOnlyTheKit(t *testing.T) {
+	bare := a.hosts[0]
+	said := bare.follow(t, "swarmdr drill --services --pull --logs --kit "+kitPath)
+	for _, name := range []string{"db", "files", "proxy", "registry", "web"} {
+		wantContains(t, said, "shop_"+name+": passed")
+	}
+	bare.follow(t,
+		"swarmdr volume restore shop_web --target /root/out --include /uploads/1 --kit "+kitPath,
+		"grep -x 'upload 1' /root/out/uploads/1",
+		"test ! -e /srv/shop")
+}
