@@ -218,13 +218,34 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 func (h inspector) checkVolume(ctx context.Context, name string) presence {
 	volumes := filepath.Join(h.dataRoot, "volumes")
 	if h.checkPath(ctx, filepath.Join(volumes, name, "opts.json")) == present { // its device is mounted only while it is in use
-		return present
+		return h.checkDevice(ctx, name)
 	}
 	found := h.checkPath(ctx, filepath.Join(volumes, name, "_data"))
 	if _, err := h.isEmptyDir(ctx, volumes); found == absent && err != nil {
 		return unknown
 	}
 	return found
+}
+
+// bindReader is a ServiceEditor that can tell which directory a volume binds. That is "" for any other volume.
+type bindReader interface {
+	BoundDirectory(ctx context.Context, volume string) (string, error)
+}
+
+// checkDevice returns whether a volume with options has data. On a new host, the operator may have created it on an empty disk.
+func (h inspector) checkDevice(ctx context.Context, name string) presence {
+	reader, canRead := h.editor.(bindReader)
+	if !canRead || !h.newDisk {
+		return present
+	}
+	dir, err := reader.BoundDirectory(ctx, name)
+	switch {
+	case err != nil:
+		return unknown
+	case dir == "":
+		return present
+	}
+	return h.checkPath(ctx, dir)
 }
 
 func (h inspector) checkPath(ctx context.Context, path string) presence {

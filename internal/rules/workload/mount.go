@@ -74,6 +74,16 @@ func (m Mount) isLocalData() bool {
 	return false
 }
 
+// BoundDirectory returns the directory that a volume with these options binds, or "".
+func BoundDirectory(options map[string]string) string {
+	for flag := range strings.SplitSeq(options["o"], ",") {
+		if flag == "bind" || flag == "rbind" {
+			return options["device"]
+		}
+	}
+	return ""
+}
+
 // isLocalDevice reads the options of the local driver, which are mount(8) options.
 func isLocalDevice(options map[string]string) bool {
 	if kind := strings.ToLower(options["type"]); kind == "tmpfs" || (strings.HasPrefix(kind, "fuse") && kind != "fuseblk") || IsSharedFileSystem(kind) {

@@ -2,7 +2,8 @@ package volumes
 
 import (
 	"errors"
-	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // VolumeOptions are the options of a local volume. They are encrypted, because they may contain a password.
@@ -14,23 +15,13 @@ type VolumeOptions struct {
 
 // EncryptOptions encrypts the options of a volume with the password of a repository.
 func EncryptOptions(options map[string]string, password string) VolumeOptions {
-	return VolumeOptions{Encrypted: encrypt(options, keyFor("options", password)), Directory: BoundDirectory(options)}
+	return VolumeOptions{Encrypted: encrypt(options, keyFor("options", password)), Directory: workload.BoundDirectory(options)}
 }
 
 // Decrypt reverses EncryptOptions. It refuses options that bind another directory than the one that a plan shows.
 func (o VolumeOptions) Decrypt(password string) (options map[string]string, err error) {
-	if !decrypt(o.Encrypted, keyFor("options", password), &options) || BoundDirectory(options) != o.Directory {
+	if !decrypt(o.Encrypted, keyFor("options", password), &options) || workload.BoundDirectory(options) != o.Directory {
 		return nil, errors.New("its options in the backup are damaged")
 	}
 	return options, nil
-}
-
-// BoundDirectory returns the directory that a volume with these options binds, or "".
-func BoundDirectory(options map[string]string) string {
-	for flag := range strings.SplitSeq(options["o"], ",") {
-		if flag == "bind" || flag == "rbind" {
-			return options["device"]
-		}
-	}
-	return ""
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -263,7 +262,7 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 		if v != nil {
 			l.path, l.volumeDir, options = v.Mountpoint, filepath.Dir(v.Mountpoint), v.Options
 		}
-		if l.onDevice = options["device"] != ""; volumes.BoundDirectory(options) != "" {
+		if l.onDevice = options["device"] != ""; workload.BoundDirectory(options) != "" {
 			l = location{path: options["device"], onHost: true}
 		}
 		l.options = options
