@@ -99,7 +99,7 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 		return err
 	}
 	if err := d.Join(ctx, join); err != nil {
-		return fmt.Errorf("join %s: %w", m.Name, err)
+		return explainJoin(fmt.Errorf("join %s: %w", m.Name, err), m.Name, join)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
 		j.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return r.o.Gather.Key, nil }
 	}
 	st, err := all.awaitJoined(ctx, j)
-	return r.explainMissingCA(err, st)
+	return explainJoin(r.explainMissingCA(err, st), m.Name, Join{Remote: r.plan().Address, Advertise: m.Addr})
 }
 
 // explainMissingCA adds ErrCAUnavailable to a timeout if dockerd still waits for a certificate from an

@@ -25,9 +25,10 @@ func (r *run) promote(ctx context.Context, name string) error {
 // manager through which it joined.
 func (r *run) awaitPromoted(ctx context.Context, name string) error {
 	p := promotion{name: name, found: time.Now()}
-	return r.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
+	err := r.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
 		return r.continuePromotion(ctx, &p, nodes)
 	})
+	return explainJoin(err, name, Join{Remote: r.plan().Address})
 }
 
 // leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
@@ -206,22 +207,24 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	name := r.plan().Evidence.demoted(id)
 	began := time.Now()
 	warned := false
+	isManager := false
 	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		if time.Since(began) > downTimeout && !warned {
 			warned = true
 			r.o.Progress(name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If that fails, restart dockerd and unlock it again")
 		}
-		n, ok := nodeByID(nodes, id)
-		return !ok || !n.Manager || (n.Voter && n.Reachable), nil
+		n, _ := nodeByID(nodes, id)
+		isManager = n.Manager
+		return !isManager || (n.Voter && n.Reachable), nil
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
 		r.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))
 		return nil
 	}
-	if err != nil {
-		return err
+	if err == nil && isManager { // the operator may have removed it
+		err = r.o.Gather.Survivor.Demote(ctx, id)
 	}
-	if err := r.o.Gather.Survivor.Demote(ctx, id); err != nil {
+	if err != nil {
 		return err
 	}
 	return r.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {

@@ -39,9 +39,12 @@ type Journal struct {
 	Relabeled bool `json:"relabeled,omitempty"`
 	// Problems are left to the operator. Run checks them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
+	// Args are the caller's arguments that continue the recovery. They are nil in the journals of earlier releases.
+	Args []string `json:"args,omitzero"`
 
-	path string
-	down bool // this process has stopped dockerd
+	path  string
+	isNew bool // this process has begun the recovery
+	down  bool // this process has stopped dockerd
 }
 
 // Done is a finished step.
@@ -76,7 +79,13 @@ func newJournal(o RunOptions, p *Plan) (*Journal, error) {
 	if err := durable.MkdirAll(stateDir); err != nil {
 		return nil, fmt.Errorf("create journal: %w", err)
 	}
-	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), path: journalPath(stateDir)}
+	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), path: journalPath(stateDir), isNew: true}
+	if o.Args != nil {
+		var err error
+		if j.Args, err = o.Args(nil); err != nil {
+			return nil, err
+		}
+	}
 	old, err := OpenJournal(stateDir)
 	if errors.Is(err, ErrNoJournal) || (err == nil && old.changedNothing()) {
 		return j, j.save()

@@ -20,6 +20,8 @@ type members struct {
 	progress func(text string)
 	// mayRewrite reports whether a hand-over may change a service. If it is nil, the services are not read.
 	mayRewrite func(workload.Service) bool
+	// emptyHosts are the URLs of new workers that were in no swarm before they were joined.
+	emptyHosts []string
 }
 
 func (r *run) members() members {
@@ -29,6 +31,11 @@ func (r *run) members() members {
 	}
 	if r.plan().Services != nil {
 		m.mayRewrite = r.plan().mayRewrite
+	}
+	for _, w := range r.plan().Evidence.NewWorkers {
+		if w.Status.State == StateInactive {
+			m.emptyHosts = append(m.emptyHosts, w.Host)
+		}
 	}
 	return m
 }

@@ -97,14 +97,9 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 		return Node{}, fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
 	case st.NodeID != "" && !s.hasNode(st.NodeID):
 		return Node{}, fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)
-	case st.State == StateInactive:
-		m.progress(fmt.Sprintf("joining %s as a worker", st.Hostname))
-		if err := joinWorker(ctx, manager, s, w.Daemon, old.Availability); err != nil && !errors.Is(err, ErrInSwarm) {
-			return Node{}, err
-		}
 	}
-	j := joining{name: cmp.Or(st.Hostname, w.Name), daemon: w.Daemon, isWorker: true, isMember: func(n Node, st Status) bool { return n.ID == st.NodeID }}
-	if st, err = m.awaitJoined(ctx, j); err != nil {
+	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
+	if st, err = m.joinWorker(ctx, manager, w, st, Join{Remote: leader.Addr, Availability: old.Availability}); err != nil {
 		return Node{}, err
 	}
 	// The join has set the availability, and a node that was in the swarm keeps its own.
@@ -114,15 +109,39 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 	return Node{ID: st.NodeID, Hostname: st.Hostname}, m.replace(ctx, old, st.NodeID)
 }
 
-func joinWorker(ctx context.Context, manager Survivor, s *Serving, d Daemon, availability string) error {
+// joinWorker joins a dockerd with the status st unless it has joined, and waits until it is ready.
+//
+// After a join that has failed in the background, dockerd reports an error and accepts no other join until it has
+// left. A broken node of another swarm looks the same, so only a host that was in no swarm before is made to leave.
+func (m members) joinWorker(ctx context.Context, manager Survivor, w NamedDaemon, st Status, request Join) (Status, error) {
+	name := cmp.Or(st.Hostname, w.Name)
+	joinsNow := st.State == StateInactive
+	if joinsNow {
+		m.progress(fmt.Sprintf("joining %s as a worker", name))
+		if err := requestWorkerJoin(ctx, manager, w.Daemon, request); err != nil && !errors.Is(err, ErrInSwarm) {
+			return st, explainJoin(err, name, request)
+		}
+	}
+	st, err := m.awaitJoined(ctx, joining{name: name, daemon: w.Daemon, isWorker: true, isMember: func(n Node, st Status) bool { return n.ID == st.NodeID }})
+	if !errors.Is(err, errJoinFailed) {
+		return st, explainJoin(err, name, request)
+	}
+	if !joinsNow && !slices.Contains(m.emptyHosts, w.Host) {
+		return st, fmt.Errorf("%w. Unless %s belongs to another swarm, run `docker swarm leave` there", explainJoin(err, name, request), name)
+	}
+	if leaveErr := w.Daemon.Leave(ctx); leaveErr != nil || joinsNow {
+		return st, errors.Join(explainJoin(err, name, request), leaveErr)
+	}
+	return m.joinWorker(ctx, manager, w, Status{Hostname: name, State: StateInactive}, request)
+}
+
+func requestWorkerJoin(ctx context.Context, manager Survivor, d Daemon, request Join) (err error) {
 	tokens, ok := manager.(WorkerJoiner)
 	if !ok {
 		return errors.New("the Docker client is not a WorkerJoiner")
 	}
-	token, err := tokens.WorkerToken(ctx)
-	if err != nil {
+	if request.Token, err = tokens.WorkerToken(ctx); err != nil {
 		return err
 	}
-	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
-	return d.Join(ctx, Join{Remote: leader.Addr, Availability: availability, Token: token})
+	return d.Join(ctx, request)
 }

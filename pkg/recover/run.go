@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -31,6 +30,8 @@ type RunOptions struct {
 	SetUp func(context.Context, *Journal, MappedHost) error
 	// ConcurrentSetUp lets Run call SetUp for all other hosts at once, after this host.
 	ConcurrentSetUp bool
+	// Args, if set, returns Journal.Args. Its argument is nil for a new recovery. Its error refuses to resume one.
+	Args func(resumed *Journal) ([]string, error)
 	// Begun is when the caller began, for example to fetch the snapshot. The default is the call of Run.
 	Begun time.Time
 	// Wait bounds how long Run waits for one manager.
@@ -61,6 +62,9 @@ func (r *run) plan() *Plan { return &r.journal.Plan }
 // may mean another entry. Until the new directory is in place, an error leaves everything as it was,
 // with dockerd running.
 //
+// A run that continues takes another host or address for a node that has not joined yet. It refuses other
+// changes of hosts and addresses with ErrOptionsChanged.
+//
 // It returns ErrLocked while another process runs a recovery, ErrTimeout, ErrOtherSwarm,
 // ErrObjectsMissing, ErrServicesDown, and the errors of Gather, NewPlan and the Lease. An error from
 // dockerd is prefixed with the name of the step.
@@ -81,12 +85,19 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	args, err := o.argsFor(j)
+	if err != nil {
+		return j, err
+	}
 	r := &run{o: o, journal: j}
 	if err := r.adopt(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.restartSurvivor(ctx); err != nil {
 		return j, fmt.Errorf("start the survivor: %w", err)
+	}
+	if err := r.correct(ctx, args); err != nil {
+		return j, err
 	}
 	return j, r.finish(ctx)
 }
@@ -148,7 +159,7 @@ func (r *run) survivorFailed(ctx context.Context, err error) bool {
 func lockStateDir(ctx context.Context, stateDir string) (*os.File, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Abandon may hold the lock for a moment
 	defer cancel()
-	return durable.LockFile(ctx, filepath.Join(stateDir, "recover.lock"))
+	return durable.LockFile(ctx, lockPath(stateDir))
 }
 
 func (r *run) newDir() string { return r.journal.newDir() }
