@@ -49,6 +49,9 @@ The address has changed (new-addresses):
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if continued, err := offerToContinue(c, s, &o); continued || err != nil {
+				return err
+			}
 			return runRecoverPlan(c, s, &o)
 		},
 	}

@@ -35,6 +35,10 @@ interruption, the same command resumes. Before it stops or removes a manager of 
 working swarm, it waits for the swarm's lease, so that no backup stops another
 manager at the same time.
 
+A resumed run takes a corrected --manager, --worker or --manager-addr for a node that
+has not joined yet, and other keys or credentials. It refuses a flag that would change
+the plan. "swarmdr status" shows the command that continues an unfinished recovery.
+
 The last step compares the services with those that ran before. For each service that
 does not run, it prints the reason and the remedy. Run the command again to recheck.
 
@@ -76,7 +80,11 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), p, node)
 			return setupErr
 		}
+		run.Args = o.journalArgs(s)
 		j, err := t.Run(ctx, how, run)
+		if err != nil {
+			defer printContinueHint(s, t.Config().StateDir)
+		}
 		if err != nil && setupErr == nil && !errors.Is(err, recovery.ErrServicesDown) {
 			printRollbackHint(s, j, flags)
 			return err

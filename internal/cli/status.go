@@ -29,6 +29,9 @@ the last drill, what runs next, and what is wrong. It queries the swarm, the sto
 and the agent of this manager, and changes nothing. It also works without a quorum
 and without an agent.
 
+An unfinished recovery on this host is shown first, with the command that continues it,
+and is a warning. With -o json it is in unfinished_recovery.
+
 If this manager is not working, the output begins with the cause, the evidence and
 the least invasive fix. It also warns if dockerd would not start again. The runbook
 engine-down lists the causes. With -o json they are in causes, even if the exit code
@@ -74,6 +77,10 @@ Exit codes, the same as for quorum:
 }
 
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
+	unfinished := findUnfinished(s, h.Config.StateDir)
+	if unfinished != nil && !o.json() {
+		unfinished.print(s.Out, s.Screen)
+	}
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
@@ -89,8 +96,14 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	} else {
 		summary.Services = new(services.Summary())
 	}
+	if unfinished != nil {
+		summary.Status = max(summary.Status, quorum.StatusWarning)
+	}
 	if o.json() {
-		err = terminal.WriteJSON(s.Out, summary)
+		err = terminal.WriteJSON(s.Out, struct {
+			Recovery *unfinishedRecovery `json:"unfinished_recovery,omitempty"`
+			status.Summary
+		}{unfinished, summary})
 	} else {
 		_, err = fmt.Fprint(s.Out, summary.Text(s.Screen))
 	}

@@ -108,10 +108,7 @@ func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 
 // queryWorkers finds the node that each new worker replaces, and asks its dockerd.
 func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
-	named = slices.DeleteFunc(slices.Clone(named), func(d NamedDaemon) bool { // this host needs no name for its own node
-		sharesThisHost := d.Shares != nil && d.Shares.Name == ""
-		return sharesThisHost && !e.isOtherHost() && (d.Name == e.Hostname || d.Name == e.Contents.NodeID)
-	})
+	named = slices.DeleteFunc(slices.Clone(named), e.isOwnNode)
 	e.NewWorkers = make([]Manager, len(named))
 	var wg sync.WaitGroup
 	for i, d := range named {

@@ -226,6 +226,8 @@ type RunOptions struct {
 	Progress func(text string)
 	// SetUpHere sets up this host from the kit. The settings of its old node may be nil.
 	SetUpHere func(context.Context, *recovery.Plan, *volumes.NodeSettings) error
+	// Args is recovery.RunOptions.Args.
+	Args func(resumed *recovery.Journal) ([]string, error)
 	// Begun is when the command began.
 	Begun time.Time
 }
@@ -251,7 +253,7 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	t.data.Wait = run.Wait
 	t.data.Progress = run.Progress
 	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
-		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Begun: run.Begun,
+		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Args: run.Args, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,
 		CheckHosts: func(ctx context.Context, p *recovery.Plan) error { return t.checkHosts(ctx, p, o) },
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
