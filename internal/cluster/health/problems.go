@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -35,6 +36,10 @@ func (r *Report) Problems() []quorum.Finding {
 	}
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "no backup has succeeded yet")
+	}
+	// Without the API, the findings about the quorum have the cause.
+	if err := r.servicesErr; err != nil && (!errors.Is(err, errNoAPI) || r.Quorum.Status == quorum.StatusOK.String()) {
+		add(quorum.StatusWarning, quorum.CodeDataNode, "", "the services cannot be listed, so their data is not known to be protected: %v. Check `docker service ls`", err)
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
 		add(quorum.StatusWarning, quorum.CodeSpooled, "", "%s waiting in the spool for upload", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are"))

@@ -54,7 +54,7 @@ type TLS struct {
 
 // Client is one dockerd's API. It may be used concurrently.
 type Client struct {
-	api        *client.Client
+	api        tolerantAPI
 	host       string
 	negotiated atomic.Bool
 	offline    error                       // see Offline
@@ -86,7 +86,7 @@ func Connect(host string, opts Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
 	}
-	api, err := client.New(settings...)
+	api, err := newAPI(settings...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
 	}
@@ -102,7 +102,7 @@ func ConnectLocal(host string, stopped func(context.Context) error) (*Client, er
 		return c, err
 	}
 	c.stopped = stopped
-	c.api, err = client.New(client.WithHost(c.host), client.WithDialContext(func(ctx context.Context, _, _ string) (net.Conn, error) {
+	c.api, err = newAPI(client.WithHost(c.host), client.WithDialContext(func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return c.dialLocal(ctx)
 	}))
 	if err != nil {

@@ -174,11 +174,15 @@ func (c *Client) post(ctx context.Context, path string, body []byte) error {
 		return err
 	}
 	version := cmp.Or(ping.APIVersion, c.api.ClientVersion())
-	resp, err := c.roundTrip(ctx, http.MethodPost, "/v"+version+path, body)
+	resp, err := c.api.roundTrip(ctx, http.MethodPost, "/v"+version+path, body)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+	return statusError(resp)
+}
+
+func statusError(resp *http.Response) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
@@ -188,12 +192,12 @@ func (c *Client) post(ctx context.Context, path string, body []byte) error {
 }
 
 // roundTrip sends a request for which the client has no method.
-func (c *Client) roundTrip(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+func (a tolerantAPI) roundTrip(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+client.DummyHost+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.api.Dialer()(ctx) }
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return a.Dialer()(ctx) }
 	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -66,16 +67,5 @@ func service(s swarm.Service, tasks []swarm.Task) recovery.Service {
 
 // ForceUpdate implements recovery.Survivor.
 func (d Daemon) ForceUpdate(ctx context.Context, id string) error {
-	return d.Client.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
-		return retryOnConflict(ctx, func() error {
-			s, err := d.Client.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
-			if err != nil {
-				return err
-			}
-			spec := s.Service.Spec
-			spec.TaskTemplate.ForceUpdate++
-			_, err = d.Client.api.ServiceUpdate(ctx, id, client.ServiceUpdateOptions{Version: s.Service.Version, Spec: spec})
-			return err
-		})
-	})
+	return d.EditService(ctx, id, func(s *workload.Service) { s.Restarts++ })
 }

@@ -80,7 +80,7 @@ func (c *Client) leaseRemotes(ctx context.Context) *os.File {
 
 // goroutines returns dockerd's goroutine profile, which it serves even without its debug mode.
 func (c *Client) goroutines(ctx context.Context) ([]byte, error) {
-	resp, err := c.roundTrip(ctx, http.MethodGet, "/debug/pprof/goroutine?debug=1", nil)
+	resp, err := c.api.roundTrip(ctx, http.MethodGet, "/debug/pprof/goroutine?debug=1", nil)
 	if err != nil {
 		return nil, err
 	}
