@@ -116,7 +116,8 @@ one at a time, followers first and the leader last, all under one lease. swarmdr
 checks the quorum and the services before each stop, and waits until the manager is
 reachable and has caught up before it continues. If a check fails, the run stops and
 leaves everything running. Use --newer-than to resume.
-` + exitHelp,
+` + exitHelp + `  8    the backup is stored, but a container outside the swarm did not start again
+`,
 		Example: `  swarmdr backup --recipients-file /etc/swarmdr/recipients.txt --unlock-key-file /root/unlock.key
   swarmdr backup --mode hot --store file:///mnt/backup/swarm -R /etc/swarmdr/recipients.txt
   swarmdr backup --all --newer-than 12h

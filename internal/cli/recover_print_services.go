@@ -62,6 +62,28 @@ func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
 	return lines
 }
 
+// hostReminders returns the sentences about what a recovery cannot do for new hosts.
+func hostReminders(p *recovery.Plan) (lines []string) {
+	var unprepared, others []string
+	for _, h := range p.Evidence.HostSettings {
+		if len(h.Needs) > 0 && !slices.Contains(unprepared, h.Name) {
+			unprepared = append(unprepared, h.Name)
+		}
+		if mapped, _ := p.HostOf(h.NodeID); !mapped.IsHere() {
+			others = append(others, mapped.Name)
+		}
+	}
+	if len(unprepared) > 0 {
+		lines = append(lines, "Services need settings of Docker on "+words.List(unprepared)+" that no backup has. Check the section SERVICES before the run.")
+	}
+	if p.Evidence.Serving == nil && len(p.NewAddresses()) > 0 {
+		lines = append(lines, "The addresses change. Update the DNS names and load balancers that point to the old hosts.")
+	} else if len(others) > 0 {
+		lines = append(lines, "Update the DNS names and load balancers that point to "+words.List(others)+", unless the address stays the same.")
+	}
+	return lines
+}
+
 // notRestored names the services whose data stays on nodes that get no host, or stays in its backup for another reason.
 func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
 	if p.Evidence.Snapshot != nil && p.Services.Model != nil {
@@ -137,6 +159,11 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 		}
 		for _, r := range h.Unchecked {
 			line("unchecked", "on %s: %s", h.Name, r)
+		}
+	}
+	for _, h := range p.Evidence.HostSettings {
+		for _, text := range h.Needs {
+			line("prepare", "on %s: %s", h.Name, text)
 		}
 	}
 	for _, g := range p.Services.Guards {

@@ -29,6 +29,7 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 	line("data loss", append(summarizeLoss(p), data.summarizeLoss(p)...)...)
 	if p.Services != nil {
 		line("conflict", p.Services.Sharing.Conflicts...)
+		line("reminder", hostReminders(p)...)
 	}
 	if names := p.OnTrust(); len(names) > 0 {
 		line("on trust", fmt.Sprintf("swarmdr has not examined the old %s, which must stay off. Old managers that run "+

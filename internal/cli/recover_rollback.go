@@ -27,7 +27,7 @@ dockerd for the recovery start it again.
 The rollback refuses once another manager has joined, or if the old directory is
 damaged. After an interruption, run the same command again. If the old swarm has a
 quorum, the rollback ends with a check of the gossip of its overlay networks.
-` + exitHelp + `  8    the directory is restored, but a node is outside that gossip
+` + exitHelp + `  8    the directory is restored, but a node is outside that gossip or a container is down
 `,
 		Example: "  swarmdr recover rollback --confirm k3jx7wq2ma",
 		Args:    cobra.NoArgs,

@@ -34,7 +34,8 @@ restored snapshot. The old file is kept. The containers restart, and the swarm m
 tasks: run "swarmdr services --if-stopped NODE" on a manager first.
 
 Afterwards, check on a manager that the worker is Ready: docker node ls.
-` + exitHelp,
+` + exitHelp + `  8    a container outside the swarm did not start again
+`,
 		Example: "  swarmdr recover worker --managers 10.0.9.3,10.0.9.4",
 		Args:    cobra.NoArgs,
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {

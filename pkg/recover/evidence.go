@@ -78,6 +78,8 @@ type Evidence struct {
 	Room *Room `json:"room,omitempty"`
 	// Hosts lists what services need on this host and on the named ones.
 	Hosts []HostNeeds `json:"hosts,omitempty"`
+	// HostSettings has an entry for each new host.
+	HostSettings []HostSettings `json:"host_settings,omitempty"`
 
 	services    *workload.Model // nil if there are none, or they are not protected
 	servicesErr error           // why they cannot be protected

@@ -88,6 +88,7 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		if err := e.gatherServices(ctx, o); err != nil {
 			return nil, err
 		}
+		e.gatherSettings(ctx, o)
 	}
 	e.rewound = nil // it may be large
 	return e, nil

@@ -114,6 +114,7 @@ func workloadService(s swarm.Service) workload.Service {
 	if old := s.PreviousSpec; old != nil && old.TaskTemplate.Placement != nil {
 		w.NoteEndedHold(workload.Service{Labels: old.Labels, Constraints: old.TaskTemplate.Placement.Constraints})
 	}
+	w.Uses = hostUses(task)
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})

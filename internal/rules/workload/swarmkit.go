@@ -61,6 +61,7 @@ func decodeService(s *api.Service) Service {
 		ID: s.ID, Name: spec.Annotations.Name, Labels: spec.Annotations.Labels,
 		Global: spec.GetGlobal() != nil || spec.GetGlobalJob() != nil, Job: spec.GetReplicatedJob() != nil || spec.GetGlobalJob() != nil,
 	}
+	w.Uses = decodeHostUses(spec)
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == api.UpdateStatus_UPDATING || u.State == api.UpdateStatus_ROLLBACK_STARTED
 	}
