@@ -45,7 +45,7 @@ key is known to be off the managers: stored for the kit, or confirmed with
 It names the services that are not running, have moved or can move without their
 data, or are pinned to a node ID. They do not change the exit code, but a service that
 is held is a warning. If the swarm does not list its tasks within 5 s, the services are
-shown as not known.
+shown as not known, which is a warning too.
 
 It shows which services would return after the loss of all hosts, and the age of their
 data. It warns of data or an image without a backup, of a backup that has failed, is too

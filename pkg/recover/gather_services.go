@@ -76,11 +76,7 @@ func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[stri
 
 func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload.Swarm, error) {
 	if e.Serving != nil && e.Rewind == nil {
-		var through Daemon = o.Survivor
-		if d, ok := find(o.Managers, func(d NamedDaemon) bool { return d.Name == e.Serving.Through }); ok {
-			through = d.Daemon
-		}
-		if editor, ok := through.(ServiceEditor); ok {
+		if editor, ok := e.servingDaemon(o).(ServiceEditor); ok {
 			return editor.Workloads(ctx)
 		}
 		return workload.Swarm{}, nil
