@@ -61,7 +61,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end")
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
-	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the store and the free space of each host")
+	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the ports, the store and the free space of each host")
 	must(f.MarkHidden("prove-failover"))
 	groupFlagsBy(c, `
 		The hosts: manager worker as advertise-addr manager-addr fenced promote

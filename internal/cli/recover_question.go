@@ -268,7 +268,7 @@ func (d *hostDialog) planAndRun(o *recoverOptions) error {
 	ctx := d.c.Context()
 	for d.err == nil {
 		for _, url := range d.urls {
-			engine.OfferHostKey(ctx, url, terminal.File(d.s.Err))
+			engine.OfferHostKey(ctx, url)
 		}
 		p, _, err := printRecoverPlan(d.c, d.s, o, false)
 		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) && !errors.Is(err, recovery.ErrManagerUnreachable) {

@@ -141,8 +141,11 @@ func (l *sshLogin) isOutdated(retry bool) bool {
 	if l.err != nil {
 		return retry || time.Now().After(l.retryAt)
 	}
+	if l.socket == "" {
+		return retry
+	}
 	_, err := os.Stat(l.socket)
-	return l.socket != "" && err != nil
+	return err != nil
 }
 
 // attempt keeps the error of the operator's own ssh if no user can log in.
@@ -238,7 +241,7 @@ func hasExitCode(err error, code int) bool {
 
 // OfferHostKey logs in to the host of an ssh:// URL. ssh shows an unknown host key on the controlling terminal, and asks
 // whether to trust it.
-func OfferHostKey(ctx context.Context, host string, _ *os.File) {
+func OfferHostKey(ctx context.Context, host string) {
 	if t, err := parseSSH(host); err == nil {
 		_, _ = t.connection(0).login(ctx, true) // the next session reports what is left to do
 	}

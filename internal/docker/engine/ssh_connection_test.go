@@ -44,7 +44,7 @@ printf '{"result":{}}\nWelcome to this host'; echo 'motd: Permission denied' >&2
 	url := "ssh://root@" + addr + d.socket
 	ctx := longContext(t)
 
-	engine.OfferHostKey(ctx, url, nil)
+	engine.OfferHostKey(ctx, url)
 	wantStatus(t, connect(t, url, engine.Options{}), true)
 	if h, err := engine.InspectRemote(ctx, url); err != nil || !h.IsRoot || h.User != "root" || !h.HasDocker {
 		t.Errorf("the login is %+v, %v", h, err)

@@ -269,8 +269,9 @@ func (pc portCheck) needs(from, to *peer, e probe.Endpoint) bool {
 		return false
 	case e.Port == to.raftPort:
 		return !from.Worker || (from.joins && to.leads)
-	case e.Port == pc.agentPort: // a new manager gets its settings from this agent
-		return from.getsSetUp && to.IsHere()
+	case e.Port == pc.agentPort: // a new manager gets its settings from the agent of any other
+		hasOther := slices.ContainsFunc(pc.peers, func(h *peer) bool { return h != to && !h.joins && !h.Worker })
+		return from.getsSetUp && to.IsHere() && !hasOther
 	}
 	return pc.hasServices && (from.isNew() || to.isNew())
 }

@@ -159,7 +159,7 @@ func (t *Target) furtherRefusals(ctx context.Context, e *recovery.Evidence, o Op
 		return nil
 	}
 	if q.NeedsAddress {
-		o.Plan.Advertise = "192.0.2.1" // reserved for documentation; the plan sends nothing there
+		o.Plan.Advertise = unknownAddress
 	}
 	p, err := recovery.NewPlan(e, o.Plan)
 	if err != nil {
