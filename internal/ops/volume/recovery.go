@@ -214,7 +214,9 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		}
 	}
 	r.prepare(ctx, steps)
-	steps = slices.DeleteFunc(steps, func(s *Step) bool { return len(s.service.Homes) == 0 && errors.Is(s.err, node.ErrHasData) })
+	steps = slices.DeleteFunc(steps, func(s *Step) bool {
+		return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
+	})
 	r.switchImagesForDumps(ctx, p, steps)
 	r.carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
@@ -223,13 +225,16 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 			r.Progress(step.String())
 			continue
 		}
-		if len(step.service.Homes) == 0 && !step.service.IsIncluded() { // it must not start on an empty volume when it is scaled up
+		consequence := ", so it is held"
+		if needsTask := step.Backup != nil && step.isDump(); isNeverHeld(step.service) && !needsTask {
+			consequence = ""
+		} else if len(step.service.Homes) == 0 { // it must not start on an empty volume when it is scaled up
 			step.home.Tasks = 1
 			_, err := r.hold(ctx, step.service, step.home, func(*workload.Service) {})
 			step.err = errors.Join(step.err, err)
 		}
 		problems = append(problems, recovery.Problem{
-			Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s, so it is held: %s.", step.Hostname, strings.ReplaceAll(step.err.Error(), "\n", "; ")),
+			Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s%s: %s.", step.Hostname, consequence, strings.ReplaceAll(step.err.Error(), "\n", "; ")),
 			Remedy: "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`.",
 		})
 	}
