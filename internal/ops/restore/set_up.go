@@ -22,12 +22,14 @@ import (
 func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 	hasKit := t.Kit() != nil
 	hasAgent := (setup.CanRunAgent() && hasKit) || exists(t.host.Config.Agent.Socket)
+	anchor := t.host.Config.Kit.Anchor
+	keepsOtherKit := hasKit && o.Snapshot.Name == "" && anchor != "" && anchor != t.Kit().Verifier() // setup would go back to the given one
 	return func(h recovery.MappedHost) bool {
 		if o.NoSetup {
 			return false
 		}
 		if h.IsHere() {
-			return hasKit
+			return hasKit && !keepsOtherKit
 		}
 		return !h.Member && hasAgent && isSSH(t.urlOf(h))
 	}

@@ -40,7 +40,7 @@ var followedElsewhere = map[string]string{
 	"docker node rm":                       "TestAdviceOnTwoNodes",
 	"swarmdr setup":                        "TestAdviceToSetUp",
 	"docker service update --force":        "TestImageThatCannotBeSaved",
-	"swarmdr recover plan --kit --worker":  "TestRunbook",
+	"swarmdr recover plan":                 "TestRunbook",
 	"swarmdr services release":             "TestHeldService",
 	"swarmdr services release --force":     "TestDeploymentEndsHold",
 	"swarmdr volume backup --allow-shrink": "TestVolumeStores",

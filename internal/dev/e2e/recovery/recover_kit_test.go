@@ -48,6 +48,22 @@ func TestKitRecoveryKilled(t *testing.T) {
 	f.On("m2", "backup", "--mode", "hot")
 }
 
+// TestKitOnTheSurvivor keeps a write that no backup has, and gives the survivor the place of the lost manager.
+func TestKitOnTheSurvivor(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := e2e.NewFixture(t, lab.Options{Managers: 2, Autolock: true})
+	path := filepath.Join(f.Dir, "kit.txt")
+	f.SetUp("m1", "--store", f.Store(), "--new-kit", path)
+	secrets := f.Secrets("m1", "after-the-backup", 1)
+	f.Kill("m2")
+
+	flags := []string{"--kit", path, "--manager", "m2=" + f.Node("m1").DockerHost()}
+	run := append([]string{"recover", "run", "--confirm", f.Plan("m1", flags).Token}, flags...)
+	f.On("m1", run...)
+	f.On("m1", run...)
+	f.WantSecrets("m1", secrets)
+}
+
 // TestKitRecoveryWithOwnKey recovers to an index, with an unlock key that setup does not keep in
 // its own file, or does not store.
 func TestKitRecoveryWithOwnKey(t *testing.T) {
