@@ -82,7 +82,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		}
 		run.Args = o.journalArgs(s)
 		j, err := t.Run(ctx, how, run)
-		if err != nil {
+		if err != nil && o.command.Name() == "run" { // the dialogue prints its own command
 			defer printContinueHint(s, t.Config().StateDir)
 		}
 		if err != nil && setupErr == nil && !errors.Is(err, recovery.ErrServicesDown) {

@@ -87,7 +87,7 @@ func (u *unfinishedRecovery) print(w io.Writer, screen terminal.Screen) {
 	fmt.Fprintln(w)
 }
 
-// printContinueHint follows a run that has ended early. An operator who began in the dialogue has never typed its command.
+// printContinueHint follows a run. Its command has the corrections that the run has taken, and none that it has refused.
 func printContinueHint(s *terminal.Streams, stateDir string) {
 	if u := findUnfinished(s, stateDir); u != nil && u.Command != "" && u.journal.Args != nil {
 		fmt.Fprintf(s.Err, "To continue the recovery: %s\n", u.Command)
@@ -118,6 +118,7 @@ func offerToContinue(c *cobra.Command, s *terminal.Streams, o *recoverOptions) (
 	if err := o.restoreArgs(j.Args); err != nil {
 		return true, err
 	}
+	defer printContinueHint(s, h.Config.StateDir)
 	run := restore.RunOptions{Token: j.Plan.Token, Wait: defaultRecoverWait}
 	return true, runRecoverRun(c.Context(), s, o, run, repeatFlags(c, newRecoverRollbackCommand(s)))
 }
