@@ -269,7 +269,7 @@ func engineHints() []hintEntry {
 		{engine.ErrUnavailable, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST"},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost. Check `swarmdr quorum`. `swarmdr recover plan` shows how to recover"},
 		{engine.ErrNotManager, exitFailed, "run the command on a manager. " + wasManager},
-		{health.ErrNoSwarm, exitFailed, "run the command on a manager"},
+		{health.ErrNoSwarm, exitFailed, "run the command on a manager. If no manager is left, run `swarmdr recover plan` on this host"},
 	}
 }
 

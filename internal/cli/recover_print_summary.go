@@ -47,6 +47,9 @@ func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags
 		line("next", "Name the new hosts with the command at the end. To go on without them, add --fenced "+fencedNames(p))
 	} else if len(names) > 0 {
 		line("next", fmt.Sprintf("Make sure that the old %s cannot return. Then plan again with --fenced %s", words.List(names), fencedNames(p)))
+		if p.Situation == recovery.QuorumLost && len(p.Mapping) == 1 && len(p.Fenced)+len(p.NewAddresses()) == 0 {
+			line("", "To replace the lost nodes and restore their data too, use the command at the end instead.")
+		}
 	} else {
 		line("command", runCommand(p, flags))
 	}
@@ -105,6 +108,8 @@ func summarizeProblem(p *recovery.Plan) string {
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
 		return "You asked to return the swarm to an earlier state."
+	case e.Snapshot != nil && e.HasSurvivor():
+		return fmt.Sprintf("The swarm has no quorum, and the backups are newer than the log of %s.", e.Hostname)
 	case e.Snapshot != nil:
 		return "The swarm has no usable manager."
 	case len(e.Peers) == 0 && len(p.NewAddresses()) > 0:
