@@ -51,6 +51,9 @@ func TestFinishedServiceOfLostWorker(t *testing.T) {
 		t.Errorf("the volume has lost its disk: %s", got)
 	}
 	a.StartAgent("w2")
+	// A local socket counts as this host, so the restore has left its notes on m1. Through ssh, they would be on w2.
+	stateOf := func(name string) string { return v.LoadConfig(v.Node(name).ConfigFile()).StateDir }
+	v.Succeed("m1", "cp "+stateOf("m1")+"/volume-restores.json "+stateOf("w2")+"/")
 	v.Must("volume", "backup")
 	if v.Succeed("m1", "docker service ps -q init") != tasks {
 		t.Errorf("init has another task:\n%s", v.Succeed("m1", "docker service ps init"))
