@@ -251,7 +251,9 @@ func (a *application) prepare(t *testing.T, i int) {
 }
 
 // get sends a request from outside the swarm to the proxy.
-func (a *application) get(path string) (string, error) {
+func (a *application) get(path string) (string, error) { return a.getWithin(time.Minute, path) }
+
+func (a *application) getWithin(timeout time.Duration, path string) (string, error) {
 	dial := func(ctx context.Context, network, addr string) (conn net.Conn, err error) {
 		err = lab.InNetwork(a.netns, func() (err error) {
 			conn, err = new(net.Dialer).DialContext(ctx, network, addr)
@@ -259,7 +261,7 @@ func (a *application) get(path string) (string, error) {
 		})
 		return conn, err
 	}
-	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	client := http.Client{Timeout: timeout, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 	response, err := client.Get("http://" + a.address(0) + ":8080" + path)
 	if err != nil {
 		return "", err

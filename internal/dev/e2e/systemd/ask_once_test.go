@@ -93,7 +93,8 @@ func (a *application) timeUntilAnswer(t *testing.T, what string, work func()) {
 	answered := make(chan time.Duration, 1)
 	go func() {
 		for t.Context().Err() == nil {
-			if page, _ := a.get("/shop"); page == a.page {
+			// A request hangs if the proxy is stopped, or passes it to a lost host.
+			if page, _ := a.getWithin(3*time.Second, "/shop"); page == a.page {
 				answered <- time.Since(begin)
 				return
 			}
