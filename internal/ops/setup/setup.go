@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -45,7 +46,8 @@ type Options struct {
 	NewKit NewKit
 	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
 	Kit *host.Kit
-	// Node, if set, has the settings of the node that this host replaces. Its own configuration takes precedence.
+	// Node, if set, has the settings of the node that this host replaces. Its own configuration takes precedence,
+	// but its bind paths are extended, unless they are an empty list.
 	Node *volumes.NodeSettings
 	// ManagerFlags are the given flags that a worker refuses.
 	ManagerFlags []string
@@ -151,8 +153,12 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	if r.host.DockerHost() != cfg.Host {
 		r.Answers.Host = r.host.DockerHost()
 	}
-	if o.Node != nil && len(r.Answers.BindPaths) == 0 && !m.Has("volumes.bind_paths") {
-		r.Answers.BindPaths = o.Node.BindPaths
+	if o.Node != nil && len(r.Answers.BindPaths) == 0 {
+		own := cfg.Volumes.BindPaths
+		inherited := slices.DeleteFunc(slices.Clone(o.Node.BindPaths), func(path string) bool { return slices.Contains(own, path) })
+		if len(inherited) > 0 && (len(own) > 0 || !m.Has("volumes.bind_paths")) {
+			r.Answers.BindPaths = slices.Concat(own, inherited)
+		}
 	}
 	m.TaskBinds = o.Node != nil && o.Node.TaskBinds
 	if !o.DryRun {

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 func dataOn(nodeID string, labels ...string) workload.Swarm {
@@ -118,5 +119,18 @@ func TestWorkerPlanKeepsASpare(t *testing.T) {
 	if got := string(p.Files[0].data); len(p.Files) != 1 || !strings.Contains(got, "/srv") || strings.Contains(got, workerStores) ||
 		p.Config.Stores[0].URL != "file:///a" || p.Config.Autopilot.Managers != 3 || len(p.Config.UnlockKeyCommand) != 1 || len(p.Config.Schedules) > 0 {
 		t.Errorf("%d files:\n%s", len(p.Files), got)
+	}
+}
+
+func TestSurvivorGainsBindPaths(t *testing.T) {
+	m := newFakeSwarm(t, 1)[0]
+	o := m.withStore()
+	o.Answers.BindPaths = []string{"/srv/own"}
+	m.mustSetUp(o)
+	for range 2 {
+		m.mustSetUp(Options{Node: &volumes.NodeSettings{BindPaths: []string{"/srv/lost"}}})
+	}
+	if got := m.host().Config.Volumes.BindPaths; !slices.Equal(got, []string{"/srv/own", "/srv/lost"}) {
+		t.Errorf("got the bind paths %q", got)
 	}
 }
