@@ -17,11 +17,14 @@ type fakeData struct {
 	name     string
 	failure  string
 	restores int
+	// movedFrom is a host name.
+	movedFrom string
 }
 
 func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]DataBackup, error) {
 	s, _ := find(m.DataServices(), func(s workload.DataService) bool { return s.Name == "db" })
-	return []DataBackup{{Service: "db", NodeID: s.Homes[0].NodeID, Name: d.name}}, nil
+	old, _ := find(m.Nodes(), func(n workload.Node) bool { return n.Hostname == d.movedFrom })
+	return []DataBackup{{Service: "db", NodeID: s.Homes[0].NodeID, Name: d.name, MovedFrom: old.ID}}, nil
 }
 
 func (d *fakeData) Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error) {
@@ -50,6 +53,30 @@ func TestDataIsAStepOfThePlan(t *testing.T) {
 		d.name = "second"
 		if _, err := Run(t.Context(), p.Token, o); !errors.Is(err, ErrEvidenceChanged) || d.restores > 0 {
 			t.Errorf("got %v after %d restores", err, d.restores)
+		}
+	})
+	bubble(t, "files that appear during the run do not start the service", func(t *testing.T) {
+		d, o := newDataCase(t)
+		d.failure = "The volume is not empty."
+		refresh := d.s.f.refresh
+		d.s.f.refresh = func() error {
+			d.s.f.volumes["m1/pg"] = true
+			return refresh()
+		}
+		j, err := runScheduled(t, o)
+		wantProblem(t, j, err, "db", d.failure)
+		d.s.f.want(t, "db", "down, held")
+	})
+	bubble(t, "a service has left its data on a lost node", func(t *testing.T) {
+		d, o := newDataCase(t)
+		d.s.f.volumes["m1/pg"] = true
+		other, _ := find(planned(t, o).Mapping, func(h MappedHost) bool { return !h.IsHere() && h.Name != "m1" })
+		d.movedFrom = other.Name
+		d.failure = "It runs without its data."
+		j, err := runScheduled(t, o)
+		wantProblem(t, j, err, "db", d.failure)
+		if s := j.Plan.Services; len(s.Moved) != 1 || len(s.Restores) > 0 {
+			t.Errorf("got the plan %+v", s)
 		}
 	})
 	bubble(t, "a failed restore is repeated, and a finished one is not", func(t *testing.T) {

@@ -31,6 +31,8 @@ type DataBackup struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Image is set if the backup has this image of the service, and not its data. The node may run the service.
 	Image string `json:"image,omitempty"`
+	// MovedFrom is the ID of the node that had the data, if the service runs on NodeID without it.
+	MovedFrom string `json:"moved_from,omitempty"`
 	// Local may be nil. A journal omits it.
 	Local *LocalData `json:"-"`
 }
@@ -66,12 +68,32 @@ func (p *Plan) planData() {
 		mayNeedImage := isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil
 		return b.Image == "" || !isMapped || !mayNeedImage
 	})
-	if len(p.Services.Restores)+len(p.Services.Images) > 0 {
+	p.Services.Moved = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
+		return !p.isLost(b.MovedFrom) || p.removes(b.NodeID) || slices.Contains(p.Services.Restores, b)
+	})
+	if len(p.Services.Restores)+len(p.Services.Images)+len(p.Services.Moved) > 0 {
 		p.Steps = append(p.Steps, restoreDataStep)
 	}
 	if outside := p.Evidence.services.Policy().Runs.Outside; len(outside) > 0 && p.Evidence.Snapshot != nil {
 		p.Warnings = append(p.Warnings, "these containers ran outside the swarm, and are not recovered: "+strings.Join(outside, ", "))
 	}
+}
+
+// isLost reports whether the recovery removes a node, replaces it or brings it back.
+func (p *Plan) isLost(nodeID string) bool {
+	h, isMapped := p.HostOf(nodeID)
+	isSurvivor := h.IsHere() && p.Evidence.Snapshot == nil
+	return p.removes(nodeID) || (isMapped && !isSurvivor)
+}
+
+// awaitsRestore reports whether the plan restores data of a home that its host was seen to lack. Files that have
+// appeared there since are not that data: Swarm starts a global service as soon as the host joins.
+func (p *Plan) awaitsRestore(home workload.Home) bool {
+	needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID })
+	return slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool {
+		restores := func(b DataBackup) bool { return b.Service == r.Service && b.NodeID == home.NodeID }
+		return slices.Contains(home.Data, r.Data) && slices.ContainsFunc(p.Services.Restores, restores)
+	})
 }
 
 // appendMapping makes a token cover the hosts that replace workers, and the backups that the hosts would get.

@@ -25,6 +25,9 @@ type ServicePlan struct {
 	// earlier release made the plan, so that the DataRestorer chooses them when it restores.
 	Restores []DataBackup `json:"restores,omitempty"`
 	Unchosen bool         `json:"unchosen,omitempty"`
+	// Moved are the backups of services that Swarm has started elsewhere, without the data of a lost node. They may
+	// have written new data, so the run only reports them.
+	Moved []DataBackup `json:"moved,omitempty"`
 	// Images are the backups of images that the hosts load, unless they have an image with that name.
 	Images []DataBackup `json:"images,omitempty"`
 	// Renamings are the constraints that follow new host names, and Pinned has them unchanged, by service ID.

@@ -121,7 +121,7 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 			for _, one := range home.Data {
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: one})
 			}
-			if renamed || g.IsRestoring(home.NodeID) || !host.inspect(ctx, needs).hasData(home.Data) {
+			if renamed || g.IsRestoring(home.NodeID) || r.plan().awaitsRestore(home) || !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
 			if err := data.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {

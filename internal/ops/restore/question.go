@@ -67,7 +67,10 @@ func (o Options) NamesNodes() bool {
 func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
 	q := &Question{Nodes: e.LostNodes(), HasSurvivor: true, HasQuorum: e.Serving != nil, Cluster: e.Contents.ClusterID, OwnAddress: "localhost"}
 	if o.NamesNodes() {
-		q.Nodes = slices.DeleteFunc(q.Nodes, func(n recovery.OldNode) bool { return !n.HasHost || !mayLackSomething(e, n) })
+		q.Nodes = slices.DeleteFunc(q.Nodes, func(n recovery.OldNode) bool {
+			needsBackups := mayLackSomething(e, n) || t.data.HasLeftDataOn(n.NodeID)
+			return !n.HasHost || !needsBackups
+		})
 	} else if !q.HasQuorum {
 		q.Nodes = withoutRunningWorkers(ctx, q.Nodes)
 	}

@@ -275,6 +275,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 			}
 		}
 	}
+	step.attached = attached
 	if !r.KeepOld {
 		blocked = step.Present
 		step.keepSurvivingDatabase(attached)

@@ -51,6 +51,8 @@ type Forecast struct {
 
 	// isUnused means that no task uses the data.
 	isUnused bool
+	// movedFrom is as in recovery.DataBackup.
+	movedFrom string
 }
 
 // Choose implements recovery.DataRestorer.
@@ -100,6 +102,9 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			}
 			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
 			isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
+			if isHome && s.Requested() {
+				f.movedFrom = inventory.MovedFrom(s, it)
+			}
 			switch {
 			case !isStopped && !isHome:
 				f.isUnused = true
@@ -107,7 +112,10 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
 			default:
-				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started, Stopped: isStopped, Local: new(localData(f.Backup))})
+				chosen = append(chosen, recovery.DataBackup{
+					Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started,
+					Stopped: isStopped, MovedFrom: f.movedFrom, Local: new(localData(f.Backup)),
+				})
 			}
 			r.forecasts = append(r.forecasts, f)
 		}
@@ -125,12 +133,12 @@ func localData(b *volumes.Backup) (all recovery.LocalData) {
 }
 
 // Forecasts returns what the plan from the last call of Choose restores, and the backups that it leaves alone. It
-// adds the warnings of the stores to the plan.
+// adds the warnings about the stores and the moved services to the plan.
 func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 	if r.index == nil || p.Services == nil {
 		return nil
 	}
-	p.Warnings = slices.Concat(p.Warnings, r.index.Warnings, r.index.Notes)
+	p.Warnings = slices.Concat(p.Warnings, r.index.Warnings, r.index.Notes, r.movedWarnings(p))
 	for _, f := range r.forecasts {
 		h, isMapped := p.HostOf(f.NodeID)
 		f.Restores = slices.ContainsFunc(slices.Concat(p.Services.Restores, p.Services.Images), func(b recovery.DataBackup) bool {
@@ -203,6 +211,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		return nil, err
 	}
 	problems = r.recoverImages(ctx, p.Services.Images, nodeIDs)
+	problems = append(problems, r.movedProblems(ctx, p, nodeIDs)...)
 	chosen := p.Services.Restores
 	if p.Services.Unchosen {
 		chosen = r.chooseNow(nodeIDs)
@@ -217,6 +226,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	steps = slices.DeleteFunc(steps, func(s *Step) bool {
 		return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
 	})
+	r.refuseOccupied(p, nodeIDs, steps)
 	r.switchImagesForDumps(ctx, p, steps)
 	r.carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
@@ -235,7 +245,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		}
 		problems = append(problems, recovery.Problem{
 			Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s%s: %s.", step.Hostname, consequence, strings.ReplaceAll(step.err.Error(), "\n", "; ")),
-			Remedy: "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`.",
+			Remedy: r.remedyFor(step),
 		})
 	}
 	isGuarded := func(s *volumes.Service) bool {

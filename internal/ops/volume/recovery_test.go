@@ -39,6 +39,9 @@ func (w *world) loseAll(mapping map[string]string) func() []recovery.Problem {
 	r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
 	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.cluster
+	for id, needs := range model.Requirements() {
+		p.Evidence.Hosts = append(p.Evidence.Hosts, recovery.HostNeeds{NodeID: id, Missing: needs})
+	}
 	chosen, err := r.Choose(w.Context(), &p.Evidence, model)
 	require.NoError(w, err)
 	p.Services.Images = slices.DeleteFunc(slices.Clone(chosen), func(b recovery.DataBackup) bool { return b.Image == "" })

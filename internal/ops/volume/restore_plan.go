@@ -56,6 +56,8 @@ type Step struct {
 	label     string  // of the hold, for nodes
 	// placed is the data that the node has confirmed to be in place.
 	placed []workload.Data
+	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
+	attached []workload.Data
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)

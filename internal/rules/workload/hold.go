@@ -228,7 +228,7 @@ func (m *Model) Unguarded(restarts func(Home) bool) (warnings []string) {
 	for _, s := range m.services {
 		if s.Global && len(s.data) > 0 && slices.ContainsFunc(s.finishedOn, func(id string) bool { return restarts(Home{NodeID: id}) }) {
 			warnings = append(warnings, fmt.Sprintf("service %s: It has finished, but Swarm runs a global service on each new node, and what it writes to its %s "+
-				"may then be kept in place of a backup.", s.Name, listData(s.data)))
+				"may then be in the way of a restore.", s.Name, listData(s.data)))
 		}
 		if homes := m.homes(s); slices.ContainsFunc(homes, restarts) {
 			if text := s.unguarded(homes); text != "" {

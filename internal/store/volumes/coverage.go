@@ -123,6 +123,18 @@ func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	return &Item{Home: it.Home, InUse: it.InUse, Backup: good, Good: good, isSettled: true}
 }
 
+// MovedFrom returns the ID of the node on which a service has left the data of an item, or "" if it has not moved
+// without its data.
+func (x *Inventory) MovedFrom(s *Service, it *Item) string {
+	switch it = x.asSettled(s, it); {
+	case it.Left != nil:
+		return it.Left.NodeID
+	case it.Good != nil && it.Good.NodeID != it.Backup.NodeID:
+		return it.Good.NodeID
+	}
+	return ""
+}
+
 // CoverageOf compares an item with its newest backup.
 func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested(), Exclusion: s.Exclusion, Job: s.Job}
