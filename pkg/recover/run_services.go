@@ -209,8 +209,12 @@ func (r *run) checkServices(ctx context.Context) error {
 		return err
 	}
 	before := maps.Collect(maps.All(r.plan().Services.Running))
-	for _, g := range r.plan().guards() { // a task that is still pending at the release could start anywhere
-		before[g.ServiceID] = allTasks
+	guarded := map[string]bool{}
+	for _, g := range r.plan().guards() {
+		guarded[g.ServiceID] = true
+		if !g.Finished { // a task that is still pending at the release could start anywhere
+			before[g.ServiceID] = allTasks
+		}
 	}
 	var excused []string
 	var workers []Problem
@@ -258,7 +262,7 @@ func (r *run) checkServices(ctx context.Context) error {
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
 				problems[i].Remedy += " The service is held. " + held.Remedy
 			}
-		case len(held.Awaited) > 0 || before[held.ID] != allTasks || r.plan().hasDataOn(held.ID, excused):
+		case len(held.Awaited) > 0 || !guarded[held.ID] || r.plan().hasDataOn(held.ID, excused):
 			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
 		default:
 			if err := unhold(ctx, d, held.ID); err != nil {
@@ -267,7 +271,7 @@ func (r *run) checkServices(ctx context.Context) error {
 		}
 	}
 	for _, ended := range model.EndedHolds() {
-		if slices.ContainsFunc(r.plan().guards(), func(g workload.Guard) bool { return g.ServiceID == ended.ID }) {
+		if guarded[ended.ID] {
 			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Remedy})
 		}
 	}

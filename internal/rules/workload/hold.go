@@ -43,6 +43,8 @@ type Hold struct {
 	// Slots has the IDs of the nodes that have the data of a single replica, by Data.String. It is set only
 	// if the service has several homes, because Swarm may then start a replica on the node of another.
 	Slots map[string][]string `json:"slots,omitempty"`
+	// Finished means that the service had finished before the hold, so that its tasks are not expected to keep running.
+	Finished bool `json:"finished,omitempty"`
 }
 
 // Home is a node on which a service has kept data. The node may have left the swarm.
@@ -185,7 +187,7 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 }
 
 func (s *service) guard(homes []Home, hasData func(Home) bool) Guard {
-	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
+	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, Finished: s.Finished}}
 	for _, h := range homes {
 		if hasData(h) {
 			g.Present = append(g.Present, h)

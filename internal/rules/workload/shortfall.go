@@ -105,8 +105,10 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 			wanted = max(1, replicas+max(len(m.awaited(s)), len(m.absentNodes(s))))
 		}
 		f.Expected = min(expected[s.ID], wanted)
-		_, held := s.Hold()
+		hold, held := s.Hold()
 		switch {
+		case hold.Finished && len(s.slots)+len(m.awaited(s)) == 0:
+			continue
 		case held && m.explainMisplaced(s, &f):
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
