@@ -37,6 +37,8 @@ var followedElsewhere = map[string]string{
 	"docker service update --detach --env-add --env-rm --secret-add": "TestMySQLDumps",
 	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
 
+	"docker volume rm":                     "TestVolumeOnDevice",
+	"docker volume create":                 "TestVolumeOnDevice",
 	"docker node rm":                       "TestAdviceOnTwoNodes",
 	"swarmdr setup":                        "TestAdviceToSetUp",
 	"docker service update --force":        "TestImageThatCannotBeSaved",
