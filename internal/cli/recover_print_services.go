@@ -52,6 +52,9 @@ func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
 	if names := d.notRestored(p); len(names) > 0 {
 		lines = append(lines, "The plan does not restore the data of "+words.List(names)+". If such a host is lost, name a new one for it.")
 	}
+	for _, b := range p.Services.Moved {
+		lines = append(lines, "Service "+b.Service+" runs on another node without its data. The warnings have the command that restores it.")
+	}
 	var risky []string
 	for _, v := range d.atRisk {
 		risky = append(risky, v.Service)
@@ -98,7 +101,7 @@ func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
 	for _, f := range d.forecasts {
 		_, hasHost := p.HostOf(f.NodeID)
 		staysInBackup := !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save
-		if staysInBackup && (hasHost || p.Evidence.Snapshot != nil) {
+		if staysInBackup && !hasMoved(p, f) && (hasHost || p.Evidence.Snapshot != nil) {
 			names = append(names, f.Service+" on "+f.Backup.Hostname)
 		}
 	}
@@ -114,6 +117,11 @@ func flagFor(p *recovery.Plan, nodeID string) string {
 	return "--manager"
 }
 
+// hasMoved reports whether Swarm has started the service elsewhere, without the data of a lost node.
+func hasMoved(p *recovery.Plan, f volume.Forecast) bool {
+	return p.Services != nil && slices.ContainsFunc(p.Services.Moved, func(b recovery.DataBackup) bool { return b.Service == f.Service && b.NodeID == f.NodeID })
+}
+
 func (d dataPlan) print(p *recovery.Plan, line func(key, format string, args ...any)) {
 	for _, f := range d.forecasts {
 		switch {
@@ -125,6 +133,7 @@ func (d dataPlan) print(p *recovery.Plan, line func(key, format string, args ...
 			for _, kept := range f.Kept {
 				line("caution", "service %s: %s has files in %s already, which stay in place of the backup", f.Service, f.Hostname, kept)
 			}
+		case hasMoved(p, f): // a warning has its command
 		case len(f.Kept) > 0:
 			line("keep", "service %s on %s keeps the files that are there, and does not get %s", f.Service, f.Hostname, f.Backup)
 		case f.Problem != "":

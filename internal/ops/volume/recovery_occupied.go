@@ -21,7 +21,7 @@ func replaceAdvice(service, hostname string, at time.Time) string {
 	if !at.IsZero() {
 		command += " --at " + at.UTC().Format(time.RFC3339Nano)
 	}
-	return "To set the files on " + hostname + " aside and restore the backup, run `" + command + " --keep-old --kit FILE`."
+	return "To restore the backup, and keep the present files on " + hostname + " under another name, run `" + command + " --keep-old --kit FILE`."
 }
 
 func (r *restorer) remedyFor(failed *Step) string {
