@@ -99,7 +99,7 @@ func printContinueHint(s *terminal.Streams, stateDir string) {
 func offerToContinue(c *cobra.Command, s *terminal.Streams, o *recoverOptions) (continued bool, err error) {
 	h, err := o.readConfig()
 	if err != nil {
-		return false, nil //nolint:nilerr // the plan reports it
+		return false, nil // the plan reports it
 	}
 	defer h.Close()
 	u := findUnfinished(s, h.Config.StateDir)

@@ -103,7 +103,7 @@ func withoutRunningWorkers(ctx context.Context, nodes []recovery.OldNode) (silen
 		wg.Go(func() {
 			if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.Addr, "7946")); err == nil {
 				runs[i] = true
-				conn.Close()
+				_ = conn.Close()
 			}
 		})
 	}

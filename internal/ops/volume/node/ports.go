@@ -36,23 +36,28 @@ func (w *worker) checkPorts(ctx context.Context) error {
 func ListenOn(ctx context.Context, url string, o probe.ListenOptions) (l probe.Listening, stop func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	steps := make(chan string)
-	ended := make(chan error, 1)
+	ended := make(chan struct{})
+	var callErr error
 	go func() {
 		defer close(ended)
-		_, err := callOverSSH(ctx, url, Request{Op: CheckPorts, Listen: &o}, func(text string) {
+		_, callErr = callOverSSH(ctx, url, Request{Op: CheckPorts, Listen: &o}, func(text string) {
 			select {
 			case steps <- text:
 			case <-ctx.Done():
 			}
 		})
-		ended <- err
 	}()
 	select {
 	case text := <-steps:
 		err = json.Unmarshal([]byte(text), &l)
-	case err = <-ended:
+	case <-ended:
+		err = callErr
 	}
-	return l, func() { cancel(); <-ended }, err
+	stop = func() {
+		cancel()
+		<-ended
+	}
+	return l, stop, err
 }
 
 // DialFrom is probe.Dial on the host of an ssh:// URL.
