@@ -38,7 +38,7 @@ func TestApplication(t *testing.T) {
 
 	name := a.name(3)
 	flags = a.lose(t, 3)
-	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep -e '--worker "+name+"='")
+	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep 'the worker "+name+" is down.*swarmdr recover plan'")
 	a.recoverWith(t, flags+" --share-credentials")
 	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(3)+" '")
 	require.WriteFile(t, a.hosts[0].path(kitPath), a.kit)
