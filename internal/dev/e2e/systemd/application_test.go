@@ -380,6 +380,9 @@ func (a *application) wantProtected(t *testing.T) {
 	first.follow(t, "! swarmdr status | tr -s ' \\n' ' ' | grep 'moved without'")
 	a.orderAndBackUp(t)
 	for _, h := range a.hosts[:a.managers] {
+		if h.pid == 0 { // it is lost for good
+			continue
+		}
 		h.follow(t, "swarmdr snapshot list --long -o json | grep -q /"+h.nodeID(t)+"/")
 	}
 	wantContains(t, first.follow(t, "swarmdr volume list"), a.name(0), a.name(a.files), a.name(a.db))

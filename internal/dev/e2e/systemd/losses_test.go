@@ -140,7 +140,6 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 	wantContains(t, first.follow(t, "docker exec front busybox wget -qO- http://127.0.0.1/shop"), a.page)
 	if l.noHosts {
 		a.files = 0
-		a.managers = 1
 	}
 	a.wantProtected(t)
 	if runs := strings.Count(a.page, "initialized"); runs != 1 {
