@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -38,14 +39,20 @@ func readReleased(t *testing.T, name string) string {
 	return string(data)
 }
 
+// newWorldWithStore has a copy of a recorded store, and the one node of that swarm.
+func newWorldWithStore(t *testing.T, dir string) *world {
+	w := newWorld(t, "n1")
+	require.NoError(t, os.CopyFS(w.store, os.DirFS(dir)))
+	clusters, err := os.ReadDir(dir + "volume-index")
+	require.NoError(t, err)
+	w.cluster, w.identity = clusters[0].Name(), dir+"identity.txt"
+	w.editNode("n1", func(n *workload.Node) { n.Hostname = "m1" })
+	return w
+}
+
 // newReleasedWorld has the recorded store and policy, and the services of that swarm with empty volumes.
 func newReleasedWorld(t *testing.T) *world {
-	w := newWorld(t, "n1")
-	require.NoError(t, os.CopyFS(w.store, os.DirFS(released)))
-	clusters, err := os.ReadDir(released + "volume-index")
-	require.NoError(t, err)
-	w.cluster, w.identity = clusters[0].Name(), released+"identity.txt"
-	w.editNode("n1", func(n *workload.Node) { n.Hostname = "m1" })
+	w := newWorldWithStore(t, released)
 	var stored map[string]string
 	require.NoError(t, json.Unmarshal([]byte(readReleased(t, "policy.json")), &stored))
 	w.state.Policy = workload.ParsePolicy(stored, time.Time{})
@@ -127,6 +134,33 @@ func TestStoreOfRelease(t *testing.T) {
 		tests[name] = func(t *testing.T) { test(newReleasedWorld(t)) }
 	}
 	concurrently(t, tests)
+}
+
+// TestInstantAndBaseBackupOfRelease restores the backups of 71f07f49, each of which consists of two restic snapshots.
+func TestInstantAndBaseBackupOfRelease(t *testing.T) {
+	const dir = "../../../testfixtures/volumes/71f07f49/"
+	restore := func(service, volume, target string) func(*testing.T) {
+		return func(t *testing.T) {
+			w := newWorldWithStore(t, dir)
+			w.deploy(service, nil, volumeAt(volume, target))
+			w.mustRestore(service, releasedOptions)
+
+			var got []string
+			for name, content := range nodetest.Files(t, w.nodes["n1"].VolumeDir(volume)) {
+				got = append(got, fmt.Sprintf("%x  %s\n", sha256.Sum256([]byte(content)), name))
+			}
+			slices.Sort(got)
+			sums, err := os.ReadFile(dir + volume + ".sha256")
+			require.NoError(t, err)
+			if diff := cmp.Diff(slices.Sorted(strings.Lines(string(sums))), got); diff != "" {
+				t.Errorf("the restored files differ:\n%s", diff)
+			}
+		}
+	}
+	concurrently(t, map[string]func(*testing.T){
+		"instant":     restore("shop", "shop", "/data"),
+		"base backup": restore("db", "tables", "/var/lib/postgresql/data"),
+	})
 }
 
 func testReleasedList(w *world) {
