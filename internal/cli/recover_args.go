@@ -69,9 +69,10 @@ func (o *recoverOptions) givenArgs() (args []string) {
 func argsOf(f *pflag.Flag) (args []string) {
 	flag := "--" + f.Name
 	values := []string{f.Value.String()}
+	isSwitchedOn := f.Value.Type() == "bool" && values[0] == "true"
 	if list, ok := f.Value.(pflag.SliceValue); ok {
 		values = list.GetSlice()
-	} else if flag == keyCommandArg || values[0] == "true" && f.Value.Type() == "bool" {
+	} else if flag == keyCommandArg || isSwitchedOn {
 		return []string{flag}
 	}
 	kind, _ := pflag.UnquoteUsage(f)

@@ -158,7 +158,8 @@ func (l *sshLogin) attempt(t sshTarget, mayAsk bool) {
 		}
 		socket, err := t.connect(user, mayAsk && user.isOperator)
 		if err == nil || user.isOperator {
-			l.user, l.socket, l.err = user, socket, err
+			l.user = user
+			l.socket, l.err = socket, err
 		}
 		if err == nil {
 			return

@@ -93,7 +93,8 @@ func mappedPeer(p *recovery.Plan, c *hostCheck) *peer {
 		h.joins, h.leads = false, n.Leader
 	case c.IsHere():
 		h.advertise(p.Address)
-		h.joins, h.leads, h.isFenced = false, true, false
+		h.joins, h.leads = false, true
+		h.isFenced = false
 	default:
 		h.advertise(c.dockerd.Addr)
 	}
