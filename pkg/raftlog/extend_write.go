@@ -59,7 +59,10 @@ func (l *Log) copyLastSegment(w *recordWriter) error {
 	seg := l.scan.segments[len(l.scan.segments)-1]
 	w.crc = seg.crc
 	if l.scan.header == 0 {
-		return errors.Join(w.write(wal.CrcType, nil), w.write(wal.MetadataType, l.scan.metadata))
+		if err := w.write(wal.CrcType, nil); err != nil {
+			return err
+		}
+		return w.write(wal.MetadataType, l.scan.metadata)
 	}
 	file, _, err := open(l.fsys, seg.path)
 	if err != nil {

@@ -212,7 +212,10 @@ func (j *Journal) restoreOldDir(key unlock.Key) error {
 			err = durable.Rename(beside, j.Undo.Kept)
 		}
 	}
-	return errors.Join(err, j.removePrepared())
+	if err != nil {
+		return err
+	}
+	return j.removePrepared()
 }
 
 // lockNodeKey locks the node key of the recovered directory if dockerd has not done so yet. It uses

@@ -68,7 +68,10 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	}
 	isNamed := func(h workload.Held) bool { return h.Name == service || h.ID == service }
 	if ended, ok := find(workload.New(swarm).EndedHolds(), isNamed); ok && o.Force { // the update replaces the previous spec
-		return errors.Join(d.EditService(ctx, ended.ID, func(*workload.Service) {}), removeUnusedLabels(ctx, d))
+		if err := d.EditService(ctx, ended.ID, func(*workload.Service) {}); err != nil {
+			return err
+		}
+		return removeUnusedLabels(ctx, d)
 	}
 	held, ok := find(workload.New(swarm).Held(), isNamed)
 	if !ok {

@@ -35,7 +35,10 @@ func (a *Archive) extract(name, path string) error {
 	h := n.header
 	mode := fs.FileMode(h.Mode).Perm()
 	if h.FileInfo().IsDir() {
-		return errors.Join(os.Mkdir(path, 0o700), os.Chmod(path, mode|0o700))
+		if err := os.Mkdir(path, 0o700); err != nil {
+			return err
+		}
+		return os.Chmod(path, mode|0o700)
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -150,13 +150,19 @@ func (n *Node) make() error {
 			return fmt.Errorf("make %s: %w", n.Name, err)
 		}
 	}
-	return errors.Join(
-		makeNetNS(n.NetNS()),
-		makeUTS(n.utsPath(), n.Name),
-		n.connect(),
-		n.engine().WriteConfigs(),
-		n.writeConfig(),
-	)
+	if err := makeNetNS(n.NetNS()); err != nil {
+		return err
+	}
+	if err := makeUTS(n.utsPath(), n.Name); err != nil {
+		return err
+	}
+	if err := n.connect(); err != nil {
+		return err
+	}
+	if err := n.engine().WriteConfigs(); err != nil {
+		return err
+	}
+	return n.writeConfig()
 }
 
 // abandon removes an incomplete lab. The context of Up may have ended.

@@ -42,7 +42,10 @@ func SaveLast(stateDir string, r *Report, signer string) error {
 }
 
 func save(path string, text []byte, signer string) error {
-	if err := errors.Join(durable.Remove(path+".sig"), durable.WriteFile(path, text, 0o600)); err != nil {
+	if err := durable.Remove(path + ".sig"); err != nil {
+		return fmt.Errorf("save the drill report: %w", err)
+	}
+	if err := durable.WriteFile(path, text, 0o600); err != nil {
 		return fmt.Errorf("save the drill report: %w", err)
 	}
 	if signer == "" {

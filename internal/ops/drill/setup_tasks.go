@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +41,10 @@ func prepareTasks(s *space, resolver map[string][]byte) (driver string, err erro
 	for _, name := range []string{"volumes", driver} { // the rest of the data root has secrets, and stays in memory
 		from := filepath.Join(scratchDir, name)
 		to := filepath.Join(dataRoot, name)
-		if err := cmp.Or(os.Mkdir(from, 0o700), os.Mkdir(to, 0o700), unix.Mount(from, to, "", unix.MS_BIND, "")); err != nil {
+		if err := errors.Join(os.Mkdir(from, 0o700), os.Mkdir(to, 0o700)); err != nil {
+			return "", err
+		}
+		if err := unix.Mount(from, to, "", unix.MS_BIND, ""); err != nil {
 			return "", fmt.Errorf("mount the scratch space on %s: %w", to, err)
 		}
 	}

@@ -189,7 +189,10 @@ func (x *extraction) move(e File) error {
 	if err == nil && info.Mode().IsRegular() {
 		err = x.root.Chmod(from, info.Mode().Perm())
 	}
-	if err = cmp.Or(err, x.root.MkdirAll(path.Dir(to), 0o755)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := x.root.MkdirAll(path.Dir(to), 0o755); err != nil {
 		return err
 	}
 	if _, err := x.root.Lstat(to); err == nil {
@@ -213,7 +216,10 @@ func (x *extraction) placeLinks(links []File) error {
 			x.Skipped = append(x.Skipped, e.Path)
 			continue
 		}
-		if err = cmp.Or(err, x.move(e)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := x.move(e); err != nil {
 			return err
 		}
 		placed = append(placed, e)

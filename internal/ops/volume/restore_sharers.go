@@ -80,7 +80,9 @@ func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
 		}
 		hold, held, err := r.manager.Hold(ctx, s.ID)
 		if err == nil && held && !hold.IsRestoring(step.node.ID) {
-			err = errors.Join(data.Allow(ctx, r.editor, step.node.ID, hold.NodeLabel), r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule))
+			if err = data.Allow(ctx, r.editor, step.node.ID, hold.NodeLabel); err == nil {
+				err = r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
+			}
 		}
 		if err != nil {
 			return err

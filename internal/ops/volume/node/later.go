@@ -91,9 +91,5 @@ func layOver(dir, name, to string) error {
 	if err != nil {
 		return err
 	}
-	info, err := os.Stat(from)
-	if err != nil {
-		return err
-	}
-	return errors.Join(merge(from, to), os.Chtimes(to, time.Time{}, info.ModTime()))
+	return mergeWithTime(from, to, from)
 }

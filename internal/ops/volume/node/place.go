@@ -94,7 +94,10 @@ func moveAside(path, old string, kept []string) error {
 	}
 	names, err := dataEntries(path)
 	if err == nil {
-		err = errors.Join(durable.MkdirAll(old), copyAttributes(path, old))
+		err = durable.MkdirAll(old)
+	}
+	if err == nil {
+		err = copyAttributes(path, old)
 	}
 	var whole []string
 	for _, name := range names {
@@ -171,7 +174,10 @@ func (t target) moveIntoPlace() error {
 // they may be mount points, or have the data of other mounts.
 func merge(from, to string) error {
 	names, err := dataEntries(from)
-	if err = cmp.Or(err, copyAttributes(from, to)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := copyAttributes(from, to); err != nil {
 		return err
 	}
 	var rest []string
@@ -185,11 +191,7 @@ func merge(from, to string) error {
 			rest = append(rest, name)
 			continue
 		}
-		info, err := os.Stat(source)
-		if err == nil {
-			err = errors.Join(merge(source, target), os.Chtimes(target, time.Time{}, info.ModTime()))
-		}
-		if err != nil {
+		if err := mergeWithTime(source, target, source); err != nil {
 			return err
 		}
 	}
@@ -202,6 +204,18 @@ func merge(from, to string) error {
 	return durable.SyncFileSystem(to)
 }
 
+// mergeWithTime is merge. It then gives the destination the modification time that reference had before.
+func mergeWithTime(from, to, reference string) error {
+	info, err := os.Stat(reference)
+	if err != nil {
+		return err
+	}
+	if err := merge(from, to); err != nil {
+		return err
+	}
+	return os.Chtimes(to, time.Time{}, info.ModTime())
+}
+
 func isDir(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && info.IsDir()
@@ -212,7 +226,10 @@ func (t target) setOwner() error {
 	if t.Owner == (volumes.Owner{}) { // an earlier version has written the record
 		return nil
 	}
-	return errors.Join(os.Chown(t.path, int(t.Owner.UID), int(t.Owner.GID)), unix.Chmod(t.path, t.Owner.Mode))
+	if err := os.Chown(t.path, int(t.Owner.UID), int(t.Owner.GID)); err != nil {
+		return err
+	}
+	return unix.Chmod(t.path, t.Owner.Mode)
 }
 
 // copyAttributes copies the owner, the extended attributes and the mode of a directory.
@@ -234,7 +251,13 @@ func copyAttributes(from, to string) error {
 		}
 		err = errors.Join(err, getErr)
 	}
-	if err = errors.Join(err, unix.Chown(to, int(st.Uid), int(st.Gid)), unix.Chmod(to, st.Mode&0o7777)); err != nil {
+	if err == nil {
+		err = unix.Chown(to, int(st.Uid), int(st.Gid))
+	}
+	if err == nil {
+		err = unix.Chmod(to, st.Mode&0o7777)
+	}
+	if err != nil {
 		return fmt.Errorf("set the owner, mode and attributes of %s: %w", to, err)
 	}
 	return nil

@@ -317,7 +317,10 @@ func (b *baseBackup) stage(dir string) error {
 	}
 	for name, contents := range b.staged {
 		path := at(filepath.Join(b.server.dir, name))
-		if err := cmp.Or(os.WriteFile(path, contents, 0o600), copyOwner(filepath.Join(b.server.dir, controlFile), path)); err != nil {
+		if err := os.WriteFile(path, contents, 0o600); err != nil {
+			return err
+		}
+		if err := copyOwner(filepath.Join(b.server.dir, controlFile), path); err != nil {
 			return err
 		}
 	}
@@ -331,7 +334,10 @@ func (b *baseBackup) stage(dir string) error {
 
 func copyOwner(from, to string) error {
 	owner := ownerOf(from)
-	return cmp.Or(os.Chown(to, int(owner.UID), int(owner.GID)), os.Chmod(to, os.FileMode(owner.Mode&0o660)))
+	if err := os.Chown(to, int(owner.UID), int(owner.GID)); err != nil {
+		return err
+	}
+	return os.Chmod(to, os.FileMode(owner.Mode&0o660))
 }
 
 func (b *baseBackup) uploadLater(ctx context.Context, r *repository, staged string, locals []*localCopy, c *volumes.Contents) error {

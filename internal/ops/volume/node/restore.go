@@ -184,7 +184,10 @@ func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
 
 // lockTargets begins a request that writes.
 func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, err error) {
-	if err := cmp.Or(w.hold(ctx, restoreLock, durable.LockFile), w.holdMounts(ctx, durable.LockFile)); err != nil {
+	if err := w.hold(ctx, restoreLock, durable.LockFile); err != nil {
+		return nil, nil, err
+	}
+	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
 		return nil, nil, err
 	}
 	if j, err = w.readJournal(); err != nil {
@@ -347,7 +350,10 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		return err
 	}
 	if !t.HasFiles() {
-		return errors.Join(durable.Remove(t.stagingDir()), t.setOwner())
+		if err := durable.Remove(t.stagingDir()); err != nil {
+			return err
+		}
+		return t.setOwner()
 	}
 	w.step("moving %s into place", t.Data)
 	return t.moveIntoPlace()

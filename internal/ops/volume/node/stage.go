@@ -67,9 +67,13 @@ func (w *worker) fetch(ctx context.Context) error {
 func (w *worker) discard(ctx context.Context) error {
 	targets, j, err := w.lockTargets(ctx)
 	for _, t := range targets {
-		if t.path != "" && !t.File {
-			err = errors.Join(err, w.forgetPrefetched(t, j), durable.Remove(t.prefetchDir()))
+		if t.path == "" || t.File {
+			continue
 		}
+		if err := w.forgetPrefetched(t, j); err != nil {
+			return err
+		}
+		err = errors.Join(err, durable.Remove(t.prefetchDir()))
 	}
 	return err
 }
@@ -91,7 +95,10 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		return err
 	}
 	if !t.prefetched || durable.Rename(t.prefetchDir(), t.stagingDir()) != nil { // a project quota forbids the rename
-		if err := errors.Join(durable.Remove(t.prefetchDir()), w.download(ctx, t, t.stagingDir())); err != nil {
+		if err := durable.Remove(t.prefetchDir()); err != nil {
+			return err
+		}
+		if err := w.download(ctx, t, t.stagingDir()); err != nil {
 			return err
 		}
 	}
@@ -99,14 +106,23 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	if err == nil && t.Paused != "" && t.Later == "" {
 		err = t.addPaused(dir)
 	}
-	err = cmp.Or(err, w.renameReserved(t, dir))
+	if err != nil {
+		return err
+	}
+	if err := w.renameReserved(t, dir); err != nil {
+		return err
+	}
 	for _, name := range t.emptied {
-		err = cmp.Or(err, empty(dir, name))
+		if err := empty(dir, name); err != nil {
+			return err
+		}
 	}
 	for _, path := range t.own { // a backup of an earlier version, or of another host, may have files there
-		err = cmp.Or(err, removeInside(dir, path[len(t.path)+1:]))
+		if err := removeInside(dir, path[len(t.path)+1:]); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // renameReserved gives another name to files in the backup that would collide with the staging directory.
@@ -128,11 +144,10 @@ func (t target) addPaused(dir string) error {
 	if err != nil {
 		return err
 	}
-	info, err := os.Stat(dir)
-	if err != nil {
+	if err := mergeWithTime(paused, dir, dir); err != nil {
 		return err
 	}
-	return cmp.Or(merge(paused, dir), os.Chtimes(dir, time.Time{}, info.ModTime()), durable.SyncFileSystem(dir))
+	return durable.SyncFileSystem(dir)
 }
 
 // empty removes a file below dir, or the contents of a directory. Links do not lead it out of dir.
@@ -146,10 +161,15 @@ func empty(dir, name string) error {
 		return root.RemoveAll(name)
 	}
 	entries, err := fs.ReadDir(root.FS(), name)
-	for _, e := range entries {
-		err = cmp.Or(err, root.RemoveAll(filepath.Join(name, e.Name())))
+	if err != nil {
+		return err
 	}
-	return cmp.Or(err, durable.SyncFileSystem(dir))
+	for _, e := range entries {
+		if err := root.RemoveAll(filepath.Join(name, e.Name())); err != nil {
+			return err
+		}
+	}
+	return durable.SyncFileSystem(dir)
 }
 
 // removeInside removes a file or a directory below dir. Links do not lead it out of dir.

@@ -33,7 +33,10 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 		to := filepath.Join(dst, name)
 		switch {
 		case d.IsDir():
-			return errors.Join(os.Mkdir(to, 0o700), os.Chmod(to, info.Mode().Perm()|0o700)) // only root could fill a read-only directory
+			if err := os.Mkdir(to, 0o700); err != nil {
+				return err
+			}
+			return os.Chmod(to, info.Mode().Perm()|0o700) // only root could fill a read-only directory
 		case d.Type().IsRegular():
 			err := copyFile(src, name, to, info)
 			if name == TasksFile && (err != nil || !isUsable(to)) {

@@ -2,7 +2,6 @@ package nodedir
 
 import (
 	"bytes"
-	"errors"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -67,7 +66,10 @@ func (r Recovered) fillForced(dst string) error {
 	if err := copyTree(r.Source, dst, r.without(SettingsFile, RemotesFile)...); err != nil {
 		return err
 	}
-	if err := errors.Join(r.repairLog(dst), r.appendRepairs(dst)); err != nil {
+	if err := r.repairLog(dst); err != nil {
+		return err
+	}
+	if err := r.appendRepairs(dst); err != nil {
 		return err
 	}
 	if !r.Proof.NodeKey.Locked() {
