@@ -190,7 +190,8 @@ func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error 
 		return err
 	}
 	if listing.Foreign > 0 {
-		fmt.Fprintf(w, "\nThis swarm has the timeline %s. It neither uses nor expires the %s that another copy of it has made.\n",
+		fmt.Fprintf(w, "\nThis swarm has the timeline %s. It neither uses nor expires the %s that another copy of it has made.\n"+
+			"If its managers were reset to a VM snapshot, restore the newer data with --timeline %[1]s.\n",
 			sanitize.Text(listing.Timeline), words.Count(listing.Foreign, "backup", "backups"))
 	}
 	if len(listing.Unused) == 0 {

@@ -45,6 +45,13 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 	if err := followChosen(ctx, h, index, cmp.Or(service, "/"), o.Timeline, o.At); err != nil {
 		return nil, err
 	}
+	if o.Timeline != "" {
+		if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
+			if o.At, err = s.pointInTime(ctx, index, cmp.Or(service, "/"), o); err != nil {
+				return nil, err
+			}
+		}
+	}
 	newest, err := index.Newest(ctx, cmp.Or(service, "/"), o.At)
 	for _, text := range slices.Concat(index.Warnings, index.Notes) {
 		h.Noticef("warning: %s", text)

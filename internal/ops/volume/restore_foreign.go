@@ -48,6 +48,9 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	} else if err := followChosen(ctx, r.host, r.index, r.origin, r.Timeline, r.At); err != nil {
 		return "", err
 	}
+	if r.At, err = r.pointInTime(ctx, r.index, r.origin, r.RestoreOptions); err != nil {
+		return "", err
+	}
 	target, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == into || s.ID == into })
 	if r.foreignImages, err = r.index.ImagesNamed(ctx, r.origin, target.Image, r.At); err != nil {
 		return "", err

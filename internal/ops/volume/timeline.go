@@ -103,6 +103,27 @@ func followChosen(ctx context.Context, h *host.Host, index *volumes.Index, servi
 	return err
 }
 
+// pointInTime returns the time by which the backup to restore must have finished, or zero for the newest. After a reset
+// to a VM snapshot, a swarm backs up its stale data into the same timeline. So the swarm's own timeline, named without
+// a time, ends with the last backup that the swarm has forgotten.
+func (s *swarm) pointInTime(ctx context.Context, index *volumes.Index, service string, o RestoreOptions) (time.Time, error) {
+	if !o.At.IsZero() || index.Cluster() != s.self.ClusterID || o.Timeline != s.inventory.Model.Lineage().Own().ID {
+		return o.At, nil
+	}
+	var own volumes.Index
+	s.limitToOwn(&own)
+	all, err := index.All(ctx, service)
+	for _, b := range all {
+		if !own.Includes(b) && b.Finished.After(o.At) {
+			o.At = b.Finished
+		}
+	}
+	if !o.At.IsZero() {
+		s.host.Noticef("Using the last backup in timeline %s that this swarm has not made or has forgotten. For the swarm's own backups, omit --timeline.", o.Timeline)
+	}
+	return o.At, err
+}
+
 // managedSwarm returns nil unless this host is a manager of a running swarm with this ID.
 func managedSwarm(ctx context.Context, h *host.Host, cluster string) *swarm {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)

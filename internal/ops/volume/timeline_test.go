@@ -22,7 +22,7 @@ func TestTimelines(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"copy": testCopyOfSwarm, "same repository": testCopyWithSameRepository, "recovery": testRecoveryContinues, "removal": testCopyRemoves,
 		"manual copy": testManualCopy, "manual copy before any backup": testEarlyManualCopy, "removed policy": testRunsAfterRemovedPolicy,
-		"manual copy that backs up first": testManualCopyFirst, "moved node": testMovedNode,
+		"manual copy that backs up first": testManualCopyFirst, "moved node": testMovedNode, "VM rollback": testVMRollback,
 		"untrusted copy": testUntrustedCopy, "unreadable record": testUnreadableRecord, "unreadable store": testUnreadableStore,
 	} {
 		tests[name] = func(t *testing.T) {
@@ -129,6 +129,20 @@ func testManualCopy(w *world) {
 	w.confirmRemoval(RemoveOptions{Gone: []string{snapshot.InitialTimeline}}, 1)
 	w.wantRecords(3)
 	w.wantRestored("tuesday", RestoreOptions{Timeline: snapshot.InitialTimeline})
+}
+
+func testVMRollback(w *world) {
+	w.deployApp()
+	w.backUpAs("monday")
+	saved := w.state.Policy.Runs
+	w.backUpAs("tuesday")
+	w.state.Policy.Runs = saved
+	w.backUpAs("stale")
+	w.backUpAs("stale")
+	w.wantRestored("stale", RestoreOptions{})
+	w.wantRestored("tuesday", RestoreOptions{Timeline: snapshot.InitialTimeline})
+	w.backUpAs("wednesday")
+	w.wantRestored("wednesday", RestoreOptions{})
 }
 
 func testManualCopyFirst(w *world) {
