@@ -64,6 +64,9 @@ func outermost(sources []source) (roots []source) {
 }
 
 func (w *worker) backUp(ctx context.Context) error {
+	if err := w.holdBandwidth(ctx); err != nil {
+		return err
+	}
 	if err := w.holdMounts(ctx, durable.LockShared); err != nil {
 		return err
 	}

@@ -65,6 +65,17 @@ func (w *worker) admit(ctx context.Context) (inBackground bool, release func(), 
 	return w.yields(), func() { slot.Close() }, err
 }
 
+// holdBandwidth runs the backups of a host one at a time if a store has an upload limit, because each restic uses the
+// whole limit. It covers a whole request, so that no dump, base backup or pause has begun while it waits.
+func (w *worker) holdBandwidth(ctx context.Context) error {
+	for _, store := range w.Host.StoreConfigs() {
+		if store.IsBucket() && store.UploadLimit > 0 {
+			return w.hold(ctx, "volume-locks/upload", durable.LockFile)
+		}
+	}
+	return nil
+}
+
 // takeSlot waits for the lock of one of count files.
 func takeSlot(ctx context.Context, prefix string, count int) (slot *os.File, err error) {
 	err = await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
