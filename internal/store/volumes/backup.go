@@ -182,6 +182,12 @@ type Measurement struct {
 	Transient *Amount `json:"transient,omitempty"`
 	// AsBefore is what they would be with the ExcludedFiles of the last good backup, if those were different.
 	AsBefore *Amount `json:"as_before,omitempty"`
+	// DatabaseLogs is what the logs of other databases add to Files and Size. Earlier versions have not measured it.
+	// DatabaseLogsAsBefore is what they add to AsBefore.
+	DatabaseLogs         *Amount `json:"database_logs,omitempty"`
+	DatabaseLogsAsBefore Amount  `json:"database_logs_as_before,omitzero"`
+	// DatabaseCreated is when the oldest file of a database was created, if that is known.
+	DatabaseCreated time.Time `json:"database_created,omitzero"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.
 	Allocated int64 `json:"allocated,omitempty"`
 	Owner     Owner `json:"owner,omitzero"`

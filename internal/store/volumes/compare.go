@@ -192,16 +192,56 @@ func replaced(old, p Part) string {
 	return ""
 }
 
-// Redis is a value of Part.Database. emptyRedis is more than the bytes that its files have without any key.
+// LevelDB and Redis are values of Part.Database. emptyRedis is more than the bytes that the files of Redis have without any key.
 const (
+	LevelDB    = "LevelDB or RocksDB"
 	Redis      = "Redis"
 	emptyRedis = 200
 )
 
-// shrunk describes how a part has shrunk sharply since base, or returns "". It compares dumps with dumps, because
+// shrunk describes how a part has shrunk sharply since base, or returns "". The logs of a database neither count as a
+// loss nor hide one. They do count if the database is gone or new, because they may have had all its data.
+func shrunk(base, b *Backup, p Part) string {
+	old, _ := base.Part(p.Data)
+	withLogs := shrunkWithout(base, b, p, Amount{}, Amount{})
+	if p.DatabaseLogs == nil {
+		return withLogs
+	}
+	logs := *p.DatabaseLogs
+	if p.AsBefore != nil {
+		logs = p.DatabaseLogsAsBefore
+	}
+	isGone := p.Database == "" && logs.Files == 0
+	isNew := p.DatabaseCreated.After(base.Finished) && p.Restore == old.Restore
+	hasTables := p.Size-logs.Size >= minComparedBytes
+	compacts := p.Database == LevelDB && hasTables // its newest tables are flushed logs
+	switch {
+	case withLogs != "" && (isGone || isNew):
+		return withLogs
+	case old.DatabaseLogs != nil && !compacts:
+		return shrunkWithout(base, b, p, *old.DatabaseLogs, logs)
+	case shrunkWithout(base, b, p, assumedLogs(old, p), Amount{}) == "":
+		return ""
+	}
+	return withLogs
+}
+
+// assumedLogs returns how much of an earlier part may have been logs, if no measurement shows that.
+func assumedLogs(old, p Part) Amount {
+	files := old.Files * 2 / 3 // an open SQLite database has three files
+	switch {
+	case p.Database == "SQLite", p.Database == LevelDB:
+		return Amount{Files: files, Size: 64 << 20}
+	case p.DatabaseLogs.Files > 0:
+		return Amount{Files: files, Size: 2 << 30} // two binary logs of MySQL
+	}
+	return Amount{}
+}
+
+// shrunkWithout compares a part without these amounts. It compares dumps with dumps, because
 // the files of a database vary more than its contents. If the exclusions have changed and the node has not measured
 // the data with the earlier ones, what is newly excluded counts as lost.
-func shrunk(base, b *Backup, p Part) string {
+func shrunkWithout(base, b *Backup, p Part, oldLogs, logs Amount) string {
 	old, found := base.Part(p.Data)
 	total := b.Bytes
 	if p.AsBefore != nil && !slices.Equal(base.ExcludedFiles, b.ExcludedFiles) {
@@ -212,6 +252,8 @@ func shrunk(base, b *Backup, p Part) string {
 		old.Measurement = old.without(*old.Transient)
 		p.Measurement = p.without(*p.Transient)
 	}
+	old.Measurement = old.without(oldLogs)
+	p.Measurement = p.without(logs)
 	hasOnlyWAL := p.WAL.Files > 0 && p.Size-p.WAL.Size < minComparedBytes
 	if p.WAL.Files > 0 && old.WAL.Files > 0 { // the WAL grows and shrinks with the load
 		old.Measurement = old.without(old.WAL)
@@ -255,6 +297,7 @@ func (b *Backup) HasLostMuchOf(earlier *Backup) bool {
 	return slices.ContainsFunc(earlier.Parts, func(old Part) bool {
 		p, found := b.Part(old.Data)
 		p.Transient = nil
+		p.DatabaseLogs = nil
 		p.AsBefore = nil
 		return found && shrunk(earlier, b, p) != ""
 	})

@@ -6,6 +6,45 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
+func TestCompareIgnoresDatabaseLogs(t *testing.T) {
+	const sqlite, mysql = "SQLite", "MySQL or MariaDB"
+	part := func(database string, data, log int64) Part {
+		logs := Amount{Files: min(log, 2), Size: log}
+		m := Measurement{Files: 1 + logs.Files, Size: data + log, DatabaseLogs: &logs, FileSystem: "disk"}
+		return Part{Data: pg, Snapshot: "id", Database: database, Measurement: m}
+	}
+	unmeasured := func(p Part) Part { p.DatabaseLogs = nil; return p }
+	created := func(p Part) Part { p.DatabaseCreated = hour(2); return p }
+	restored := func(p Part) Part { p.Restore = "id"; return created(p) }
+	for name, c := range map[string]struct {
+		good, now Part
+		isSuspect bool
+	}{
+		"a clean stop":            {part(sqlite, 1e6, 4e6), part(sqlite, 1e6, 0), false},
+		"a restore":               {part(sqlite, 1e6, 4e6), restored(part(sqlite, 1e6, 0)), false},
+		"purged binary logs":      {part(mysql, 1e8, 9e9), part(mysql, 1e8, 1e8), false},
+		"the log hides a loss":    {part(mysql, 1e9, 9e9), part(mysql, 1e8, 9e9), true},
+		"a flush":                 {part(LevelDB, 16, 4e6), part(LevelDB, 1e3, 100), false},
+		"a compaction":            {part(LevelDB, 8e6, 4e6), part(LevelDB, 2e6, 100), false},
+		"lost tables":             {part(LevelDB, 8e6, 4e6), part(LevelDB, 16, 4e6), true},
+		"all data was in the log": {part(LevelDB, 16, 1e6), created(part(LevelDB, 16, 100)), true},
+		"an earlier node":         {part(sqlite, 1e6, 4e6), unmeasured(part(sqlite, 8192, 0)), true},
+		"upgrade, same log":       {unmeasured(part(mysql, 1e8, 9e9)), part(mysql, 1e8, 9e9), false},
+		"upgrade, purged log":     {unmeasured(part(mysql, 1e8, 2e9)), part(mysql, 1e8, 1e8), false},
+		"upgrade, clean stop":     {unmeasured(part(sqlite, 1e6, 4e6)), part(sqlite, 1e6, 0), false},
+		"upgrade, new database":   {unmeasured(part(sqlite, 1e6, 4e6)), created(part(sqlite, 8192, 4e4)), true},
+		"upgrade, no database":    {unmeasured(part(sqlite, 1e6, 4e6)), part("", 100, 0), true},
+		"upgrade, large loss":     {unmeasured(part(sqlite, 1e8, 4e6)), part(sqlite, 8192, 0), true},
+	} {
+		good := &Backup{Finished: hour(1), Contents: Contents{Parts: []Part{c.good}}}
+		now := &Backup{Contents: Contents{Parts: []Part{c.now}}}
+		new(Service).Compare(&Item{Backup: good, Good: good}, now, func(string) *Backup { return good })
+		if got := len(now.Suspect) > 0; got != c.isSuspect {
+			t.Errorf("%s: got %q", name, now.Suspect)
+		}
+	}
+}
+
 func TestCompareIgnoresWAL(t *testing.T) {
 	backup := func(method workload.Method, data, wal int64) *Backup {
 		m := Measurement{Files: (data + wal) / 1e6, Size: data + wal, WAL: Amount{Files: wal / 1e6, Size: wal}, FileSystem: "disk"}

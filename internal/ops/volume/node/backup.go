@@ -297,11 +297,14 @@ func (b *backup) measure(live time.Time) error {
 			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path], WAL: t.wal,
 		}
 		m.Transient = new(t.transient)
+		m.DatabaseLogs = new(t.databaseLogs)
+		m.DatabaseCreated = s.databaseCreated()
 		if b.ExcludedBefore != nil {
 			if t, err = tally(s.path, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}
+			m.DatabaseLogsAsBefore = t.databaseLogs
 		}
 		if b.fillsHoles(s.path, m) && b.Method != workload.Dump {
 			b.warnings = append(b.warnings, fmt.Sprintf("A restore of %s needs %s in place of %s. %s.", s.Data, units.Size(m.Size), units.Size(m.Allocated), sparseAdvice))

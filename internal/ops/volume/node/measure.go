@@ -20,8 +20,8 @@ type totals struct {
 	files, size, allocated int64
 	// changed counts the files and directories that have changed since a time.
 	changed int64
-	// wal and transient are as in volumes.Measurement.
-	wal, transient volumes.Amount
+	// wal is PostgreSQL's log, and databaseLogs are the logs of other databases. No file is in two of these amounts.
+	wal, databaseLogs, transient volumes.Amount
 }
 
 // tally skips what is removed meanwhile, and what the patterns exclude. If since is zero, nothing counts as changed.
@@ -57,6 +57,9 @@ func tallyWith(path string, since time.Time, isTransient func(path string) bool,
 		} else if !info.IsDir() && isTransient(name) {
 			t.transient.Files++
 			t.transient.Size += info.Size()
+		} else if info.Mode().IsRegular() && isDatabaseLog(name) {
+			t.databaseLogs.Files++
+			t.databaseLogs.Size += info.Size() - pendingGrowth(name)
 		}
 		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
 			t.changed++
