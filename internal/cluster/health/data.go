@@ -87,7 +87,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 }
 
 // WatchDataBackups is ReadDataBackups for a check that is repeated every few minutes. It lists a large store only after
-// another host's run of backups, and otherwise at an interval that grows with the store.
+// a run of backups, and otherwise at an interval that grows with the store.
 func WatchDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, check NodeChecker) *DataBackups {
 	return readDataBackups(ctx, h, cluster, model, check, RecordCache(h))
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -70,12 +71,7 @@ type backupRun struct {
 	withoutData, unsearched []string
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool
-	// expiryIndex is the listing that the retention has used, if any.
-	expiryIndex *volumes.Index
-	// changes are incomplete with hasUnknownChanges, which follows a failed request or another run.
-	changes           volumes.Changes
-	hasUnknownChanges bool
-	// indexMutex protects the index and the changes while the nodes work.
+	// indexMutex protects the index while the nodes work.
 	indexMutex sync.Mutex
 	// turnMutex is held while a node may pause.
 	turnMutex sync.Mutex
@@ -120,6 +116,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		damage = append(append(damage, err), r.runOnNodes(ctx, images)...)
 	}
 	expiryErr := r.expire(ctx, jobs)
+	r.prune(ctx, jobs)
 	if err := r.noteRun(ctx, jobs, surveys, expiryErr == nil); err != nil {
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
@@ -198,7 +195,7 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 	}
 	// Only the records show the backups that must continue after their labels or their policy have disappeared.
 	if r.coversAll() || len(r.host.StoreConfigs()) > 0 || slices.ContainsFunc(r.inventory.Services, (*volumes.Service).Requested) {
-		if err := r.readNewest(ctx); err != nil {
+		if err := r.readBackups(ctx, time.Time{}); err != nil {
 			return nil, err
 		}
 	}

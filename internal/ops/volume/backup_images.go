@@ -153,7 +153,7 @@ func (r *backupRun) referTo(ctx context.Context, j *job, copies []*volumes.Backu
 		b.OldestDamaged = ""
 		b.Lineage = r.inventory.Model.Lineage()
 		b.RunLog = r.runLog
-		if err := r.writeRecord(ctx, c.Store, &b); err != nil {
+		if err := r.cache.Put(ctx, c.Store, &b, r.signingKey); err != nil {
 			failed = errors.Join(failed, err)
 		} else {
 			j.Backup, j.Hostname, j.Stores = &b, b.Hostname, append(j.Stores, c.Store.URL())

@@ -49,12 +49,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	isCovered := func(name string) bool {
 		return len(r.Services) == 0 || slices.Contains(r.Services, workload.ParseSubject(name).Owner())
 	}
-	before := r.inventory.Model.Policy().Runs
-	var ended workload.Runs
 	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		if !p.Runs.Ended.Equal(before.Ended) || p.Runs.Log.Count != before.Log.Count+1 {
-			r.hasUnknownChanges = true
-		}
 		all := maps.Collect(maps.All(p.Runs.Failures))
 		maps.DeleteFunc(all, func(name string, _ workload.Failure) bool { return isCovered(name) })
 		for _, name := range slices.Sorted(maps.Keys(failures))[:min(len(failures), maxNotes)] {
@@ -84,12 +79,8 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		if p.Volumes == workload.AllData {
 			p.Runs.Outside = r.outside(p.Runs.Outside, surveys)
 		}
-		ended = p.Runs
 		return nil
 	})
-	if err == nil {
-		r.saveListings(ended)
-	}
 	return err
 }
 

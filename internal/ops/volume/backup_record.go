@@ -180,7 +180,7 @@ func (r *backupRun) put(ctx context.Context, j *job, copies []volumes.Backup) (f
 		var err error
 		for k := range copies {
 			stored := copies[(i+k)%len(copies)] // the node usually lists the stores in the same order
-			err = r.writeRecord(ctx, store, &stored)
+			err = r.cache.Put(ctx, store, &stored, r.signingKey)
 			if err == nil {
 				j.Backup, j.Stores = cmp.Or(j.Backup, &stored), append(j.Stores, store.URL())
 			}

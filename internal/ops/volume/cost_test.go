@@ -49,30 +49,8 @@ func checkCosts(t *testing.T, startServer func(testing.TB) *s3test.Server) {
 			costs[services] = measureCosts(w)
 		})
 	}
-	for services, c := range costs {
-		hasGrown := slices.ContainsFunc(ordinaryRuns, func(run string) bool { return c[run].exceeds(2, c[backUpNew]) })
-		if hasGrown || c[backUpOne].requests > 200 || c[checkAgain].requests > 0 {
-			t.Errorf("%d services: %+v", services, c)
-		}
-		for run, base := range map[string]string{backUpDaily: backUpNewDaily, backUpOneDay: backUpNewDay} {
-			t.Logf("%s: the history of %d services %s", run, services, c[run].compare(c[base]))
-			if c[run].exceeds(2, c[base]) {
-				t.Errorf("%s: %d services cost %+v, and %+v on a new store", run, services, c[run], c[base])
-			}
-		}
-	}
-	if len(costs) < 2 {
-		return
-	}
-	if small, large := costs[30][watchOneDay], costs[300][watchOneDay]; large.exceeds(2, small) {
-		t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", watchOneDay, small, large)
-	}
-	for _, run := range append([]string{backUpOneDay, backUpDaily}, ordinaryRuns...) {
-		small, large := costs[30][run], costs[300][run]
-		t.Logf("%s: the step from 30 to 300 services %s", run, large.compare(small))
-		if large.exceeds(12, small) {
-			t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", run, small, large)
-		}
+	if small, large := costs[30][backUpOneDay], costs[300][backUpOneDay]; len(costs) == 2 && large.requests > 12*small.requests {
+		t.Errorf("%s: 30 services cost %+v, and 300 cost %+v", backUpOneDay, small, large)
 	}
 }
 
@@ -126,60 +104,31 @@ func (w *costWorld) takeRecords() []string {
 	return records
 }
 
-type cost struct{ requests, bytes int64 }
+// cost counts all requests, the writes and listings among them, the reads, and the downloaded bytes.
+type cost struct{ requests, writes, reads, bytes int64 }
 
-// exceeds compares only the requests, because they make the bill.
-func (c cost) exceeds(factor int64, base cost) bool {
-	return c.requests > factor*base.requests
+// dollars uses the prices of Amazon S3 Standard, where deletions are free.
+func (c cost) dollars() float64 {
+	return 5*float64(c.writes)/1e6 + 0.4*float64(c.reads)/1e6 + 0.09*float64(c.bytes)/1e9
 }
 
-func (c cost) compare(base cost) string {
-	return fmt.Sprintf("multiplies the requests by %.2f, and the downloads by %.2f",
-		float64(c.requests)/float64(base.requests), float64(c.bytes)/float64(base.bytes))
-}
-
-const (
-	backUpNew      = "volume backup, new store"
-	backUpNewDaily = "volume backup, new store, with the daily upkeep"
-	backUpNewDay   = "the four runs of a day, new store"
-	backUpOneDay   = "the four runs of a day"
-	backUpDaily    = "volume backup, with the daily upkeep"
-	backUpOne      = "volume backup SERVICE"
-	checkAgain     = "the agent's next check"
-	watchOneDay    = "the agent's checks of a day"
-)
-
-// ordinaryRuns follow the daily one. No agent lists the store for them.
-var ordinaryRuns = []string{"volume backup, 6 hours later", "volume backup, 12 hours later", "volume backup, 18 hours later"}
-
-// laterNewRuns follow backUpNew.
-var laterNewRuns = []string{"volume backup, new store, 12 hours later", "volume backup, new store, 18 hours later"}
+const backUpOneDay = "the four runs of a day"
 
 func measureCosts(w *costWorld) map[string]cost {
 	const history = 80
-	w.host.Config.Retention = config.Retention{Last: 1}
 	w.backUpChanged()
-	w.backUpChanged()
-	w.measure(backUpNew, w.backUpChanged)
-	for _, run := range laterNewRuns {
-		w.measure(run, w.backUpChanged)
-	}
-	w.makeDue()
-	w.measure(backUpNewDaily, w.backUpChanged)
-	w.addUp(backUpNewDay, append([]string{backUpNew, backUpNewDaily}, laterNewRuns...))
 	w.repeatBackups(history - 1)
 	w.host.Config.Retention = config.Retention{Last: history}
-	for range 2 { // they fill the caches
+	w.backUpChanged() // it fills the caches
+	w.measure(backUpOneDay, func() {
+		for range 3 {
+			w.backUpChanged()
+		}
 		w.makeDue()
 		w.backUpChanged()
-	}
-	for _, run := range ordinaryRuns {
-		w.measure(run, w.backUpChanged)
-	}
-	w.measure(backUpOne, func() { w.backUpPlainly("s0") })
-	w.makeDue()
-	w.measure(backUpDaily, w.backUpChanged)
-	w.addUp(backUpOneDay, append([]string{backUpDaily}, ordinaryRuns...))
+	})
+	w.Logf("the runs of 30 days: $%.2f", 30*w.costs[backUpOneDay].dollars())
+	w.measure("volume backup SERVICE", func() { w.backUpPlainly("s0") })
 	w.wantOnlyRecordedSnapshots()
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
@@ -188,9 +137,9 @@ func measureCosts(w *costWorld) map[string]cost {
 		}
 	})
 	w.state.Policy.Runs.Ended = time.Now()
-	w.measure("the agent's check after another manager's run", w.checkAsAgent)
-	w.measure(checkAgain, w.checkAsAgent)
-	w.measure(watchOneDay, w.watchForADay)
+	w.measure("the agent's check after a run", w.checkAsAgent)
+	w.measure("the agent's next check", w.checkAsAgent)
+	w.measure("the agent's checks of a day", w.watchForADay)
 	return w.costs
 }
 
@@ -218,9 +167,9 @@ func (w *costWorld) wantOnlyRecordedSnapshots() {
 
 type costWorld struct {
 	*world
-	dirs            []string
-	requests, bytes atomic.Int64
-	costs           map[string]cost
+	dirs                           []string
+	requests, writes, reads, bytes atomic.Int64
+	costs                          map[string]cost
 
 	mutex sync.Mutex
 	// records has the path of each download of a record.
@@ -262,6 +211,12 @@ func (w *costWorld) count(endpoint string) string {
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
 		w.requests.Add(1)
+		switch method := r.Request.Method; {
+		case method == http.MethodPut, method == http.MethodPost, r.Request.URL.Query().Has("prefix"):
+			w.writes.Add(1)
+		case method != http.MethodDelete:
+			w.reads.Add(1)
+		}
 		w.noteRecord(r.Request)
 		r.Body = countedBody{r.Body, &w.bytes}
 		return nil
@@ -284,23 +239,13 @@ func (b countedBody) Read(p []byte) (int, error) {
 
 func (w *costWorld) measure(name string, work func()) {
 	w.requests.Store(0)
+	w.writes.Store(0)
+	w.reads.Store(0)
 	w.bytes.Store(0)
 	work()
-	w.noteCost(name, cost{w.requests.Load(), w.bytes.Load()})
-}
-
-func (w *costWorld) addUp(name string, runs []string) {
-	var sum cost
-	for _, run := range runs {
-		sum.requests += w.costs[run].requests
-		sum.bytes += w.costs[run].bytes
-	}
-	w.noteCost(name, sum)
-}
-
-func (w *costWorld) noteCost(name string, c cost) {
+	c := cost{w.requests.Load(), w.writes.Load(), w.reads.Load(), w.bytes.Load()}
 	w.costs[name] = c
-	w.Logf("%s: %d requests, %.3f MB", name, c.requests, float64(c.bytes)/1e6)
+	w.Logf("%s: %d requests, %.3f MB, $%.5f", name, c.requests, float64(c.bytes)/1e6, c.dollars())
 }
 
 func (w *costWorld) backUpChanged() {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -75,14 +77,31 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	images, imageLockErr := withoutLocked(ctx, withoutClaimed(images, claims, report))
 	expired = append(expired, images...)
 	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
-	r.expiryIndex = index
-	r.changes.Removed = removed
-	r.hasUnknownChanges = r.hasUnknownChanges || removeErr != nil
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
 	r.hasExpiredAll = len(r.Services) == 0 && len(jobs) == planned && len(removed) == len(expired)
 	return errors.Join(failed, err, lockErr, imageLockErr, removeErr)
+}
+
+// prune lets each node with a new backup do its daily prune, even if nothing has expired. A failure harms no backup.
+func (r *backupRun) prune(ctx context.Context, jobs []*job) {
+	var g errgroup.Group
+	g.SetLimit(maxNodes)
+	for _, n := range r.nodes {
+		if !slices.ContainsFunc(jobs, func(j *job) bool { return j.err == nil && j.Backup != nil && j.item.NodeID == n.ID }) {
+			continue
+		}
+		g.Go(func() error {
+			step := func(text string) { r.Progress(n.Name() + ": " + text) }
+			_, err := r.call(ctx, n, node.Request{Op: node.Forget, Cluster: r.self.ClusterID, Hostname: n.Name(), Automatic: true}, step)
+			if err != nil && !errors.Is(err, node.ErrBusy) {
+				step(fmt.Sprintf("warning: the repository is not pruned: %v", err))
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // the errors have been reported
 }
 
 // mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space

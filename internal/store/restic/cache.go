@@ -8,17 +8,8 @@ import (
 	"strings"
 )
 
-// IsFullID reports whether id is a whole SHA-256, by which restic names its objects.
-func IsFullID(id string) bool { return len(id) == 64 && strings.Trim(id, "0123456789abcdef") == "" }
-
-// EmptyCache removes all objects from CacheDir. An object that cannot be removed stays.
-func (r *Repository) EmptyCache() { r.uncache(IsFullID) }
-
-// UncacheSnapshots removes snapshots from CacheDir by their full IDs. restic 0.14 does so only in Forget, and keeps
-// a snapshot forever if another program has deleted it from the store.
-func (r *Repository) UncacheSnapshots(ids []string) {
-	r.uncache(func(name string) bool { return slices.Contains(ids, name) })
-}
+// isFullID reports whether id is a whole SHA-256, by which restic names its objects.
+func isFullID(id string) bool { return len(id) == 64 && strings.Trim(id, "0123456789abcdef") == "" }
 
 // FullID completes the ID of a snapshot that Backup has just stored. It returns id itself unless exactly one snapshot
 // in CacheDir matches.
@@ -34,20 +25,21 @@ func (r *Repository) FullID(id string) string {
 func (r *Repository) cachedSnapshots() (ids []string) {
 	names, _ := fs.Glob(os.DirFS(r.CacheDir), "*/snapshots/*/*") // the pattern is valid, and DirFS("") has no files
 	for _, name := range names {
-		if id := filepath.Base(name); IsFullID(id) {
+		if id := filepath.Base(name); isFullID(id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// uncache keeps the directories and the unfinished files, because other runs of restic may be using them.
-func (r *Repository) uncache(matches func(name string) bool) {
+// EmptyCache removes all objects from CacheDir. It keeps the directories and the unfinished files, because other runs of
+// restic may be using them.
+func (r *Repository) EmptyCache() {
 	if r.CacheDir == "" {
 		return
 	}
 	_ = filepath.WalkDir(r.CacheDir+"/", func(path string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() && matches(e.Name()) {
+		if err == nil && !e.IsDir() && isFullID(e.Name()) {
 			_ = os.Remove(path) // a file that stays costs space, or another check
 		}
 		return nil

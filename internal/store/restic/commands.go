@@ -137,16 +137,12 @@ func (r *Repository) summary(s *Snapshot) io.Writer {
 			Type  string `json:"message_type"`
 			Done  int64  `json:"bytes_done"`
 			Total int64  `json:"total_bytes"`
-			Added int64  `json:"data_added"`
 			Snapshot
 		}
 		err := json.Unmarshal(line, &m)
 		switch {
 		case err == nil && m.Type == "summary":
 			*s = m.Snapshot
-			if m.Added > 0 && r.AddedIndexFile != nil {
-				r.AddedIndexFile()
-			}
 		case err == nil && m.Type == "status" && m.Done > 0 && r.Progress != nil:
 			r.Progress(m.Done, m.Total)
 		}
@@ -277,14 +273,4 @@ func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error
 		return r.runUnlocked(ctx, call{args: []string{"prune", "--quiet"}})
 	}
 	return nil
-}
-
-// MergeIndex replaces the index files by as few as possible. It lists the packs and no snapshot. A pack that the store
-// has lost leaves the index, so that Check then misses its contents.
-func (r *Repository) MergeIndex(ctx context.Context) error {
-	args := []string{"rebuild-index", "--quiet"}
-	if r.Program.atLeast("0.16") {
-		args = []string{"repair", "index", "--quiet"}
-	}
-	return r.runUnlocked(ctx, call{args: args})
 }

@@ -105,8 +105,6 @@ type Repository struct {
 	Progress func(bytes, total int64)
 	// Retrying, if set, receives restic's message for each request that it repeats.
 	Retrying func(message string)
-	// AddedIndexFile, if set, is called after each backup that has stored new data or metadata.
-	AddedIndexFile func()
 	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
 	// A process in the background gets a low priority for the processors and the disks.
 	Admit func(context.Context) (inBackground bool, release func(), err error)
@@ -142,7 +140,7 @@ func (r *Repository) runUnlocked(ctx context.Context, c call) error {
 
 var missingIndexFile = regexp.MustCompile(`Load\(<index/.*(does not exist|no such file)`)
 
-// runReading is for a call without a lock. It repeats the call if a prune or a merge has removed an index file after
+// runReading is for a call without a lock. It repeats the call if a prune has removed an index file after
 // restic listed it. restic needs the whole index before it writes anything.
 func (r *Repository) runReading(ctx context.Context, c call) error {
 	wasReplaced := false

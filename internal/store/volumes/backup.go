@@ -108,8 +108,6 @@ type Backup struct {
 	EarlierDamaged bool `json:"-"`
 
 	signed []byte
-	// listed is set by Cache.Put if the store has listed the new record.
-	listed snapshot.Object
 }
 
 // Contents describes the data that a node has backed up into one repository.

@@ -74,22 +74,22 @@ func keep(file string, data []byte) {
 // store writes a signed record, and keeps the copy that it reads back. It lists the record first, so that a change
 // after the download differs from the listed version. A failed listing costs only a later download.
 func (c Cache) store(ctx context.Context, b *Backup) error {
-	b.listed = snapshot.Object{}
 	if err := storeio.Put(ctx, b.Store, b.object(), b.signed); err != nil {
 		return err
 	}
 	dir := c.dirOf(b.Store, b.Cluster)
+	var listed snapshot.Object
 	if dir != "" {
 		for o, err := range b.Store.List(ctx, b.object()) {
 			if err == nil && o.Name == b.object() {
-				b.listed = o
+				listed = o
 			}
 		}
 	}
 	if err := storeio.Verify(ctx, b.Store, b.object(), b.signed, maxObject); err != nil {
 		return err
 	}
-	keep(cachedFile(dir, b.listed), b.signed)
+	keep(cachedFile(dir, listed), b.signed)
 	return nil
 }
 

@@ -63,7 +63,7 @@ func TestOlderListingKeepsNewCopy(t *testing.T) {
 	m := newManager(t, t.TempDir())
 	store := file.New(m.dir)
 	cache := newCache(t)
-	older := cache.newListings(store, "c")
+	older := cache.Listings(t.Context(), store, "c", workload.New(workload.Swarm{}))
 	older.saved.Taken = time.Now().Add(-time.Minute)
 	m.cachedIndex(cache, older)
 

@@ -82,7 +82,7 @@ func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Back
 	if err != nil {
 		return 0, err
 	}
-	state, err := inspectRepository(ctx, o.To, o.To, repository)
+	state, err := inspectRepository(ctx, o.To, repository)
 	if err != nil {
 		return 0, err
 	}

@@ -42,18 +42,15 @@ type Index struct {
 	cluster        string
 	trusted        []string
 	series         map[string][]*entry // by SERVICE/NODE, the newest first
-	// listings answer the large listings, by the URL of the store.
-	listings map[string]*Listings
 	// repositories has a func() (repositoryState, error) for each store and repository.
 	repositories sync.Map
 }
 
 type entry struct {
-	store   snapshot.Store
-	object  string
-	version string  // see versionOf
-	cached  string  // the file for its copy, or empty
-	backup  *Backup // once it was read
+	store  snapshot.Store
+	object string
+	cached string  // the file for its copy, or empty
+	backup *Backup // once it was read
 	// ignored is what is wrong with the record, and failed is the error of the store.
 	ignored, failed error
 	// untrusted is the record if only its signer is wrong.
@@ -68,22 +65,7 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 
 // Read is like the function Read, but the index uses the cache.
 func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	return c.newIndex(stores, cluster, trusted).listAll(ctx, stores)
-}
-
-func (c Cache) newIndex(stores []snapshot.Store, cluster string, trusted []string) *Index {
-	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, listings: map[string]*Listings{}}
-	for _, store := range stores {
-		listings, ok := store.(*Listings)
-		if !ok {
-			listings = c.newListings(store, cluster)
-		}
-		x.listings[store.URL()] = listings
-	}
-	return x
-}
-
-func (x *Index) listAll(ctx context.Context, stores []snapshot.Store) (*Index, error) {
+	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}}
 	for _, store := range stores {
 		if err := x.list(ctx, store); err != nil {
 			x.failedListings = append(x.failedListings, storeio.Error(store, err))
@@ -103,19 +85,22 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
 	isListed := map[string]bool{}
-	listings := x.listings[store.URL()]
-	for o, err := range listings.List(ctx, prefix) {
+	taken := time.Now()
+	if listings, ok := store.(*Listings); ok {
+		taken = listings.saved.Taken
+	}
+	for o, err := range store.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
 		if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
 			key := parts[0] + "/" + parts[1]
-			e := &entry{store: store, object: o.Name, version: versionOf(o), cached: cachedFile(dir, o)}
+			e := &entry{store: store, object: o.Name, cached: cachedFile(dir, o)}
 			x.series[key] = append(x.series[key], e)
 			isListed[e.cached] = true
 		}
 	}
-	evict(dir, isListed, listings.saved.Taken)
+	evict(dir, isListed, taken)
 	return nil
 }
 
@@ -254,7 +239,7 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 	}
 	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},
 		sync.OnceValues(func() (repositoryState, error) {
-			return inspectRepository(ctx, e.store, x.listings[e.store.URL()], b.Repository)
+			return inspectRepository(ctx, e.store, b.Repository)
 		}))
 	state, err := inspect.(func() (repositoryState, error))()
 	if err != nil {

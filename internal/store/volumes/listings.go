@@ -40,9 +40,8 @@ type Listings struct {
 type savedListings struct {
 	// Timeline is needed because a recovery resets the swarm's record of its runs, while the store keeps their backups.
 	Timeline string `json:"timeline"`
-	// LastRun is when the swarm's last run or removal of backups ended, and Runs counts the runs that had begun.
+	// LastRun is when the swarm's last run or removal of backups ended.
 	LastRun     time.Time                    `json:"last_run"`
-	Runs        int                          `json:"runs"`
 	Taken       time.Time                    `json:"taken"`
 	SpotChecked time.Time                    `json:"spot_checked,omitzero"`
 	ByPrefix    map[string][]snapshot.Object `json:"by_prefix"`
@@ -51,27 +50,26 @@ type savedListings struct {
 // Listings returns the store with its saved listings, unless they have expired, precede a recovery, lack a run that has
 // ended, or fail a spot check. Nothing may be removed on their evidence.
 func (c Cache) Listings(ctx context.Context, store snapshot.Store, cluster string, swarm *workload.Model) *Listings {
-	l := c.newListings(store, cluster)
-	l.saved.setRuns(swarm.Lineage(), swarm.Policy().Runs)
-	saved := l.load(swarm)
-	if saved != nil && isRecent(saved.Taken, saved.lifetime()) && l.passesSpotCheck(ctx, saved) {
-		l.reuse(saved)
+	l := &Listings{Store: store, saved: savedListings{
+		Timeline: swarm.Lineage().Own().ID,
+		LastRun:  swarm.Policy().Runs.Ended,
+		Taken:    time.Now(),
+		ByPrefix: map[string][]snapshot.Object{},
+	}}
+	dir := c.dirOf(store, cluster)
+	if dir == "" {
+		return l
+	}
+	l.file = dir + ".json"
+	saved, _ := durable.ReadJSON[savedListings](l.file, "listing") // without them, the store is asked
+	if saved == nil || saved.ByPrefix == nil || saved.Timeline != l.saved.Timeline || !saved.LastRun.Equal(l.saved.LastRun) {
+		return l
+	}
+	if isRecent(saved.Taken, saved.lifetime()) && l.passesSpotCheck(ctx, saved) {
+		l.saved = *saved
+		l.isReused = true
 	}
 	return l
-}
-
-func (c Cache) newListings(store snapshot.Store, cluster string) *Listings {
-	l := &Listings{Store: store, saved: savedListings{Taken: time.Now(), ByPrefix: map[string][]snapshot.Object{}}}
-	if dir := c.dirOf(store, cluster); dir != "" {
-		l.file = dir + ".json"
-	}
-	return l
-}
-
-func (s *savedListings) setRuns(lineage workload.Lineage, runs workload.Runs) {
-	s.Timeline = lineage.Own().ID
-	s.LastRun = runs.Ended
-	s.Runs = runs.Log.Count
 }
 
 func (s *savedListings) count() (objects int) {
@@ -90,26 +88,6 @@ func (s *savedListings) lifetime() time.Duration {
 func isRecent(t time.Time, limit time.Duration) bool {
 	age := time.Since(t)
 	return age >= 0 && age < limit
-}
-
-// load returns nil unless the saved listings belong to this timeline, and include each run that has ended.
-func (l *Listings) load(swarm *workload.Model) *savedListings {
-	if l.file == "" {
-		return nil
-	}
-	saved, _ := durable.ReadJSON[savedListings](l.file, "listing") // without them, the store is asked
-	if saved == nil || saved.ByPrefix == nil {
-		return nil
-	}
-	if saved.Timeline != swarm.Lineage().Own().ID || !saved.LastRun.Equal(swarm.Policy().Runs.Ended) {
-		return nil
-	}
-	return saved
-}
-
-func (l *Listings) reuse(saved *savedListings) {
-	l.saved = *saved
-	l.isReused = true
 }
 
 // passesSpotCheck asks the store once an hour for a random object of each listing. That shows an unavailable store and
@@ -135,7 +113,7 @@ func (l *Listings) isStoredAlone(ctx context.Context, name string) bool {
 	return len(sizes) == 1 && sizes[name] > 0
 }
 
-// List implements snapshot.Store, except that the objects that a run has added come last.
+// List implements snapshot.Store.
 func (l *Listings) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
 		objects, err := l.list(ctx, prefix)

@@ -80,10 +80,9 @@ func list(ctx context.Context, s snapshot.Store, prefix string) (map[string]int6
 // repositoryState is what the listings of a repository show.
 type repositoryState struct{ top, snapshots map[string]int64 }
 
-// inspectRepository lists the restic snapshots through lister, which may be the saved listings of s.
-func inspectRepository(ctx context.Context, s, lister snapshot.Store, repository string) (r repositoryState, err error) {
+func inspectRepository(ctx context.Context, s snapshot.Store, repository string) (r repositoryState, err error) {
 	if r.top, err = list(ctx, s, repository+configObject); err == nil {
-		r.snapshots, err = list(ctx, lister, repository+"/snapshots/")
+		r.snapshots, err = list(ctx, s, repository+"/snapshots/")
 	}
 	return r, err
 }
@@ -142,56 +141,6 @@ func FindSnapshot(ctx context.Context, s snapshot.Store, repository, prefix stri
 		return "", storeio.Error(s, fmt.Errorf("%s%s: %w", dir, prefix, ErrNotStored))
 	}
 	return ids[0], nil
-}
-
-// StoredSnapshots returns the full IDs whose restic snapshots a repository has. It needs a request for each, and no listing.
-func StoredSnapshots(ctx context.Context, s snapshot.Store, repository string, ids []string) ([]string, error) {
-	return filterSnapshots(ctx, repository, ids, func(ctx context.Context, name string) (bool, error) {
-		err := CopyObject(ctx, io.Discard, s, name)
-		switch {
-		case errors.Is(err, snapshot.ErrNotExist):
-			return false, nil
-		case errors.Is(err, restic.ErrDamaged):
-			return true, nil
-		}
-		return true, err
-	})
-}
-
-// DeleteSnapshots deletes restic snapshots by their full IDs, which is all that `restic forget` does. It returns
-// those that a bucket's default retention has locked. restic can hide these with delete markers.
-func DeleteSnapshots(ctx context.Context, s snapshot.Store, repository string, ids []string) (locked []string, err error) {
-	return filterSnapshots(ctx, repository, ids, func(ctx context.Context, name string) (bool, error) {
-		err := s.Delete(ctx, name)
-		if err != nil && !errors.Is(err, snapshot.ErrLocked) {
-			return false, storeio.Error(s, err)
-		}
-		return err != nil, nil
-	})
-}
-
-// filterSnapshots calls keep concurrently with the name of each snapshot's object. It drops what is not a full ID.
-func filterSnapshots(ctx context.Context, repository string, ids []string, keep func(context.Context, string) (bool, error)) ([]string, error) {
-	kept := make([]string, len(ids))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxRequests)
-	for i, id := range ids {
-		name := repository + "/snapshots/" + id
-		if path.Base(name) != id || !IsNamedByHash(name) {
-			continue
-		}
-		g.Go(func() error {
-			isKept, err := keep(ctx, name)
-			if isKept {
-				kept[i] = id
-			}
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(kept, func(id string) bool { return id == "" }), nil
 }
 
 // DeleteRepository removes the repository of a backup, apart from a marker of damage, which keeps

@@ -82,7 +82,6 @@ func (w *worker) backUp(ctx context.Context) error {
 	b.failed = w.inEachStore(ctx, func(r *repository) error {
 		err := w.initOnce(ctx, r)
 		if err == nil {
-			w.mergeIndexIfDue(ctx, r)
 			b.repositories = append(b.repositories, r)
 		}
 		return err
@@ -90,14 +89,8 @@ func (w *worker) backUp(ctx context.Context) error {
 	if err := w.hold(ctx, repositoryLock, durable.LockShared); err != nil {
 		return err
 	}
-	opened := b.repositories
-	if len(opened) > 0 {
+	if len(b.repositories) > 0 {
 		err = cmp.Or(b.run(ctx), b.checkPaths())
-	}
-	for _, r := range opened {
-		if err != nil || !slices.Contains(b.repositories, r) { // damage may be the cause, in the store or in restic's cache
-			err = errors.Join(err, w.requireCheck(r))
-		}
 	}
 	if err != nil || len(b.copies) == 0 {
 		return errors.Join(append(b.failed, err)...)

@@ -84,7 +84,7 @@ func zero(t *testing.T, pattern string) {
 	}
 }
 
-// TestRepairFromVersions follows docs/volumes.md, after a merge has dropped the lost pack from the index.
+// TestRepairFromVersions follows docs/volumes.md.
 func TestRepairFromVersions(t *testing.T) {
 	for _, version := range []string{"installed", "current"} {
 		t.Run(version, func(t *testing.T) {
@@ -92,11 +92,9 @@ func TestRepairFromVersions(t *testing.T) {
 			if version == "current" {
 				r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
 			}
-			l := newLargeRig(r)
+			l := newHistoryRig(r)
 			want := nodetest.Files(t, l.restoreElsewhere(l.first))
 			l.spoil("mkdir ../versions && cp -r data ../versions && rm " + oldestPack)
-			l.pretendIndexFiles(32)
-			l.backUpRows("after a merge")
 			l.wantDamage()
 			l.backUpRows("in the next repository")
 
@@ -107,7 +105,9 @@ func TestRepairFromVersions(t *testing.T) {
 			if next := l.backUpRows("after the repair"); next.Repository != l.first.Repository {
 				t.Errorf("the next backup has used %s", next.Repository)
 			}
-			l.wantPass("after the repair", true)
+			if result := l.must(node.Request{Op: node.Verify}); len(result.Verified) != 1 {
+				t.Errorf("after the repair: %+v", result)
+			}
 		})
 	}
 }

@@ -1,10 +1,12 @@
 package node_test
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +21,22 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// historyRig has a repository with two backups that share a file.
+type historyRig struct {
+	*rig
+	first, last node.Copy
+}
+
+func newHistoryRig(r *rig) *historyRig {
+	r.start("app", files{"constant": rand.Text()})
+	return &historyRig{rig: r, first: r.backUpRows("first"), last: r.backUpRows("the last")}
+}
+
+const (
+	oldestPack = `"$(ls -t data/*/* | tail -1)"`
+	newestPack = `"$(ls -t data/*/* | head -1)"`
 )
 
 func expiryOf(ids ...string) node.Request {
@@ -44,7 +62,7 @@ func (r *rig) packs(c node.Copy) (names []string) {
 }
 
 // expireFirst applies the retention to the first backup, and verifies that only it is gone, with some data.
-func (l *largeRig) expireFirst() {
+func (l *historyRig) expireFirst() {
 	l.Helper()
 	id, err := l.findSnapshot(l.first)
 	require.NoError(l.T, err)
@@ -64,27 +82,8 @@ func (l *largeRig) expireFirst() {
 	l.want(l.restoreElsewhere(l.last), want)
 }
 
-// TestRetentionListsSnapshotsTwice expects restic's check and its prune.
-func TestRetentionListsSnapshotsTwice(t *testing.T) {
-	withEachRestic(t, func(r *rig) {
-		listings := r.useCountingBucket(s3test.MinIO(r.T)) // with whole seconds, a backup in the second of a check causes another one
-		l := newLargeRig(r)
-		l.abandonUpload()
-		id, err := l.findSnapshot(l.first)
-		require.NoError(l.T, err)
-		listings.Store(0)
-		l.must(expiryOf(id))
-		if got := listings.Load(); got != 2 {
-			l.Errorf("the retention has listed the snapshots %d times", got)
-		}
-		if result := l.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 {
-			l.Errorf("the check: %+v", result)
-		}
-	})
-}
-
 // abandonUpload lets a backup fail after its upload, and returns the file that notes the upload.
-func (l *largeRig) abandonUpload() (note string) {
+func (l *historyRig) abandonUpload() (note string) {
 	request := instantOf(volume("app"))
 	request.Timeout = time.Nanosecond
 	script := fmt.Sprintf(`2i case "$*" in *' backup '*) touch '%s/rows';; esac`, l.VolumeDir("app"))
@@ -93,12 +92,12 @@ func (l *largeRig) abandonUpload() (note string) {
 	return l.stateFiles("volume-abandoned/*/*")[0]
 }
 
-func TestRetentionOfLargeRepository(t *testing.T) {
-	t.Run("directory", func(t *testing.T) { newLargeRig(newRig(t, 1)).expireFirst() })
+func TestRetentionInEachKindOfStore(t *testing.T) {
+	t.Run("directory", func(t *testing.T) { newHistoryRig(newRig(t, 1)).expireFirst() })
 	t.Run("bucket", func(t *testing.T) {
 		r := newRig(t, 0)
 		r.useBucket(func(*http.Request) {})
-		newLargeRig(r).expireFirst()
+		newHistoryRig(r).expireFirst()
 	})
 	t.Run("server that hides missing keys", func(t *testing.T) {
 		r := newRig(t, 0)
@@ -109,7 +108,7 @@ func TestRetentionOfLargeRepository(t *testing.T) {
 			Region:          "us-east-1",
 			CredentialsFile: server.CredentialsFile,
 		}}
-		l := newLargeRig(r)
+		l := newHistoryRig(r)
 		l.must(expiryOf(strings.Repeat("0", 64))) // a snapshot of another store
 		l.expireFirst()
 	})
@@ -119,12 +118,12 @@ func TestRetentionOfLargeRepository(t *testing.T) {
 		bucket := server.LockBucket(t)
 		require.NoError(t, server.Client(t).SetObjectLockConfig(t.Context(), bucket, new(minio.Governance), new(uint(1)), new(minio.Days)))
 		r.useBucketOf(server, bucket, func(*http.Request) {})
-		newLargeRig(r).expireFirst()
+		newHistoryRig(r).expireFirst()
 	})
 }
 
 func TestRetentionDeletesOnlySnapshots(t *testing.T) {
-	l := newLargeRig(newRig(t, 1))
+	l := newHistoryRig(newRig(t, 1))
 	dir := filepath.Join(l.stores[0], l.first.Repository)
 	before := nodetest.Files(t, dir)
 	keys, err := os.ReadDir(filepath.Join(dir, "keys"))
@@ -134,7 +133,7 @@ func TestRetentionDeletesOnlySnapshots(t *testing.T) {
 }
 
 func TestRetentionRemovesDamagedSnapshot(t *testing.T) {
-	l := newLargeRig(newRig(t, 1))
+	l := newHistoryRig(newRig(t, 1))
 	id := fullID(l.rig, l.first)
 	l.spoil("echo damage > snapshots/" + id)
 	l.must(expiryOf(id))
@@ -144,7 +143,7 @@ func TestRetentionRemovesDamagedSnapshot(t *testing.T) {
 }
 
 func TestRetentionRemovesAbandonedSnapshot(t *testing.T) {
-	l := newLargeRig(newRig(t, 1))
+	l := newHistoryRig(newRig(t, 1))
 	snapshots := func() int { return len(nodetest.Files(t, filepath.Join(l.stores[0], l.first.Repository, "snapshots"))) }
 	before := snapshots()
 	l.abandonUpload()
@@ -160,7 +159,7 @@ func TestRetentionRemovesAbandonedSnapshot(t *testing.T) {
 // TestAbbreviatedAbandonedSnapshot has the notes that an emptied cache causes. Real collisions of eight digits are too rare for a
 // test, so it makes backups until two IDs share their first digit.
 func TestAbbreviatedAbandonedSnapshot(t *testing.T) {
-	l := newLargeRig(newRig(t, 1))
+	l := newHistoryRig(newRig(t, 1))
 	note := l.abandonUpload()
 	notes, abandoned := filepath.Split(note)
 	require.NoError(t, os.Rename(note, notes+abandoned[:8]))
@@ -177,5 +176,60 @@ func TestAbbreviatedAbandonedSnapshot(t *testing.T) {
 	l.expireFirst()
 	if _, err := volumes.FindSnapshot(t.Context(), l.firstStore(), l.last.Repository, abandoned); !errors.Is(err, volumes.ErrNotStored) {
 		t.Errorf("the abandoned snapshot: %v", err)
+	}
+}
+
+func (l *historyRig) edit(script, file string) {
+	l.Helper()
+	require.NoError(l.T, exec.Command("sed", "-i", script, file).Run())
+}
+
+func (l *historyRig) wantDamage() {
+	l.Helper()
+	if result := l.must(node.Request{Op: node.Verify}); len(result.Damage) != 1 || len(result.Verified) > 0 {
+		l.Fatalf("after the damage: %+v", result)
+	}
+}
+
+func (l *historyRig) spoil(script string) {
+	l.Helper()
+	spoil := exec.Command("sh", "-c", "chmod -R u+w . && "+script)
+	spoil.Dir = filepath.Join(l.stores[0], l.first.Repository)
+	require.NoError(l.T, spoil.Run())
+}
+
+func TestPruneHidesNoLoss(t *testing.T) {
+	const constantPack = `"$(ls -t data/*/* | tail -2 | xargs ls -S | tail -1)"`
+	for name, damage := range map[string]string{
+		"lost pack":  "rm " + constantPack,
+		"short pack": "truncate -s -1 " + constantPack,
+		"lost index": `rm "$(ls -t index/* | tail -1)"`,
+	} {
+		for _, version := range []string{"installed", "current"} {
+			t.Run(name+"/"+version, func(t *testing.T) {
+				r := newRig(t, 1)
+				if version == "current" {
+					r.Host.Config.Volumes.Restic = nodetest.CurrentRestic(t)
+				}
+				l := newHistoryRig(r)
+				l.spoil(damage)
+				l.fails("restic forget", node.Request{Op: node.Forget, Snapshots: []string{fullID(r, l.first)}})
+				l.wantDamage()
+			})
+		}
+	}
+}
+
+func TestRetentionWaitsForCheck(t *testing.T) {
+	l := newHistoryRig(newRig(t, 1))
+	l.must(expiryOf(fullID(l.rig, l.first)))
+
+	want := nodetest.Files(t, l.restoreElsewhere(l.last))
+	l.backUpRows("its pack gets lost")
+	l.spoil("rm " + newestPack)
+	l.fails("the repository is damaged", expiryOf(fullID(l.rig, l.last)))
+	l.want(l.restoreElsewhere(l.last), want)
+	if next := l.backUpRows("again"); next.Repository == l.last.Repository {
+		t.Error("the next backup has used the damaged repository")
 	}
 }

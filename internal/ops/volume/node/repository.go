@@ -19,6 +19,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+// The directories of a repository.
+const (
+	packDir     = "/data/"
+	indexDir    = "/index/"
+	keyDir      = "/keys/"
+	snapshotDir = "/snapshots/"
+)
+
 // repository is this host's current repository in a store.
 type repository struct {
 	*restic.Repository
@@ -63,7 +71,6 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 	}
 	r := &repository{w.newRepository(path, password), store, exists}
 	r.CacheDir = statePath(w.Host, backupCache)
-	r.AddedIndexFile = func() { w.countIndexFile(r) }
 	r.Bucket, _ = store.(*s3.Store)
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
@@ -158,13 +165,11 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 	return false, nil
 }
 
-// UpkeepInterval limits the work that lists all objects to once a day: each prune, and the check, the sample and the
-// retention of a large store. It is shorter than a day, so that a daily schedule with jitter misses none.
+// UpkeepInterval limits the prune, the sample, and the retention of a large store to once a day. It is shorter than a
+// day, so that a daily schedule with jitter misses none.
 const UpkeepInterval = 20 * time.Hour
 
 // noteFile returns the path of a file in which the host notes something about a repository.
 func (w *worker) noteFile(r *repository, topic string) string {
-	return statePath(w.Host, "volume-"+topic+"-"+r.noteID()+".json")
+	return statePath(w.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
 }
-
-func (r *repository) noteID() string { return digest(r.store.URL() + " " + r.Path) }

@@ -41,14 +41,13 @@ func TestSamplesReadEachObjectOncePerPeriod(t *testing.T) {
 			begin := time.Unix(1_800_000_000+random.Int64N(1e8), 0)
 			end := begin.Add(period)
 			reads := map[string]int{}
-			for last := (sample{At: begin, Snapshots: snapshots}); last.At.Before(end); {
+			for last := (sample{At: begin}); last.At.Before(end); {
 				now := last.At.Add(min(time.Duration(random.Int64N(int64(period/5))), end.Sub(last.At)))
-				names, next, err := r.dueObjects(t.Context(), dueHashes(last.At, now, period), last)
+				names, err := r.dueObjects(t.Context(), dueHashes(last.At, now, period))
 				require.NoError(t, err)
 				for _, name := range names {
 					reads[name]++
 				}
-				last = next
 				last.At = now
 			}
 			if most := slices.Max(slices.Collect(maps.Values(reads))); len(reads) != len(all) || most != 1 {
@@ -69,10 +68,10 @@ func TestSampleAfterChangeOfClock(t *testing.T) {
 		now:                  0,
 		now.Add(period / 2):  0,
 	} {
-		names, next, err := r.dueObjects(t.Context(), dueHashes(from, now, period), sample{Snapshots: 200})
+		names, err := r.dueObjects(t.Context(), dueHashes(from, now, period))
 		require.NoError(t, err)
-		if len(names) != want || !next.isLarge() {
-			t.Errorf("since %v, %d objects are due, want %d; the counts are %+v", from, len(names), want, next)
+		if len(names) != want {
+			t.Errorf("since %v, %d objects are due, want %d", from, len(names), want)
 		}
 	}
 }
@@ -80,24 +79,8 @@ func TestSampleAfterChangeOfClock(t *testing.T) {
 func TestTinyPeriodReadsEverything(t *testing.T) {
 	r, all := newHashedRepository(t, 200)
 	now := time.Now()
-	names, _, err := r.dueObjects(t.Context(), dueHashes(now.Add(-time.Second), now, time.Nanosecond), sample{Snapshots: 200})
+	names, err := r.dueObjects(t.Context(), dueHashes(now.Add(-time.Second), now, time.Nanosecond))
 	if err != nil || len(names) != len(all) {
 		t.Errorf("%d of %d objects are due: %v", len(names), len(all), err)
-	}
-}
-
-// TestOnlyExactCountMakesRepositorySmall matters because the next run would repeat the whole daily upkeep.
-func TestOnlyExactCountMakesRepositorySmall(t *testing.T) {
-	large, _ := newHashedRepository(t, fewSnapshots+1)
-	shrunk, _ := newHashedRepository(t, 3)
-	for digit := range hexDigits {
-		due := hashRange{start: float64(digit) / hexDigits, length: 0.03}
-		for r, want := range map[*repository]bool{large: true, shrunk: false} {
-			_, next, err := r.dueObjects(t.Context(), due, sample{Snapshots: 1000})
-			require.NoError(t, err)
-			if next.isLarge() != want {
-				t.Errorf("digit %x gives the counts %+v", digit, next)
-			}
-		}
 	}
 }

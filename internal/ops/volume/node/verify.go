@@ -41,8 +41,7 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 		return r.checkConfig(ctx)
 	}
 	w.step("checking the repository in %s", r.store.URL())
-	last := w.lastSample(r)
 	sampled := make(chan error)
-	go func() { sampled <- w.readSample(ctx, r, last) }()
-	return errors.Join(w.checkIfNeeded(ctx, r, last), <-sampled)
+	go func() { sampled <- w.readSample(ctx, r) }()
+	return errors.Join(w.checkRepository(ctx, r), <-sampled)
 }

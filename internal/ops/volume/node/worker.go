@@ -123,7 +123,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	return do(ctx)
 }
 
-// The locks in the state directory. Only a prune and a merge of index files need the repositories for themselves.
+// The locks in the state directory. Only a prune needs the repositories for itself.
 const (
 	restoreLock    = "volume.lock"
 	repositoryLock = "volume-repository.lock"
