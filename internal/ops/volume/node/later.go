@@ -1,13 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -15,31 +19,68 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// addLater completes the files of a part, which restic has restored below dir, with its later snapshot. That gets a
-// directory of its own, so that no link in the first snapshot can redirect restic.
-func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir string) error {
-	later := filepath.Join(dir, ".swarmdr-later")
-	if err := errors.Join(durable.Remove(later), durable.MkdirAll(later)); err != nil {
-		return err
+// restorePart writes the files of a part below dir. The disk never has two versions of a file at once.
+func restorePart(ctx context.Context, r *restic.Repository, p volumes.Part, dir string) error {
+	kept, err := p.ReadKept(ctx, r)
+	var outdated, only []string
+	if err == nil && kept != nil {
+		outdated, err = largeOutdated(ctx, r, p, kept)
 	}
-	if err := r.Restore(ctx, p.Later, p.LaterPaths(), later, false); err != nil {
+	if p.Nested || len(outdated) > 0 {
+		only = p.Paths()
+	}
+	if err == nil {
+		err = r.Restore(ctx, p.Snapshot, append(only, outdated...), dir, false)
+	}
+	if err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
 	}
+	if p.Later == "" {
+		return nil
+	}
+	return addLater(ctx, r, p, dir, kept)
+}
+
+// largeOutdated returns the largest files of the live upload that a restore does not keep, as negated paths for restic.
+// restic compares each file with each pattern, so the others are downloaded and then removed.
+func largeOutdated(ctx context.Context, r *restic.Repository, p volumes.Part, kept map[string]bool) (negated []string, err error) {
+	const minBytes, maxFiles = 1 << 20, 200
+	var all []restic.Entry
+	err = r.List(ctx, p.Snapshot, []string{p.Path}, func(e restic.Entry) {
+		isExact := !strings.ContainsRune(e.Path, utf8.RuneError) // see restic.Printed
+		if e.Type == "file" && e.Size >= minBytes && isExact && !kept[e.Path] {
+			all = append(all, e)
+		}
+	})
+	slices.SortFunc(all, func(a, b restic.Entry) int { return cmp.Compare(b.Size, a.Size) })
+	for _, e := range all[:min(len(all), maxFiles)] {
+		negated = append(negated, "!"+e.Path)
+	}
+	return negated, err
+}
+
+// addLater completes the files of a part, which restic has restored below dir, with its later snapshot. That gets a
+// directory of its own, so that no link in the first snapshot can redirect restic.
+func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir string, kept map[string]bool) error {
 	to, err := inSnapshot(dir, p.Path)
 	if errors.Is(err, fs.ErrNotExist) && p.Nested { // its directory was away during the live copy
 		err = mkdirInside(dir, p.Path)
 	}
+	if err == nil && kept != nil {
+		err = keepOnly(to, p.Path, kept)
+	}
 	if err != nil {
 		return err
 	}
-	kept, err := p.ReadKept(ctx, r)
+	later, err := os.MkdirTemp(dir, ".swarmdr-later-")
 	if err != nil {
-		return remoteError{err.Error(), ErrUnreadable}
+		return err
 	}
-	if kept != nil {
-		if err := keepOnly(to, p.Path, kept); err != nil {
-			return err
-		}
+	if err := durable.SyncFileSystem(dir); err != nil { // some file systems free the space only now
+		return err
+	}
+	if err := r.Restore(ctx, p.Later, p.LaterPaths(), later, false); err != nil {
+		return remoteError{err.Error(), ErrUnreadable}
 	}
 	for _, name := range p.LaterPaths() {
 		if err := layOver(later, name, to); err != nil && (name == p.Paused || !errors.Is(err, errNotInSnapshot)) {

@@ -195,18 +195,9 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		return err
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
-	var only []string
-	if t.Nested {
-		only = t.Paths()
-	}
 	return syncDuring(dir, func() error {
-		if err := r.Restore(ctx, t.Snapshot, only, dir, false); err != nil {
-			return remoteError{err.Error(), ErrUnreadable}
-		}
-		if t.Later != "" {
-			if err := addLater(ctx, r, t.Part, dir); err != nil {
-				return err
-			}
+		if err := restorePart(ctx, r, t.Part, dir); err != nil {
+			return err
 		}
 		return t.checkInnerSpace(dir)
 	})
