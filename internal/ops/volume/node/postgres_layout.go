@@ -24,7 +24,8 @@ type postgresServer struct {
 	dir, inner string
 	root       source
 	version    int
-	host, port string
+	// socket is a directory, and address is the first that the server listens on. One of them may be empty.
+	socket, address, port string
 }
 
 const (
@@ -71,19 +72,15 @@ func (s *postgresServer) readAddress() error {
 	}
 	s.inner = lines[dirLine]
 	s.port = lines[portLine]
-	socket := lines[socketLine]
-	address := lines[addressLine]
-	switch {
-	case filepath.IsAbs(socket), strings.HasPrefix(socket, "@"):
-		s.host = socket
-	case socket != "":
-		s.host = filepath.Join(s.inner, socket)
-	case address == "*", address == "0.0.0.0":
-		s.host = "127.0.0.1"
-	case address == "::":
-		s.host = "::1"
-	default:
-		s.host = address
+	s.socket = lines[socketLine]
+	if s.socket != "" && !filepath.IsAbs(s.socket) && !strings.HasPrefix(s.socket, "@") {
+		s.socket = filepath.Join(s.inner, s.socket)
+	}
+	switch s.address = lines[addressLine]; s.address {
+	case "*", "0.0.0.0":
+		s.address = "127.0.0.1"
+	case "::":
+		s.address = "::1"
 	}
 	return nil
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// postgresShell is a script that runs psql. Its arguments are the host, the port and the options. psql exits at the
-// end of its input, so its session ends with this process, even after a SIGKILL.
+// postgresShell is a script that runs psql. Its arguments are the socket, the port, the options, and the address to use
+// if the socket refuses the login, as with peer authentication. psql exits at the end of its input, so its session
+// ends with this process, even after a SIGKILL.
 const postgresShell = postgresLogin + `unset PGSSLMODE PGREQUIRESSL PGSSLNEGOTIATION PGSSLROOTCERT PGGSSENCMODE PGCHANNELBINDING PGREQUIREAUTH PGREQUIREPEER
-export PGHOST="$1" PGPORT="$2" PGOPTIONS="$3" PGAPPNAME=swarmdr PGCLIENTENCODING=SQL_ASCII PGCONNECT_TIMEOUT=30
+export PGHOST="${1:-$4}" PGPORT="$2" PGOPTIONS="$3" PGAPPNAME=swarmdr PGCLIENTENCODING=SQL_ASCII PGCONNECT_TIMEOUT=30
+[ -z "$1" ] || [ -z "$4" ] || psql --no-password --no-psqlrc --dbname postgres </dev/null >/dev/null || PGHOST=$4
 exec psql --no-password --no-psqlrc --quiet --tuples-only --no-align --set ON_ERROR_STOP=1 --dbname postgres`
 
 // The server ends a session that it has not heard from for maxSilence, so that a stopped process retains no WAL.
@@ -65,7 +67,7 @@ func (w *worker) openSession(ctx context.Context, containerID string, server *po
 	go func() {
 		defer close(exited)
 		defer statements.Close()
-		command := []string{"sh", "-c", postgresShell, "sh", server.host, server.port, sessionOptions(server.version)}
+		command := []string{"sh", "-c", postgresShell, "sh", server.socket, server.port, sessionOptions(server.version), server.address}
 		err := cmp.Or(w.exec(ctx, containerID, command, statements, output), io.ErrUnexpectedEOF)
 		err = fmt.Errorf("%w: %w", errSessionEnded, err)
 		onExit(err)
