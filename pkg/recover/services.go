@@ -88,6 +88,9 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 		for from, to := range moves {
 			s.MoveHome(from, to)
 		}
+		if o.Force { // the new task must get its node while the service is still held
+			s.EndSlowStart()
+		}
 	})
 	if err != nil {
 		return err
@@ -221,6 +224,8 @@ func unhold(ctx context.Context, d ServiceEditor, id string) error {
 		s.Unpin()
 		s.Isolated = false
 		s.Unchecked = false
+		s.SlowStart = false
+		s.StopsFirst = false
 	}
 	if err := d.EditService(ctx, id, restoreSpec); err != nil {
 		return err
@@ -308,6 +313,9 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 			if f.Starting {
 				idleTimeout = startingTimeout
 			}
+			if f.Replaying {
+				progress = time.Now()
+			}
 		}
 		if restarts.restart(ctx, d, short) || fewest == 0 || missing < fewest {
 			fewest = missing
@@ -324,7 +332,8 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 // maxRestarts allows for a task that fails until its registry or its database is back.
 const maxRestarts = 3
 
-// restarter gives new tasks to services whose restart policy allows none. It has their state by ID.
+// restarter gives new tasks to services whose restart policy allows none, or whose slow start is over. It has their
+// state by ID.
 type restarter map[string]struct {
 	since time.Time
 	count int
@@ -335,6 +344,8 @@ func (all restarter) restart(ctx context.Context, d ServiceEditor, short []workl
 	for _, f := range short {
 		s := all[f.ServiceID]
 		switch {
+		case f.Replayed:
+			updated = d.EditService(ctx, f.ServiceID, (*workload.Service).EndSlowStart) == nil || updated // the next call tries again
 		case !f.Abandoned:
 			s.since = time.Time{}
 		case s.since.IsZero():

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/swarm"
@@ -112,10 +113,57 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	if err := setIsolated(raw.Spec, task, labels, s.Isolated); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.IsolatedLabel, err)
 	}
+	container, _ := task["ContainerSpec"].(map[string]any)
+	if err := cmp.Or(slowStart.set(container, labels, s.SlowStart), stopFirst.set(raw.Spec, labels, s.StopsFirst)); err != nil {
+		return nil, fmt.Errorf("service %s: %w", s.Name, err)
+	}
 	if err := setUnchecked(task, labels, s.Unchecked); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.UncheckedLabel, err)
 	}
 	return json.Marshal(raw.Spec)
+}
+
+// override is a temporary value for one field in a section of a spec. A label keeps the earlier value.
+type override struct {
+	label, section, field string
+	value                 any
+	// isDefault means that a missing section has the same effect. dockerd would fill a new one with other defaults.
+	isDefault bool
+}
+
+var (
+	slowStart = override{workload.StartPeriodLabel, "Healthcheck", "StartPeriod", 30 * 24 * time.Hour, false}
+	stopFirst = override{workload.UpdateOrderLabel, "UpdateConfig", "Order", "stop-first", true}
+)
+
+// set applies the override or takes it back. The other fields keep what the operator has changed meanwhile.
+func (o override) set(parent map[string]any, labels map[string]string, applies bool) error {
+	text := labels[o.label]
+	if parent == nil || applies == (text != "") {
+		return nil
+	}
+	old, _ := parent[o.section].(map[string]any)
+	section := maps.Collect(maps.All(old))
+	delete(labels, o.label)
+	switch {
+	case applies:
+		kept, _ := json.Marshal(section[o.field]) // it came from JSON
+		labels[o.label] = string(kept)
+		if old != nil || !o.isDefault {
+			section[o.field] = o.value
+		}
+	case text == "null":
+		delete(section, o.field)
+	case json.Valid([]byte(text)):
+		section[o.field] = json.RawMessage(text)
+	default:
+		return fmt.Errorf("label %s is not JSON", o.label)
+	}
+	parent[o.section] = section
+	if len(section) == 0 {
+		parent[o.section] = nil
+	}
+	return nil
 }
 
 // setUnchecked moves the health check of a spec into a label, or back. It also disables the health check of the image.

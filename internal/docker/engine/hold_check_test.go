@@ -26,4 +26,21 @@ func TestHealthCheckReturnsAsItWas(t *testing.T) {
 			t.Errorf("got %s, want %s", got, original)
 		}
 	}
+	for _, check := range []string{`null`, `{"Test":["CMD","check"]}`, `{"StartPeriod":9007199254740993}`} {
+		for _, update := range []string{`null`, `{"Order":"start-first","Parallelism":2}`} {
+			original := edit(`{"UpdateConfig":`+update+`,"TaskTemplate":{"ContainerSpec":{"Healthcheck":`+check+`}}}`, keep)
+			slow := edit(edit(original, (*workload.Service).BeginSlowStart), (*workload.Service).BeginSlowStart)
+			ended := edit(slow, (*workload.Service).EndSlowStart)
+			if !strings.Contains(slow, `"StartPeriod":2592000000000000`) || strings.Contains(ended, `"Order":"start-first"`) {
+				t.Errorf("got %s, and then %s", slow, ended)
+			}
+			got := edit(ended, func(s *workload.Service) {
+				s.StopsFirst = false
+				s.Restarts = 0
+			})
+			if got != original {
+				t.Errorf("got %s, want %s", got, original)
+			}
+		}
+	}
 }

@@ -34,7 +34,8 @@ type Image struct {
 	// Size is in bytes.
 	Size int64
 	// Repositories are those that the image is known to have been pulled from or pushed to.
-	Repositories []string
+	Repositories   []string
+	HasHealthCheck bool
 }
 
 // Image returns the image with a reference or an ID, or nil if the host has no such image.
@@ -62,6 +63,8 @@ func describeImage(r image.InspectResponse) (*Image, error) {
 		return nil, err
 	}
 	found := &Image{ID: r.ID, Fingerprint: config.Fingerprint(), Platform: workload.Platform{OS: r.Os, Arch: r.Architecture}.Name(), Size: r.Size}
+	test := config.Settings.Healthcheck.Test
+	found.HasHealthCheck = len(test) > 0 && test[0] != "NONE"
 	for _, pull := range cmp.Or(r.Identity, &image.Identity{}).Pull {
 		found.Repositories = append(found.Repositories, pull.Repository)
 	}

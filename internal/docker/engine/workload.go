@@ -110,6 +110,8 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	w.Restarts, w.Isolated = task.ForceUpdate, s.Spec.Labels[workload.IsolatedLabel] != ""
 	w.Unchecked = s.Spec.Labels[workload.UncheckedLabel] != ""
+	w.SlowStart = s.Spec.Labels[workload.StartPeriodLabel] != ""
+	w.StopsFirst = s.Spec.Labels[workload.UpdateOrderLabel] != ""
 	w.Exposed = len(task.Networks)+len(s.Endpoint.VirtualIPs)+len(cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports) > 0
 	if old := s.PreviousSpec; old != nil && old.TaskTemplate.Placement != nil {
 		w.NoteEndedHold(workload.Service{Labels: old.Labels, Constraints: old.TaskTemplate.Placement.Constraints})
@@ -137,6 +139,9 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	if c := task.ContainerSpec; c != nil {
 		w.Image, w.MisplacedLabels = c.Image, workload.HasBackupLabel(c.Labels)
+		if c.Healthcheck != nil && len(c.Healthcheck.Test) > 0 {
+			w.HealthCheck = c.Healthcheck.Test[0]
+		}
 		for _, m := range c.Mounts {
 			one := workload.Mount{Type: string(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil {

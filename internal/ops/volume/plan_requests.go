@@ -260,6 +260,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 		}
 		attached = append(attached, result.Attached...)
 		image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
+		step.startsSlowly = step.needsSlowStart(image)
 		step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
 		for _, m := range request.Mounts {
 			present := slices.Contains(result.Present, m.Data)

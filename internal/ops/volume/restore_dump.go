@@ -93,6 +93,7 @@ func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated,
 		}
 		s.Isolated = isolated
 		s.Unchecked = unchecked
+		s.EndSlowStart()
 	})
 }
 

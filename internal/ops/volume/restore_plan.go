@@ -40,6 +40,8 @@ type Step struct {
 	Copies bool `json:"copies,omitempty"`
 	// ImageCautions explain that the service may start another image than it should.
 	ImageCautions []string `json:"image_cautions,omitempty"`
+	// Warnings are about what the restored database does when it runs.
+	Warnings []string `json:"warnings,omitempty"`
 	// Superseded has a sentence for each path that comes from another backup, and so from a later time than the others.
 	Superseded []string `json:"superseded,omitempty"`
 	// Origin describes a backup that another service or another swarm has made.
@@ -65,6 +67,8 @@ type Step struct {
 	// unchecked means that the service has no health check while its dump is loaded. A built-in command waits for its
 	// server by itself, and a check may need what only the dump has.
 	unchecked bool
+	// startsSlowly means that the first task gets workload.Service.SlowStart.
+	startsSlowly bool
 	// skipsDump means that the database has survived on the disk of its volume.
 	skipsDump bool
 	// untouched means that the step has failed before it changed the data of a running service. canceled means that
@@ -95,7 +99,7 @@ func (s *Step) String() string {
 	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
 	}
-	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions), " ")
+	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions, s.Warnings), " ")
 }
 
 // describeDestination names included data by its volume or path, because the user has not typed the name of its service.

@@ -209,6 +209,7 @@ func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
 		}
 		result, err := r.ask(ctx, step, f, node.Restore)
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
+		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !r.KeepOld && err == nil {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
@@ -275,11 +276,35 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 	}
 }
 
+// needsSlowStart reports whether a health check could kill the replay of a database server. image is zero if the node
+// lacks it. A service with several tasks is left alone, because the restart could move one to the data of another.
+func (s *Step) needsSlowStart(image volumes.FoundImage) bool {
+	isBaseBackup := s.Backup.Method == volumes.BaseBackup
+	hasServer := isBaseBackup || slices.ContainsFunc(s.Backup.Parts, func(p volumes.Part) bool { return node.IsServer(p.Database) })
+	runsOncePerNode := s.service.Global || s.service.Replicas == 1
+	switch {
+	case s.isDump(), !hasServer, !runsOncePerNode, len(s.service.Homes) != 1, s.service.Finished:
+		return false
+	case s.service.HealthCheck != "":
+		return s.service.HealthCheck != "NONE"
+	case image.ID == "":
+		return isBaseBackup // only its replay takes longer than after a power cut
+	}
+	return image.HasHealthCheck
+}
+
 // finish lets the service start on the node of a step.
 func (r *restorer) finish(ctx context.Context, step *Step) error {
 	if isNeverHeld(step.service) {
 		step.Done = true
 		return r.editSharers(ctx, step, (*workload.Service).FinishRestore)
+	}
+	if step.startsSlowly {
+		step.report("extending the start period of the health check while the database replays its log")
+		if err := r.editHeld(ctx, step.service.ID, (*workload.Service).BeginSlowStart); err != nil {
+			return err
+		}
+		r.awaitRenewal(ctx, step.service)
 	}
 	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
 		return err

@@ -20,6 +20,9 @@ const (
 	IsolatedLabel = "swarmdr.isolated"
 	// UncheckedLabel keeps the health check of a service for which Service.Unchecked is set.
 	UncheckedLabel = "swarmdr.unchecked"
+	// StartPeriodLabel and UpdateOrderLabel keep the settings that Service.SlowStart and Service.StopsFirst override.
+	StartPeriodLabel = "swarmdr.start-period"
+	UpdateOrderLabel = "swarmdr.update-order"
 	// DataLabelPrefix begins the Hold.NodeLabel of each held service.
 	DataLabelPrefix = "swarmdr.data."
 	// DataLabelValue is the value of a Hold.NodeLabel.
@@ -90,6 +93,24 @@ func (s *Service) Reschedule() {
 		return found
 	})
 	s.Constraints = append(s.Constraints, h.counter()+strconv.Itoa(count+1))
+}
+
+// BeginSlowStart keeps the health check from killing a restored database while it replays its log.
+func (s *Service) BeginSlowStart() {
+	if !s.Unchecked {
+		s.SlowStart = true
+		s.StopsFirst = true
+		s.Restarts++
+	}
+}
+
+// EndSlowStart replaces the task by one with the service's own health check. StopsFirst stays until the release, so that
+// the two tasks never use the data at once.
+func (s *Service) EndSlowStart() {
+	if s.SlowStart {
+		s.SlowStart = false
+		s.Restarts++
+	}
 }
 
 // Guard is the plan to hold one service.

@@ -84,6 +84,8 @@ type Shortfall struct {
 	Abandoned bool `json:"-"`
 	// Monitored means that an update has replaced all tasks, and Swarm only watches whether they keep running.
 	Monitored bool `json:"-"`
+	// Replaying means that a task of a service with SlowStart is not healthy yet. Replayed means that all are.
+	Replaying, Replayed bool `json:"-"`
 }
 
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running]. A
@@ -110,11 +112,21 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		case hold.Finished && len(s.slots)+len(m.awaited(s)) == 0:
 			continue
 		case held && m.explainMisplaced(s, &f):
+		case held && s.SlowStart && slices.ContainsFunc(s.slots, func(t slot) bool { return t.State == "starting" }):
+			f.Starting = true
+			f.Replaying = true
+			f.Reason = "Its health check has not passed since the restore. The database may still be replaying its log."
+			f.Remedy = "Watch `docker service logs " + s.Name + "`. When the task is healthy, run `swarmdr services release " + s.Name + "`."
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
 			inProgress := f.Waits || s.Updating
 			lacksReplicas := replicas < f.Expected && (held || replicas == 0)
 			f.Abandoned = !inProgress && lacksReplicas && len(m.awaited(s))+len(m.absentNodes(s)) == 0
+		case held && s.lacksOwnHealthCheck():
+			f.Starting = true
+			f.Replayed = s.SlowStart
+			f.Reason = "Its task must restart once more, to get back the start period of its health check."
+			_, f.Remedy = m.describeHold(s)
 		case held && s.Updating:
 			f.Starting = true
 			f.Reason = "An update is replacing its tasks."
@@ -128,6 +140,12 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		all = append(all, f)
 	}
 	return all
+}
+
+// lacksOwnHealthCheck reports whether a slow start has not ended, or its task has not been replaced yet.
+func (s *service) lacksOwnHealthCheck() bool {
+	isOutdated := s.StopsFirst && slices.ContainsFunc(s.slots, func(t slot) bool { return t.Restarts != s.Restarts })
+	return s.SlowStart || isOutdated
 }
 
 // explainMisplaced reports whether tasks run without the data of their replica. It subtracts them from f.Running,

@@ -98,6 +98,11 @@ type Service struct {
 	Exposed, Isolated bool
 	// Unchecked means that its health check is disabled, and is kept in UncheckedLabel. Only the Docker API supplies it.
 	Unchecked bool
+	// HealthCheck is the first word of the test in its spec, such as CMD or NONE. If it is empty, the image decides.
+	// SlowStart means that failed checks do not count before one has passed, and StopsFirst that the order of updates
+	// is overridden with stop-first. Only the Docker API supplies these.
+	HealthCheck           string
+	SlowStart, StopsFirst bool
 	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
 	// Docker API supplies it.
 	EndedHold *Hold

@@ -16,10 +16,11 @@ type FoundImage struct {
 	ServiceID string `json:"service_id"`
 	ID        string `json:"id"`
 	// Fingerprint is empty if a task runs the image, but Docker no longer has it.
-	Fingerprint  string   `json:"fingerprint"`
-	Platform     string   `json:"platform,omitempty"`
-	Size         int64    `json:"size"`
-	Repositories []string `json:"repositories,omitempty"`
+	Fingerprint    string   `json:"fingerprint"`
+	Platform       string   `json:"platform,omitempty"`
+	Size           int64    `json:"size"`
+	Repositories   []string `json:"repositories,omitempty"`
+	HasHealthCheck bool     `json:"health_check,omitempty"`
 	// InUse means that a task runs it.
 	InUse bool `json:"in_use,omitempty"`
 }

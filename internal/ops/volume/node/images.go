@@ -33,7 +33,7 @@ func (w *worker) findImage(ctx context.Context, serviceID, name string, containe
 	describe := func(image *engine.Image, inUse bool) volumes.FoundImage {
 		return volumes.FoundImage{
 			ServiceID: serviceID, ID: image.ID, Fingerprint: image.Fingerprint, Platform: image.Platform,
-			Size: image.Size, Repositories: image.Repositories, InUse: inUse,
+			Size: image.Size, Repositories: image.Repositories, HasHealthCheck: image.HasHealthCheck, InUse: inUse,
 		}
 	}
 	var runningID string

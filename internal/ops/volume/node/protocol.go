@@ -175,6 +175,8 @@ type Result struct {
 	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.
 	Placed []workload.Data `json:"placed,omitzero"`
+	// RestoreWarnings are sentences about the databases in these mounts.
+	RestoreWarnings []string `json:"restore_warnings,omitempty"`
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`
 	// Untouched means that a restore has failed before any attempt changed a mount, or that no image was loaded.

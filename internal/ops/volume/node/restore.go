@@ -222,6 +222,9 @@ func (w *worker) restore(ctx context.Context) error {
 		if err := w.restoreTo(ctx, t, j); err != nil {
 			return fmt.Errorf("restore %s: %w", t.Data, err)
 		}
+		if err := w.warnOfPostgres(ctx, t.Mount); err != nil {
+			return err
+		}
 	}
 	w.result.Placed = placed
 	return w.createByHand(ctx, byHand, j)
