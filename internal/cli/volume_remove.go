@@ -69,7 +69,7 @@ has inherited. Nothing is removed while a record cannot be read.
 	out.AddFlags(c)
 	f := c.Flags()
 	f.StringVar(&remove.Node, "node", "", "remove only backups of this `NODE`, a host name or ID")
-	f.BoolVar(&remove.Damaged, "damaged", false, "remove the damaged backups that a good one has replaced")
+	f.BoolVar(&remove.Damaged, "damaged", false, "remove the damaged backups that a good one has replaced, and accept the loss of vanished ones")
 	f.BoolVar(&remove.Unreadable, "unreadable", false, "remove only the records that are damaged, untrusted or from a newer swarmdr")
 	f.StringArrayVar(&remove.Gone, "timeline", nil, "confirm that the swarm of the timeline `ID` is gone, and remove its unused backups too (repeatable)")
 	f.StringVar(&remove.Token, "confirm", "", "`TOKEN` that the command has printed")

@@ -221,6 +221,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
 		Missing: volumes.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
+		Repairable: b.Repairable,
 	}
 	if len(b.Omitted) > 0 {
 		one.Omitted = b.Omitted[0].String()

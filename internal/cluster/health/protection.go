@@ -57,6 +57,16 @@ func (a *assessment) run() {
 	a.findNeeds()
 	a.findFailures()
 	a.findOutside()
+	a.findLosses()
+}
+
+func (a *assessment) findLosses() {
+	for _, loss := range a.policy.Runs.Losses {
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataDamaged, loss.Store,
+			"%s has lost at least %s of volumes or images, as noticed at %s. Check its lifecycle rules, and who can delete there. "+
+				"Put the objects back and run `swarmdr volume backup`, or accept the loss with `swarmdr volume remove --damaged`",
+			loss.Store, words.Count(loss.Missing, "backup", "backups"), units.Time(loss.Noticed))
+	}
 }
 
 func (a *assessment) findNode(n NodeReport) {

@@ -37,6 +37,8 @@ type BackupOptions struct {
 	Accept bool
 	// ReadData makes the check of each repository read all its data, and not a sample.
 	ReadData bool
+	// Repair first rebuilds the index of each damaged repository.
+	Repair bool
 	// AllowShrink lets the retention remove more than half of the backups of a service on a node.
 	AllowShrink bool
 	// Progress is required, and is called concurrently.
@@ -97,12 +99,18 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		r.cache.MaxAge = 0
 	}
 	services, err := r.chooseServices(ctx)
+	var repairErr error
+	if err == nil && o.Repair {
+		repairErr = r.repair(ctx)
+		services, err = r.chooseServices(ctx)
+	}
 	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
+	r.noteLosses(ctx)
 	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
 	r.noteMachines(surveys)
@@ -121,7 +129,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
 	outcomes := []*Outcome{}
-	failed := append(damage, expiryErr)
+	failed := append(damage, repairErr, expiryErr)
 	for _, j := range jobs {
 		err := j.failure()
 		j.Error = errlist.Text(err)

@@ -60,7 +60,8 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			all[name] = failure
 		}
 		p.Runs.Failures = all
-		if len(jobs) > 0 {
+		r.countRecords(&p.Runs, jobs)
+		if len(jobs)+len(r.doomed) > 0 {
 			p.Runs.Ended = time.Now().UTC()
 		}
 		if len(r.Services) == 0 && len(r.stores) > 0 {

@@ -154,20 +154,28 @@ func (r *backupRun) startedEarly(j *job) bool {
 	})
 }
 
-// findOldestDamaged reads all records of the service only if some are known to be damaged.
+// findOldestDamaged lists the stores again only if this run has found damage. A record that cannot be read fails the
+// backup only if some are known to be damaged.
 func (r *backupRun) findOldestDamaged(ctx context.Context, j *job, wasDamaged bool) (name string, err error) {
-	if j.item.Backup == nil || (!wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "") {
+	if j.item.Backup == nil {
 		return "", nil
 	}
-	index, err := r.readOwnIndex(ctx)
-	if err != nil {
-		return "", err
+	index := r.index
+	if wasDamaged {
+		if index, err = r.readOwnIndex(ctx); err != nil {
+			return "", err
+		}
 	}
+	r.indexMutex.Lock()
+	defer r.indexMutex.Unlock()
 	all, err := index.All(ctx, j.Service)
 	for _, b := range all {
 		if b.Damaged && b.NodeID == j.item.Backup.NodeID && !index.IsInherited(b) { // this swarm may not remove an inherited one
 			name = b.Name()
 		}
+	}
+	if !wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "" {
+		return name, nil
 	}
 	return name, err
 }

@@ -23,7 +23,8 @@ type RemoveOptions struct {
 	Services []string
 	// Node is a host name or a node ID.
 	Node string
-	// Damaged selects the damaged backups that a good one has replaced.
+	// Damaged selects the damaged backups that a good one has replaced. Without Services and Node, it also accepts
+	// the loss of records.
 	Damaged bool
 	// Unreadable selects the records that are damaged, untrusted or from a newer version, and nothing else.
 	Unreadable bool
@@ -85,6 +86,10 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	doomed = withoutClaimed(doomed, claims, func(count, timeline string) {
 		o.Progress(fmt.Sprintf("Keeping %s, because timeline %s may belong to a swarm that still runs. Only if that swarm is gone, add --timeline %[2]s.", count, timeline))
 	})
+	acceptsLosses := o.Damaged && len(o.Services) == 0 && o.Node == ""
+	if len(doomed) == 0 && acceptsLosses {
+		return nil, s.acceptLosses(ctx, o.Progress)
+	}
 	if len(doomed) == 0 {
 		return nil, nil
 	}
@@ -97,11 +102,29 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		}
 		names = append(names, b.Name(), b.Store.URL())
 	}
-	if err = confirm(o.Token, s.self.ClusterID+" remove", names); err == nil {
-		_, err = s.remove(ctx, removal{all: all, doomed: doomed, progress: o.Progress})
-		s.noteRemoval(ctx)
+	if err := confirm(o.Token, s.self.ClusterID+" remove", names); err != nil {
+		return s.summarize(doomed), err
 	}
+	if err := s.beginRemoval(ctx, doomed); err != nil {
+		return s.summarize(doomed), err
+	}
+	_, err = s.remove(ctx, removal{all: all, doomed: doomed, progress: o.Progress})
+	if err == nil && acceptsLosses {
+		err = s.acceptLosses(ctx, o.Progress)
+	}
+	s.noteRemoval(ctx)
 	return s.summarize(doomed), err
+}
+
+// beginRemoval lowers the counts of records first, so that a killed removal does not look like a loss.
+func (s *swarm) beginRemoval(ctx context.Context, doomed []*volumes.Backup) error {
+	s.noteLosses(ctx)
+	s.doomed = doomed
+	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		s.countRecords(&p.Runs, nil)
+		return nil
+	})
+	return err
 }
 
 // noteRemoval makes all managers discard their saved listings, even after an interruption.
@@ -110,6 +133,7 @@ func (s *swarm) noteRemoval(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		s.countRecords(&p.Runs, nil)
 		p.Runs.Ended = time.Now().UTC()
 		return nil
 	})
@@ -124,7 +148,9 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	}
 	records := s.index.Unreadable()
 	var names []string
+	var doomed []*volumes.Backup
 	for _, u := range records {
+		doomed = append(doomed, &volumes.Backup{Store: u.Store, Started: u.Started})
 		names = append(names, u.Object, u.Store.URL())
 		reason := fmt.Sprintf("in %s, %v", u.Store.URL(), u.Cause)
 		selected = append(selected, Series{Service: u.Service, NodeID: u.NodeID, Hostname: u.NodeID, Backups: 1, Newest: u.Started, Reason: reason})
@@ -133,6 +159,9 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 		return nil, nil
 	}
 	if err := confirm(token, s.self.ClusterID+" remove unreadable", names); err != nil {
+		return selected, err
+	}
+	if err := s.beginRemoval(ctx, doomed); err != nil {
 		return selected, err
 	}
 	for _, u := range records {

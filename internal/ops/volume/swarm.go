@@ -65,6 +65,10 @@ type swarm struct {
 	inventory *volumes.Inventory
 	index     *volumes.Index
 	newest    []*volumes.Backup
+	// listed is what noteLosses has compared.
+	listed []workload.RecordListing
+	// doomed are the backups that this command has begun to remove.
+	doomed []*volumes.Backup
 }
 
 func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {

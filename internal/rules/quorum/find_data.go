@@ -29,6 +29,8 @@ type DataBackup struct {
 	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
 	DamagedIn     string
 	NewestDamaged bool
+	// Repairable means that only the index of the damaged repository is known to be affected.
+	Repairable bool
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration
 	Unscheduled bool
@@ -76,6 +78,8 @@ func (b DataBackup) findings() (all []dataFinding) {
 	switch {
 	case b.NewestDamaged:
 		add(CodeDataDamaged, "the newest data backup of service %s on %s is in a damaged repository in %s. Run `swarmdr volume backup`, which makes a complete one", b.Service, b.Hostname, b.DamagedIn)
+	case b.Repairable:
+		add(CodeDataDamaged, "earlier data backups of service %s on %s may not restore, because the index of their repository is damaged. Run `swarmdr volume backup --repair`", b.Service, b.Hostname)
 	case b.DamagedIn != "":
 		add(CodeDataDamaged, "earlier data backups of service %s on %s are damaged, so they may not restore. Check the store, and remove them with `swarmdr volume remove --damaged`", b.Service, b.Hostname)
 	}

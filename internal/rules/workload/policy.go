@@ -71,6 +71,9 @@ type Runs struct {
 	Accounted time.Time `json:"accounted,omitzero"`
 	// Expired is when the retention last covered all services. It is zero after a failure of the retention.
 	Expired time.Time `json:"expired,omitzero"`
+	// Counts has the records that each store must have. Losses stay until the records are back, or an operator accepts them.
+	Counts []RecordCount `json:"counts,omitempty"`
+	Losses []RecordLoss  `json:"losses,omitempty"`
 	// Restored has the oldest note first.
 	Restored []Restored `json:"restored,omitempty"`
 }

@@ -10,6 +10,21 @@ import (
 // ErrDamaged means that a repository has lost an object, or has one with wrong contents.
 var ErrDamaged = errors.New("the repository is damaged")
 
+// ErrIndexDamaged accompanies ErrDamaged if the packs may be intact, so that RebuildIndex can help.
+var ErrIndexDamaged = errors.New("the index of the repository is damaged")
+
+// IsAboutIndex recognizes that case in the text of an ErrDamaged, which is all that nodes report and markers keep.
+var IsAboutIndex = regexp.MustCompile(`restic reports "not (be )?found in|/index/[0-9a-f]{64} do not match`).MatchString
+
+// RebuildIndex makes the index match one listing of the packs. It deletes no pack, so it can be repeated.
+func (r *Repository) RebuildIndex(ctx context.Context) error {
+	args := []string{"rebuild-index"}
+	if r.Program.atLeast("0.16") {
+		args = []string{"repair", "index"}
+	}
+	return r.runUnlocked(ctx, call{args: append(args, "--quiet", "--read-all-packs")})
+}
+
 // Complaints are the signs of damage in a failed check. They are no proof, because restic reports the same after a
 // failed listing, and version 0.14 also for a damaged file in its cache.
 type Complaints struct {

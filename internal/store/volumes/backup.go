@@ -106,6 +106,8 @@ type Backup struct {
 	// the backup. EarlierDamaged means that the record OldestDamaged still exists.
 	Damaged        bool `json:"-"`
 	EarlierDamaged bool `json:"-"`
+	// EarlierRepairable means that only the index of that earlier repository is known to be damaged.
+	EarlierRepairable bool `json:"-"`
 
 	signed []byte
 }

@@ -56,6 +56,8 @@ type Coverage struct {
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
 	DamagedIn     string `json:"damaged_in,omitempty"`
 	NewestDamaged bool   `json:"newest_damaged,omitempty"`
+	// Repairable means that only the index of the damaged repository is known to be affected.
+	Repairable bool `json:"repairable,omitempty"`
 }
 
 // GetsNoBackups reports whether there is data that no later backup will contain.
@@ -186,6 +188,7 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	for _, other := range x.newest[b.Service] {
 		if other.NodeID == b.NodeID && !c.NewestDamaged && (other.Damaged || other.EarlierDamaged) {
 			c.DamagedIn, c.NewestDamaged = other.Store.URL(), other.Damaged && other.Name() == b.Name()
+			c.Repairable = c.Repairable || other.EarlierRepairable
 		}
 	}
 }

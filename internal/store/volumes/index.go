@@ -33,6 +33,8 @@ type Index struct {
 	Warnings []string
 	// Notes name the other timelines whose backups are newer than those that Newest has returned.
 	Notes []string
+	// Listed has the times in the names of all records, by the URL of each store that could be listed.
+	Listed map[string][]time.Time
 
 	lineage        workload.Lineage // see Follow
 	runs           workload.RunLog  // see FollowSwarm
@@ -65,7 +67,7 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 
 // Read is like the function Read, but the index uses the cache.
 func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}}
+	x := &Index{cache: c, cluster: cluster, trusted: trusted, series: map[string][]*entry{}, Listed: map[string][]time.Time{}}
 	for _, store := range stores {
 		if err := x.list(ctx, store); err != nil {
 			x.failedListings = append(x.failedListings, storeio.Error(store, err))
@@ -85,6 +87,7 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
 	isListed := map[string]bool{}
+	var starts []time.Time
 	taken := time.Now()
 	if listings, ok := store.(*Listings); ok {
 		taken = listings.saved.Taken
@@ -98,11 +101,16 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 			e := &entry{store: store, object: o.Name, cached: cachedFile(dir, o)}
 			x.series[key] = append(x.series[key], e)
 			isListed[e.cached] = true
+			starts = append(starts, startedOf(o.Name))
 		}
 	}
+	x.Listed[store.URL()] = starts
 	evict(dir, isListed, taken)
 	return nil
 }
+
+// ListedStart returns the time that Index.Listed has for the backup.
+func (b *Backup) ListedStart() time.Time { return startedOf(b.object()) }
 
 // Cluster returns the ID of the cluster.
 func (x *Index) Cluster() string { return x.cluster }
@@ -246,6 +254,7 @@ func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) 
 		return "", err
 	}
 	b.Damaged, b.EarlierDamaged = !state.has(b), b.OldestDamaged != "" && len(x.entriesOf(b.OldestDamaged)) > 0
+	b.EarlierRepairable = b.EarlierDamaged && state.followsRepairable()
 	e.backup = b
 	return "", nil
 }

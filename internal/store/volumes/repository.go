@@ -9,7 +9,9 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -65,6 +67,35 @@ func MarkDamaged(ctx context.Context, s snapshot.Store, repository string, cause
 	return nil
 }
 
+// Unmark undoes MarkDamaged.
+func Unmark(ctx context.Context, s snapshot.Store, repository string) error {
+	return s.Delete(ctx, repository+damagedMarker)
+}
+
+// Predecessor returns the damaged repository that this one has replaced, or "".
+func Predecessor(repository string) string {
+	const digits = 16 // see RepositoryPath
+	first := repository[:min(len(repository), len(path.Dir(repository))+1+digits)]
+	switch generation, _ := strconv.ParseUint(repository[len(first):], 16, 32); generation { // the first has no number
+	case 0:
+		return ""
+	case 1:
+		return first
+	default:
+		return fmt.Sprintf("%s%x", first, generation-1)
+	}
+}
+
+// isRepairable reports whether a repository has backups, and is marked only because of its index.
+func isRepairable(ctx context.Context, s snapshot.Store, repository string) bool {
+	if repository == "" {
+		return false
+	}
+	top, _ := list(ctx, s, repository+configObject) // errors only change the advice
+	cause, _ := storeio.Get(ctx, s, repository+damagedMarker, maxObject)
+	return top[repository+configObject] > 0 && restic.IsAboutIndex(string(cause))
+}
+
 // list returns the sizes of the objects by name.
 func list(ctx context.Context, s snapshot.Store, prefix string) (map[string]int64, error) {
 	sizes := map[string]int64{}
@@ -78,9 +109,13 @@ func list(ctx context.Context, s snapshot.Store, prefix string) (map[string]int6
 }
 
 // repositoryState is what the listings of a repository show.
-type repositoryState struct{ top, snapshots map[string]int64 }
+type repositoryState struct {
+	top, snapshots    map[string]int64
+	followsRepairable func() bool
+}
 
 func inspectRepository(ctx context.Context, s snapshot.Store, repository string) (r repositoryState, err error) {
+	r.followsRepairable = sync.OnceValue(func() bool { return isRepairable(ctx, s, Predecessor(repository)) })
 	if r.top, err = list(ctx, s, repository+configObject); err == nil {
 		r.snapshots, err = list(ctx, s, repository+"/snapshots/")
 	}

@@ -104,6 +104,9 @@ var adviceRounds = []struct {
 		{name: "tuned", prepare: createTuned, code: quorum.CodeDataLabels, follow: []string{setUpForAll, setRule}, check: wantPaused},
 		{name: "_archive", prepare: includeVolume, code: quorum.CodeDataLabels, follow: []string{include}, check: wantProtected},
 	}},
+	{"damaged index", []advice{
+		{name: bystander, provoke: damageIndex, trigger: backUp, follow: []string{"swarmdr volume backup --repair"}, check: wantProtected},
+	}},
 	{"damaged store", []advice{
 		{name: bystander, provoke: damageRepository, trigger: "swarmdr drill --volumes --kit FILE", follow: []string{"swarmdr volume backup --read-data"}, exit: 5, check: wantProtected},
 		{name: bystander, code: quorum.CodeDataDamaged, follow: []string{"swarmdr volume remove --damaged"}, check: wantProtected},
@@ -265,6 +268,10 @@ func damagePolicy(r *adviceRig, name string) {
 // damageRepository changes each large pack, because some have only the data of removed services.
 func damageRepository(r *adviceRig, _ string) {
 	r.Succeed("m1", "for pack in $(find "+r.StoreDir()+"/volume-data -path '*/data/*' -size +200k); do printf damage | dd conv=notrunc bs=1 seek=100000 of=$pack; done")
+}
+
+func damageIndex(r *adviceRig, _ string) {
+	r.Succeed("m1", "for file in "+r.StoreDir()+"/volume-data/*/*/*/index/*; do echo damage >$file; done")
 }
 
 func addUnreadableRecord(r *adviceRig, name string) {

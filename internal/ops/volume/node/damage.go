@@ -8,14 +8,19 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // checkRepository runs restic's check. It returns restic.ErrDamaged only for what the store confirms.
 func (w *worker) checkRepository(ctx context.Context, r *repository) error {
+	if err := w.checkIndexFiles(ctx, r); err != nil {
+		return err
+	}
 	complaints, failure := r.Check(ctx)
 	if err := r.confirmPacks(ctx, complaints); err != nil {
 		return errors.Join(err, failure)
@@ -37,6 +42,27 @@ func (w *worker) checkRepository(ctx context.Context, r *repository) error {
 	}
 	// restic also repeats a request whose answer is damaged.
 	return errors.Join(r.confirmHashes(ctx), failure)
+}
+
+// checkIndexFiles verifies the hash of each new or changed index file, and of all once a day. restic reads them from its
+// cache, but every restore needs them all from the store.
+func (w *worker) checkIndexFiles(ctx context.Context, r *repository) error {
+	known, _ := durable.ReadJSON[[]string](w.noteFile(r, "hashed"), "digests") // without it, all are read
+	var verified []string
+	for o, err := range r.store.List(ctx, r.Path+indexDir) {
+		if err != nil {
+			return err
+		}
+		version := digest(fmt.Sprintln(o.Name, o.Size, o.Modified.UnixNano(), o.ETag, time.Now().YearDay()))
+		if known == nil || !slices.Contains(*known, version) {
+			if err := r.checkHash(ctx, o.Name); err != nil {
+				return err
+			}
+		}
+		verified = append(verified, version)
+	}
+	_ = durable.WriteJSON(w.noteFile(r, "hashed"), verified) // a failure costs only another reading
+	return nil
 }
 
 // confirmPacks asks the store for the packs that restic has complained about.

@@ -102,7 +102,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	}
 	do := map[Op]func(context.Context) error{
 		Backup: w.backUp, Verify: w.verify, Forget: w.forget, Fetch: w.fetch, Discard: w.discard, Restore: w.restore, Load: w.load,
-		LoadImage: w.loadImage,
+		LoadImage: w.loadImage, Repair: w.repair,
 	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
@@ -123,7 +123,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	return do(ctx)
 }
 
-// The locks in the state directory. Only a prune needs the repositories for itself.
+// The locks in the state directory. Only a prune and a repair need the repositories for themselves.
 const (
 	restoreLock    = "volume.lock"
 	repositoryLock = "volume-repository.lock"

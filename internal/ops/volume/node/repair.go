@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// Repair rebuilds the index of each repository that is marked as damaged, and unmarks those that are then intact.
+// It touches no other repository, because a rebuild drops each pack that one listing lacks.
+const Repair Op = "repair"
+
+var errBeyondRepair = errors.New("data is still missing or damaged after a rebuild of the index")
+
+func (w *worker) repair(ctx context.Context) error {
+	if err := w.hold(ctx, repositoryLock, durable.LockFile); err != nil {
+		return err
+	}
+	return errors.Join(w.inEachStore(ctx, func(r *repository) (failed error) {
+		for r.Path = volumes.Predecessor(r.Path); r.Path != ""; r.Path = volumes.Predecessor(r.Path) {
+			failed = errors.Join(failed, w.repairRepository(ctx, r))
+		}
+		return failed
+	})...)
+}
+
+func (w *worker) repairRepository(ctx context.Context, r *repository) error {
+	if found, err := exists(ctx, r.store, r.Path+snapshotDir); !found { // its backups have been removed
+		return err
+	}
+	w.step("rebuilding the index of %s in %s, and reading all its data", r.Path, r.store.URL())
+	r.CacheDir = ""
+	if err := r.RebuildIndex(ctx); err != nil {
+		return err
+	}
+	damage := errors.Join(w.checkRepository(ctx, r), r.confirmHashes(ctx))
+	if damage != nil && !errors.Is(damage, restic.ErrDamaged) {
+		return damage
+	}
+	if err := volumes.Unmark(ctx, r.store, r.Path); err != nil {
+		return err
+	}
+	if damage == nil {
+		w.step("%s is repaired", r.Path)
+		return nil
+	}
+	w.result.Damage = append(w.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), errBeyondRepair))
+	return volumes.MarkDamaged(ctx, r.store, r.Path, errBeyondRepair) // with this cause, the repair is no longer advised
+}
