@@ -13,7 +13,7 @@ func HostOptions(h *host.Host, recipients host.Recipients) (o Options, err error
 	o = Options{
 		Every: time.Duration(cfg.Shipping.Every), StateDir: cfg.StateDir,
 		SpoolDir: h.SpoolDir(), SpoolMax: int64(cfg.Spool.Max),
-		Trusted: h.TrustedSigners, Key: h.UnlockKey,
+		Trusted: h.TrustedSigners, Key: h.UnlockKey, CheckDir: h.CheckDirIsCurrent,
 	}
 	if o.Recipients, err = recipients.Parse(cfg, ""); err != nil {
 		return o, err

@@ -46,6 +46,9 @@ type credentials struct {
 
 // Check returns why the log cannot be shipped with these options. It contacts no store.
 func (s *Shipper) Check(ctx context.Context) error {
+	if err := s.CheckDir(ctx, s.Dir); err != nil {
+		return err
+	}
 	log, err := openTail(s.Dir)
 	if err != nil {
 		return err

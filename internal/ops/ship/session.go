@@ -5,12 +5,16 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 const (
 	// idleInterval is how often the log is read even if no change was reported: swapping the directory
 	// causes no event.
 	idleInterval = 2 * time.Second
+	// dirInterval is the time between two calls of Options.CheckDir.
+	dirInterval = 30 * time.Second
 	// flushTimeout is how long the last upload may delay shutdown.
 	flushTimeout = 3 * time.Second
 )
@@ -23,6 +27,7 @@ type session struct {
 	results chan func()
 	wake    time.Time // time of the next step
 	ending  bool
+	dirErr  error // ends the session
 
 	log       *tail
 	timeline  string // the ID that the last snapshot or a peer gave the log, if any
@@ -33,6 +38,9 @@ type session struct {
 }
 
 func (sh *Shipper) runSession(stop context.Context) error {
+	if err := sh.CheckDir(stop, sh.Dir); err != nil {
+		return err
+	}
 	log, err := openTail(sh.Dir)
 	if err != nil {
 		return err
@@ -47,10 +55,19 @@ func (sh *Shipper) runSession(stop context.Context) error {
 	}
 	changed := make(chan struct{})
 	s.tasks.Go(func() { s.Watch(ctx, log.Dir(), changed) })
+	s.tasks.Go(s.monitorDir)
 	if err := s.loop(stop, changed); err != nil {
 		return err
 	}
 	return s.flush()
+}
+
+func (s *session) monitorDir() {
+	for await.Sleep(s.ctx, dirInterval) == nil {
+		if err := s.CheckDir(s.ctx, s.Dir); err != nil {
+			s.inLoop(func() { s.dirErr = err })
+		}
+	}
 }
 
 func (s *session) open(ctx context.Context) error {
@@ -104,6 +121,9 @@ func (s *session) flush() error {
 
 // step reads new entries, and starts all work that is due.
 func (s *session) step() error {
+	if s.dirErr != nil {
+		return s.dirErr
+	}
 	s.wake = time.Now().Add(idleInterval)
 	if err := s.log.update(); err != nil {
 		return err

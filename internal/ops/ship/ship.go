@@ -25,7 +25,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Options configure a shipper. Touch, Watch, Peers and FreeMemory are optional. The functions may be
+// Options configure a shipper. CheckDir, Touch, Watch, Peers and FreeMemory are optional. The functions may be
 // called concurrently, and must return when their context is done.
 type Options struct {
 	Dir      string // the swarm directory
@@ -48,6 +48,8 @@ type Options struct {
 	// that have it. With barrier, it writes to the swarm first, which distinguishes a log that has
 	// lost entries from one that lags.
 	Snapshot func(ctx context.Context, barrier bool) (timeline string, stored []string, err error)
+	// CheckDir returns an error if dockerd no longer uses the swarm directory, whose log would merely look idle.
+	CheckDir func(ctx context.Context, dir string) error
 	// Touch makes a write to the swarm that leaves nothing behind.
 	Touch func(context.Context) error
 	// Watch sends to changed when the files in dir may have changed, until ctx is done. The default
@@ -80,6 +82,9 @@ func New(o Options) *Shipper {
 	s := &Shipper{Options: o, openEvents: openInotify}
 	if s.Watch == nil {
 		s.Watch = s.watch
+	}
+	if s.CheckDir == nil {
+		s.CheckDir = func(context.Context, string) error { return nil }
 	}
 	s.publishStopped("")
 	return s

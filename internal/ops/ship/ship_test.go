@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -45,6 +46,27 @@ func TestOneRequestAnIntervalAndOneAtTheEnd(t *testing.T) {
 		}
 		r.start()
 		r.wantChain(base, 1)
+	})
+}
+
+// The check is a fake, because the rig has no dockerd.
+func TestStaleDirectoryStopsShipping(t *testing.T) {
+	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
+		var isStale atomic.Bool
+		r.options.CheckDir = func(context.Context, string) error {
+			if isStale.Load() {
+				return host.ErrStaleDir
+			}
+			return nil
+		}
+		s := r.start()
+		isStale.Store(true)
+		time.Sleep(5 * time.Minute)
+		if store := s.first(); store.Error != host.ErrStaleDir.Error() || store.Unshipped < 4*time.Minute || s.Check(t.Context()) == nil {
+			t.Errorf("the status is %+v", store)
+		}
+		isStale.Store(false)
+		r.awaitShipped(s)
 	})
 }
 
