@@ -34,6 +34,26 @@ type Copied struct {
 // for snapshot.Latest. It continues after a failed copy. The records of the recovery kit are always included. The result is
 // nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
+	return repeatAfterPrune(ctx, func() ([]Copied, error) { return c.copyOnce(ctx, refs, of, urls) })
+}
+
+// repeatAfterPrune resumes a copy with new listings if a listed object has vanished. What has replaced that object
+// is then copied instead. If the same error returns, the object is lost.
+func repeatAfterPrune[T any](ctx context.Context, pass func() (T, error)) (result T, err error) {
+	const maxPasses = 6
+	previous := ""
+	for range maxPasses {
+		result, err = pass()
+		if !errors.Is(err, snapshot.ErrNotExist) || err.Error() == previous || ctx.Err() != nil {
+			break
+		}
+		previous = err.Error()
+		slog.Info("an object is missing, so the source is listed again", "err", err)
+	}
+	return result, err
+}
+
+func (c *Catalog) copyOnce(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	targets, err := c.host.WithStores(urls...).Stores()
 	if err != nil {
 		return nil, err
@@ -46,7 +66,7 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 	results := []Copied{}
 	failed := errlist.List(nil)
 	for _, to := range targets {
-		copied, err := transfer(ctx, parts, to,
+		copied, err := c.transfer(ctx, parts, to,
 			func(ctx context.Context, name snapshot.Name) error {
 				return snapshot.Copy(ctx, c.store, to, name, c.trusted)
 			},
@@ -111,7 +131,7 @@ func (p part) base() *snapshot.Manifest {
 
 // transfer stores each part in a destination, its snapshots before its deltas. The result is nil
 // if it was interrupted.
-func transfer(ctx context.Context, parts []part, to snapshot.Store, one func(context.Context, snapshot.Name) error, deltas func(context.Context, part) (int, error)) ([]Copied, error) {
+func (c *Catalog) transfer(ctx context.Context, parts []part, to snapshot.Store, one func(context.Context, snapshot.Name) error, deltas func(context.Context, part) (int, error)) ([]Copied, error) {
 	results := []Copied{}
 	failed := errlist.List(nil)
 	for _, p := range parts {
@@ -126,6 +146,9 @@ func transfer(ctx context.Context, parts []part, to snapshot.Store, one func(con
 			if hasBase && len(p.bases) > 0 && i == len(p.names)-1 {
 				var logErr error
 				r.Deltas, logErr = deltas(ctx, p)
+				if logErr == nil { // if the base has expired, the listing may have lacked the deltas that follow it
+					_, _, logErr = snapshot.Load(ctx, c.store, p.base().Name, c.trusted)
+				}
 				err = errors.Join(err, logErr)
 			}
 			r.Error = errlist.Text(err)

@@ -44,19 +44,26 @@ func (c *Catalog) Reseal(ctx context.Context, refs []string, of host.Latest, o R
 	if err != nil {
 		return nil, err
 	}
-	parts, err := c.choose(ctx, refs, of)
+	r.resume = len(refs) == 0 || refs[0] == snapshot.Latest
+	if !r.resume || r.options.Recipients.IsPassphrase() { // a second pass would refuse the snapshots of the first
+		return r.run(ctx, refs, of)
+	}
+	return repeatAfterPrune(ctx, func() ([]Resealed, error) { return r.run(ctx, refs, of) })
+}
+
+func (r *resealer) run(ctx context.Context, refs []string, of host.Latest) ([]Resealed, error) {
+	parts, err := r.choose(ctx, refs, of)
 	if err != nil {
 		return nil, err
 	}
-	r.resume = len(refs) == 0 || refs[0] == snapshot.Latest
-	copied, err := transfer(ctx, parts, r.options.To, r.snapshot, r.deltas)
+	copied, err := r.transfer(ctx, parts, r.options.To, r.snapshot, r.deltas)
 	if copied == nil {
 		return nil, err
 	}
 	for _, cluster := range clustersOf(copied) {
 		err = errors.Join(err, r.kitRecords(ctx, cluster))
 	}
-	err = errors.Join(err, c.copyVolumes(ctx, refs, copied, volumes.CopyOptions{To: r.options.To, With: r.options.With, Recipients: r.options.Recipients}))
+	err = errors.Join(err, r.copyVolumes(ctx, refs, copied, volumes.CopyOptions{To: r.options.To, With: r.options.With, Recipients: r.options.Recipients}))
 	results := []Resealed{}
 	for _, one := range copied {
 		results = append(results, Resealed{one, r.done[one.Name]})
