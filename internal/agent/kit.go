@@ -76,7 +76,7 @@ func observeKit(h *host.Host, s *kitsync.State) Observed {
 	return Observed{Drill: drill.LastStored(s.Drills), Kit: &quorum.Kit{
 		Anchor: h.Config.Kit.Anchor, StoresKey: h.Config.Kit.StoreUnlockKey, Read: s.Read, Endorsed: s.Endorsed,
 		Trusted: s.Trusted, Revoked: s.Revoked, HasKey: s.HasKey, HasSettings: s.HasSettings, Outdated: s.Outdated,
-		OtherRecipients: s.OtherRecipients,
+		OtherRecipients: s.OtherRecipients, Unchecked: s.Unchecked,
 	}}
 }
 

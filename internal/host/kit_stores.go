@@ -48,10 +48,21 @@ func StoreDigest(s kit.Store, withKey bool) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s", s.URL, s.Endpoint, s.AccessKey)))
 }
 
+// SecretDigest returns a further entry of config.Kit.Stores, because some servers keep the ID of a key when its secret
+// changes. It has only 16 bits of the secret's hash, too few to identify the secret. Earlier releases ignore it.
+func SecretDigest(s kit.Store) string {
+	digest := StoreDigest(s, true)
+	return fmt.Sprintf("%s-%.2x", digest, sha256.Sum256([]byte(digest+s.SecretKey)))
+}
+
 // IsInKit reports whether a store has one of the digests in config.Kit.Stores.
 func IsInKit(digests []string, c config.Store) bool {
 	s, err := StoreForKit(c)
 	return err == nil && slices.ContainsFunc(spellings(s), func(s kit.Store) bool {
+		prefix := StoreDigest(s, true) + "-"
+		if slices.ContainsFunc(digests, func(d string) bool { return strings.HasPrefix(d, prefix) }) {
+			return slices.Contains(digests, SecretDigest(s))
+		}
 		return slices.Contains(digests, StoreDigest(s, true)) || slices.Contains(digests, StoreDigest(s, false))
 	})
 }
@@ -62,7 +73,9 @@ func spellings(s kit.Store) []kit.Store {
 	all := []kit.Store{s}
 	add := func(url string, endpoints ...string) {
 		for _, endpoint := range endpoints {
-			all = append(all, kit.Store{URL: url, Endpoint: endpoint, AccessKey: s.AccessKey}, kit.Store{URL: url + "/", Endpoint: endpoint, AccessKey: s.AccessKey})
+			for _, suffix := range []string{"", "/"} {
+				all = append(all, kit.Store{URL: url + suffix, Endpoint: endpoint, AccessKey: s.AccessKey, SecretKey: s.SecretKey})
+			}
 		}
 	}
 	add(config.CleanURL(s.URL), s.Endpoint)

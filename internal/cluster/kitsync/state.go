@@ -28,6 +28,8 @@ type State struct {
 	HasKey, HasSettings bool
 	// Outdated means that no store in the kit is configured any more, with the kit's access key.
 	Outdated bool
+	// Unchecked means that the kit needs access to a bucket, and that this manager has no digests to compare.
+	Unchecked bool
 	// OtherRecipients means that the kit decrypts for none of the configured recipients.
 	OtherRecipients bool
 	// Drills are the records of drills that the anchor has signed, the newest first.
@@ -63,6 +65,7 @@ func (m *manager) state() *State {
 		}),
 		HasSettings: inAll(func(l *kit.Ledger) bool { return len(l.Find(kit.SettingsOf)) > 0 }),
 		Outdated:    len(m.config.Stores) > 0 && !slices.ContainsFunc(m.host.Config.Stores, isInKit),
+		Unchecked:   len(m.config.Stores) == 0 && slices.ContainsFunc(m.host.Config.Stores, config.Store.IsBucket),
 		Drills:      slices.DeleteFunc(m.all.Find(kit.Drill), func(r *kit.Record) bool { return r.Signer != m.config.Anchor }),
 	}
 }

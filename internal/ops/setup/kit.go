@@ -89,6 +89,8 @@ func (r *run) adoptKit(ctx context.Context) {
 	if own.Anchor != "" && fit(own.Stores, stores) {
 		return
 	}
+	// The other managers may be replacing the kit's key right now too, so this run must not rely on them to warn.
+	replacesKey := fit(own.Stores, r.host.Config.Stores)
 	for _, p := range r.others {
 		theirs, theirStores := r.kitOf(ctx, p)
 		if theirs.Anchor == "" || (own.Anchor != "" && own.Anchor != theirs.Anchor) {
@@ -104,7 +106,7 @@ func (r *run) adoptKit(ctx context.Context) {
 			return
 		}
 		// The kit has the access key of that manager, which therefore warns when it changes.
-		if fit(theirs.Stores, slices.DeleteFunc(theirStores, func(c config.Store) bool { return !hasStore(stores, c) })) {
+		if !replacesKey && fit(theirs.Stores, slices.DeleteFunc(theirStores, func(c config.Store) bool { return !hasStore(stores, c) })) {
 			own.Stores = nil
 			r.Answers.Kit = own
 		}
@@ -159,15 +161,18 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.warnf("this manager has no recovery kit. Run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
 	case !state.Trusted:
 		r.warnf("the recovery kit does not trust this manager's backups. Run `swarmdr setup --kit FILE` on this manager")
+	case !r.manager.UnlockKey.IsZero() && !state.HasKey:
+		r.warnf("the unlock key is not stored, so a recovery needs both the kit and the current unlock key")
+	case state.Outdated: // reported below
+	case state.Unchecked:
+		r.progressf("Kit", "its records are in the store, but this manager does not know its access key. Test it with `swarmdr kit check --kit FILE`")
 	case r.manager.UnlockKey.IsZero():
 		r.progressf("Kit", "signers and settings are in the store. The kit alone can recover the swarm")
-	case state.HasKey:
-		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	default:
-		r.warnf("the unlock key is not stored, so a recovery needs both the kit and the current unlock key")
+		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	}
 	if state != nil && state.Outdated {
-		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit OLD-KIT`")
+		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `swarmdr setup` on the others")
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil

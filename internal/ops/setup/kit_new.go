@@ -157,7 +157,11 @@ func (k *newKit) file(o NewKit, stores []config.Store) (f File, digests []string
 		} else if o.CredentialsFile != "" && c.IsBucket() && s.AccessKey == "" {
 			return f, nil, fmt.Errorf("%s has no long-term access key for the kit in its default profile", o.CredentialsFile)
 		}
-		next.Stores, digests = append(next.Stores, s), append(digests, host.StoreDigest(s, o.CredentialsFile == ""))
+		next.Stores = append(next.Stores, s)
+		digests = append(digests, host.StoreDigest(s, o.CredentialsFile == ""))
+		if o.CredentialsFile == "" && s.SecretKey != "" {
+			digests = append(digests, host.SecretDigest(s))
+		}
 	}
 	f = File{Path: k.path, Kind: Identity, replaces: k.exists}
 	if k.exists && reflect.DeepEqual(next.Stores, k.Stores) {

@@ -104,6 +104,8 @@ type Kit struct {
 	HasSettings bool `json:"has_settings"`
 	// Outdated means that the kit names no configured store with a current access key.
 	Outdated bool `json:"outdated"`
+	// Unchecked means that the manager does not know the kit's access key, and relies on another manager to report Outdated.
+	Unchecked bool `json:"access_unchecked,omitempty"`
 	// OtherRecipients means that the kit decrypts for none of the manager's recipients.
 	OtherRecipients bool `json:"other_recipients,omitempty"`
 	// OtherSwarm means that the kit belongs to a swarm that this manager was in before.

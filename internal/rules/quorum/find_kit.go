@@ -92,10 +92,20 @@ func (v View) findKit(f *Findings) {
 	v.findAnchors(f)
 	if host := v.first(func(h *Facts) bool { return h.hasKit() && h.Kit.Outdated }); host != "" {
 		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE --out NEWFILE` on %[1]s, and replace your copies", host)
+	} else if !slices.ContainsFunc(v.Voters, mayCheckKit) {
+		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit may be out of date: no manager is known to use its access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on %s, and replace your copies", v.first((*Facts).hasKit))
 	}
 	for _, m := range v.reporting() {
 		findRecords(f, m.name(), m.Facts)
 	}
+}
+
+// mayCheckKit reports whether a manager may notice that the kit's access key is replaced.
+func mayCheckKit(m Voter) bool {
+	if m.Facts == nil {
+		return true
+	}
+	return m.Facts.hasKit() && !m.Facts.Kit.Unchecked
 }
 
 // findAnchors reports managers that maintain different recovery kits. It names all kits, because it is unknown
