@@ -152,6 +152,7 @@ func kitHints() []hintEntry {
 		{kit.ErrDamaged, exitKey, "use another copy, or compare the lines from BEGIN SWARMDR KIT to END SWARMDR KIT with the original"},
 		{kit.ErrNeedPassphrase, exitKey, "pass the passphrase with --kit-passphrase-file, or with --identity-passphrase-file if the kit is used as --identity"},
 		{kit.ErrBadPassphrase, exitKey, "the kit is intact. Check the passphrase"},
+		{host.ErrKitRefused, exitStore, "put a current access key of the bucket into a file, and add --credentials-file FILE. Afterwards, reissue the kit with `swarmdr kit create --kit FILE --out NEWFILE` on a manager"},
 		{host.ErrNotRecipient, exitKey, "use --identity to name the identity of one of the recipients in the configuration"},
 		{host.ErrKeyNotStored, exitKey, "pass the unlock key with --unlock-key-file. On a running manager, `swarmdr setup --separate-unlock-key=false` stores the current key"},
 		{keys.ErrNewerUntrusted, exitDamaged, "if one of your managers made these snapshots, run `swarmdr setup --kit FILE` on that manager. Otherwise someone with write access to the store has forged them"},

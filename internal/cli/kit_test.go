@@ -241,6 +241,9 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 	if printed := r.want(exitStore, "kit check"); strings.Contains(printed, "expired-secret") {
 		t.Error("the error shows the secret key")
 	}
+	for _, line := range []string{"kit check", "snapshot list", "volume list", "log show", "recover plan", "recover rollback --confirm aaaaaaaaaa"} {
+		r.want(exitStore, line, "add --credentials-file FILE")
+	}
 	reader := " --credentials-file " + server.ReadOnlyCredentials(t, bucket)
 	r.want(exitStore, "store check"+reader)
 	r.want(0, "kit check"+reader, "the kit alone decrypts")

@@ -49,12 +49,16 @@ func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
 		c.Flags().StringArrayVar(&o.Stores, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: the configured stores)")
 		c.Flags().StringVar(&o.Bucket.Endpoint, "endpoint", "", "`URL` of the bucket's server (default: as configured, or AWS)")
 		c.Flags().StringVar(&o.Bucket.Region, "region", "", "`REGION` of the bucket (default: as configured, or as the server reports)")
-		c.Flags().StringVar(&o.Bucket.CredentialsFile, "credentials-file", "", "`FILE` with the credentials of the bucket")
+		o.addCredentialsFlag(c)
 		c.Flags().StringVar(&o.Bucket.Profile, "profile", "", "`NAME` of the section in the credentials file")
 	}
 	if with&withKit != 0 {
 		o.addKitFlags(c)
 	}
+}
+
+func (o *hostOptions) addCredentialsFlag(c *cobra.Command) {
+	c.Flags().StringVar(&o.Bucket.CredentialsFile, "credentials-file", "", "`FILE` with the credentials of the bucket")
 }
 
 // openHost reads the configuration and the kit. The host prints its notices on stderr.

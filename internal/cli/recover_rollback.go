@@ -49,6 +49,7 @@ quorum, the rollback ends with a check of the gossip of its overlay networks.
 		return cmp.Or(printJournal(s.Out, j, repeatFlags(c, c), journalFormat{json: out.json()}), err)
 	})
 	o.AddFlags(c, withEngine|withKey|withKit)
+	o.addCredentialsFlag(c)
 	out.AddFlags(c)
 	c.Flags().StringVar(&token, "confirm", "", "`TOKEN` of the plan")
 	return c

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -62,6 +63,9 @@ func ReadKit(o KitOptions) (*kit.Kit, error) {
 	return k, nil
 }
 
+// ErrKitRefused is returned by WithKit.
+var ErrKitRefused = errors.New("the recovery kit has no access key that the store accepts")
+
 // WithKit returns a host that takes the stores, the identity, the trusted signers and the unlock keys
 // from a kit, and none of them from its own files. Options that name a store, an identity or an unlock
 // key still apply, and so does the host's own proxy for a store. It reads the stores, and fails if all
@@ -104,6 +108,9 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 			failed = err
 		}
 		k.readSettings()
+	}
+	if s3.NeedsCredentials(failed) && h.options.Bucket.CredentialsFile == "" {
+		return nil, fmt.Errorf("%w: %w", ErrKitRefused, failed)
 	}
 	if failed != nil {
 		return nil, failed

@@ -52,6 +52,17 @@ func status(err error) int { return refusalOf(err).Status }
 
 func code(err error) string { return refusalOf(err).Code }
 
+// NeedsCredentials reports whether a request has failed because its credentials are missing or refused.
+func NeedsCredentials(err error) bool {
+	switch code(err) {
+	case "RequestTimeTooSkewed":
+		return false
+	case "InvalidAccessKeyId", "XAdminUserNotFound": // the latter is from versitygw
+		return true
+	}
+	return errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
+}
+
 func missing(err error) bool {
 	return status(err) == http.StatusNotFound && code(err) != minio.NoSuchBucket
 }
