@@ -120,7 +120,7 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 		return o.minInterval
 	}
 	least := o.minInterval
-	if slices.ContainsFunc(o.last().Stores, quorum.Store.IsDisplaced) {
+	if o.last().ServicesError != "" || slices.ContainsFunc(o.last().Stores, quorum.Store.IsDisplaced) {
 		least = min(least, recheckInterval)
 	}
 	return max(least, min(idleFactor*cpu, o.maxInterval))

@@ -46,6 +46,8 @@ type Observed struct {
 	Data           *health.DataBackups `json:"data_backups,omitempty"`
 	Changes        []health.Change     `json:"changes,omitempty"`
 	ChangesAt      time.Time           `json:"changes_at,omitzero"`
+	// ServicesError explains why Data is nil although the swarm has a leader.
+	ServicesError string `json:"services_error,omitempty"`
 	// Roots are the CA certificates of the swarm, in PEM.
 	Roots    string           `json:"roots,omitempty"`
 	Members  savedMembers     `json:"members,omitzero"`
@@ -107,7 +109,8 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 		}
 		err = r.AddSnapshots(ctx, h, dir)
 	}
-	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores, Data: queryData(ctx, h, r.Local.ClusterID)}
+	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores}
+	answer.Data, answer.ServicesError = queryData(ctx, h, r.Local.ClusterID)
 	if err != nil {
 		answer.SnapshotsError = err.Error()
 	}
@@ -115,21 +118,27 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 	return answer, err
 }
 
-// queryData returns nil if the swarm does not list its services, as without a quorum.
-func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBackups {
+// queryData returns nil if the swarm does not list its services. That is no problem of its own if dockerd
+// does not list the managers either, as without a quorum.
+func queryData(ctx context.Context, h *host.Host, cluster string) (_ *health.DataBackups, problem string) {
 	const (
 		timeout    = 10 * time.Second
 		maxEntries = 1000 // they must fit into maxAnswer
 	)
 	client, err := h.Engine()
 	if err != nil {
-		return nil
+		return nil, ""
 	}
 	listing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	swarm, err := client.Workloads(listing)
 	if err != nil {
-		return nil
+		probing, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		if _, apiErr := client.Managers(probing); apiErr == nil {
+			problem = err.Error()
+		}
+		return nil, problem
 	}
 	_ = os.Mkdir(health.RecordCache(h).Dir, 0o700) // the records can be downloaded without it
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
@@ -139,7 +148,7 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	d.Protection = d.Protection[:min(len(d.Protection), maxEntries)]
 	d.Findings = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)]
 	d.Outside = d.Outside[:min(len(d.Outside), maxEntries)]
-	return d
+	return d, ""
 }
 
 func queryCauses(ctx context.Context, h *host.Host) (Observed, error) {
@@ -153,7 +162,8 @@ func queryCauses(ctx context.Context, h *host.Host) (Observed, error) {
 		result.Quorum.Causes = diagnosed.Causes
 	}
 	hostname, err := os.Hostname()
-	return Observed{Causes: health.FindingsOf(hostname, result.Quorum.Causes)}, err
+	causes := health.FindingsOf(hostname, result.Quorum.Causes)
+	return Observed{Causes: append(causes, health.FindUnfinished(hostname, h.Config.StateDir)...)}, err
 }
 
 func queryChanges(ctx context.Context, h *host.Host) (Observed, error) {

@@ -2,6 +2,8 @@ package agent
 
 import (
 	"errors"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +25,12 @@ func (w *watcher) report() *health.Report {
 	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes
 	if !errors.Is(w.failure, errDemoted) {
 		r.Local.Shipping = w.a.shippingHealth()
+	} else if w.a.config().Autopilot.Managers == 0 { // a spare needs the key
+		r.Local.Hostname, _ = os.Hostname()
+		r.Local.Causes = slices.Concat(r.Local.Causes, health.FindKeyOnWorker(w.a.host()))
+	}
+	if store.ServicesError != "" {
+		r.SetServicesError(errors.New(store.ServicesError))
 	}
 	r.Quorum = w.result.Rejudge(r).Quorum
 	return r

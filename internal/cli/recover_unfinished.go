@@ -2,15 +2,14 @@ package cli
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -29,15 +28,11 @@ type unfinishedRecovery struct {
 
 // findUnfinished returns nil if there is no unfinished recovery, or this user may not read the journal.
 func findUnfinished(s *terminal.Streams, stateDir string) *unfinishedRecovery {
-	j, err := recovery.OpenJournal(stateDir)
+	j, err := health.UnfinishedJournal(stateDir)
 	switch {
-	case errors.Is(err, recovery.ErrNoJournal), errors.Is(err, fs.ErrPermission):
-		return nil
 	case err != nil:
 		return &unfinishedRecovery{Text: fmt.Sprintf("It is not known whether the last recovery has finished: %v.", err)}
-	case !j.IsUnfinished():
-		return nil
-	case j.Args == nil && j.Undo == nil && !j.Recovered().IsZero(): // earlier releases left the rest to the operator
+	case j == nil:
 		return nil
 	}
 	u := &unfinishedRecovery{journal: j}

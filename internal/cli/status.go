@@ -53,8 +53,9 @@ old or has a live copy of a database, and of a node that cannot make backups. It
 the containers outside the swarm, which a recovery does not start. The status page, the
 metrics and the notifications have the same findings.
 
-On a worker, it only checks restic. The exit code is 3 unless the host is set up as a
-worker, with a store and without recipients or schedules.
+On a worker, it only checks restic, and warns if the host has the unlock key. The exit
+code is 3 unless the host is set up as a worker, with a store and without recipients or
+schedules.
 
 It repeats the warnings of "swarmdr config check". They do not change the exit code.
 

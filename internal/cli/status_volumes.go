@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -33,11 +34,12 @@ func isWorker(ctx context.Context, h *host.Host) bool {
 // must not pass.
 func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host) error {
 	w := struct {
-		Status      quorum.Status `json:"status"`
-		Role        string        `json:"role"`
-		Restic      string        `json:"restic,omitempty"`
-		ResticError string        `json:"restic_error,omitempty"`
-	}{Role: "worker"}
+		Status      quorum.Status    `json:"status"`
+		Role        string           `json:"role"`
+		Restic      string           `json:"restic,omitempty"`
+		ResticError string           `json:"restic_error,omitempty"`
+		Problems    []quorum.Finding `json:"problems,omitempty"`
+	}{Role: "worker", Problems: health.FindKeyOnWorker(h)}
 	program, err := restic.Find(ctx, h.Config.Volumes.Restic)
 	w.Restic = program.Version
 	text := "version " + w.Restic
@@ -46,6 +48,11 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 		w.Status, w.ResticError = quorum.StatusWarning, err.Error()
 		text = w.ResticError + ". On this host, " + restic.InstallAdvice
 		style = terminal.Warning
+	}
+	warnings := ""
+	for _, f := range w.Problems {
+		w.Status = f.Status
+		warnings += s.Screen.Field(f.Status.String(), 10, terminal.Warning, f.Text)
 	}
 	role := "This node is a worker. For the swarm and its backups, run `swarmdr status` on a manager."
 	c := h.Config
@@ -60,7 +67,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, w)
 	} else {
-		_, err = fmt.Fprint(s.Out, s.Screen.Field("Role", 10, terminal.Plain, role), s.Screen.Field("restic", 10, style, text))
+		_, err = fmt.Fprint(s.Out, s.Screen.Field("Role", 10, terminal.Plain, role), s.Screen.Field("restic", 10, style, text), warnings)
 	}
 	if err == nil && w.Status != quorum.StatusOK {
 		return exitStatus{int(w.Status)}

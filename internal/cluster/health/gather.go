@@ -28,7 +28,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	r.At = time.Now()
 	r.Quorum = result.Quorum
 	r.Local = result.Local
-	r.Local.Causes = FindingsOf(r.Local.Hostname, result.Quorum.Causes)
+	r.Local.Causes = append(FindingsOf(r.Local.Hostname, result.Quorum.Causes), FindUnfinished(r.Local.Hostname, h.Config.StateDir)...)
 	dir, _ := c.monitor.Dir(ctx) // without it, r has no cluster ID either
 	var wg sync.WaitGroup
 	wg.Go(func() {

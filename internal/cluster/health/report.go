@@ -52,6 +52,9 @@ type Report struct {
 // Services returns the model that Gather or Refresh has read, or why there is none.
 func (r *Report) Services() (*workload.Model, error) { return r.services, r.servicesErr }
 
+// SetServicesError records why an agent cannot list the services.
+func (r *Report) SetServicesError(err error) { r.servicesErr = err }
+
 // Quorum is a verdict and its evidence.
 type Quorum struct {
 	Status     string           `json:"status"` // ok, warning, critical, unknown
@@ -144,7 +147,8 @@ type Local struct {
 	Alerts    map[string]Alert     `json:"alerts,omitempty"`
 	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
-	// Causes explain why its dockerd does not work, or would not after a restart.
+	// Causes are the problems that only this host can see: why its dockerd does not work or would not after a
+	// restart, an unfinished recovery, and an unlock key that has stayed after a demotion.
 	Causes []quorum.Finding `json:"cause_findings,omitempty"`
 	// SignerUnlisted means that it has trusted_signers, and that its own signer is not among them.
 	SignerUnlisted bool `json:"signer_unlisted,omitempty"`

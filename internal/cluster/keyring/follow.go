@@ -80,18 +80,33 @@ var keptSuffix = regexp.MustCompile(`^\.[0-9a-f]{12}$`)
 
 // Kept returns the earlier keys that Replace has kept beside a key file.
 func Kept(path string) (keys []unlock.Key) {
+	for _, file := range keptFiles(path) {
+		if key, err := Read(file); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// Files returns the key file at path if it exists, and the files of the keys that were kept beside it.
+func Files(path string) (files []string) {
+	if _, err := os.Stat(path); err == nil {
+		files = append(files, path)
+	}
+	return append(files, keptFiles(path)...)
+}
+
+func keptFiles(path string) (kept []string) {
 	if !filepath.IsAbs(path) {
 		return nil
 	}
 	files, _ := os.ReadDir(filepath.Dir(path))
 	for _, f := range files {
 		if suffix, ok := strings.CutPrefix(f.Name(), filepath.Base(path)); ok && keptSuffix.MatchString(suffix) {
-			if key, err := Read(path + suffix); err == nil {
-				keys = append(keys, key)
-			}
+			kept = append(kept, path+suffix)
 		}
 	}
-	return keys
+	return kept
 }
 
 // ForDir returns the key that decrypts the node key in the swarm directory dir: the configured key, or

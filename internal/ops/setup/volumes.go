@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
@@ -86,6 +87,9 @@ func (r *run) checkWorker(ctx context.Context) error {
 	r.result.NoAgent = r.NoAgent
 	r.progressf("Engine", "%s is a worker, Docker %s", r.node.Hostname, r.node.Version)
 	r.progressf("Prefix", "%s is the only part of a store that this worker needs", r.result.Prefix)
+	for _, f := range health.FindKeyOnWorker(r.host) {
+		r.warnf("%s", f.Text)
+	}
 	return nil
 }
 

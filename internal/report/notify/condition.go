@@ -63,6 +63,8 @@ func findings(r *health.Report) []finding {
 			one.kind = Missed
 		case f.Code == quorum.CodeStore || f.Code == quorum.CodeSpooled: // each manager has its own
 			one.swarm = false
+		case f.Code == quorum.CodeDataNode && f.Subject == "": // the other managers may be able to list the services
+			one.swarm = false
 		}
 		all = append(all, one)
 	}
@@ -149,6 +151,9 @@ func ended(r *health.Report, key string) (gone, known bool) {
 		code, subject, _ := strings.Cut(of, " ")
 		if code == quorum.CodeSnapshotBad {
 			return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
+		}
+		if code == quorum.CodeKeyOnWorker { // a worker never knows the state of the quorum
+			return false, true
 		}
 		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)
 	}

@@ -28,8 +28,11 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	return s
 }
 
-// isShownAbove reports whether the cause or the line about the quorum has the text of a problem.
+// isShownAbove reports whether the unfinished recovery, the cause or the line about the quorum has the text of a problem.
 func (s Summary) isShownAbove(p quorum.Finding) bool {
+	if p.Code == quorum.CodeUnfinished {
+		return p.Subject == s.Local.Hostname
+	}
 	return p.Text == s.Quorum.Sentence || (len(s.Causes) > 0 && p.Code == quorum.CodeCause && p.Subject == s.Local.Hostname)
 }
 

@@ -142,7 +142,7 @@ func codeSections() []codeSection {
 			{CodeNoKit, mild, "The swarm has no recovery kit. A warning if it has one that a manager does not maintain."},
 			{CodeKitDiffers, warning, "The managers maintain different recovery kits."},
 			{CodeKitUntrusted, warning, "The kit does not trust a manager's signer, or that signer is revoked."},
-			{CodeKitOutdated, warning, "The stores or access keys have changed since the kit was created."},
+			{CodeKitOutdated, warning, "The stores or access keys have changed since the kit was created, or no manager is known to use its access key."},
 			{CodeKitIncomplete, warning, "A store lacks records that the kit needs, or a manager cannot update them."},
 		}},
 		{"Agent and autopilot", []codeRow{
@@ -158,6 +158,8 @@ func codeSections() []codeSection {
 		}},
 		{"Outside `swarmdr quorum`", []codeRow{
 			{CodeCause, warning, "A manager's dockerd does not work, or would not after a restart. The text has the cause."},
+			{CodeUnfinished, warning, "A recovery or its rollback has stopped before its end, and is not running now."},
+			{CodeKeyOnWorker, warning, "A demoted manager still has the unlock key. Its own agent reports that, unless it has the autopilot configured, as a spare does."},
 			{CodeAgentDown, warning, "This manager has schedules, but its agent is unreachable. Only in `swarmdr status`."},
 			{CodeStore, warning, "A store, or the backups of volumes in it, cannot be read."},
 			{CodeSpooled, warning, "Snapshots are waiting in the local spool for upload."},
@@ -173,7 +175,7 @@ func codeSections() []codeSection {
 			{CodeAnonymous, mild, "A task has files in an anonymous volume. A warning if they include a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
-			{CodeDataNode, warning, "A node with service data cannot be checked."},
+			{CodeDataNode, warning, "A node with service data cannot be checked, or the services cannot be listed."},
 			{CodeRestic, warning, "restic is missing or unusable on a node with service data."},
 		}},
 	}

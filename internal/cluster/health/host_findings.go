@@ -1,0 +1,63 @@
+package health
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// UnfinishedJournal returns nil if there is no unfinished recovery, or this user may not read the journal.
+func UnfinishedJournal(stateDir string) (*recovery.Journal, error) {
+	j, err := recovery.OpenJournal(stateDir)
+	switch {
+	case errors.Is(err, recovery.ErrNoJournal), errors.Is(err, fs.ErrPermission):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case !j.IsUnfinished():
+		return nil, nil
+	case j.Args == nil && j.Undo == nil && !j.Recovered().IsZero(): // earlier releases left the rest to the operator
+		return nil, nil
+	}
+	return j, nil
+}
+
+// FindUnfinished reports a recovery on this host that has steps left, unless it is running.
+func FindUnfinished(hostname, stateDir string) (all quorum.Findings) {
+	switch j, err := UnfinishedJournal(stateDir); {
+	case err != nil:
+		all.Add(quorum.StatusWarning, quorum.CodeUnfinished, hostname, "it is not known whether the last recovery on %s has finished: %v", hostname, err)
+	case j != nil && !j.IsRunning():
+		all.Add(quorum.StatusWarning, quorum.CodeUnfinished, hostname, "a recovery on %s is unfinished. Run `swarmdr status` on %[1]s for the command that continues it", hostname)
+	}
+	return all
+}
+
+// FindKeyOnWorker reports that this host, which must be a worker, has an unlock key. swarmdr does not delete the key,
+// because the host may be promoted again, and no other host may have the earlier keys.
+func FindKeyOnWorker(h *host.Host) (all quorum.Findings) {
+	file := cmp.Or(h.Config.UnlockKeyFile, filepath.Join(filepath.Dir(h.Options().ConfigPath()), "unlock-key"))
+	var remedy string
+	switch files := keyring.Files(file); {
+	case len(files) > 0:
+		remedy = "delete " + words.List(files)
+	case config.IsCredential(file):
+		remedy = "delete the systemd credential, and remove unlock_key_file from the configuration"
+	case len(h.Config.UnlockKeyCommand) > 0:
+		remedy = "revoke its access to the key, and remove unlock_key_command from the configuration"
+	default:
+		return nil
+	}
+	hostname, _ := os.Hostname()
+	all.Add(quorum.StatusWarning, quorum.CodeKeyOnWorker, hostname, "%s is a worker, but has the unlock key. Unless it is a spare or will be promoted again, %s on %[1]s", hostname, remedy)
+	return all
+}
