@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
@@ -34,6 +36,7 @@ type CopyOptions struct {
 // Copy copies the backups of a cluster to another store, and returns how many of them that store has
 // now. It verifies each object when it reads it, and again after it has written it. The records come
 // last, and an interrupted copy can be repeated. It continues after the failure of a repository.
+// snapshot.ErrNotExist means that a listed object has vanished, as during a prune. Repeat the call then.
 func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	source, err := Read(ctx, []snapshot.Store{o.From}, o.Cluster, o.Trusted)
 	if err != nil {
@@ -52,10 +55,15 @@ func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	for _, text := range source.Warnings {
 		failed.Add(errors.New(text))
 	}
+	hasNewer := map[[2]string]bool{} // a good backup, by service and repository
 	for _, b := range all {
+		series := [2]string{b.Service, b.Repository}
+		hasNewer[series] = hasNewer[series] || !b.Damaged
 		switch {
 		case present[b.object()] > 0 && o.Recipients == nil:
 			copied++
+		case b.Damaged && hasNewer[series]: // the retention deletes the record only after the prune
+			slog.Warn("an older backup is not copied, because it is expiring or has lost its restic snapshot", "backup", b.Name())
 		case b.Damaged:
 			failed.Add(fmt.Errorf("backup %s is not copied: %w", b.Name(), restic.ErrDamaged))
 		default:
@@ -91,7 +99,7 @@ func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Back
 		b.Repository = repository
 		b.Key = cmp.Or(key, b.Key)
 		if !state.has(&b) {
-			continue // it has expired meanwhile
+			return copied, fmt.Errorf("restic snapshot of backup %s: %w", b.Name(), snapshot.ErrNotExist)
 		}
 		if err := o.copyRecord(ctx, &b, key != "" || repository != original.Repository); err != nil {
 			return copied, err
@@ -161,9 +169,10 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 		return "", storeio.Error(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
 	}
 	// A backup writes packs, then their index, and then its snapshot. Listing in the reverse order and
-	// copying in that order gives a consistent repository even while backups run.
+	// copying in that order gives a consistent repository even while backups run. A prune deletes an index file before
+	// its packs. One listing can miss both that file and its replacement, so the index is listed twice.
 	var batches []map[string]int64
-	for _, prefix := range []string{"/snapshots/", "/index/", "/data/", configObject, "/keys/"} {
+	for _, prefix := range []string{"/snapshots/", "/index/", "/index/", "/data/", configObject, "/keys/"} {
 		names, err := list(ctx, o.From, from+prefix)
 		if err != nil {
 			return "", err
@@ -174,16 +183,28 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 		batches = append(batches, names)
 	}
 	for _, names := range slices.Backward(batches) {
-		err := forEachObject(ctx, names, func(ctx context.Context, name string) error {
-			target := to + name[len(from):]
-			if err := o.To.Put(ctx, target, func(w io.Writer) error { return CopyObject(ctx, w, o.From, name) }); err != nil {
-				return storeio.Error(o.To, err)
-			}
-			return CopyObject(ctx, io.Discard, o.To, target)
-		})
-		if err != nil {
+		if err := o.copyObjects(ctx, names, from, to); err != nil {
 			return "", err
 		}
 	}
 	return to, nil
+}
+
+// copyObjects continues after an object has vanished, so that a long prune does not fail the next call too.
+func (o CopyOptions) copyObjects(ctx context.Context, names map[string]int64, from, to string) error {
+	var vanished error
+	var once sync.Once
+	err := forEachObject(ctx, names, func(ctx context.Context, name string) error {
+		target := to + name[len(from):]
+		err := o.To.Put(ctx, target, func(w io.Writer) error { return CopyObject(ctx, w, o.From, name) })
+		switch {
+		case errors.Is(err, snapshot.ErrNotExist):
+			once.Do(func() { vanished = err })
+			return nil
+		case err != nil && !errors.Is(err, snapshot.ErrExist):
+			return storeio.Error(o.To, err)
+		}
+		return CopyObject(ctx, io.Discard, o.To, target)
+	})
+	return cmp.Or(err, vanished)
 }
