@@ -54,7 +54,7 @@ Exit codes:
 			case out.json():
 				return errors.Join(terminal.WriteJSON(s.Out, r), err)
 			}
-			return errors.Join(printKitReport(s, r, o.KeyFile+o.KeyCommand == "" && r.HasIdentity), err)
+			return errors.Join(printKitReport(s, r, o.KeyFile+o.KeyCommand+o.Bucket.CredentialsFile == "" && r.HasIdentity), err)
 		}),
 	}
 	o.AddFlags(c, withKey|withStores|withKit)

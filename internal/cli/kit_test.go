@@ -246,7 +246,7 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 	}
 	reader := " --credentials-file " + server.ReadOnlyCredentials(t, bucket)
 	r.want(exitStore, "store check"+reader)
-	r.want(0, "kit check"+reader, "the kit alone decrypts")
+	r.want(0, "kit check"+reader, "the kit and the given keys decrypt")
 	r.confirm("kit revoke m1"+reader, "no snapshot stays trusted", "no settings stay trusted")
 	r.want(exitDamaged, "kit check"+reader, "revoked")
 }

@@ -85,7 +85,8 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
-	if err != nil && isWorker(ctx, h) {
+	hasNoLog := err != nil || r.Local.Index == 0 // a demoted manager may still know the voters
+	if hasNoLog && isWorker(ctx, h) {
 		return o.printWorker(ctx, s, h)
 	} else if err != nil {
 		return printCauses(s, o.format, err)

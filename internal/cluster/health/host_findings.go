@@ -49,7 +49,7 @@ func FindKeyOnWorker(h *host.Host) (all quorum.Findings) {
 	var remedy string
 	switch files := keyring.Files(file); {
 	case len(files) > 0:
-		remedy = "delete " + words.List(files)
+		remedy = "delete " + words.List(files) + ", and remove unlock_key_file from the configuration"
 	case config.IsCredential(file):
 		remedy = "delete the systemd credential, and remove unlock_key_file from the configuration"
 	case len(h.Config.UnlockKeyCommand) > 0:
