@@ -128,7 +128,6 @@ func measureCosts(w *costWorld) map[string]cost {
 		w.backUpChanged()
 	})
 	w.Logf("the runs of 30 days: $%.2f", 30*w.costs[backUpOneDay].dollars())
-	w.measure("volume backup SERVICE", func() { w.backUpPlainly("s0") })
 	w.wantOnlyRecordedSnapshots()
 	w.measure("volume list", func() {
 		l, err := List(w.Context(), w.host, w.cluster, nil)
@@ -140,6 +139,7 @@ func measureCosts(w *costWorld) map[string]cost {
 	w.measure("the agent's check after a run", w.checkAsAgent)
 	w.measure("the agent's next check", w.checkAsAgent)
 	w.measure("the agent's checks of a day", w.watchForADay)
+	w.measure("volume backup SERVICE", func() { w.backUpPlainly("s0") })
 	return w.costs
 }
 
