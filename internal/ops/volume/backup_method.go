@@ -15,6 +15,27 @@ import (
 // ErrTooLargeToPause means that a database has no safe method that needs no decision of the operator.
 var ErrTooLargeToPause = errors.New("its database cannot be copied within the limit of the pause")
 
+// pauseKind is the reason for which a job may pause its service.
+type pauseKind int
+
+const (
+	noPause pauseKind = iota
+	// pauseIfShort keeps a live copy if nothing fits into the pause. The job has no recognized database.
+	pauseIfShort
+	// pauseForDatabase continues with avoidPause in that case.
+	pauseForDatabase
+	// pauseByLabel has no fallback.
+	pauseByLabel
+)
+
+// pauseForRest chooses the pause for the files that a base backup or a built-in dump does not cover.
+func (j *job) pauseForRest() {
+	j.pause = pauseIfShort
+	if len(j.allDatabases()) > 0 {
+		j.pause = pauseForDatabase
+	}
+}
+
 // enableRedisLog is the advice for enabling the append-only file. It changes the running server first, because
 // Redis ignores dump.rdb if it starts with an append-only file enabled.
 const enableRedisLog = "To change that, first run `redis-cli config set appendonly yes` in its container. " +
@@ -100,7 +121,7 @@ func (j *job) chooseMethod() error {
 		return nil
 	}
 	j.template.Method = workload.Pause
-	j.pauses = true
+	j.pause = pauseForDatabase
 	if j.running > 0 && j.wasTooLarge() {
 		return j.avoidPause()
 	}
@@ -122,7 +143,10 @@ func (r *backupRun) considerInstant(j *job) {
 			return slices.ContainsFunc(j.found, func(f node.Found) bool { return contains(f.Data, d) || contains(d, f.Data) })
 		})
 	}
-	j.triesInstant = !slices.ContainsFunc(r.inventory.Services, neverPauses)
+	j.pause = pauseIfShort
+	if slices.ContainsFunc(r.inventory.Services, neverPauses) {
+		j.pause = noPause
+	}
 }
 
 // wasTooLarge reports whether the last backup found the data too large for the pause, and the data has not shrunk
@@ -141,19 +165,19 @@ func (j *job) wasTooLarge() bool {
 	})
 }
 
-// avoidPause replaces the pause by a base backup or a built-in dump. Without one, it leaves out the mounts with databases.
+// avoidPause replaces the pause by a base backup or a built-in dump. Without one, the databases have no backup.
 func (j *job) avoidPause() error {
 	if j.planBaseBackup() || j.planOnline() {
 		return nil
 	}
 	if j.template.Method == volumes.BaseBackup { // another database has not fitted either
-		j.pauses = false
+		j.pause = noPause
 		j.omitDatabases()
 		return nil
 	}
 	j.template.Method = workload.Live
 	j.template.Online = ""
-	j.pauses = false
+	j.pause = noPause
 	if last := j.item.Backup; last != nil && last.Method == workload.Live && last.ShortPause == 0 && !j.service.ByPolicy {
 		j.template.ShortPause = 0 // an earlier version has begun these backups, and a finding reports them as unsafe
 		return nil
@@ -167,15 +191,20 @@ func (j *job) avoidPause() error {
 	return nil
 }
 
+// omitDatabases records a gap for each mount with a database. If the mount has other files too, it is still copied live.
 func (j *job) omitDatabases() {
-	j.files = slices.DeleteFunc(j.files, func(f node.Found) bool { return len(j.databases[f.Data]) > 0 })
-	j.found = slices.DeleteFunc(j.found, func(f node.Found) bool {
+	for _, f := range j.found {
 		if all := j.databases[f.Data]; len(all) > 0 {
 			j.omit(f.Data, fmt.Errorf("%w, which is %s (%s, %s). Set a dump command, or allow a longer pause with %s",
 				ErrTooLargeToPause, units.DescribeDuration(j.template.ShortPause), all[0].Name, units.Size(sizeOfAll(all)), j.longerPause))
 		}
-		return len(j.databases[f.Data]) > 0
-	})
+	}
+	hasOnlyDatabases := func(f node.Found) bool {
+		all := j.databases[f.Data]
+		return slices.ContainsFunc(all, func(d node.Database) bool { return d.Alone || f.Size <= sizeOfAll(all) })
+	}
+	j.files = slices.DeleteFunc(j.files, hasOnlyDatabases)
+	j.found = slices.DeleteFunc(j.found, hasOnlyDatabases)
 }
 
 func sizeOfAll(all []node.Database) (size int64) {
@@ -189,7 +218,6 @@ func sizeOfAll(all []node.Database) (size int64) {
 // exactly one server. Other databases are still copied during a pause.
 func (j *job) planOnline() bool {
 	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
-	others := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return d.Server })
 	if len(mains) != 1 || j.running != 1 || j.template.Method != workload.Pause {
 		return false
 	}
@@ -199,10 +227,12 @@ func (j *job) planOnline() bool {
 	}
 	j.planDump()
 	j.warnf("%s", online.Caution)
-	j.template.Method, j.template.Online, j.pauses = workload.Dump, mains[0].Name, len(others) > 0
+	j.template.Method = workload.Dump
+	j.template.Online = mains[0].Name
 	for data, all := range j.databases {
 		j.databases[data] = slices.DeleteFunc(all, func(d node.Database) bool { return d.Server })
 	}
+	j.pauseForRest()
 	return true
 }
 

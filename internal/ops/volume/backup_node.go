@@ -37,10 +37,10 @@ func (r *backupRun) backUpNode(ctx context.Context, n workload.Node, jobs []*job
 		if damage != nil || !errors.Is(j.err, node.ErrPauseTooLong) {
 			continue
 		}
-		if j.pauses {
+		if j.pause == pauseForDatabase {
 			stepsOf(r.Progress, j.Service, j.Hostname)(j.err.Error())
 			j.err = j.avoidPause()
-		} else if j.template.Method != workload.Pause { // it has only shared the copy of another service
+		} else if j.pause != pauseByLabel { // it has only shared the copy of another service
 			j.err = nil
 		}
 		if j.err == nil {

@@ -28,13 +28,11 @@ type job struct {
 	// has the values of volumes.Part.Dumped.
 	found, files []node.Found
 	dumped       map[workload.Data]string
-	// databases are those in found that no other service backs up. pauses means that the job has chosen a pause for them.
+	// databases are those in found that no other service backs up.
 	databases map[workload.Data][]node.Database
-	pauses    bool
+	pause     pauseKind
 	// longerPause has the commands that raise the limit of that pause.
 	longerPause string
-	// triesInstant means that it has no database, and keeps a live copy if its instant does not fit into a short pause.
-	triesInstant bool
 	// running counts the tasks on the node.
 	running int
 	// dump has the commands of the dump. It is nil if only the last backup has them, or if the method is another.
@@ -167,9 +165,12 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 			return err
 		}
 		r.considerInstant(j)
+	case s.Policy.Method == workload.Pause:
+		j.pause = pauseByLabel
 	case s.Policy.Method != workload.Dump:
 	case j.running == 0:
 		j.template.Method = workload.Pause
+		j.pause = pauseByLabel
 		j.warnf("No task was running, so the files were copied in place of a dump.")
 	default:
 		j.planDump()

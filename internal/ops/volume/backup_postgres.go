@@ -24,8 +24,7 @@ func (j *job) planBaseBackup() bool {
 	for _, f := range j.served() {
 		delete(j.databases, f.Data)
 	}
-	j.pauses = len(j.allDatabases()) > 0
-	j.triesInstant = !j.pauses
+	j.pauseForRest()
 	return true
 }
 

@@ -10,9 +10,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// maxOptionalPause limits the pause of a service in which no database was recognized.
-const maxOptionalPause = time.Second
-
 // transfer is one request for a backup. It may serve several jobs.
 type transfer struct {
 	request node.Request
@@ -86,7 +83,7 @@ func (t *transfer) join(all []*transfer) []*transfer {
 // writes to, so that a common file of settings does not join the pauses of all services.
 func (j *job) instantMounts(jobs []*job) []node.Found {
 	return slices.DeleteFunc(slices.Clone(j.files), func(f node.Found) bool {
-		if len(j.databases[f.Data]) > 0 || (j.template.Method == workload.Pause && !j.pauses) {
+		if len(j.databases[f.Data]) > 0 || j.pause == pauseByLabel {
 			return false
 		}
 		return j.dumped[f.Data] != "" || !slices.ContainsFunc(jobs, func(other *job) bool { return other.writesTo(f.Path) })
@@ -103,14 +100,13 @@ func (j *job) writesTo(path string) bool {
 // planInstants returns the transfers that may pause. Those that must get their instant come first.
 func planInstants(jobs []*job) (all []*transfer) {
 	for _, j := range jobs {
-		if j.template.Method == workload.Pause && !j.pauses {
+		if j.pause == pauseByLabel {
 			all = newTransfer(j, workload.Pause, cmp.Or(j.service.Policy.MaxPause, workload.DefaultMaxPause), j.files...).join(all)
 		}
 	}
-	for _, mayStayLive := range []bool{false, true} {
+	for _, kind := range []pauseKind{pauseForDatabase, pauseIfShort} {
 		for _, j := range jobs {
-			isWanted := (mayStayLive && j.triesInstant) || (!mayStayLive && j.pauses)
-			if !isWanted {
+			if j.pause != kind {
 				continue
 			}
 			mounts := j.instantMounts(jobs)
@@ -119,13 +115,10 @@ func planInstants(jobs []*job) (all []*transfer) {
 			}
 			t := newTransfer(j, workload.Pause, j.template.ShortPause, mounts...)
 			t.request.Automatic = true
-			t.request.MayStayLive = mayStayLive
-			if mayStayLive {
-				t.request.Timeout = min(t.request.Timeout, maxOptionalPause)
-			}
+			t.request.MayStayLive = kind == pauseIfShort
 			if other, found := find(all, func(other *transfer) bool { return other.containsAll(mounts) }); found {
 				other.absorb(t)
-				if other.request.Automatic && !mayStayLive {
+				if other.request.Automatic && kind == pauseForDatabase {
 					other.request.Timeout = min(other.request.Timeout, t.request.Timeout)
 				}
 			} else {
@@ -177,13 +170,9 @@ func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
 	return all, needs
 }
 
-func (j *job) wantsInstant() bool {
-	return j.pauses || j.triesInstant || j.template.Method == workload.Pause
-}
-
 // instantOf returns the first transfer that has all instantMounts of a job, or nil if the job wants no instant.
 func (j *job) instantOf(instants []*transfer, jobs []*job) *transfer {
-	if !j.wantsInstant() {
+	if j.pause == noPause {
 		return nil
 	}
 	mounts := j.instantMounts(jobs)

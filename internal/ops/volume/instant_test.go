@@ -19,6 +19,7 @@ func TestInstants(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"all mounts": testInstantOfAllMounts, "one pause at a time": testOnePauseAtATime, "advice": testInstantAdvice, "many databases": testManyDatabases,
+		"beside a large database": testFilesBesideLargeDatabase,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2", "n3")
@@ -123,13 +124,37 @@ func testInstantAdvice(w *world) {
 	if b := w.backUp("")[0].Backup; b.Instant || b.NotInstant == "" {
 		w.Errorf("got the backup %+v", b)
 	}
-	w.wantStatus("queue=protected")
+	w.wantStatus("queue=unprotected live-database")
 	_, advice, _ := strings.Cut(fmt.Sprint(w.report().Problems()), "`swarmdr volume policy --set ")
 	rule, _, _ := strings.Cut(advice, "`")
+	if !strings.Contains(advice, "--set queue:pause=false`") {
+		w.Errorf("the advice does not offer a live copy: %s", advice)
+	}
 	w.setPolicy(workload.AllData, PolicyChange{Set: []string{rule}})
 	if b := w.backUp("", "queue")[0].Backup; !b.Instant || len(w.report().Problems()) > 0 {
 		w.Errorf("after the advice, the backup is %+v, with the findings %v", b, w.report().Problems())
 	}
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"queue:pause=false"}})
+	w.backUp("", "queue")
+	w.wantStatus("queue=protected")
+}
+
+// testFilesBesideLargeDatabase has a database that outgrows its pause after a good backup.
+func testFilesBesideLargeDatabase(w *world) {
+	w.deploy("app", nil, volumeAt("app", "/data"))
+	dir := w.nodes["n1"].VolumeDir("app")
+	w.write(dir, files{"db/WiredTiger": "1", "photo": "1"})
+	w.backUp("")
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"*:pause.max=1ms"}})
+	w.keepWriting(dir + "/db/journal")
+	w.nodes["n1"].OnEvent = func(string) { time.Sleep(10 * time.Millisecond) }
+	if b := w.backUp("--set app:pause.max=1m")[0].Backup; b == nil || !b.Parts[0].HasFiles() || len(b.Suspect) == 0 {
+		w.Fatalf("want a live copy that a restore does not prefer, got %+v", b)
+	}
+	w.Log(w.report().Problems())
+	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"app:pause.max=1m"}})
+	w.backUp("")
+	w.wantStatus("app=protected")
 }
 
 // testManyDatabases also has exclusions, which must stay out of each database.

@@ -170,7 +170,7 @@ func TestBaseBackupRefuses(t *testing.T) {
 func TestBaseBackupBesideOtherDatabase(t *testing.T) {
 	postgres, other := node.Database{Name: node.PostgreSQL, Server: true}, node.Database{Name: "SQLite"}
 	newJob := func(mounts ...[]node.Database) *job {
-		j := &job{running: 1, pauses: true, databases: map[workload.Data][]node.Database{}, service: &volumes.Service{}, item: &volumes.Item{}}
+		j := &job{running: 1, pause: pauseForDatabase, databases: map[workload.Data][]node.Database{}, service: &volumes.Service{}, item: &volumes.Item{}}
 		j.template.Method = workload.Pause
 		for i, all := range mounts {
 			f := node.Found{Data: workload.Data{Kind: workload.Volume, Source: fmt.Sprint(i)}, Databases: all}
@@ -182,7 +182,7 @@ func TestBaseBackupBesideOtherDatabase(t *testing.T) {
 	}
 	j := newJob([]node.Database{postgres}, []node.Database{other})
 	require.NoError(t, j.avoidPause())
-	if len(j.served()) != 1 || len(j.files) != 1 || !j.pauses {
+	if len(j.served()) != 1 || len(j.files) != 1 || j.pause != pauseForDatabase {
 		t.Errorf("the other mount has lost its pause: %+v", j)
 	}
 	require.NoError(t, j.avoidPause())

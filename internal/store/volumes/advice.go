@@ -86,10 +86,17 @@ func (x *Inventory) LongerPause(s *Service) string {
 	return strings.Join(x.longerPauseCommands(s), " and ")
 }
 
-// liveDatabaseRemedy is for a service whose settings have caused a live copy of a database. It has no final period.
-func (x *Inventory) liveDatabaseRemedy(s *Service) string {
+// liveDatabaseRemedy is for a service whose backup has a live copy of a database. It has no final period.
+func (x *Inventory) liveDatabaseRemedy(s *Service, b *Backup) string {
 	if s.Policy.Method == workload.Dump {
 		return fmt.Sprintf("If its dump covers that mount, name the mount in the label %s. Otherwise remove the labels of the dump, so that the files are copied during a pause", workload.DumpMountsLabel)
+	}
+	if s.Policy.Automatic && b.NotInstant != "" {
+		remedy := "To allow a longer pause, run " + x.LongerPause(s)
+		if b.Method == workload.Live { // no recognized database would lose its pause
+			remedy += ". To accept a live copy instead, run " + policyCommand("--set", s.Name+":"+settingName(workload.PauseLabel)+"=false")
+		}
+		return fmt.Sprintf("%s. Then run `swarmdr volume backup %s`", remedy, s.Name)
 	}
 	return fmt.Sprintf("To allow a pause, run %s, and then `swarmdr volume backup %s`", x.LongerPause(s), s.Name)
 }
@@ -97,7 +104,7 @@ func (x *Inventory) liveDatabaseRemedy(s *Service) string {
 // instantRemedy is for a backup with NotInstant. It has no final period.
 func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
 	longer := x.LongerPause(s)
-	if b.Method == workload.Live { // pause.max applies only to a recognized database
+	if b.Method == workload.Live { // pause.max applies only to databases and busy files
 		longer = policyCommand("--set", s.Name+":"+settingName(workload.PauseLabel)+"=1m")
 	}
 	return fmt.Sprintf("If its files must match each other, allow a longer pause with %s, and then run `swarmdr volume backup %s`", longer, s.Name)

@@ -73,7 +73,7 @@ func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
 	case b.Damaged:
 		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
 	case len(c.Unsafe) > 0:
-		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s))
+		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s, b))
 		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Kind: LiveCopy, Text: text}}
 	case b.Method == workload.Dump && !s.Global && s.Replicas == 0:
 		const reason = "it is stopped, and its newest backup is a dump, which only a task can load"

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,8 +19,7 @@ type changes struct {
 
 // changesOf returns the entries of now that the live copy lacks or has in an outdated state. If the root was not
 // uploaded, it returns all entries.
-func (b *backup) changesOf(c *liveCopy, now listing) changes {
-	now = c.withRepairedAsUploaded(now)
+func (c *liveCopy) changesOf(now listing) changes {
 	found := changes{now: now}
 	linked := map[fileID]bool{}
 	isCurrent := func(path string, e entry) bool {
@@ -27,19 +27,19 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 		switch {
 		case len(c.uploads) == 0, !wasListed:
 			return false
-		case isWithinAny(path, c.repaired):
+		case c.fallback == readerLock && c.isSQLiteInWALMode(path): // only for the estimate
 			return true
-		case e.doubtful && (!b.isRelaxed || c.isInDatabase(path)):
+		case e.doubtful && c.fallback == allFiles, e.doubtful && c.isInDatabase(path) && !c.locked[path]:
 			return false
 		case old.isSame(e) && !c.inexact[path]:
 			return true
 		default:
 			isUploaded := e.isRegular() && old.id == e.id && !c.absent[path]
-			return b.isRelaxed && b.MayStayLive && isUploaded && c.isLog(path)
+			return c.fallback > allFiles && isUploaded && c.isLog(path)
 		}
 	}
 	for path, e := range now.entries {
-		if !isCurrent(path, e) {
+		if !isCurrent(path, e) && !c.staysLive(path) {
 			found.paths = append(found.paths, path)
 			linked[e.id] = e.hasLinks
 			if !e.isDir() {
@@ -48,7 +48,7 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 		}
 	}
 	for path, e := range now.entries { // the names of one file must be restored together to stay linked
-		if linked[e.id] && e.hasLinks && isCurrent(path, e) {
+		if linked[e.id] && e.hasLinks && isCurrent(path, e) && !c.staysLive(path) {
 			found.paths = append(found.paths, path)
 		}
 	}
@@ -56,21 +56,61 @@ func (b *backup) changesOf(c *liveCopy, now listing) changes {
 	return found
 }
 
-// withRepairedAsUploaded returns now, with the entries in the repaired directories replaced by the entries of
-// c.before that were uploaded.
-func (c *liveCopy) withRepairedAsUploaded(now listing) listing {
-	if len(c.repaired) == 0 {
-		return now
-	}
-	now.entries = maps.Clone(now.entries)
-	maps.DeleteFunc(now.entries, func(path string, _ entry) bool { return isWithinAny(path, c.repaired) })
-	for path, e := range c.before.entries {
-		if isWithinAny(path, c.repaired) && !c.absent[path] {
-			e.hasLinks = false
-			now.entries[path] = e
+// findBusy returns the files that were written in place during the upload, apart from logs and recognized databases.
+func (c *liveCopy) findBusy() (busy []string) {
+	for path, e := range c.after.entries {
+		old := c.before.entries[path]
+		isWritten := e.mtime != old.mtime || e.size != old.size
+		if isWritten && e.isRegular() && e.id == old.id && !c.isInDatabase(strings.TrimSuffix(path, "-shm")) && !c.isLog(path) {
+			busy = append(busy, path)
 		}
 	}
-	return now
+	return busy
+}
+
+// setScope restricts the pause to what a fallback copies.
+func (in *instant) setScope(f fallback) {
+	for _, c := range in.roots {
+		c.fallback = f
+		c.scope = nil
+		if f <= changedFiles || f == nothingFits {
+			continue
+		}
+		c.scope = map[string]bool{}
+		c.skipsDatabases = in.MayStayLive
+		for _, s := range in.sources { // the local copy has the directories of all mounts
+			if s.isFile {
+				s.path = filepath.Dir(s.path)
+			}
+			c.addToScope(s.path)
+		}
+		if !c.skipsDatabases {
+			c.addToScope(slices.Collect(maps.Keys(c.databases))...)
+		}
+		if f != recognizedDatabases {
+			c.addToScope(c.busy...)
+		}
+	}
+}
+
+func (c *liveCopy) addToScope(paths ...string) {
+	for _, path := range paths {
+		for ; !c.scope[path]; path = filepath.Dir(path) {
+			c.scope[path] = true
+		}
+	}
+}
+
+func (c *liveCopy) isOutOfScope(path string) bool {
+	if c.scope == nil || c.scope[path] {
+		return false
+	}
+	return c.skipsDatabases || !c.isInDatabase(path)
+}
+
+// staysLive reports whether the backup keeps a path as it was uploaded, whatever has happened to it since.
+func (c *liveCopy) staysLive(path string) bool {
+	return c.isOutOfScope(path) || isWithinAny(path, c.repaired)
 }
 
 // onlyLogs reports whether every change is to a log file, or to a directory that has gained or lost a log file.
@@ -103,4 +143,22 @@ func (c changes) duration(hasReflinks bool) time.Duration {
 		seconds += float64(c.bytes) / copiedBytesPerSecond
 	}
 	return time.Duration(seconds * float64(time.Second))
+}
+
+// estimate returns the likely duration of the pause for some roots. It is zero if nothing must be copied.
+func estimate(roots []*liveCopy) time.Duration {
+	var listing, copying time.Duration
+	for _, c := range roots {
+		copying += c.changesOf(c.after).duration(mayHaveReflinks(c.path))
+		perEntry := min(c.before.took, c.after.took) / 2 / time.Duration(len(c.after.entries))
+		for path := range c.after.entries {
+			if !c.isOutOfScope(path) {
+				listing += perEntry
+			}
+		}
+	}
+	if copying == 0 {
+		return 0
+	}
+	return listing + copying
 }

@@ -73,10 +73,10 @@ func (s source) isInDatabase(path string) bool {
 }
 
 // list returns the entries of a root that files selects.
-func (s source) list() (listing, error) {
-	return list(s.path, func(path string) bool {
-		return slices.Contains(s.own, path) || s.withholds(path) || (s.matches(path) && !s.isInDatabase(path))
-	})
+func (s source) list() (listing, error) { return list(s.path, s.excludes) }
+
+func (s source) excludes(path string) bool {
+	return slices.Contains(s.own, path) || s.withholds(path) || (s.matches(path) && !s.isInDatabase(path))
 }
 
 func (s source) withholds(path string) bool {

@@ -18,13 +18,14 @@ type instant struct {
 	*backup
 	roots []*liveCopy
 	begin time.Time
+	// maxPause is the limit of the request. Timeout is the limit of the next pause.
+	maxPause time.Duration
+	// unlockSQLite is nil until lockSQLite has run.
+	unlockSQLite func()
 }
 
-// secondPassAfter is the duration of an upload after which another one is likely to leave fewer changes.
-const secondPassAfter = 10 * time.Second
-
 func (b *backup) copyInstant(ctx context.Context) (err error) {
-	in := &instant{backup: b, begin: time.Now()}
+	in := &instant{backup: b, begin: time.Now(), maxPause: b.Timeout}
 	for _, root := range outermost(b.sources) {
 		in.roots = append(in.roots, &liveCopy{source: root})
 	}
@@ -34,9 +35,13 @@ func (b *backup) copyInstant(ctx context.Context) (err error) {
 		return err
 	}
 	if len(writers) == 0 {
-		return in.copyIdle(ctx)
+		err = in.copyIdle(ctx)
+	} else {
+		err = in.copyInUse(ctx)
 	}
-	err = in.copyInUse(ctx)
+	if errors.Is(err, errWriterStarted) && in.hasDatabase() { // a retry is better than a torn file
+		return err
+	}
 	if b.MayStayLive && (errors.Is(err, ErrPauseTooLong) || errors.Is(err, errCannotStage) || errors.Is(err, errWriterStarted)) {
 		return in.stayLive(ctx, err)
 	}
@@ -113,8 +118,8 @@ func (in *instant) copyIdle(ctx context.Context) error {
 	switch {
 	case in.isUnchanged(true), in.Turn == "":
 		return in.recordUploads(volumes.Contents{Instant: in.rereads || !isDoubtful}, time.Time{})
-	case in.MayStayLive:
-		return in.stayLive(ctx, errors.New("they have changed, although no container could write to them when the backup began"))
+	case in.MayStayLive && in.checkNoWriter(ctx, in.sources) == nil:
+		return in.stayLive(ctx, errors.New("they have changed, although no container could write to them"))
 	}
 	return in.pause(ctx)
 }
@@ -128,7 +133,8 @@ func (in *instant) copyInUse(ctx context.Context) error {
 	}
 	// What a file system cannot show to be unchanged must be copied during the pause anyway.
 	skip := (*liveCopy).isDoubtful
-	if !in.mayFit(slices.DeleteFunc(slices.Clone(in.roots), func(c *liveCopy) bool { return !skip(c) })) {
+	doubtful := slices.DeleteFunc(slices.Clone(in.roots), func(c *liveCopy) bool { return !skip(c) })
+	if in.Automatic && !in.earlierTimeout().allows(estimate(doubtful), in.limit()) {
 		skip = skipNone
 	}
 	if err := in.uploadListed(ctx, skip); err != nil || len(in.repositories) == 0 {
@@ -137,22 +143,8 @@ func (in *instant) copyInUse(ctx context.Context) error {
 	if in.isUnchanged(false) {
 		return in.recordUploads(volumes.Contents{Instant: true}, time.Time{})
 	}
-	if !in.mayFit(in.roots) && time.Since(in.begin) > secondPassAfter {
-		if err := in.uploadAll(ctx, skip); err != nil {
-			return err
-		}
-	}
-	in.isRelaxed = !in.mayFit(in.roots)
-	if in.isRelaxed && in.MayStayLive && in.hasDoubtful() {
-		return remoteError{hiddenChanges, ErrPauseTooLong}
-	}
-	if !in.mayFit(in.roots) {
-		return in.tooMuch()
-	}
 	return in.pause(ctx)
 }
-
-const hiddenChanges = "its file system does not show every change, and a copy of all files would not fit into the pause"
 
 func (in *instant) hasDoubtful() bool {
 	for _, c := range in.roots {
@@ -171,26 +163,17 @@ func (in *instant) isUnchanged(trustsTimes bool) bool {
 		if trustsTimes && c.before.isSame(c.after) {
 			return false
 		}
-		found := in.changesOf(c, c.after)
+		found := c.changesOf(c.after)
 		isTolerated := in.MayStayLive && len(c.uploads) > 0 && c.onlyLogs(found)
 		return len(found.paths) > 0 && !isTolerated
 	})
-}
-
-// mayFit estimates the pause for some roots. A pause that a label has requested is always tried.
-func (in *instant) mayFit(roots []*liveCopy) bool {
-	var estimate time.Duration
-	for _, c := range roots {
-		estimate += min(c.before.took, c.after.took)/2 + in.changesOf(c, c.after).duration(mayHaveReflinks(c.path))
-	}
-	return !in.Automatic || estimate <= in.Timeout
 }
 
 func (in *instant) tooMuch() error {
 	var files, changed int
 	var bytes int64
 	for _, c := range in.roots {
-		found := in.changesOf(c, c.after)
+		found := c.changesOf(c.after)
 		files += len(c.after.entries)
 		changed += len(found.paths)
 		bytes += found.bytes
@@ -201,26 +184,38 @@ func (in *instant) tooMuch() error {
 
 // pause completes the uploads with the state of the files during a pause.
 func (in *instant) pause(ctx context.Context) error {
-	err := in.pauseForLocalCopy(ctx)
-	if !errors.Is(err, errCannotStage) || in.MayStayLive {
-		return err
+	if in.Automatic && in.Turn != "" {
+		return in.pauseWithFallbacks(ctx)
 	}
-	in.warnings = []string{fmt.Sprintf("The tasks stayed paused during the upload, because %v.", err)}
-	return in.pauseForUpload(ctx)
+	err := in.pauseForLocalCopy(ctx)
+	if errors.Is(err, errCannotStage) {
+		return in.pauseForUpload(ctx, err)
+	}
+	return err
 }
 
 // pauseForUpload first uploads the live data, so that the pause covers reading, but little uploading.
-func (in *instant) pauseForUpload(ctx context.Context) error {
+func (in *instant) pauseForUpload(ctx context.Context, cause error) error {
 	if err := in.uploadListed(ctx, func(c *liveCopy) bool { return len(c.uploads) > 0 }); err != nil {
 		return err
 	}
 	in.rereads = in.hasDoubtful()
+	repositories := in.repositories
+	failed := in.failed
 	err := in.inTurn(ctx, func() error {
 		return in.whilePaused(ctx, in.sources, func(ctx context.Context) error { return in.uploadAll(ctx, skipNone) })
 	})
+	if in.MayStayLive && errors.Is(err, ErrPauseTooLong) { // the timeout has made the stores fail, and has left no live copy
+		in.repositories = repositories
+		in.failed = failed
+		if err := in.uploadAll(ctx, skipNone); err != nil {
+			return err
+		}
+	}
 	if err != nil {
 		return err
 	}
+	in.warnings = []string{fmt.Sprintf("The tasks stayed paused during the upload, because %v.", cause)}
 	return in.recordUploads(volumes.Contents{Instant: true}, time.Time{})
 }
 
@@ -229,18 +224,28 @@ func (in *instant) stayLive(ctx context.Context, cause error) error {
 	if err := in.uploadListed(ctx, func(c *liveCopy) bool { return len(c.uploads) > 0 }); err != nil {
 		return err
 	}
+	in.setScope(nothingFits)
 	return in.recordUploads(volumes.Contents{NotInstant: cause.Error()}, in.begin)
 }
 
 // recordUploads sets the copies. Of the template, it uses Instant and NotInstant. live is as for measure.
 func (in *instant) recordUploads(template volumes.Contents, live time.Time) error {
 	in.toEachStore(context.Background(), func(_ context.Context, r *repository, contents *volumes.Contents) error {
-		contents.Instant = template.Instant
-		contents.NotInstant = template.NotInstant
+		in.describe(contents, template)
 		for _, c := range in.roots {
 			in.addParts(contents, c.source, c.uploads[r].Snapshot)
 		}
 		return nil
 	})
 	return in.measure(live)
+}
+
+// describe copies Instant and NotInstant from the template, and marks the parts in which a busy file has stayed live.
+func (in *instant) describe(contents *volumes.Contents, template volumes.Contents) {
+	contents.Instant = template.Instant
+	contents.NotInstant = template.NotInstant
+	for i, s := range in.sources {
+		c := in.roots[rootOf(outermost(in.sources), s)]
+		contents.Parts[i].LiveDatabase = !template.Instant && c.fallback >= recognizedDatabases && slices.ContainsFunc(c.busy, s.contains)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -26,6 +27,18 @@ type liveCopy struct {
 	inexact, absent map[string]bool
 	// repaired are the directories whose upload needs no pause, because the WAL of a base backup repairs it.
 	repaired []string
+	// added are the paths that each upload has, although before lacks them.
+	added []string
+	// busy are the files that the upload may have torn. They count as databases.
+	busy []string
+	// locked are the SQLite files that have a reader's lock.
+	locked map[string]bool
+
+	fallback fallback
+	// scope, if set, has the only paths that the pause covers, apart from the contents of databases. skipsDatabases
+	// leaves those out too, because they belong to another service.
+	scope          map[string]bool
+	skipsDatabases bool
 }
 
 // upload is a restic snapshot of a root. The last one for each root and repository is kept in parentsDir.
@@ -85,6 +98,13 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 	})
 	if c.after, err = c.list(); err != nil {
 		return err
+	}
+	c.busy = c.findBusy()
+	c.added = nil
+	for path := range c.after.entries {
+		if _, wasListed := c.before.entries[path]; !wasListed && restic.Printed(path) == path {
+			c.added = append(c.added, path)
+		}
 	}
 	isUnchanged := c.before.isSame(c.after)
 	b.eachStore(func(r *repository) error {
@@ -192,6 +212,7 @@ func (c *liveCopy) compare(ctx context.Context, r *repository) error {
 	if err != nil {
 		return err
 	}
+	c.added = slices.DeleteFunc(c.added, func(path string) bool { return u.Torn[path] == 0 && !hasDir[path] })
 	twins := c.twins()
 	for path, e := range c.before.entries {
 		if missing[e.identity(path)] > 0 {

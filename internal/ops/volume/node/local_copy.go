@@ -43,11 +43,9 @@ func (l *localCopy) isWhole(s source) bool {
 // pauseForLocalCopy copies the changes locally during a pause, and then uploads them. It may return errCannotStage.
 func (in *instant) pauseForLocalCopy(ctx context.Context) error {
 	return in.withLocalCopies(ctx, func(all []*localCopy) error {
+		in.releaseSQLite()
 		in.toEachStore(ctx, func(ctx context.Context, r *repository, c *volumes.Contents) error {
-			c.Instant = !in.isRelaxed || !in.hasDoubtful()
-			if !c.Instant {
-				c.NotInstant = hiddenChanges
-			}
+			in.describe(c, in.consistency())
 			for _, l := range all {
 				if err := in.uploadLocal(ctx, r, l, c); err != nil {
 					return err
@@ -70,7 +68,7 @@ func (in *instant) withLocalCopies(ctx context.Context, upload func([]*localCopy
 			return err
 		}
 		for i, c := range in.roots {
-			all = append(all, &localCopy{c, in.changesOf(c, c.after), dirs[i], hasReflinks(dirs[i])})
+			all = append(all, &localCopy{c, c.changesOf(c.after), dirs[i], hasReflinks(dirs[i])})
 		}
 		if err := in.awaitSpace(ctx, all); err != nil {
 			return err
@@ -99,21 +97,32 @@ func (in *instant) withLocalCopies(ctx context.Context, upload func([]*localCopy
 func (in *instant) stageAll(ctx context.Context, all []*localCopy) error {
 	var estimate time.Duration
 	for _, l := range all {
-		now, err := l.list()
+		now, err := list(l.path, func(path string) bool { return l.isOutOfScope(path) || l.excludes(path) })
 		if err != nil {
 			return err
 		}
-		l.after, l.changes = now, in.changesOf(l.liveCopy, now)
+		if l.scope == nil {
+			l.after = now
+		}
+		l.changes = l.changesOf(now)
 		estimate += l.duration(l.hasReflinks)
 	}
 	if in.Automatic && estimate > in.Timeout {
 		return in.tooMuch()
 	}
-	if err := checkStagingSpace(all); err != nil {
-		return err
-	}
-	for _, l := range all {
-		if err := l.stage(ctx, in.sources); err != nil {
+	for len(all) > 0 {
+		if err := checkStagingSpace(all); err != nil {
+			return err
+		}
+		l := all[0]
+		err := l.stage(ctx, in.sources)
+		if l.hasReflinks && errors.Is(err, errCannotStage) { // a file may be on another file system, or be NOCOW on btrfs
+			l.hasReflinks = false
+			err = os.RemoveAll(l.at(l.path))
+		} else {
+			all = all[1:]
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -127,7 +136,7 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 		if len(l.paths) == 0 {
 			return nil
 		}
-		return copyLocally(ctx, "/", "--no-target-directory", "--", l.path, l.at(l.path))
+		return l.copyLocally(ctx, "/", "--no-target-directory", "--", l.path, l.at(l.path))
 	}
 	dirs := l.dirsToCreate(sources)
 	for _, dir := range dirs {
@@ -149,7 +158,7 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 		}
 	}
 	for _, batch := range commandLines(names) {
-		if err := copyLocally(ctx, l.path, append([]string{"--parents", "--target-directory", l.at(l.path), "--"}, batch...)...); err != nil {
+		if err := l.copyLocally(ctx, l.path, append([]string{"--parents", "--target-directory", l.at(l.path), "--"}, batch...)...); err != nil {
 			return err
 		}
 	}
@@ -208,11 +217,23 @@ func (l *localCopy) writeKept() error {
 	if len(l.uploads) == 0 {
 		return nil
 	}
-	var list bytes.Buffer
-	for _, path := range slices.Sorted(maps.Keys(l.now.entries)) {
+	kept := map[string]bool{}
+	for path, e := range l.now.entries {
 		_, isCopied := slices.BinarySearch(l.paths, path)
-		staysDir := l.now.entries[path].isDir() && l.before.entries[path].isDir()
-		if !isCopied || staysDir {
+		staysDir := e.isDir() && l.before.entries[path].isDir()
+		kept[path] = !l.staysLive(path) && (!isCopied || staysDir)
+	}
+	for _, path := range slices.AppendSeq(slices.Clone(l.added), maps.Keys(l.before.entries)) {
+		if l.staysLive(path) {
+			kept[path] = !l.absent[path]
+		}
+	}
+	var list bytes.Buffer
+	for _, path := range slices.Sorted(maps.Keys(kept)) {
+		if path != l.path && l.staysLive(path) && !kept[filepath.Dir(path)] { // its directory was removed before the pause
+			kept[path] = false
+		}
+		if kept[path] {
 			list.WriteString(path + "\x00")
 		}
 	}
@@ -254,7 +275,7 @@ func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Sna
 			p.Paused = l.at(s.path)
 			p.Kept = l.keptFile()
 		}
-		if _, exists := l.now.entries[s.path]; l.contains(s.path) && !exists {
+		if _, exists := l.now.entries[s.path]; l.contains(s.path) && !exists && !l.isOutOfScope(s.path) {
 			return fmt.Errorf("copy %s: %w", s.Data, ErrAbsent)
 		}
 	}
@@ -262,8 +283,12 @@ func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Sna
 }
 
 // copyLocally uses GNU cp, which keeps links, holes and all attributes.
-func copyLocally(ctx context.Context, dir string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", "--reflink=auto"}, args...)...)
+func (l *localCopy) copyLocally(ctx context.Context, dir string, args ...string) error {
+	reflink := "--reflink=auto"
+	if l.hasReflinks { // no space was counted for a full copy
+		reflink = "--reflink=always"
+	}
+	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", reflink}, args...)...)
 	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
