@@ -28,14 +28,15 @@ func (j *job) planBaseBackup() bool {
 	return true
 }
 
-// baseBackup returns the transfer for the mounts of PostgreSQL. It may pause only if they have another database too.
+// baseBackup returns the transfer for the mounts of PostgreSQL. It may pause only if they have another database or a busy file.
 func (j *job) baseBackup() *transfer {
-	t := newTransfer(j, volumes.BaseBackup, 0, j.served()...)
+	t := newTransfer(j, volumes.BaseBackup, j.template.ShortPause, j.served()...)
 	t.request.ServiceID = j.service.ID
+	t.request.Automatic = true
+	t.request.MayStayLive = true
 	for _, f := range j.served() {
 		if slices.ContainsFunc(f.Databases, func(d node.Database) bool { return !isPostgres(d) }) {
-			t.request.Timeout = j.template.ShortPause
-			t.request.Automatic = true
+			t.request.MayStayLive = false
 		}
 	}
 	return t

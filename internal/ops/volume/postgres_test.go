@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -244,7 +245,8 @@ func TestBaseBackupOverTCP(t *testing.T) {
 	w.deployOn(w.dir("all"))
 	s.write()
 	w.keepWriting(w.dir("all") + "/notes")
-	if b := w.baseBackup(); !strings.Contains(b.NotInstant, "other files") {
+	w.node.OnEvent = func(string) { time.Sleep(10 * time.Millisecond) } // no pause fits
+	if b := w.backUp("")[0].Backup; b.Method != volumes.BaseBackup || len(b.Unsafe) != 1 || !strings.Contains(b.NotInstant, "other files") {
 		t.Errorf("the backup does not name the file that has changed: %+v", b)
 	}
 	s.host = ""

@@ -67,7 +67,7 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 		}
 	}
 	switch {
-	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup):
+	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !it.Backup.lacksOnlyPause():
 		b.Suspect = it.Backup.Suspect
 		b.ComparedWith = it.Backup.ComparedWith
 		b.Shrunk = it.Backup.Shrunk
@@ -104,7 +104,7 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 		}
 	}
 	if good.Method != workload.Live && b.Method == workload.Live {
-		b.Suspect = append(b.Suspect, fmt.Sprintf("the method has changed from %s to live", good.Method))
+		b.Suspect = append(b.Suspect, fmt.Sprintf("%s from %s to live", methodChanged, good.Method))
 	}
 	b.Suspect = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(b.Suspect))), func(reason string) bool { return reason == "" })
 	if len(b.Suspect) > 0 {
@@ -113,6 +113,13 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 	if len(shrunkFiles) == len(b.Suspect) {
 		b.Shrunk = shrunkFiles
 	}
+}
+
+const methodChanged = "the method has changed"
+
+// lacksOnlyPause reports whether a backup is suspect only because its database did not fit into the pause.
+func (b *Backup) lacksOnlyPause() bool {
+	return len(b.Omitted) > 0 && len(b.Suspect) == 1 && strings.HasPrefix(b.Suspect[0], methodChanged)
 }
 
 // withoutChanged returns a copy that counts only the files that a restore is sure to have. A file that has changed during a

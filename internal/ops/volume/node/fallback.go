@@ -114,6 +114,7 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 		case chosen == readerLock:
 			in.lockSQLite(ctx)
 		case chosen > changedFiles && mayRepeat:
+			// A second upload is shorter, and so leaves fewer changes.
 		case chosen > readerLock && errors.Is(cause, errCannotStage) && in.hasDatabase():
 			return in.pauseForUpload(ctx, cause)
 		case chosen == nothingFits && cause != nil:
@@ -124,7 +125,7 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 			return in.recordUploads(in.consistency(), time.Time{})
 		default:
 			cause = in.pauseForLocalCopy(ctx)
-			if !errors.Is(cause, ErrPauseTooLong) && !errors.Is(cause, errCannotStage) {
+			if !doesNotFit(cause) {
 				return cause
 			}
 			failed = failedPause{time.Now(), in.Timeout, estimate(in.roots)}
@@ -139,6 +140,10 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func doesNotFit(err error) bool {
+	return errors.Is(err, ErrPauseTooLong) || errors.Is(err, errCannotStage)
 }
 
 func (in *instant) timeoutFile() string {

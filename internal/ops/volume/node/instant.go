@@ -42,7 +42,7 @@ func (b *backup) copyInstant(ctx context.Context) (err error) {
 	if errors.Is(err, errWriterStarted) && in.hasDatabase() { // a retry is better than a torn file
 		return err
 	}
-	if b.MayStayLive && (errors.Is(err, ErrPauseTooLong) || errors.Is(err, errCannotStage) || errors.Is(err, errWriterStarted)) {
+	if b.MayStayLive && (doesNotFit(err) || errors.Is(err, errWriterStarted)) {
 		return in.stayLive(ctx, err)
 	}
 	return err

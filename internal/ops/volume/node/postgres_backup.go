@@ -22,7 +22,7 @@ import (
 
 // baseBackup copies a running PostgreSQL as its manual describes in "Making a Base Backup Using the Low Level API".
 // The first snapshot of each root is its live upload. The later one has the WAL, and the files that start the recovery.
-// With a Request.Timeout, it also has the changes of all other files, as they were during a pause.
+// Beside another database or a busy file, it also has the changes of all other files, as they were during a pause.
 type baseBackup struct {
 	instant
 	task    engine.Container
@@ -36,6 +36,8 @@ type baseBackup struct {
 	wal           walRange
 	// staged has the contents of the files that go on top of the data directory, by their relative paths.
 	staged map[string][]byte
+	// pauses means that the changes of the other files are copied during a pause.
+	pauses bool
 }
 
 // withheldFiles are the patterns of what the live upload leaves out of the data directory. A restored slot would retain WAL for ever.
@@ -61,7 +63,7 @@ func (b *backup) copyPostgres(ctx context.Context) (err error) {
 	if err := b.measure(time.Time{}); err != nil {
 		return err
 	}
-	if b.Timeout == 0 {
+	if !base.pauses {
 		base.noteChangesBeside()
 	}
 	return nil
@@ -181,7 +183,8 @@ func (b *baseBackup) copyAll(ctx context.Context) error {
 	if !b.layout.hasSameTablespaces(now) {
 		return errors.New("a tablespace was created or dropped during the backup. Try again")
 	}
-	if b.Timeout > 0 && b.hasChangesBeside() {
+	b.pauses = b.Timeout > 0 && b.hasDatabase() && b.hasChangesBeside()
+	if b.pauses {
 		err = b.uploadWALAndChanges(ctx)
 	} else {
 		err = b.uploadWAL(ctx)
@@ -208,10 +211,15 @@ func (b *baseBackup) hasChangesBeside() bool {
 // uploadWALAndChanges uploads the WAL, and the changes of the other files as they were during a pause. It sets the
 // copies in the result.
 func (b *baseBackup) uploadWALAndChanges(ctx context.Context) error {
+	b.setScope(changedFiles)
 	err := b.withLocalCopies(ctx, func(all []*localCopy) error {
 		server := all[slices.IndexFunc(all, func(l *localCopy) bool { return l.path == b.server.root.path })]
 		return b.stageAndUpload(ctx, server.at(server.path), all)
 	})
+	if b.MayStayLive && doesNotFit(err) {
+		b.pauses = false
+		return b.uploadWAL(ctx)
+	}
 	if errors.Is(err, ErrPauseTooLong) { // without its kind, because no other method is left to try
 		return fmt.Errorf("pause for the other files in its mounts: %v", err)
 	}
@@ -432,6 +440,7 @@ func (b *baseBackup) noteUnlogged() {
 func (b *baseBackup) noteChangesBeside() {
 	for i, s := range b.sources {
 		root := b.roots[rootOf(outermost(b.sources), s)]
+		isTorn := slices.ContainsFunc(root.busy, s.contains)
 		for path, e := range root.after.entries {
 			hasChanged := !e.isDir() && !e.isSame(root.before.entries[path])
 			if !hasChanged || !s.contains(path) || root.isInDatabase(path) || root.isLog(path) {
@@ -439,6 +448,7 @@ func (b *baseBackup) noteChangesBeside() {
 			}
 			for k := range b.copies {
 				b.copies[k].Parts[i].Changed++
+				b.copies[k].Parts[i].LiveDatabase = isTorn
 				b.copies[k].NotInstant = "other files in the mounts of PostgreSQL have changed during its base backup"
 			}
 		}
