@@ -77,7 +77,7 @@ func (b DataBackup) Describe(now time.Time) string {
 	case len(b.Missing)+len(b.Omitted) > 0:
 		return units.Age(now.Sub(b.At)) + " ago (incomplete)"
 	}
-	return units.Age(now.Sub(b.At)) + " ago (" + string(b.Method) + ")"
+	return units.Age(now.Sub(b.At)) + " ago (" + cmp.Or(b.MethodName, string(b.Method)) + ")"
 }
 
 // ReadDataBackups compares the services with the stores. It reads them for services without labels

@@ -63,7 +63,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		b.Key = t.result.Key
 		b.Warnings = append(b.Warnings, c.Warnings...)
 		b.Dump, b.DumpBytes, b.DumpComplete = c.Dump, c.DumpBytes, c.DumpComplete // the dump is the last transfer
-		if t == transfers[0] && j.wantsInstant() {                                // it has all that the job wants from one instant
+		if t == transfers[0] && j.pause != noPause {                              // it has all that the job wants from one instant
 			b.Instant = c.Instant
 			b.NotInstant = c.NotInstant
 		}
@@ -113,6 +113,11 @@ func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsi
 		b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
 			p.Data, words.Count(p.Changed, "file or directory", "files or directories")))
 	}
+	if p.LiveDatabase && j.pause != noPause { // the node has found an unrecognized one
+		b.Unsafe = append(b.Unsafe, fmt.Sprintf("busy files in %s", p.Data))
+		b.Warnings = append(b.Warnings, fmt.Sprintf("The service is not protected, because files in %s were written during their upload, and may be unusable. Allow a longer pause with %s.",
+			p.Data, j.longerPause))
+	}
 	for _, d := range f.Databases {
 		p.Database = cmp.Or(p.Database, d.Name)
 		if isConsistent || (p.Dumped != "" && volumes.IsWithin(d.Path, p.Dumped)) {
@@ -126,6 +131,9 @@ func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsi
 		}
 	}
 }
+
+// hasTornFiles reports whether busy files have not fitted into the pause. Such a backup must not expire the intact ones.
+func (j *job) hasTornFiles() bool { return j.pause != noPause && len(j.Backup.Unsafe) > 0 }
 
 // compare completes a record from the earlier records, and marks it as suspect if it differs too much.
 func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {

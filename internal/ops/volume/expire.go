@@ -33,7 +33,7 @@ const (
 func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	keep := cmp.Or(r.host.Config.Volumes.Retention, r.host.Config.Retention)
 	planned := len(jobs)
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil })
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil || j.hasTornFiles() })
 	hasRetention := keep != (config.Retention{}) && (len(jobs) > 0 || (r.savesImages() && len(r.stores) > 0))
 	if !hasRetention && !slices.ContainsFunc(r.newest, r.isLongRemoved) {
 		return nil

@@ -151,7 +151,7 @@ func testFilesBesideLargeDatabase(w *world) {
 	if b := w.backUp("--set app:pause.max=1m")[0].Backup; b == nil || !b.Parts[0].HasFiles() || len(b.Suspect) == 0 {
 		w.Fatalf("want a live copy that a restore does not prefer, got %+v", b)
 	}
-	w.Log(w.report().Problems())
+	w.wantStatus("app=unprotected data-backup-failed no-data-backup")
 	w.setPolicy(workload.AllData, PolicyChange{Set: []string{"app:pause.max=1m"}})
 	w.backUp("")
 	w.wantStatus("app=protected")

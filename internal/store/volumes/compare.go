@@ -67,7 +67,7 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 		}
 	}
 	switch {
-	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !it.Backup.lacksOnlyPause():
+	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !it.Backup.LacksOnlyPause():
 		b.Suspect = it.Backup.Suspect
 		b.ComparedWith = it.Backup.ComparedWith
 		b.Shrunk = it.Backup.Shrunk
@@ -117,8 +117,9 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 
 const methodChanged = "the method has changed"
 
-// lacksOnlyPause reports whether a backup is suspect only because its database did not fit into the pause.
-func (b *Backup) lacksOnlyPause() bool {
+// LacksOnlyPause reports whether a backup is suspect only because its database did not fit into the pause. Its
+// data is not lost, so no message may advise a restore.
+func (b *Backup) LacksOnlyPause() bool {
 	return len(b.Omitted) > 0 && len(b.Suspect) == 1 && strings.HasPrefix(b.Suspect[0], methodChanged)
 }
 

@@ -34,6 +34,8 @@ type Coverage struct {
 	At       time.Time       `json:"at,omitzero"`
 	Method   workload.Method `json:"method,omitempty"`
 	Warnings []string        `json:"warnings,omitempty"`
+	// MethodName is the method as the screens show it.
+	MethodName string `json:"-"`
 	// Missing and Excluded list the data that is in no backup. The labels request a backup of the
 	// Missing data, but not of the Excluded data.
 	Missing  []workload.Data `json:"missing,omitempty"`
@@ -177,6 +179,10 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	b := it.Backup
 	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
+	if b.LacksOnlyPause() {
+		c.Suspect = nil
+	}
+	c.MethodName = b.DescribeMethod()
 	c.Unsafe = b.Unsafe
 	if b.Labels == nil && b.Method == workload.Live && slices.ContainsFunc(b.Warnings, func(text string) bool { return strings.Contains(text, "database") }) {
 		c.Unsafe = []string{"its database"} // an earlier version has only warned

@@ -178,9 +178,6 @@ type backup struct {
 	stagedRecord string
 	// rereads means that restic must not trust the times of the files.
 	rereads bool
-	// isRelaxed means that an exact copy does not fit into the pause. The pause then skips the logs of a service without a
-	// database, and trusts the times of any file outside of the databases.
-	isRelaxed bool
 }
 
 func (b *backup) run(ctx context.Context) (err error) {

@@ -89,7 +89,7 @@ type Request struct {
 	// Turn is a random name with which a backup awaits the permission for its pause. See StepAwaitsTurn.
 	Turn string `json:"turn,omitempty"`
 	// Automatic means that swarmdr has chosen the pause, so that one which is unlikely to fit is not tried.
-	// MayStayLive makes the live copy the backup in that case, and needs no pause for changes of logs. For Forget,
+	// MayStayLive makes the live copy the backup if no fallback fits, and needs no pause for changes of logs. For Forget,
 	// Automatic means that the retention has chosen the snapshots, so that the prune may wait.
 	Automatic   bool `json:"automatic,omitempty"`
 	MayStayLive bool `json:"may_stay_live,omitempty"`
