@@ -316,6 +316,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrUnconfirmed, exitRefused, ""},
 		{volume.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
 		{volume.ErrSuspect, exitFailed, "the last good backup is kept. If data is lost, run `swarmdr volume restore SERVICE --keep-old --kit FILE`. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
+		{restic.ErrIndexDamaged, exitDamaged, "new backups go into a new repository. The earlier data may be intact. Run `swarmdr volume backup --repair`, which rebuilds its index"},
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
 		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice + ". If volumes.restic is set, it must name that file"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},

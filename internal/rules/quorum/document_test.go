@@ -135,7 +135,7 @@ func codeSections() []codeSection {
 			{CodeDataStale, warning, f("The newest backup of a service's data is older than %d intervals.", staleWarn)},
 			{CodeDataLabels, warning, "A service's backup labels are invalid, have no effect, or were dropped by a deployment, or the policy is gone."},
 			{CodeDataSuspect, warning, "The newest backup of a service's data has shrunk sharply, or is of another volume, node or file system."},
-			{CodeDataDamaged, warning, "Backups of a service's data are in a damaged repository."},
+			{CodeDataDamaged, warning, "Backups of a service's data are in a damaged repository, or have vanished from a store."},
 			{CodeDataUnscheduled, warning, "A service requests a backup, but no schedule runs `volume backup` for it."},
 		}},
 		{"Recovery kit", []codeRow{
