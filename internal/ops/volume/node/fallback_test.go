@@ -50,7 +50,8 @@ func TestFallbackAfterTimeout(t *testing.T) {
 			r.hooks["copying path "+dir] = func() {
 				r.write(dir, files{"db/app.sqlite": "live"})
 				if test.during != "" {
-					require.NoError(t, os.RemoveAll(dir+"/videos"))
+					// A slow upload is repeated. After a removal, ext4 would give the new file the same inode.
+					_ = os.Rename(dir+"/videos", fmt.Sprint(dir, time.Now().UnixNano()))
 					r.write(dir, files{test.during: large})
 				}
 			}
