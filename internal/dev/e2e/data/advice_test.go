@@ -104,12 +104,12 @@ var adviceRounds = []struct {
 		{name: "tuned", prepare: createTuned, code: quorum.CodeDataLabels, follow: []string{setUpForAll, setRule}, check: wantPaused},
 		{name: "_archive", prepare: includeVolume, code: quorum.CodeDataLabels, follow: []string{include}, check: wantProtected},
 	}},
-	{"damaged index", []advice{
-		{name: bystander, provoke: damageIndex, trigger: backUp, follow: []string{"swarmdr volume backup --repair"}, check: wantProtected},
-	}},
 	{"damaged store", []advice{
 		{name: bystander, provoke: damageRepository, trigger: "swarmdr drill --volumes --kit FILE", follow: []string{"swarmdr volume backup --read-data"}, exit: 5, check: wantProtected},
 		{name: bystander, code: quorum.CodeDataDamaged, follow: []string{"swarmdr volume remove --damaged"}, check: wantProtected},
+	}},
+	{"damaged index", []advice{
+		{name: bystander, provoke: damageIndex, trigger: backUp, follow: []string{"swarmdr volume backup --repair"}, check: wantProtected},
 	}},
 	{"unreadable record", []advice{
 		{name: bystander, provoke: addUnreadableRecord, trigger: "swarmdr volume remove --damaged", follow: []string{"swarmdr volume remove --unreadable"}},
