@@ -109,7 +109,8 @@ var adviceRounds = []struct {
 		{name: bystander, code: quorum.CodeDataDamaged, follow: []string{"swarmdr volume remove --damaged"}, check: wantProtected},
 	}},
 	{"damaged index", []advice{
-		{name: bystander, provoke: damageIndex, trigger: backUp, follow: []string{"swarmdr volume backup --repair"}, check: wantProtected},
+		// The exit code is for the previous repository, whose damaged packs the backups of removed services still keep.
+		{name: bystander, provoke: damageIndex, code: quorum.CodeDataDamaged, trigger: backUp, follow: []string{"swarmdr volume backup --repair"}, exit: 5, check: wantProtected},
 	}},
 	{"unreadable record", []advice{
 		{name: bystander, provoke: addUnreadableRecord, trigger: "swarmdr volume remove --damaged", follow: []string{"swarmdr volume remove --unreadable"}},
