@@ -3,10 +3,8 @@ package cli
 import (
 	"cmp"
 	_ "embed"
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,25 +13,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 )
-
-var rewrite = flag.Bool("rewrite", false, "rewrite docs/cli.md and docs/config.md from the code")
 
 // TestDocuments checks that docs/cli.md and docs/config.md match the code.
 func TestDocuments(t *testing.T) {
-	for path, want := range map[string]string{
-		"../../docs/cli.md":    cliDocument(testTree(t)),
-		"../../docs/config.md": configDocument(),
-	} {
-		if *rewrite {
-			require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
-		}
-		got, err := os.ReadFile(path)
-		if err != nil || string(got) != want {
-			t.Errorf("%s is out of date (%v): go test ./internal/cli -run TestDocuments -rewrite", path, err)
-		}
-	}
+	scenario.Golden(t, "../../docs/cli.md", cliDocument(testTree(t)))
+	scenario.Golden(t, "../../docs/config.md", configDocument())
 }
 
 const cliPreface = `# The command line

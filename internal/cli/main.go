@@ -74,7 +74,6 @@ func noteRuns(c *cobra.Command, ran *bool) {
 func Command() *cobra.Command { return newRootCommand(&terminal.Streams{}) }
 
 func newRootCommand(s *terminal.Streams) *cobra.Command {
-	verbose := false
 	root := &cobra.Command{
 		Use:   "swarmdr",
 		Short: "Back up and recover a Docker Swarm and the data of its services",
@@ -85,7 +84,7 @@ Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {
-			slog.SetDefault(newLogger(s, verbose))
+			slog.SetDefault(newLogger(s))
 			printTimes(s.Err, c.Flags())
 		},
 	}
@@ -94,7 +93,7 @@ Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is
 	root.SetErr(s.Err)
 	root.SetHelpFunc(printHelp)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return host.UsageError{Err: err} })
-	root.PersistentFlags().BoolVarP(&verbose, "verbose", "v", false, "show more detail, and log each step to stderr")
+	root.PersistentFlags().BoolVarP(&s.Verbose, "verbose", "v", false, "show more detail, and log each step to stderr")
 	addVersionFlag(root)
 	addGroup(root, "Everyday commands", newStatusCommand(s), newQuorumCommand(s), newServicesCommand(s), newBackupCommand(s), newSnapshotCommand(s), newVolumeCommand(s))
 	addGroup(root, "Recovery", newRunbookCommand(s), newRecoverCommand(s), newLogCommand(s))
@@ -114,9 +113,9 @@ func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
 	parent.AddCommand(commands...)
 }
 
-func newLogger(s *terminal.Streams, verbose bool) *slog.Logger {
+func newLogger(s *terminal.Streams) *slog.Logger {
 	level := slog.LevelWarn
-	if verbose {
+	if s.Verbose {
 		level = slog.LevelDebug
 	}
 	return slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: level}))

@@ -29,6 +29,10 @@ type Streams struct {
 	Terminal bool
 	Screen   Screen
 	Steps    Steps
+	// ErrScreen describes the terminal behind Err. It has no colours.
+	ErrScreen Screen
+	// Verbose is set by --verbose.
+	Verbose bool
 
 	errorFile *os.File // see OpenErrorFile
 }
@@ -36,11 +40,12 @@ type Streams struct {
 // Standard returns the streams of this process.
 func Standard() *Streams {
 	return &Streams{
-		In:       os.Stdin,
-		Out:      os.Stdout,
-		Err:      os.Stderr,
-		Terminal: term.IsTerminal(int(os.Stderr.Fd())),
-		Screen:   screenOf(os.Stdout),
+		In:        os.Stdin,
+		Out:       os.Stdout,
+		Err:       os.Stderr,
+		Terminal:  term.IsTerminal(int(os.Stderr.Fd())),
+		Screen:    screenOf(os.Stdout),
+		ErrScreen: Screen{Columns: screenOf(os.Stderr).Columns},
 	}
 }
 
@@ -57,7 +62,7 @@ func (s *Streams) Safe() *Streams {
 
 // Quiet returns streams that drop results and progress, and keep warnings and errors.
 func (s *Streams) Quiet() *Streams {
-	return &Streams{In: s.In, Out: io.Discard, Err: s.Err}
+	return &Streams{In: s.In, Out: io.Discard, Err: s.Err, ErrScreen: s.ErrScreen}
 }
 
 // Progress returns a function that prints a step with the elapsed time on a terminal, and reports it

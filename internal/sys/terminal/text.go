@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -32,8 +33,14 @@ func WrapIndented(line string, width, indent int) []string {
 	}
 }
 
-// Field returns a label and a text that begins at column indent and is wrapped there. A
-// label that is too long gets a line of its own. Control characters are escaped.
+// LabelWidth is the column at which the text of a field begins on the main screens.
+const LabelWidth = 11
+
+// Field returns a label and a text that begins at column indent. A label that is too long gets a line of its own.
+// Control characters are escaped.
+//
+// On a terminal the text is wrapped, and each command to run gets an unbroken line, so that it can be copied. Such a command
+// stands in backquotes after "run" or after a colon. In a pipe, the field stays one line.
 func (c Screen) Field(label string, indent int, style Style, text string) string {
 	var b strings.Builder
 	label, lines := sanitize.Text(label), []string{sanitize.Text(text)}
@@ -42,7 +49,7 @@ func (c Screen) Field(label string, indent int, style Style, text string) string
 		label = ""
 	}
 	if c.Columns > 0 {
-		lines = wrapWords(lines[0], c.Columns-indent)
+		lines = wrapAroundCommands(lines[0], c.Columns-indent)
 	}
 	for _, line := range lines {
 		fmt.Fprintf(&b, "%-*s%s\n", indent, label, c.Paint(style, line))
@@ -51,10 +58,44 @@ func (c Screen) Field(label string, indent int, style Style, text string) string
 	return b.String()
 }
 
+// Paragraph is a Field without a label.
+func (c Screen) Paragraph(text string) string { return c.Field("", 0, Plain, text) }
+
+// Command returns a command on an unbroken line, also in a pipe. It belongs below a Field with the same indent.
+func Command(indent int, command string) string {
+	return Screen{}.Field("", indent, Plain, commandIndent+command)
+}
+
+const commandIndent = "  "
+
+var (
+	// commandToRun matches what introduces a command, the command, and the punctuation after it.
+	commandToRun = regexp.MustCompile("(\\b[Rr]un|:) `([^`]+ [^`]+)`[.,;]?")
+	// unbreakable matches a word. Spaces between backquotes do not end it.
+	unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+)
+
+func wrapAroundCommands(text string, width int) (lines []string) {
+	done := 0
+	for _, at := range commandToRun.FindAllStringSubmatchIndex(text, -1) {
+		before, command := text[done:at[3]], text[at[4]:at[5]]
+		if strings.HasSuffix(before, "not run") { // a warning must not look like a step
+			continue
+		}
+		lines = append(lines, wrapWords(before, width)...)
+		lines = append(lines, commandIndent+command)
+		done = at[1]
+	}
+	if done > 0 && done == len(text) {
+		return lines
+	}
+	return append(lines, wrapWords(text[done:], width)...)
+}
+
 // wrapWords never breaks a word, so that paths and keys can be copied.
 func wrapWords(text string, width int) (lines []string) {
 	line := ""
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range unbreakable.FindAllString(text, -1) {
 		if line != "" && utf8.RuneCountInString(line+word) >= width {
 			lines = append(lines, line)
 			line = ""

@@ -157,10 +157,11 @@ func TestRewriteCommands(t *testing.T) {
 		for _, path := range files {
 			text.WriteString(e2e.Document(t, strings.TrimPrefix(path, e2e.Root+"/")))
 		}
-		for _, want := range []string{"\nfunc " + found[2] + "(", `flag.Bool("rewrite"`} {
-			if !strings.Contains(text.String(), want) {
-				t.Errorf("%s: %s has no %q", c.Line, found[1], want)
-			}
+		if !strings.Contains(text.String(), "\nfunc "+found[2]+"(") {
+			t.Errorf("%s: %s has no such test", c.Line, found[1])
+		}
+		if !strings.Contains(text.String(), `flag.Bool("rewrite"`) && !strings.Contains(text.String(), "scenario.Golden(") {
+			t.Errorf("%s: %s has no flag -rewrite", c.Line, found[1])
 		}
 	}
 }
