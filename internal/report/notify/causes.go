@@ -10,64 +10,23 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// Groups of codes that have common causes.
-var (
-	healedByBackup = []string{quorum.CodeDataFailed, quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup}
-	needSnapshot   = []string{quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeOutdated, quorum.CodeSpooled, quorum.CodeUnverified}
-	needStore      = slices.Concat(healedByBackup, needSnapshot, []string{
-		quorum.CodeSchedule, quorum.CodeShipping, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeNoEscrow,
-	})
-	needManager = []string{
-		quorum.CodeNoMargin, quorum.CodeZoneNow, quorum.CodeAgent, quorum.CodeLag, quorum.CodePort, quorum.CodeCut, quorum.CodeOneWay,
-	}
-)
-
-// explains reports whether a finding is the likely cause of another one. No code may lead back to itself.
+// explains extends Report.Explains to the failing schedules, whose subject is their command here.
 func explains(r *health.Report, cause, f finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
-	switch cause.code {
-	case quorum.CodeLost:
-		return among(needStore...) || among(needManager...) || among(quorum.CodeUnreachable, quorum.CodeDataNode)
-	case quorum.CodeStore:
-		return among(needStore...)
-	case quorum.CodeCause, quorum.CodeLocked, quorum.CodeHeld:
-		return isUnreachable(r, cause.subject) && among(quorum.CodeUnreachable) && r.Quorum.Voters-r.Quorum.Reachable == 1
-	case quorum.CodeUnreachable:
-		isAboutIt := f.subject == "" || isUnreachable(r, f.subject)
-		return isAboutIt && (among(needManager...) || among(quorum.CodeDataNode))
-	case quorum.CodeAgent:
-		return f.subject == cause.subject && among(quorum.CodeDataNode)
-	case quorum.CodeDataNode, quorum.CodeRestic:
-		return among(healedByBackup...) && hasDataOn(r, f.subject, cause.subject)
-	case quorum.CodeServiceHeld, quorum.CodeDataLabels, quorum.CodeDataDamaged:
-		return among(healedByBackup...) && f.subject == cause.subject
-	case quorum.CodeDataFailed:
-		return among(healedByBackup...) && f.code != cause.code && f.subject == cause.subject
-	case quorum.CodeDataUnscheduled:
-		return among(quorum.CodeDataStale)
-	case quorum.CodeSchedule:
-		if cause.isStoreFailure && among(healedByBackup...) {
-			return true
-		}
-		command := cause.subject + " "
-		switch {
-		case strings.HasPrefix(command, "backup "):
-			return among(needSnapshot...)
-		case strings.HasPrefix(command, "volume backup "):
-			return among(quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup)
-		case strings.HasPrefix(command, "drill "):
-			return among(quorum.CodeDrill, quorum.CodeDrillFailed)
-		}
+	runs := func(command string) bool { return strings.HasPrefix(cause.subject+" ", command+" ") }
+	switch {
+	case cause.code != quorum.CodeSchedule:
+		return r.Explains(quorum.Finding{Code: cause.code, Subject: cause.subject}, quorum.Finding{Code: f.code, Subject: f.subject})
+	case cause.isStoreFailure && health.IsHealedByBackup(f.code):
+		return true
+	case runs("backup"):
+		return health.NeedsSnapshot(f.code)
+	case runs("volume backup"):
+		return among(quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup)
+	case runs("drill"):
+		return among(quorum.CodeDrill, quorum.CodeDrillFailed)
 	}
 	return false
-}
-
-func isUnreachable(r *health.Report, hostname string) bool {
-	return slices.ContainsFunc(r.Quorum.Managers, func(m health.Member) bool { return m.Hostname == hostname && m.Reach == "unreachable" })
-}
-
-func hasDataOn(r *health.Report, service, hostname string) bool {
-	return slices.ContainsFunc(r.Data.All(), func(b health.DataBackup) bool { return b.Service == service && b.Hostname == hostname })
 }
 
 // silence marks the findings that have a cause of which somebody is notified. wants is as Options.On.

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,9 +50,9 @@ func findings(r *health.Report) []finding {
 			key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
 			code: f.Code, subject: f.Subject,
 		}
-		one.heals = r.Data != nil && slices.Contains(r.Data.Healing, f.Subject) && slices.Contains(healedByBackup, f.Code)
+		one.heals = r.Data != nil && slices.Contains(r.Data.Healing, f.Subject) && health.IsHealedByBackup(f.Code)
 		switch {
-		case f.Status == quorum.StatusOK, aboutQuorum(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
+		case f.Status == quorum.StatusOK, quorum.IsOutage(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
 			continue
 		case slices.ContainsFunc(all, func(other finding) bool { return other.key == one.key }):
 			continue
@@ -75,19 +76,14 @@ func quorumRunbook(r *health.Report) string {
 	if r.Quorum.SingleManager {
 		return "only-server"
 	}
-	return "quorum-lost"
-}
-
-// aboutQuorum reports whether the verdict's sentence already covers this finding.
-func aboutQuorum(code string) bool {
-	return code == quorum.CodeLost || code == quorum.CodeNoLeader || code == quorum.CodeUnknown
+	return cmp.Or(quorum.Verdict{Findings: r.Quorum.Findings}.Runbook(), "quorum-lost")
 }
 
 // isQuorumCritical reports whether the quorum itself is critical. The report's status
 // can stay critical for other reasons, such as too many elections in the last hour.
 func isQuorumCritical(r *health.Report) bool {
 	return slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
-		return f.Status == quorum.StatusCritical && aboutQuorum(f.Code)
+		return f.Status == quorum.StatusCritical && quorum.IsOutage(f.Code)
 	})
 }
 

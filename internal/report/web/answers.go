@@ -32,17 +32,17 @@ type fault struct {
 // whatever keeps this manager down, then the worst finding.
 func faultOf(r *health.Report, problems []problem) fault {
 	q := r.Quorum
-	var all []quorum.Finding
-	for _, p := range problems {
-		all = append(all, p.Finding)
+	var root quorum.Finding
+	if all := r.Incidents(r.Problems()); len(all) > 0 {
+		root = all[0].Finding
 	}
-	first := cmp.Or(ownCause(r).Runbook, quorum.Verdict{Findings: all}.Runbook())
+	first := cmp.Or(ownCause(r).Runbook, root.Runbook)
 	f := fault{grade: gradeOf(q.Status), headline: sentence(text(q.Sentence))}
-	p, found := worstProblem(problems, first)
+	p, found := worstProblem(problems, root.Code, first)
 	switch {
 	case found && (f.grade != unknown || p.Status >= quorum.StatusCritical):
 		what, remedy, _ := strings.Cut(p.Text, ". ")
-		if isOutage(p.Code) {
+		if quorum.IsOutage(p.Code) {
 			what, _, _ = strings.Cut(what, " (") // the first answer has the counts
 		}
 		f = fault{code: p.Code, grade: p.Status.String(), headline: sentenceAbout(p.Subject, text(what)), runbooks: []string{first, p.Runbook}}
@@ -52,7 +52,7 @@ func faultOf(r *health.Report, problems []problem) fault {
 	case f.grade == ok:
 		f.headline = "No problems found."
 	}
-	if c := ownCause(r); c.Text != "" && isOutage(f.code) {
+	if c := ownCause(r); c.Text != "" && quorum.IsOutage(f.code) {
 		f.remedy = []line{{Text: sentenceAbout(c.Subject, text(c.Text))}}
 	}
 	return f
@@ -67,13 +67,14 @@ func ownCause(r *health.Report) quorum.Finding {
 }
 
 // worstProblem ignores advice. Among equally severe problems it prefers a missing quorum, and then
-// one that has the given runbook. A missing margin is usually the effect of another problem.
-func worstProblem(problems []problem, runbook string) (problem, bool) {
+// one with the code and the runbook of the root cause. A missing margin is usually the effect of another problem.
+func worstProblem(problems []problem, code, runbook string) (problem, bool) {
 	if len(problems) == 0 || problems[0].Status == quorum.StatusOK {
 		return problem{}, false
 	}
 	for _, preferred := range []func(problem) bool{
-		func(p problem) bool { return isOutage(p.Code) },
+		func(p problem) bool { return quorum.IsOutage(p.Code) },
+		func(p problem) bool { return p.Runbook == runbook && p.Code == code && code != quorum.CodeNoMargin },
 		func(p problem) bool { return p.Runbook == runbook && p.Code != quorum.CodeNoMargin },
 	} {
 		if i := slices.IndexFunc(problems, func(p problem) bool { return p.Status == problems[0].Status && preferred(p) }); i >= 0 {
@@ -81,10 +82,6 @@ func worstProblem(problems []problem, runbook string) (problem, bool) {
 		}
 	}
 	return problems[0], true
-}
-
-func isOutage(code string) bool {
-	return code == quorum.CodeLost || code == quorum.CodeNoLeader || code == quorum.CodeUnknown
 }
 
 // sentenceAbout is sentence, but keeps the case of a leading host or program name.
@@ -117,7 +114,7 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 		a.Grade = ok
 		a.Short = "Yes."
 	}
-	if q.Voters > 0 && (isOutage(f.code) || a.Lines[0].Text == f.headline) {
+	if q.Voters > 0 && (quorum.IsOutage(f.code) || a.Lines[0].Text == f.headline) {
 		a.Lines[0].Text = fmt.Sprintf("%d of %s reachable, %d needed.", q.Reachable, count(q.Voters, "manager"), q.Majority)
 	}
 	return a

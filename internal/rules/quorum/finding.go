@@ -151,23 +151,6 @@ func (f Finding) isHeadline() bool {
 	return slices.Contains([]string{CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin}, f.Code)
 }
 
-// Runbook returns the runbook of the worst finding, or "" if there is only advice. A replaced
-// swarm, a locked manager, a full disk or a changed address comes first: fixing that may be enough.
-func (d Verdict) Runbook() string {
-	worst := Finding{}
-	for _, f := range d.Findings {
-		moved := f.Runbook == "new-addresses" && f.Status > StatusOK
-		diskFull := f.Code == CodeDisk && f.Status == StatusCritical
-		if moved || diskFull || f.Code == CodeSwarmReplaced || f.Code == CodeLocked {
-			return f.Runbook
-		}
-		if f.Runbook != "" && f.Status > worst.Status {
-			worst = f
-		}
-	}
-	return worst.Runbook
-}
-
 // Findings is a list that is being built.
 type Findings []Finding
 

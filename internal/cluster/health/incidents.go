@@ -1,0 +1,100 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// Incident is a finding that no other one explains, with its likely effects. Its Status is the worst of them all.
+type Incident struct {
+	quorum.Finding
+	Effects []quorum.Finding
+}
+
+// Incidents groups findings by their root cause, and leaves out advice. The first incident decides the next step.
+func (r *Report) Incidents(findings []quorum.Finding) (all []Incident) {
+	findings = slices.SortedStableFunc(slices.Values(findings), quorum.CompareUrgency)
+	findings = slices.DeleteFunc(findings, func(f quorum.Finding) bool { return f.Status == quorum.StatusOK })
+	var roots []quorum.Finding
+	effects := map[quorum.Finding][]quorum.Finding{}
+	for _, f := range findings {
+		if root := r.rootOf(f, findings); root != f {
+			effects[root] = append(effects[root], f)
+		} else if !slices.Contains(roots, f) {
+			roots = append(roots, f)
+		}
+	}
+	for _, root := range roots {
+		one := Incident{root, effects[root]}
+		for _, f := range one.Effects {
+			one.Status = max(one.Status, f.Status)
+		}
+		all = append(all, one)
+	}
+	slices.SortStableFunc(all, func(a, b Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
+	return all
+}
+
+func (r *Report) rootOf(f quorum.Finding, all []quorum.Finding) quorum.Finding {
+	for _, cause := range all {
+		if r.Explains(cause, f) {
+			return r.rootOf(cause, all)
+		}
+	}
+	return f
+}
+
+// Groups of codes that have common causes.
+var (
+	healedByBackup = []string{quorum.CodeDataFailed, quorum.CodeDataStale, quorum.CodeNoDataBackup, quorum.CodeNoImageBackup}
+	needSnapshot   = []string{quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeOutdated, quorum.CodeSpooled, quorum.CodeUnverified}
+	needStore      = slices.Concat(healedByBackup, needSnapshot, []string{
+		quorum.CodeSchedule, quorum.CodeShipping, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeNoEscrow,
+	})
+	needManager = []string{
+		quorum.CodeNoMargin, quorum.CodeZoneNow, quorum.CodeAgent, quorum.CodeLag, quorum.CodePort, quorum.CodeCut, quorum.CodeOneWay,
+	}
+)
+
+// IsHealedByBackup reports whether a backup of the service ends the findings with this code.
+func IsHealedByBackup(code string) bool { return slices.Contains(healedByBackup, code) }
+
+// NeedsSnapshot reports whether a new snapshot of the swarm ends the findings with this code.
+func NeedsSnapshot(code string) bool { return slices.Contains(needSnapshot, code) }
+
+// Explains reports whether a finding is the likely cause of another one, by their codes and subjects. No code may lead back to itself.
+func (r *Report) Explains(cause, f quorum.Finding) bool {
+	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
+	switch cause.Code {
+	case quorum.CodeLost:
+		return among(needStore...) || among(needManager...) || among(quorum.CodeUnreachable, quorum.CodeDataNode)
+	case quorum.CodeStore:
+		return among(needStore...)
+	case quorum.CodeCause, quorum.CodeLocked, quorum.CodeHeld:
+		return r.IsUnreachable(cause.Subject) && among(quorum.CodeUnreachable) && r.Quorum.Voters-r.Quorum.Reachable == 1
+	case quorum.CodeUnreachable:
+		isAboutIt := f.Subject == "" || r.IsUnreachable(f.Subject)
+		return isAboutIt && (among(needManager...) || among(quorum.CodeDataNode))
+	case quorum.CodeAgent, quorum.CodeNotSetUp:
+		return f.Subject == cause.Subject && among(quorum.CodeDataNode)
+	case quorum.CodeDataNode, quorum.CodeRestic:
+		return among(healedByBackup...) && r.hasDataOn(f.Subject, cause.Subject)
+	case quorum.CodeServiceHeld, quorum.CodeDataLabels, quorum.CodeDataDamaged:
+		return among(healedByBackup...) && f.Subject == cause.Subject
+	case quorum.CodeDataFailed:
+		return among(healedByBackup...) && f.Code != cause.Code && f.Subject == cause.Subject
+	case quorum.CodeDataUnscheduled:
+		return among(quorum.CodeDataStale)
+	}
+	return false
+}
+
+// IsUnreachable reports whether a host is a manager that is known to be unreachable.
+func (r *Report) IsUnreachable(hostname string) bool {
+	return slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Hostname == hostname && m.Reach == "unreachable" })
+}
+
+func (r *Report) hasDataOn(service, hostname string) bool {
+	return slices.ContainsFunc(r.Data.All(), func(b DataBackup) bool { return b.Service == service && b.Hostname == hostname })
+}

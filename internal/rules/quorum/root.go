@@ -1,0 +1,62 @@
+package quorum
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Runbook returns the runbook to start with, or "" if there is only advice.
+func (d Verdict) Runbook() string {
+	for _, f := range slices.SortedStableFunc(slices.Values(d.Findings), CompareUrgency) {
+		if f.Runbook != "" && f.Status != StatusOK {
+			return f.Runbook
+		}
+	}
+	return ""
+}
+
+// CompareUrgency orders findings as they should be fixed: the worst first, and among equals a cause before its likely effects.
+func CompareUrgency(a, b Finding) int {
+	switch {
+	case a.mayCauseOutage() && b.mayCauseOutage():
+		return 0
+	case a.mayCauseOutage():
+		return -1
+	case b.mayCauseOutage():
+		return 1
+	}
+	return cmp.Or(cmp.Compare(b.Status, a.Status), cmp.Compare(a.layer(), b.layer()))
+}
+
+// mayCauseOutage is true for a replaced swarm, a locked manager, a full disk or a changed address. These come first whatever
+// their severity, because fixing them may be enough.
+func (f Finding) mayCauseOutage() bool {
+	moved := f.Runbook == "new-addresses" && f.Status > StatusOK
+	diskFull := f.Code == CodeDisk && f.Status == StatusCritical
+	return moved || diskFull || f.Code == CodeSwarmReplaced || f.Code == CodeLocked
+}
+
+// IsOutage reports whether a code means that the swarm has no leader, or is not known to have one.
+func IsOutage(code string) bool {
+	return code == CodeLost || code == CodeNoLeader || code == CodeUnknown
+}
+
+// IsWorkerDown reports whether f is about a worker with data that is down.
+func (f Finding) IsWorkerDown() bool { return f.Runbook == "worker-lost" }
+
+// layer is lower for the parts that others depend on: the quorum, the hosts, the services, the store and the agents.
+func (f Finding) layer() int {
+	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
+	return slices.Index([]bool{
+		IsOutage(f.Code),
+		among(CodeCause, CodeUnfinished, CodeHeld),
+		among(CodeUnreachable),
+		f.IsWorkerDown(),
+		among(CodeServiceHeld, CodeDataSuspect),
+		among(CodeStore),
+		among(CodeOneWay, CodeCut, CodePort),
+		among(CodeNotSetUp, CodeAgentDown, CodeAgent),
+		TraitsOf(f.Code).IsCause,
+		true,
+	}, true)
+}
