@@ -81,6 +81,9 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 		return health.Local{}, fmt.Errorf("find its agent: %v", err)
 	}
 	local, err := l.a.agents.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
+	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
+		return local, health.AgentError{Err: diagnosis, Remedy: rpc.Remedy(err, cmp.Or(l.a.hostOf(nodeID), host))}
+	}
 	if errno := syscall.Errno(0); errors.Is(err, rpc.ErrNoAgent) && errors.As(err, &errno) {
 		err = fmt.Errorf("port %s: %w", port, errno) // the finding names the manager
 	}

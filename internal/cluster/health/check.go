@@ -36,6 +36,14 @@ type NotSetUpError struct{ Err error }
 
 func (e NotSetUpError) Error() string { return e.Err.Error() }
 
+// AgentError is returned by Agents.Local if a remedy is known. The remedy applies only if the manager is reachable.
+type AgentError struct {
+	Err    error
+	Remedy string
+}
+
+func (e AgentError) Error() string { return e.Err.Error() }
+
 // Engine is the part of the Docker API that a check uses, concurrently.
 type Engine interface {
 	Status(ctx context.Context) (engine.Status, error)

@@ -187,7 +187,7 @@ func reportedReply(m Member) agentReply {
 	case m.NotSetUp:
 		return agentReply{queried: true, err: NotSetUpError{errors.New(m.AgentError)}}
 	case m.AgentError != "":
-		return agentReply{queried: true, err: errors.New(m.AgentError)}
+		return agentReply{queried: true, err: AgentError{errors.New(m.AgentError), m.AgentRemedy}}
 	}
 	return agentReply{}
 }

@@ -74,6 +74,9 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 		v.Facts.Moved = a.port.Err != nil && f.local.lacksAddr(*v)
 	case a.agent.err != nil:
 		v.AgentError, v.NotSetUp = a.agent.err.Error(), errors.As(a.agent.err, new(NotSetUpError))
+		if known, ok := errors.AsType[AgentError](a.agent.err); ok && v.Reach == quorum.Reachable {
+			v.AgentRemedy = known.Remedy
+		}
 	case a.agent.queried:
 		v.Facts = facts(a.agent.local, a.agent.skew)
 	}
@@ -183,7 +186,8 @@ func (f *survey) member(v quorum.Voter) Member {
 	agent := f.replies[voterKey{v.ID, v.Addr}].agent
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
-		Self: v.ID == f.self, AgentError: v.AgentError, NotSetUp: v.NotSetUp, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
+		Self: v.ID == f.self, AgentError: v.AgentError, AgentRemedy: v.AgentRemedy, NotSetUp: v.NotSetUp,
+		Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
 		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
 	}
 	if v.Facts == nil {

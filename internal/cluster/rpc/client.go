@@ -163,13 +163,14 @@ func (c caller) do(ctx context.Context, method string, base url.URL, path string
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, method, to.String(), data)
+	var watch dialWatch
+	req, err := http.NewRequestWithContext(watch.attach(ctx), method, to.String(), data)
 	if err != nil {
 		return nil, err
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, callError(ctx, err)
+		return nil, watch.explain(ctx, err)
 	}
 	return resp, nil
 }

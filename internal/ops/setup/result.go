@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -17,6 +18,9 @@ type Result struct {
 	Snapshot     snapshot.Name `json:"snapshot,omitempty"`
 	WithoutAgent []string      `json:"without_agent,omitempty"` // host names of managers
 	Warnings     []string      `json:"warnings,omitempty"`
+	// Workers are the host names of the workers that still need WorkerSetup.
+	Workers     []string            `json:"workers_without_agent,omitempty"`
+	WorkerSetup *config.WorkerSetup `json:"worker_setup,omitempty"`
 	// Kit is the file of the recovery kit, if this run made one.
 	Kit string `json:"kit,omitempty"`
 	// NeedsUnlockKey means that a recovery needs a copy of the unlock key, which the stores lack.

@@ -23,6 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -92,6 +93,7 @@ type system struct {
 	backUpDirectly func(context.Context) error
 	preflight      func(context.Context, engine.Status) error
 	data           dataHost
+	checkNodes     health.NodeChecker
 	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
@@ -185,6 +187,7 @@ func systemOf(h *host.Host) (system, error) {
 			return a.Client, a.Peers, nil
 		},
 		data:       localData{client, node.Node{Host: h, Engine: client}},
+		checkNodes: volume.CheckNodes,
 		openSocket: func(path string) localAgent { return rpc.OpenSocket(path) },
 		backUpDirectly: func(ctx context.Context) error {
 			configured, err := host.Open(h.Options())
@@ -212,7 +215,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.findWorkers, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

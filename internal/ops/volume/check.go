@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -47,6 +48,17 @@ func (s *swarm) checkNodes(ctx context.Context) []health.NodeReport {
 	return slices.DeleteFunc(all, func(r health.NodeReport) bool { return r.ID == "" })
 }
 
+func (s *swarm) agentRemedy(n workload.Node, err error) string {
+	if remedy := rpc.Remedy(err, n.Name()); remedy != "" {
+		return remedy
+	}
+	if n.Manager {
+		return "Run `swarmdr setup` on " + n.Name() + ", or start its agent"
+	}
+	setup := s.host.Config.WorkerSetup(s.inventory.Model.Policy().Volumes == workload.AllData)
+	return "Start its agent if it has one. Otherwise, " + setup.Advice(n.Name())
+}
+
 func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Request) health.NodeReport {
 	result := node.Result{}
 	err := ErrNodeDown
@@ -55,6 +67,9 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
+	if r.NoAgent {
+		r.AgentRemedy = s.agentRemedy(n, err)
+	}
 	r.Plain = map[string][]string{}
 	for _, task := range result.Tasks {
 		r.Plain[task.ServiceID] = append(r.Plain[task.ServiceID], task.Plain...)

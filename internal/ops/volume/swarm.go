@@ -225,6 +225,9 @@ func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workloa
 	_, port, _ := net.SplitHostPort(s.host.Config.Agent.Listen)
 	peer := rpc.Peer{NodeID: n.ID, Hostname: n.Hostname, Addr: net.JoinHostPort(cmp.Or(addr, n.Addr), cmp.Or(port, rpc.DefaultPort))}
 	result, err := rpc.CallVolumes(ctx, identity, peer, request, onStep)
+	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoAgent, diagnosis)
+	}
 	if errors.Is(err, rpc.ErrNoAgent) {
 		return nil, fmt.Errorf("%w at %s", ErrNoAgent, peer.Addr)
 	}

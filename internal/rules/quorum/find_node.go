@@ -39,6 +39,8 @@ func (v View) findAgent(f *Findings, m Voter) {
 	case m.Facts != nil && m.Facts.UnitDisabled:
 		f.Add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
 	case m.AgentError == "" || name == v.stoppedName():
+	case m.AgentRemedy != "":
+		f.Add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s. %s", name, m.AgentError, m.AgentRemedy)
 	case m.NotSetUp && m.Reach == Reachable:
 		f.Add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
 	default:

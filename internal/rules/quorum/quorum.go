@@ -72,6 +72,8 @@ type Voter struct {
 	// Facts come from its agent. If they are nil, AgentError may have the reason.
 	Facts      *Facts
 	AgentError string
+	// AgentRemedy says what to do about AgentError, if that is known.
+	AgentRemedy string
 	// PeerFacts replace Facts for an observer that is not an agent and has no local agent to query.
 	// Only the links and the autopilot's findings count.
 	PeerFacts *Facts

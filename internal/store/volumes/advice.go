@@ -156,8 +156,8 @@ func (n NodeReport) Remedy() string {
 	switch {
 	case n.NoRestic:
 		return ". On " + n.Name() + ", " + restic.InstallAdvice
-	case n.NoAgent:
-		return ". Run `swarmdr setup` on " + n.Name() + ", or start its agent"
+	case n.AgentRemedy != "":
+		return ". " + n.AgentRemedy
 	}
 	return ""
 }

@@ -94,7 +94,9 @@ type NodeReport struct {
 	workload.Node
 	Err               error
 	NoRestic, NoAgent bool
-	Images            []FoundImage
+	// AgentRemedy says what to do about NoAgent. It has no final period.
+	AgentRemedy string
+	Images      []FoundImage
 	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
 	// node has found no database.
 	Anonymous, Plain map[string][]string
