@@ -104,6 +104,11 @@ func (w *watcher) check(ctx context.Context) {
 		return
 	}
 	w.at = time.Now()
+	if errors.Is(err, errDemoted) && !errors.Is(w.failure, errDemoted) {
+		if err := w.a.host().ForgetSwarmDir(); err != nil {
+			w.a.log.Error("cannot record that this node is no longer a manager", "err", err)
+		}
+	}
 	if errors.Is(err, errDemoted) && w.a.isPlainWorker() {
 		w.failure = err
 		err = errWorker

@@ -232,11 +232,26 @@ func causesText(screen terminal.Screen, seen health.Result) string {
 func printCauses(s *terminal.Streams, format string, err error) error {
 	d, ok := errors.AsType[health.DiagnosedError](err)
 	switch {
+	case ok && d.Status() == quorum.StatusCritical:
+		return cmp.Or[error](printCritical(s, format, d), exitStatus{int(d.Status())})
 	case ok && format == "json":
 		return errors.Join(err, terminal.WriteJSON(s.Out, map[string]any{"status": quorum.StatusUnknown, "error": err.Error(), "causes": d.Causes}))
 	case ok && format == "table":
 		fmt.Fprint(s.Out, status.CausesText(s.Screen, d.Causes))
 		return errors.New(d.Err.Error()) // without its hint
+	}
+	return err
+}
+
+// printCritical prints a failed check whose causes are a verdict.
+func printCritical(s *terminal.Streams, format string, d health.DiagnosedError) (err error) {
+	switch format {
+	case "json":
+		err = terminal.WriteJSON(s.Out, map[string]any{"status": d.Status(), "error": d.Error(), "causes": d.Causes})
+	case "nagios":
+		_, err = fmt.Fprintln(s.Out, strings.Replace(nagiosFailed(d), "UNKNOWN", "CRITICAL", 1))
+	default:
+		_, err = fmt.Fprint(s.Out, status.CausesText(s.Screen, d.Causes))
 	}
 	return err
 }

@@ -16,7 +16,7 @@ func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
 	out := outputOptions{}
 	c := &cobra.Command{
 		Use:   "accept",
-		Short: "Accept that this host is in a new swarm",
+		Short: "Accept that this host is in a new swarm, or in none",
 		Long: `Accept that this host is now in a different swarm, for example after "docker swarm leave
 --force" and "docker swarm init". This resolves the critical finding swarm-replaced, and
 "latest" then means the new swarm. To put the old swarm back instead, use
@@ -25,7 +25,8 @@ func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
 The backups of the old swarm stay in the stores. The recovery kit belongs to the old
 swarm, so the new swarm needs another kit.
 
-If the swarm was not replaced, the command does nothing.
+On a manager that has left its swarm on purpose, it resolves the critical cause
+data-root-empty. In the expected swarm, the command does nothing.
 ` + exitHelp,
 		Example: "  swarmdr recover accept",
 		Args:    cobra.NoArgs,
@@ -47,6 +48,10 @@ If the swarm was not replaced, the command does nothing.
 }
 
 func printAccepted(s *terminal.Streams, a *setup.Accepted) {
+	if a.Left {
+		fmt.Fprint(s.Out, s.Screen.Paragraph("Accepted that this host has left its swarm. Its backups stay in the stores. Unless it joins again, stop its agent: `systemctl disable --now swarmdr`."))
+		return
+	}
 	if a.Replaced == "" {
 		fmt.Fprintf(s.Out, "This host is in the swarm %s, as expected. Nothing was changed.\n", a.Cluster)
 	} else {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,9 +12,11 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // ErrNoDir is returned by SwarmDir if dockerd does not report the directory and it is not found on
@@ -102,15 +105,35 @@ func (h *Host) LastSwarmDir() string {
 }
 
 // RememberSwarmDir records dir, so that the manager is found after dockerd's data root has
-// changed. It ignores a directory without a node, such as the one in the new data root.
+// changed. It ignores a directory without a manager, such as the one in the new data root.
 func (h *Host) RememberSwarmDir(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, nodecert.CertFile)); err != nil || dir == h.LastSwarmDir() {
 		return nil //nolint:nilerr // there is nothing to record
+	}
+	if _, _, err := swarmdir.ReadNodeKey(os.DirFS(dir)); errors.Is(err, raftlog.ErrWorkerDir) {
+		return nil
 	}
 	if _, err := h.StateDir(); err != nil {
 		return err
 	}
 	return durable.WriteFile(h.lastDirFile(), []byte(dir+"\n"), 0o600)
+}
+
+// LostSwarmDir returns LastSwarmDir if that directory no longer contains a node, or "".
+func (h *Host) LostSwarmDir() string {
+	dir := h.LastSwarmDir()
+	if _, err := os.Stat(filepath.Join(dir, nodecert.CertFile)); errors.Is(err, fs.ErrNotExist) {
+		return dir
+	}
+	return ""
+}
+
+// ForgetSwarmDir records that this host is no longer expected to be a manager.
+func (h *Host) ForgetSwarmDir() error {
+	if err := os.Remove(h.lastDirFile()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // DefaultSwarmDir is the swarm directory below the default data root.

@@ -172,6 +172,9 @@ func refuse(e *Evidence, o PlanOptions) error {
 	}
 	alive := e.alive()
 	if serving := e.serving(); len(serving) > 0 {
+		if e.EngineError != "" && !e.hangs {
+			return fmt.Errorf("%w: %s a leader, and dockerd on %s is unavailable", ErrQuorumAlive, withVerb(serving, "has", "have"), e.Hostname)
+		}
 		return fmt.Errorf("%w: %s a leader on the other side of a network partition", ErrQuorumAlive, withVerb(serving, "has", "have"))
 	}
 	if len(alive) >= e.majority() {

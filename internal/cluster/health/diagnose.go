@@ -32,6 +32,14 @@ type DiagnosedError struct {
 
 func (e DiagnosedError) Error() string { return e.Causes[0].Text + " (" + e.Err.Error() + ")" }
 
+// Status is unknown, unless this host has lost the files of its manager.
+func (e DiagnosedError) Status() quorum.Status {
+	if slices.ContainsFunc(e.Causes, func(c cause.Cause) bool { return c.Code == cause.CodeEmptyRoot }) {
+		return quorum.StatusCritical
+	}
+	return quorum.StatusUnknown
+}
+
 // Diagnose adds to the outcome of Check the reasons why this manager is out of service, or will be
 // after a restart. If Check failed, it may return a DiagnosedError.
 func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, error) {
@@ -81,16 +89,23 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 		st.DataRoot = settings.DataRoot
 	}
 	e.Dir, e.OtherRoot = c.findManager(e.State, st.DataRoot, settings)
+	if e.Dir == "" {
+		e.LostDir = c.lostDir(e.State, st.DataRoot)
+	}
 	local := r.Local
-	if e.Dir != "" && local.NodeID == "" {
-		local = inspectFiles(e.Dir, c.host.Config.StateDir)
+	if dir := cmp.Or(e.Dir, e.LostDir); dir != "" && local.NodeID == "" {
+		local = inspectFiles(dir, c.host.Config.StateDir)
 	}
 	e.Planned = local.plannedOutage()
 	e.Autolock = local.Autolock
 	e.NotBefore = local.CertificateNotBefore
 	e.NotAfter = local.CertificateNotAfter
 	e.LostAddr, e.Addrs = lostAddr(r), hostAddrs()
-	if e.State == cause.Down || e.State == cause.Hung {
+	isUnavailable := e.State == cause.Down || e.State == cause.Hung
+	if isUnavailable {
+		e.Databases = damagedDatabases(st.DataRoot, e.Dir)
+	}
+	if isUnavailable || e.State == cause.Locked {
 		lines, show, err := dockerd.ReadLog(ctx, c.host.DockerHost(), settings)
 		e.Log, e.LogCommand = lines, shellLine(show)
 		if err != nil {
@@ -160,6 +175,36 @@ func (c *Collector) findManager(state cause.State, root string, s dockerd.Settin
 		root = ""
 	}
 	return dirs[i], root
+}
+
+// lostDir returns the value of cause.Evidence.LostDir. A recovery empties the directory on purpose.
+func (c *Collector) lostDir(state cause.State, root string) string {
+	if state != cause.Inactive && state != cause.Down {
+		return ""
+	}
+	isWorker := root != "" && swarmdir.ClusterID(os.DirFS(filepath.Join(root, "swarm"))) != ""
+	if isWorker || len(FindUnfinished("", c.host.Config.StateDir)) > 0 {
+		return ""
+	}
+	return c.host.LostSwarmDir()
+}
+
+// damagedDatabases checks the data root or, if that is unknown, the parent of the swarm directory.
+func damagedDatabases(root, swarmDir string) (damaged []cause.Database) {
+	if root == "" && swarmDir == "" {
+		return nil
+	}
+	root = cmp.Or(root, filepath.Dir(swarmDir))
+	for _, kind := range cause.DatabaseKinds() {
+		names, _ := fs.Glob(os.DirFS(root), kind.Pattern) // the patterns are valid
+		for _, name := range names {
+			path := filepath.Join(root, name)
+			if db, err := tasksdb.Check(path); err == nil && db.Damage != "" {
+				damaged = append(damaged, cause.Database{Path: path, Damage: db.Damage, Contents: kind.Contents})
+			}
+		}
+	}
+	return damaged
 }
 
 func hasRaftDir(dir string) bool {

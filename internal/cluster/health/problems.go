@@ -98,11 +98,15 @@ func (r *Report) locals() []*Local {
 }
 
 // FindingsOf returns the value of Local.Causes. They are warnings, as the loss of one manager is, and leave a lost quorum
-// to its own finding.
+// to its own finding. An empty data root is critical, because no finding about the quorum accompanies it.
 func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 	for _, c := range causes {
+		status := quorum.StatusWarning
+		if c.Code == cause.CodeEmptyRoot {
+			status = quorum.StatusCritical
+		}
 		if c.Runbook != "quorum-lost" {
-			all.AddFor(c.Runbook, quorum.StatusWarning, quorum.CodeCause, hostname, "%s: %s Run `swarmdr status` on %[1]s for the fix", hostname, c.Text)
+			all.AddFor(c.Runbook, status, quorum.CodeCause, hostname, "%s: %s Run `swarmdr status` on %[1]s for the fix", hostname, c.Text)
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -18,17 +19,22 @@ type Accepted struct {
 	Replaced string `json:"replaced_cluster_id,omitempty"`
 	// NeedsKit means that the configured recovery kit belongs to another swarm.
 	NeedsKit bool `json:"needs_kit"`
+	// Left means that this host was a manager, and is in no swarm now.
+	Left bool `json:"left,omitempty"`
 }
 
-// AcceptSwarm records this host's current swarm as the expected swarm.
+// AcceptSwarm records this host's current swarm as the expected swarm, or that the host has left its swarm.
 func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 	dir, err := h.SwarmDir(ctx)
-	if err != nil {
-		return nil, err
+	a := &Accepted{}
+	if err == nil {
+		a.Cluster = swarmdir.ClusterID(os.DirFS(dir))
 	}
-	a := &Accepted{Cluster: swarmdir.ClusterID(os.DirFS(dir))}
+	if a.Cluster == "" && h.LostSwarmDir() != "" {
+		return &Accepted{Left: true}, h.ForgetSwarmDir()
+	}
 	if a.Cluster == "" {
-		return nil, health.ErrNoSwarm
+		return nil, cmp.Or(err, health.ErrNoSwarm)
 	}
 	old, err := h.ExpectedCluster(ctx, a.Cluster)
 	if err != nil {

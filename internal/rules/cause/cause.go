@@ -73,12 +73,16 @@ type Evidence struct {
 	// Dir is the swarm directory of the manager. If dockerd uses a data root that does not
 	// contain it, that is OtherRoot.
 	Dir, OtherRoot string
-	Autolock       bool
+	// LostDir is where this host had the files of a manager, if they are gone and it is in no swarm.
+	LostDir  string
+	Autolock bool
 	// NotBefore and NotAfter are the validity of the node certificate.
 	NotBefore, NotAfter time.Time
 	Tasks               TasksDB
 	WAL                 WAL
 	Disk                Disk
+	// Databases are the damaged databases of dockerd outside the swarm directory.
+	Databases []Database
 
 	// LostAddr is the manager's address, if this host does not have it and nothing answers there.
 	LostAddr netip.Addr
@@ -151,7 +155,9 @@ func table() []rule {
 	return []rule{
 		{"config-invalid", "engine-down", Evidence.configInvalid},
 		{"data-root-moved", "engine-down", Evidence.dataRootMoved},
+		{CodeEmptyRoot, "engine-down", Evidence.dataRootEmpty},
 		{"disk-full", "disk-full", Evidence.diskFull},
+		{"database-damaged", "engine-down", Evidence.databaseDamaged},
 		{"live-restore", "engine-down", Evidence.liveRestore},
 		{"certificate-not-yet-valid", "certificates-expired", Evidence.notYetValid},
 		{"certificate-expired", "certificates-expired", Evidence.expired},
@@ -159,6 +165,7 @@ func table() []rule {
 		{"tasks-db-oversized", "engine-down", Evidence.tasksOversized},
 		{"wal-damaged", "torn-wal", Evidence.walDamaged},
 		{"wal-torn", "torn-wal", Evidence.walTorn},
+		{"rolled-back", "manager-broken", Evidence.rolledBack},
 		{"address-gone", "new-addresses", Evidence.addressGone},
 		{"address-late", "engine-down", Evidence.addressLate},
 	}

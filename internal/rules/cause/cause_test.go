@@ -28,6 +28,7 @@ func stopped(others ...quorum.Reach) Evidence {
 
 func TestDiagnose(t *testing.T) {
 	const up, down = quorum.Reachable, quorum.Unreachable
+	const rollback = `level=panic msg="tocommit(52) is out of range [lastIndex(28)]"`
 	lost := netip.MustParseAddr("10.0.0.1")
 	for _, c := range []struct {
 		name   string
@@ -79,6 +80,28 @@ func TestDiagnose(t *testing.T) {
 			e.State, e.Error, e.Tasks.Oversized = Failed, "odd", true
 		}, "engine-error tasks-db-oversized", ""},
 		{"damaged cache", nil, func(e *Evidence) { e.Tasks = TasksDB{Path: "/a b", Damage: "x", Oversized: true} }, "tasks-db-damaged", "stop; rm '/a b'; start"},
+		{"empty data root", nil, func(e *Evidence) { e.Dir, e.LostDir = "", e.Dir }, "data-root-empty", "stop; mount -a; start"},
+		{"damaged databases", nil, func(e *Evidence) {
+			e.Log = []string{"panic: invalid freelist page"}
+			e.Databases = []Database{{Path: "/a b"}, {Path: "/c"}}
+		}, "database-damaged", "stop; mv '/a b' '/a b.damaged'; mv /c /c.damaged; start"},
+		{"a damaged database hides no other error", nil, func(e *Evidence) {
+			e.Log = []string{"failed to start daemon: odd"}
+			e.Databases = []Database{{Path: "/c"}}
+		}, "engine-error database-damaged", ""},
+		{"rolled back with a torn tail", []quorum.Reach{up, up}, func(e *Evidence) {
+			e.Log = []string{rollback, "panic: (*logrus.Entry) 0xc0"}
+			e.WAL.Problem = "torn"
+			e.Verdict.View.Voters[2] = quorum.Voter{ID: "id3", Hostname: "m3", Addr: "[fd00::3]:2377", Reach: up}
+		}, "rolled-back", "swarmdr recover plan --replace m1 --manager 'm3=ssh://root@[fd00::3]'"},
+		{"rolled back, and locked after the crash", []quorum.Reach{up, up}, func(e *Evidence) {
+			e.State = Locked
+			e.Log = []string{rollback, "Starting up", "API listen on /x"}
+		}, "rolled-back", ""},
+		{"locked after the rejoin", []quorum.Reach{up, up}, func(e *Evidence) {
+			e.State = Locked
+			e.Log = []string{rollback, "Starting up", "API listen on /x", "Starting up", "API listen on /x"}
+		}, "", ""},
 		{"data-root", nil, func(e *Evidence) { e.State, e.OtherRoot, e.Config.DataRoot = Inactive, "/new", true }, "data-root-moved",
 			`sed -i.bak -zE 's#("data-root"\s*:\s*)(true|"[^"]*")#\1"/var/lib/docker"#' /etc/docker/daemon.json; stop; start`},
 		{"snap", nil, func(e *Evidence) { e.State, e.OtherRoot = Inactive, "/snap" }, "data-root-moved",

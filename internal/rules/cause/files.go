@@ -102,9 +102,9 @@ func (e Evidence) recoverBy(c *Cause, text string, commands ...string) *Cause {
 	return c
 }
 
-// walError returns dockerd's error about the log. dockerd also reports a full disk as such an error.
+// walError returns dockerd's error about the log. dockerd reports a full disk and a rollback in similar words.
 func (e Evidence) walError() []string {
-	if len(e.quote(noSpace)) > 0 {
+	if len(e.quote(noSpace, rollbackPanic)) > 0 {
 		return nil
 	}
 	return e.quote("WAL error", "is out of range")

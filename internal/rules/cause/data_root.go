@@ -1,0 +1,76 @@
+package cause
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// CodeEmptyRoot is critical even though the state of the quorum is unknown.
+const CodeEmptyRoot = "data-root-empty"
+
+func (e Evidence) dataRootEmpty() *Cause {
+	if e.LostDir == "" {
+		return nil
+	}
+	return &Cause{
+		Text:     "This host was a manager, but Docker's data root contains no swarm now. Do not run `docker swarm init`.",
+		Evidence: []string{"The manager's files were in " + e.LostDir + "."},
+		Fixes: []Fix{
+			{"Check the disk of " + path.Dir(e.LostDir) + ". If it is not mounted, mount it while dockerd is stopped.", e.restart("mount -a")},
+			{"If the files are lost, plan the recovery on a working manager, or here if there is none. FILE is the recovery kit.", []string{plan + " --kit FILE"}},
+			{"If this host has left the swarm on purpose, confirm that.", []string{"swarmdr recover accept"}},
+		},
+	}
+}
+
+// Database is a damaged bbolt file.
+type Database struct {
+	Path, Damage string
+	// Contents is as in DatabaseKind.
+	Contents string
+}
+
+// DatabaseKind describes bbolt files that dockerd creates again if they are missing.
+type DatabaseKind struct {
+	// Pattern is a glob below the data root. Contents is what is lost with such a file.
+	Pattern, Contents string
+}
+
+// DatabaseKinds lists the databases of Docker Engine 20.10 to 29, except tasks.db.
+func DatabaseKinds() []DatabaseKind {
+	const builds = "the cache and history of builds"
+	return []DatabaseKind{
+		{"volumes/metadata.db", "the labels of this host's volumes (their data stays)"},
+		{"network/files/local-kv.db", "this host's local networks (the swarm's networks stay)"},
+		{"buildkit/*.db", builds},
+		{"buildkit/*/*.db", builds},
+		{"image/*.db", "cached details of images"},
+		{"containerd/daemon/*/meta*.db", "the images and containers that containerd stores"},
+	}
+}
+
+func (e Evidence) databaseDamaged() *Cause {
+	if len(e.Databases) == 0 {
+		return nil
+	}
+	crash := e.quote("panic", "fatal error", "database", "checksum", "file size", ".db", "containerd")
+	c := &Cause{Evidence: crash, harmless: len(crash) == 0} // some versions replace a damaged cache
+	var paths, lost, renames []string
+	for _, db := range e.Databases {
+		paths = append(paths, db.Path)
+		lost = append(lost, db.Contents)
+		renames = append(renames, "mv "+sanitize.ShellWord(db.Path)+" "+sanitize.ShellWord(db.Path+".damaged"))
+		c.Evidence = append(c.Evidence, path.Base(db.Path)+": "+db.Damage)
+	}
+	c.Text = fmt.Sprintf("dockerd has %s: %s.", words.Count(len(paths), "damaged database", "damaged databases"), strings.Join(paths, ", "))
+	c.Fixes = []Fix{{
+		"Rename each damaged file while dockerd is stopped, and dockerd creates an empty one. You lose " + words.List(slices.Compact(lost)) + ".",
+		e.restart(renames...),
+	}}
+	return c
+}
