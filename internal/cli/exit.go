@@ -75,9 +75,9 @@ func report(s *terminal.Streams, err error) {
 	}
 	s.ReportError(err)
 	// Indent continuation lines, so that untrusted text cannot imitate our own output.
-	fmt.Fprintf(s.Err, "swarmdr: %s\n", strings.ReplaceAll(err.Error(), "\n", "\n  "))
+	fmt.Fprint(s.Err, s.ErrScreen.Message("swarmdr: ", strings.ReplaceAll(err.Error(), "\n", "\n  ")))
 	if h := hint(err); h != "" {
-		fmt.Fprintf(s.Err, "hint: %s\n", h)
+		fmt.Fprint(s.Err, s.ErrScreen.Message("hint: ", h))
 	}
 }
 

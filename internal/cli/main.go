@@ -84,7 +84,7 @@ Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {
-			slog.SetDefault(newLogger(s))
+			slog.SetDefault(s.Logger())
 			printTimes(s.Err, c.Flags())
 		},
 	}
@@ -111,14 +111,6 @@ func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
 		c.GroupID = title
 	}
 	parent.AddCommand(commands...)
-}
-
-func newLogger(s *terminal.Streams) *slog.Logger {
-	level := slog.LevelWarn
-	if s.Verbose {
-		level = slog.LevelDebug
-	}
-	return slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: level}))
 }
 
 // group is a command that only contains subcommands. It shows its help, and refuses an unknown

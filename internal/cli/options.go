@@ -2,10 +2,8 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -77,16 +75,7 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	return h.WithKit(ctx, o.kit(s))
 }
 
-// stderrMutex keeps the notices and the steps of concurrent work apart.
-var stderrMutex sync.Mutex
-
-func notice(s *terminal.Streams) func(string) {
-	return func(text string) {
-		stderrMutex.Lock()
-		defer stderrMutex.Unlock()
-		fmt.Fprintln(s.Err, text)
-	}
-}
+func notice(s *terminal.Streams) func(string) { return s.Notice }
 
 // flagGroup is a set of flags that several commands share.
 type flagGroup interface{ AddFlags(c *cobra.Command) }

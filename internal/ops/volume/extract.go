@@ -65,7 +65,9 @@ func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) 
 		return Extracted{}, fmt.Errorf("another restore is writing to %s", dir)
 	}
 	x := &extraction{entries: f.Entries, repository: f.repository, root: root}
-	f.repository.Progress = func(done, _ int64) { progress("restored " + units.Size(done)) }
+	const step = "restoring the files"
+	progress(step)
+	f.repository.Progress = func(done, _ int64) { progress(step + ": " + units.Size(done)) }
 	if err := cmp.Or(x.removeStaging(), x.check()); err != nil {
 		return Extracted{}, err
 	}

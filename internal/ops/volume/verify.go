@@ -150,8 +150,9 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	if err != nil {
 		return err
 	}
-	r.Progress = func(done, _ int64) { report("restored " + units.Size(done)) }
-	report("restoring " + units.Size(b.Bytes))
+	step := "restoring " + units.Size(b.Bytes)
+	report(step)
+	r.Progress = func(done, _ int64) { report(step + ": " + units.Size(done)) }
 	for _, id := range b.SnapshotIDs() {
 		restore := func(dir string) error {
 			r.CacheDir = filepath.Join(dir, "cache") // a new one, so that everything is read from the store

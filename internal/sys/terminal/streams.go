@@ -35,6 +35,7 @@ type Streams struct {
 	Verbose bool
 
 	errorFile *os.File // see OpenErrorFile
+	console   *console // nil unless the cursor of Err can be moved
 }
 
 // Standard returns the streams of this process.
@@ -57,6 +58,11 @@ func (s *Streams) Safe() *Streams {
 	if s.Screen.Columns > 0 {
 		safe.Out = sanitize.NewWriter(s.Out, sequences()...)
 	}
+	if kind := os.Getenv("TERM"); s.ErrScreen.Columns > 0 && kind != "" && kind != "dumb" {
+		safe.console = newConsole(s.Err, s.ErrScreen.Columns)
+		safe.Out = consoleWriter{safe.console, safe.Out}
+		safe.Err = consoleWriter{safe.console, safe.Err}
+	}
 	return &safe
 }
 
@@ -73,7 +79,7 @@ func (s *Streams) Progress() func(step string) {
 	}
 	begin := time.Now()
 	return func(step string) {
-		fmt.Fprintf(s.Err, "%8s  %s\n", units.Seconds(time.Since(begin)), step)
+		s.notice(fmt.Sprintf("%8s  ", units.Seconds(time.Since(begin))), step)
 	}
 }
 
@@ -91,8 +97,8 @@ func (s *Streams) OutIsTerminal() bool {
 
 // File returns the file behind a stream, nil if there is none.
 func File(w io.Writer) *os.File {
-	if safe, ok := w.(*sanitize.Writer); ok {
-		w = safe.Unwrap()
+	if wrapper, ok := w.(interface{ Unwrap() io.Writer }); ok {
+		return File(wrapper.Unwrap())
 	}
 	f, _ := w.(*os.File)
 	return f

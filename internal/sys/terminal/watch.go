@@ -28,6 +28,7 @@ const (
 	alternateScreen = "\x1b[?1049h\x1b[?25l" // also hides the cursor
 	normalScreen    = "\x1b[?25h\x1b[?1049l"
 	topLeft         = "\x1b[H"
+	rowsUp          = "\r\x1b[%dA"
 	restOfLine      = "\x1b[K"
 	restOfScreen    = "\x1b[J"
 )
