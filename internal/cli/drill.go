@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"context"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -181,12 +183,29 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	if r == nil {
 		return failed
 	}
-	text, err := r.Encode(map[string]string{"table": ".txt", "json": ".json", "junit": ".xml"}[o.format])
-	if o.format == "table" && !isVerbose(c) {
-		text = r.Summary()
+	if o.format == "table" && !s.Verbose {
+		if s.Terminal { // below the progress
+			s.Notice("")
+		}
+		return printDrillSummary(s, r, failed)
 	}
+	text, err := r.Encode(map[string]string{"table": ".txt", "json": ".json", "junit": ".xml"}[o.format])
 	if err == nil {
 		_, err = s.Out.Write(text)
 	}
 	return errors.Join(failed, err)
+}
+
+// printDrillSummary returns the drill's error, or only its exit code if the terminal already shows that error.
+func printDrillSummary(s *terminal.Streams, r *drill.Report, failed error) error {
+	isOnScreen := s.Terminal && s.Screen.Columns > 0
+	if !isOnScreen || failed == nil || failed.Error() != r.Error || errors.Is(failed, context.Canceled) {
+		_, err := io.WriteString(s.Out, r.Summary(s.Screen, ""))
+		return errors.Join(failed, err)
+	}
+	if _, err := io.WriteString(s.Out, r.Summary(s.Screen, hint(failed))); err != nil {
+		return errors.Join(failed, err)
+	}
+	s.ReportError(failed)
+	return exitStatus{exitCode(failed)}
 }

@@ -103,11 +103,11 @@ func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err er
 	if len(r.NeedKit) > 0 {
 		p.field("To do", "run `swarmdr setup --kit FILE` on "+words.List(r.NeedKit))
 	}
-	check := "test it: swarmdr kit check --kit " + shellQuote(r.Kit)
+	check := "swarmdr kit check --kit " + shellQuote(r.Kit)
 	if !r.HasIdentity {
 		check += " --identity FILE"
 	}
-	p.field("To do", check)
+	p.field("To do", "test it: `"+check+"`")
 	p.field("To do", "move the kit off the swarm, and keep two copies")
 	return nil
 }

@@ -3,18 +3,14 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/services"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -36,6 +32,9 @@ func newServicesCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Show where each service runs, which nodes its constraints allow, and which data it
 has on them. For each risk, print the remedy. It reads the running swarm, or with
 --snapshot or --dir a raft log, and changes nothing.
+
+Similar findings are one entry, and more than 10 services are counted, not listed.
+Name services, or add --verbose, to see each one with its own remedies.
 
 DATA BACKUP is the age of the newest backup of a service's local data, on the node
 where that is oldest. It is "none" if neither the policy nor a label requests one, and
@@ -83,93 +82,13 @@ func (o *servicesOptions) print(s *terminal.Streams, r *services.Report) error {
 	if o.json() {
 		return terminal.WriteJSON(s.Out, r)
 	}
-	var b strings.Builder
+	p := listingPage{screen: s.Screen, isComplete: s.Verbose || len(o.describe.Names) > 0}
 	if r.Impact != nil {
-		printImpact(&b, s.Screen, *r.Impact)
+		p.impact(*r.Impact)
 	}
 	if r.Impact == nil || o.describe.CheckImages {
-		if err := printNeeds(&b, s.Screen, r); err != nil {
-			return err
-		}
+		p.services(r)
 	}
-	_, err := io.WriteString(s.Out, b.String())
+	_, err := io.WriteString(s.Out, p.String())
 	return err
-}
-
-func printImpact(b *strings.Builder, screen terminal.Screen, impact workload.Impact) {
-	if impact.IsZero() {
-		b.WriteString("Every task keeps running, or can move to another node and leaves no data behind.\n")
-	}
-	for _, a := range impact.Separated {
-		one := workload.Impact{Separated: []workload.Affected{a}}
-		b.WriteString(screen.Field("separated", 11, terminal.Bad, one.String()))
-	}
-	for _, a := range impact.Stranded {
-		one := workload.Impact{Stranded: []workload.Affected{a}}
-		b.WriteString(screen.Field("stranded", 11, terminal.Warning, one.String()))
-	}
-	if len(impact.Separated) > 0 {
-		b.WriteString("\nPin each separated service to its node first. `swarmdr services` prints the command.\n")
-	}
-}
-
-func printNeeds(b *strings.Builder, screen terminal.Screen, r *services.Report) error {
-	needs := r.Services
-	if len(needs) == 0 {
-		b.WriteString("The swarm has no services.\n")
-		return nil
-	}
-	backups := map[string][]health.DataBackup{}
-	columns := []any{"SERVICE", "TASKS", "RUNS ON", "NEEDS", "RISKS"}
-	for _, one := range r.DataBackups {
-		backups[one.Service] = append(backups[one.Service], one)
-	}
-	if len(backups) > 0 {
-		columns = append(columns, "DATA BACKUP")
-	}
-	t := terminal.NewTable(b, columns...)
-	for _, n := range needs {
-		var codes []string
-		for _, r := range n.Risks {
-			codes = append(codes, r.Code)
-		}
-		nodes := strings.Join(n.Nodes, ", ")
-		if len(n.Nodes) > 3 {
-			nodes = fmt.Sprintf("%d nodes", len(n.Nodes))
-		}
-		row := []any{n.Name, fmt.Sprintf("%d/%d", n.Running, n.Desired), cmp.Or(nodes, "-"), cmp.Or(formatNeeds(n), "-"), cmp.Or(strings.Join(codes, ", "), "-"), formatDataBackup(backups[n.Name])}
-		t.Row(row[:len(columns)]...)
-	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	if r.DataBackupsError != "" {
-		b.WriteString("\n" + screen.Field("warning", 9, terminal.Warning, "The backups of volumes cannot be read: "+r.DataBackupsError))
-	}
-	for _, n := range needs {
-		notes := dataBackupNotes(backups[n.Name])
-		if len(n.Risks)+len(notes) > 0 {
-			fmt.Fprintf(b, "\n%s\n", sanitize.Text(n.Name))
-		}
-		for _, r := range n.Risks {
-			b.WriteString(screen.Field("  "+r.Code, 22, terminal.Plain, r.Text))
-			b.WriteString(screen.Field("", 22, terminal.Plain, r.Remedy))
-		}
-		for _, text := range notes {
-			b.WriteString(screen.Field("  data backup", 22, terminal.Plain, text))
-		}
-	}
-	return nil
-}
-
-// formatNeeds leaves the platforms to the JSON output, because most images list several.
-func formatNeeds(n workload.Need) string {
-	needs := slices.Clone(n.Constraints)
-	for _, d := range n.Data {
-		needs = append(needs, d.String())
-	}
-	for _, port := range n.HostPorts {
-		needs = append(needs, "port "+port)
-	}
-	return strings.Join(needs, ", ")
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,40 +19,46 @@ func formatDataBackup(nodes []health.DataBackup) string {
 	return health.Oldest(nodes)[0].Describe(time.Now())
 }
 
-// dataBackupNotes explains what the backups of a service lack.
-func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
-	add := func(format string, args ...any) {
-		if text := fmt.Sprintf(format, args...); !slices.Contains(notes, text) {
-			notes = append(notes, text)
-		}
+// dataBackupFindings explains what the backups of a service lack.
+func dataBackupFindings(service string, nodes []health.DataBackup) (all []serviceFinding) {
+	note := func(format string, args ...any) {
+		all = append(all, serviceFinding{service: service, kind: format, text: service + ": " + fmt.Sprintf(format, args...), isNote: true})
+	}
+	warn := func(text, remedy string) {
+		all = append(all, serviceFinding{service: service, kind: remedy, text: service + ": " + text, remedy: remedy})
 	}
 	for _, b := range nodes {
 		if len(b.SharedWith) > 0 {
-			add("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
+			note("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
 		}
 		if !b.Requested {
 			switch {
 			case b.IsUnprotected() && b.Job:
-				add("No backup of its data is requested. The policy must include the data of a job, and `swarmdr status` prints that command.")
+				warn("No backup of its data is requested.", "The policy must include the data of a job. To see that command, run `swarmdr status`.")
 			case b.IsUnprotected():
-				add("No backup of its data is requested. Run `swarmdr setup --volumes all` on each host.")
+				warn("No backup of its data is requested.", "On each host, run `swarmdr setup --volumes all`.")
 			case b.GetsNoBackups():
-				add("It gets no backups, because %s.", b.Exclusion)
+				note("It gets no backups, because %s.", b.Exclusion)
 			}
 			continue
 		}
 		for _, text := range b.Advice() {
-			add("%s.", strings.ToUpper(text[:1])+text[1:])
+			all = append(all, findingOfAdvice(service, text))
+		}
+		if len(b.Unsafe) > 0 {
+			warn("Its backup has only a live copy of "+words.List(b.Unsafe)+".", "To see the remedy, run `swarmdr status`.")
 		}
 		if len(nodes) > 1 && !b.At.IsZero() {
-			add("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
+			note("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {
-			add("Its labels or the policy exclude %s from the backup.", volumes.ListData(b.Excluded))
+			note("Its labels or the policy exclude %s from the backup.", volumes.ListData(b.Excluded))
 		}
 		for _, text := range b.Warnings {
-			add("On %s: %s", b.Hostname, text)
+			if len(b.Suspect) == 0 || !strings.Contains(text, b.Suspect[0]) { // the advice has that reason
+				all = append(all, serviceFinding{service: service, kind: text, text: service + " on " + b.Hostname + ": " + text, isNote: true})
+			}
 		}
 	}
-	return notes
+	return all
 }

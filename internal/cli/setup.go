@@ -145,7 +145,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 		return usagef("the settings of the node are not understood: install the same version of swarmdr on both hosts")
 	}
 	p := setupPrinter{s, o.json()}
-	o.setup.Progress = p.field
+	o.setup.Progress = p.progress()
 	o.setup.Warn = p.warn
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}
 	o.setup.WarningChecks = []config.Check{configcheck.HostWarnings}

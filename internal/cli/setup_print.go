@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-const setupIndent = 10
+const setupIndent = terminal.LabelWidth
 
 // setupPrinter prints the steps and the result of a setup. In JSON it prints only the result.
 type setupPrinter struct {
@@ -25,6 +25,22 @@ func (p setupPrinter) warn(text string)         { p.styled("Note", terminal.Warn
 func (p setupPrinter) styled(label string, style terminal.Style, text string) {
 	if !p.asJSON {
 		fmt.Fprint(p.s.Out, p.s.Screen.Field(label, setupIndent, style, text))
+	}
+}
+
+// progress returns a function that prints the steps. It shortens the lists of what the backups will contain.
+func (p setupPrinter) progress() func(label, text string) {
+	counts := map[string]int{}
+	return func(label, text string) {
+		if label == setup.DataLabel || label == setup.ImageLabel {
+			counts[label]++
+		}
+		switch {
+		case counts[label] <= maxListed || p.s.Verbose:
+			p.field(label, text)
+		case counts[label] == maxListed+1:
+			p.field("", "and more, which --verbose lists")
+		}
 	}
 }
 
@@ -54,56 +70,104 @@ func (p setupPrinter) files(files []setup.FileResult) {
 	p.field("Dry run", "nothing was changed. A real run also tests the store and, on a manager, lists the signers.")
 }
 
-func (p setupPrinter) workerSteps(r *setup.Result) {
-	fmt.Fprintln(p.s.Out)
+// verdict ends the steps. role is "manager" or "worker".
+func (p setupPrinter) verdict(r *setup.Result, role string) {
+	label := "warning"
+	style := terminal.Warning
+	text := "This " + role + " is set up"
 	if !r.Changed {
-		p.field("Done", "nothing needed to change")
+		text += " (nothing needed to change)"
+	}
+	switch {
+	case r.NoAgent && r.Changed:
+		text += ", but no backup is scheduled until its agent runs."
+	case leavesDataOut(r):
+		text += ", but some services have data without a backup."
+	case len(r.Warnings) > 0:
+		text += ", but read the " + words.Plural(len(r.Warnings), "note", "notes") + " above."
+	default:
+		label = "ok"
+		style = terminal.Good
+		text += "."
+	}
+	fmt.Fprintln(p.s.Out)
+	p.styled(label, style, text)
+}
+
+func leavesDataOut(r *setup.Result) bool { return r.Unprotected && r.Volumes != workload.AllData }
+
+// toDo numbers the tasks, if there are several.
+func (p setupPrinter) toDo(tasks []string) {
+	if len(tasks) == 1 {
+		p.field("To do", tasks[0])
 		return
 	}
+	label := "To do"
+	for i, task := range tasks {
+		p.field(fmt.Sprintf("%-*s%2d.", setupIndent-len("10. "), label, i+1), task)
+		label = ""
+	}
+}
+
+func (p setupPrinter) workerSteps(r *setup.Result) {
+	p.verdict(r, "worker")
+	if !r.Changed {
+		return
+	}
+	var tasks []string
 	if r.NoAgent {
-		p.field("To do", "start `swarmdr agent` here. The managers call it to back up this worker's data")
+		tasks = append(tasks, "Start the agent, which the managers call to back up this worker's data: `swarmdr agent`.")
 	}
 	if r.Volumes == workload.AllData {
-		p.field("Done", "the managers back up this worker's data once they are set up with --volumes all. `swarmdr status` there shows when")
-		return
+		p.field("", "The managers back up its data once they are set up with --volumes all. `swarmdr status` on a manager shows when.")
+	} else {
+		tasks = append(tasks, "Give your services the label swarmdr.backup=true. Or, here and on each manager, run `swarmdr setup --volumes all`.")
 	}
-	p.field("To do", "run `swarmdr setup --volumes all` here and on each manager, or give your services the label swarmdr.backup=true")
+	p.toDo(tasks)
 }
 
 func (p setupPrinter) nextSteps(r *setup.Result) {
-	if !r.Notifies && r.Changed {
-		p.warn("nobody is notified if backups fail or the quorum is lost. Run `swarmdr setup --notify-urls-file FILE` on each manager, or alert on the metrics")
+	p.verdict(r, "manager")
+	if r.Volumes == workload.AllData && r.Changed && !r.NoAgent {
+		p.field("", "The agents make the first backups of the data. `swarmdr status` shows when they are done.")
 	}
-	if r.Unprotected && r.Volumes != workload.AllData {
-		p.warn("some services have data without a backup. Add --volumes all, or --volumes external if you back it up in another way")
+	p.toDo(append(backupTasks(r), kitTasks(r)...))
+}
+
+// backupTasks returns what is left to do until everything is backed up and monitored.
+func backupTasks(r *setup.Result) (tasks []string) {
+	if r.NoAgent && r.Changed {
+		tasks = append(tasks, "Add cron jobs, or start the agent: `swarmdr agent`.")
 	}
-	fmt.Fprintln(p.s.Out)
+	if len(r.WithoutAgent) > 0 {
+		tasks = append(tasks, "On "+words.List(r.WithoutAgent)+", run `swarmdr setup`.")
+	}
+	if leavesDataOut(r) {
+		tasks = append(tasks, "To back up the data of all services, run `swarmdr setup --volumes all`. If you back it up in another way, use --volumes external.")
+	}
 	if r.Volumes == workload.AllData && r.Changed && r.NoAgent {
-		p.field("To do", "make the first backups of the data: swarmdr volume backup")
-	} else if r.Volumes == workload.AllData && r.Changed {
-		p.field("Next", "the agents make the first backups of the data. `swarmdr status` shows when they are done")
+		tasks = append(tasks, "Make the first backups of the data: `swarmdr volume backup`.")
 	}
+	if !r.Notifies && r.Changed {
+		tasks = append(tasks, "Nobody is notified if backups fail or the quorum is lost. Alert on the metrics, or on each manager, run `swarmdr setup --notify-urls-file FILE`.")
+	}
+	return tasks
+}
+
+// kitTasks returns what is left to do until a recovery needs nothing from the swarm's hosts.
+func kitTasks(r *setup.Result) (tasks []string) {
 	if r.Kit != "" {
-		drill := "rehearse: swarmdr drill --kit " + shellQuote(r.Kit)
+		drill := "swarmdr drill --kit " + shellQuote(r.Kit)
 		if r.Identity == "" {
 			drill += " --identity FILE"
 		}
-		p.field("To do", drill)
-		p.field("To do", "move the kit off the swarm, and keep two copies")
+		tasks = append(tasks, "Rehearse a recovery: `"+drill+"`.", "Move "+r.Kit+" off the swarm, and keep two copies.")
 	}
 	if r.NeedsUnlockKey && r.Changed {
-		p.field("To do", "keep a copy of the unlock key off the swarm, and renew it after each rotation")
+		tasks = append(tasks, "Keep a copy of the unlock key off the swarm, and renew it after each rotation.")
 	}
-	switch {
-	case len(r.WithoutAgent) > 0:
-		p.field("To do", "run `swarmdr setup` on "+words.List(r.WithoutAgent))
-	case !r.Changed:
-		p.field("Done", "nothing needed to change")
-	case !r.HasKit:
-		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm. You need it and the identity if all managers are lost")
-	case r.NoAgent:
-		p.field("To do", "start `swarmdr agent` or add cron jobs. Until then, no backup is scheduled")
-	case r.Kit == "":
-		p.field("Done", "this manager makes backups")
+	if !r.HasKit && r.Changed && len(r.WithoutAgent) == 0 {
+		tasks = append(tasks, "Copy "+filepath.Dir(r.ConfigPath)+" off the swarm. You need it and the identity if all managers are lost.")
 	}
+	return tasks
 }

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -109,9 +107,9 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		if o.Expired > 0 {
 			text += " Removed " + words.Count(o.Expired, "expired backup", "expired backups") + "."
 		}
-		fmt.Fprintln(s.Out, sanitize.Text(text))
+		fmt.Fprint(s.Out, s.Screen.Message("", sanitize.Text(text)))
 		for _, warning := range b.Warnings {
-			fmt.Fprintf(s.Err, "warning: service %s: %s\n", sanitize.Text(o.Service), sanitize.Text(warning))
+			s.Notice(sanitize.Text("warning: service " + o.Service + ": " + warning))
 		}
 	}
 }
@@ -123,8 +121,11 @@ func newVolumeListCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [SERVICE...]",
 		Short: "List the backups of the services' data",
-		Long: `List the backups of all services, or of the named ones, the newest first. It needs no
-identity and no restic. "swarmdr services" shows which data has no backup.
+		Long: `Show the newest backup of each service on each node, and what is wrong with it. Above
+10 rows, the good ones are only counted. Name services to list all their backups, the
+newest first. --verbose lists every backup, also of images, with its mounts and stores.
+
+It needs no identity and no restic. "swarmdr services" shows which data has no backup.
 
 On a manager, it also lists the backups that the swarm no longer uses, such as those
 of removed services and lost hosts. They never expire. "swarmdr volume remove"
@@ -140,78 +141,19 @@ removes them. If the backups are from several timelines, each is shown with its 
 			if err != nil {
 				return err
 			}
-			return printVolumeBackups(s.Out, listing, out.json())
+			list := mergeCopies(listing)
+			if out.json() {
+				return terminal.WriteJSON(s.Out, map[string]any{"backups": list, "unused": append([]volume.Series{}, listing.Unused...)})
+			}
+			p := volumeListPage{listing: listing, list: list, verbose: s.Verbose}
+			p.screen = s.Screen
+			p.isComplete = s.Verbose || len(args) > 0
+			_, err = io.WriteString(s.Out, p.render())
+			return err
 		}),
 	}
 	o.AddFlags(c, withStores|withKit)
 	out.AddFlags(c)
 	c.Flags().StringVar(&cluster, "cluster", "", clusterUsage)
 	return c
-}
-
-func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error {
-	type listed struct {
-		*volumes.Backup
-		Timeline  string   `json:"timeline"`
-		Stores    []string `json:"stores"`
-		DamagedIn []string `json:"damaged_in,omitempty"`
-	}
-	list := []*listed{}
-	for _, b := range listing.Backups { // the copies of a backup follow each other
-		if len(list) == 0 || list[len(list)-1].Name() != b.Name() {
-			list = append(list, &listed{Backup: b, Timeline: listing.TimelineOf(b)})
-		}
-		last := list[len(list)-1]
-		last.Stores = append(last.Stores, b.Store.URL())
-		if b.Damaged {
-			last.DamagedIn = append(last.DamagedIn, b.Store.URL())
-		}
-	}
-	switch {
-	case asJSON:
-		return terminal.WriteJSON(w, map[string]any{"backups": list, "unused": append([]volume.Series{}, listing.Unused...)})
-	case len(list) == 0:
-		_, err := fmt.Fprintln(w, "The stores have no backups of volumes.")
-		return err
-	}
-	header := []any{"SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES"}
-	if listing.Foreign > 0 || volumes.HasForks(listing.Backups) {
-		header = append(header, "TIMELINE")
-	}
-	t := terminal.NewTable(w, header...)
-	for _, b := range list {
-		// Rounded up, the time chooses this backup when it is given to --at.
-		row := []any{
-			b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second - 1)), units.Age(time.Since(b.Started)), b.DescribeMethod(), units.Size(b.Bytes),
-			backupState(b.Backup, len(b.DamagedIn) > 0), b.Mounts(), strings.Join(b.Stores, ", "), b.Timeline,
-		}
-		t.Row(row[:len(header)]...)
-	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	if listing.Foreign > 0 {
-		fmt.Fprintf(w, "\nThis swarm has the timeline %s. It neither uses nor expires the %s that another copy of it has made.\n"+
-			"If its managers were reset to a VM snapshot, restore the newer data with --timeline %[1]s.\n",
-			sanitize.Text(listing.Timeline), words.Count(listing.Foreign, "backup", "backups"))
-	}
-	if len(listing.Unused) == 0 {
-		return nil
-	}
-	fmt.Fprintln(w, "\nThe swarm no longer uses these backups. They are kept until you run `swarmdr volume remove`.")
-	return printSeries(w, listing.Unused)
-}
-
-func backupState(b *volumes.Backup, isDamaged bool) string {
-	switch {
-	case isDamaged:
-		return "damaged"
-	case len(b.Suspect) > 0:
-		return "suspect"
-	case len(b.Omitted) > 0:
-		return "incomplete"
-	case b.Dump != "" && !b.DumpComplete:
-		return "unverified"
-	}
-	return "good"
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -64,17 +62,17 @@ A worker is lost. Do not join its replacement by hand:
 			if o.at.text != "" { // "90m" will mean a later time
 				flags += " --at " + o.at.Time.UTC().Format(time.RFC3339Nano)
 			}
-			err = hinted{err, "to confirm, run `swarmdr volume restore " + shellQuote(args[0]) + " --confirm " + unconfirmed.Token + flags + "`"}
+			err = askToConfirmRestore(err, args[0], unconfirmed.Token, flags)
 			if o.json() {
 				return cmp.Or(terminal.WriteJSON(s.Out, map[string]any{"steps": steps, "token": unconfirmed.Token}), err)
 			}
-			o.printPlan(s.Out, steps)
+			o.printPlan(s, steps)
 			return err
 		}
 		if o.json() && len(steps) > 0 {
 			return cmp.Or(err, terminal.WriteJSON(s.Out, map[string]any{"steps": steps}))
 		}
-		o.printResult(s.Out, steps)
+		o.printResult(s, steps)
 		return err
 	})
 	o.hostOptions.AddFlags(c, withEngine|withStores|withKit)
@@ -137,39 +135,44 @@ func describeReplacement(name, url string) string {
 	return fmt.Sprintf("The host at %s joins as a worker. It gets the labels of %s, whose old node is removed.", url, name)
 }
 
-func (o *volumeRestoreOptions) printPlan(w io.Writer, steps []*volume.Step) {
+func askToConfirmRestore(err error, service, token, flags string) error {
+	return hinted{err, "to confirm, run `swarmdr volume restore " + shellQuote(service) + " --confirm " + token + flags + "`"}
+}
+
+func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.Step) {
+	field := func(label, text string) {
+		fmt.Fprint(s.Out, s.Screen.Field(label, terminal.LabelWidth, terminal.Plain, text))
+	}
 	for _, worker := range o.restore.Workers {
-		fmt.Fprintln(w, sanitize.Text(describeReplacement(worker.Name, worker.Target)))
+		field("Joins", describeReplacement(worker.Name, worker.Target))
 	}
-	for _, s := range steps {
-		fmt.Fprintln(w, sanitize.Text(s.String()))
-		if s.Stops {
-			fmt.Fprintln(w, "  Its tasks on that node are stopped until the data is restored.")
+	for _, step := range steps {
+		field("Restores", step.String())
+		if step.Stops {
+			field("Stops", "Its tasks on "+step.Hostname+" are stopped until the data is restored.")
 		}
-		if s.Isolates {
-			fmt.Fprintln(w, "  While the dump is loaded, the service has no networks and no published ports.")
+		if step.Isolates {
+			field("Isolates", "While the dump is loaded, the service has no networks and no published ports.")
 		}
-		o.printPresent(w, s)
-	}
-}
-
-func (o *volumeRestoreOptions) printPresent(w io.Writer, s *volume.Step) {
-	for _, d := range s.Present {
-		if o.restore.KeepOld {
-			fmt.Fprintf(w, "  The current data in %s is renamed and kept.\n", sanitize.Text(d.String()))
-		} else {
-			fmt.Fprintf(w, "  The current data in %s stays in place of the backup.\n", sanitize.Text(d.String()))
+		for _, d := range step.Present {
+			if o.restore.KeepOld {
+				field("Keeps", "The current data in "+d.String()+" is renamed and kept.")
+			} else {
+				field("Keeps", "The current data in "+d.String()+" stays in place of the backup.")
+			}
 		}
+		fmt.Fprintln(s.Out)
 	}
 }
 
-func (o *volumeRestoreOptions) printResult(w io.Writer, steps []*volume.Step) {
-	for _, s := range steps {
-		if s.Done {
-			fmt.Fprintln(w, sanitize.Text(s.String()))
+func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volume.Step) {
+	for _, step := range steps {
+		if step.Done {
+			fmt.Fprint(s.Out, s.Screen.Paragraph(step.String()))
 		}
-		for _, path := range s.OldPaths {
-			fmt.Fprintf(w, "  The old data is in %s on %s. Remove it when you no longer need it.\n", sanitize.Text(path), sanitize.Text(s.Hostname))
+		for _, path := range step.OldPaths {
+			text := fmt.Sprintf("The old data is in %s on %s. Remove it when you no longer need it.", path, step.Hostname)
+			fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, text))
 		}
 	}
 }

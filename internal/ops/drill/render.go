@@ -48,37 +48,11 @@ func (r *Report) Text() []byte {
 	r.phases(&b)
 	r.objects(&b)
 	r.services(&b)
-	if c := r.Closed; c != nil {
-		fmt.Fprintf(&b, "sandbox   links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
-	}
-	r.footer(&b)
-	return []byte(b.String())
-}
-
-// Summary returns the verdict and what an operator must know. Unlike Text, it omits the Docker Engine
-// version, the phases, the counts for each kind of object and the sandbox.
-func (r *Report) Summary() []byte {
-	var b strings.Builder
-	r.verdict(&b)
-	r.inputs(&b)
-	r.source(&b)
-	for _, p := range r.Phases {
-		if p.Error != "" {
-			fmt.Fprintf(&b, "failed    in the phase %q: %s\n", p.Name, sanitize.Text(p.Text))
-		}
-	}
-	var total Compared
-	for _, c := range r.Compared {
-		total.Snapshot = total.Snapshot + c.Snapshot
-		total.Same = total.Same + c.Same
-		total.Newer = total.Newer + c.Newer
-	}
-	if total.Snapshot > 0 {
-		fmt.Fprintf(&b, "objects   %d of %d restored\n", total.Same+total.Newer, total.Snapshot)
-	}
-	r.services(&b)
 	for _, v := range r.AtRisk {
 		fmt.Fprintf(&b, "at risk   %s\n", sanitize.Text(v.String()))
+	}
+	if c := r.Closed; c != nil {
+		fmt.Fprintf(&b, "sandbox   links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
 	}
 	r.footer(&b)
 	return []byte(b.String())
@@ -126,17 +100,20 @@ func (r *Report) source(b *strings.Builder) {
 	if r.Snapshot == "" {
 		return
 	}
-	signed := "signature not checked"
-	if r.SignedBy != "" {
-		signed = "signed by " + sanitize.Text(r.SignedBy)
-	}
-	fmt.Fprintf(b, "snapshot  %s, from %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, signed)
+	fmt.Fprintf(b, "snapshot  %s, from %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, r.describeSignature())
 	if r.Timeline != "" {
 		fmt.Fprintf(b, "timeline  %s\n", sanitize.Text(r.Timeline))
 	}
 	if r.Replayed != nil {
 		fmt.Fprintf(b, "replayed  %s\n", r.Replayed)
 	}
+}
+
+func (r *Report) describeSignature() string {
+	if r.SignedBy == "" {
+		return "signature not checked"
+	}
+	return "signed by " + sanitize.Text(r.SignedBy)
 }
 
 func (r *Report) phases(b *strings.Builder) {
@@ -196,9 +173,7 @@ func (r *Report) services(b *strings.Builder) {
 	if len(r.Volumes)+len(r.Started) == 0 && len(r.BackedUp) > 0 {
 		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes or --services to test it.\n", sanitize.Text(words.List(r.BackedUp)))
 	}
-	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool {
-		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
-	})
+	data := r.dataWithoutBackup()
 	if len(data) > 0 {
 		b.WriteString("data      A recovery does not restore the following data. To back it up, run `swarmdr setup --volumes all`.\n")
 	}
@@ -208,6 +183,15 @@ func (r *Report) services(b *strings.Builder) {
 	if more := len(data) - maxDataLines; more > 0 {
 		fmt.Fprintf(b, "          and %d more, listed in the JSON report\n", more)
 	}
+}
+
+func (r *Report) dataWithoutBackup() []workload.ServiceData {
+	if r.Services == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool {
+		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
+	})
 }
 
 // String returns the result in one line.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -73,9 +74,9 @@ func TestReportForms(t *testing.T) {
 }
 
 func TestReportSummary(t *testing.T) {
-	text := string(reported().Summary())
+	text := reported().Summary(terminal.Screen{}, "")
 	for fragment, want := range map[string]bool{
-		"FAILED: revive: no leader": true, `phase "revive"`: true, "objects   4 of 5 restored\n": true,
+		"FAILED: revive: no leader": true, `phase "revive"`: true, "4 of 5 restored\n": true, "secret s1 is missing": true,
 		"1.500 s": false, "secrets restored": false, "\x1b": false, "\n— forged": false,
 	} {
 		if strings.Contains(text, fragment) != want {

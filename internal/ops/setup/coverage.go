@@ -17,6 +17,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
+// The labels of the steps that list what the backups will contain.
+const (
+	DataLabel  = "Data"
+	ImageLabel = "Image"
+)
+
 // dataHost is this node's view of the data.
 type dataHost interface {
 	Workloads(ctx context.Context) (workload.Swarm, error)
@@ -112,21 +118,21 @@ func (r *run) showData(ctx context.Context, x *volumes.Inventory) (paths []strin
 	}
 	for _, s := range x.Services {
 		if s.Policy == nil {
-			r.progressf("Data", "%s is left out, because %s", s.Name, cmp.Or(s.Exclusion, "it is a job, or its labels are wrong"))
+			r.progressf("Excluded", "%s is left out, because %s", s.Name, cmp.Or(s.Exclusion, "it is a job, or its labels are wrong"))
 		}
 		for _, it := range s.Items {
 			for _, d := range s.Wanted(it) {
 				if i := slices.IndexFunc(found.Found, func(f node.Found) bool { return f.Data == d }); i >= 0 && it.NodeID == r.node.NodeID && s.Policy != nil {
 					r.showFound(s.Name, found.Found[i], s.Policy)
 				} else {
-					r.progressf("Data", "%s: %s on %s, which its own setup measures", s.Name, d, it.Hostname)
+					r.progressf(DataLabel, "%s: %s on %s, which its own setup measures", s.Name, d, it.Hostname)
 				}
 			}
 		}
 	}
 	for _, it := range x.Images(map[string][]volumes.FoundImage{r.node.NodeID: found.Images}) {
 		if it.Found != nil && !x.Model.Policy().ExcludesImage(it.Service.Image) {
-			r.progressf("Image", "%s: %s, %s, saved once, because no outside registry is known to have it", it.Service.Name, it.Service.Image, units.Size(it.Found.Size))
+			r.progressf(ImageLabel, "%s: %s, %s, saved once, because no outside registry is known to have it", it.Service.Name, it.Service.Image, units.Size(it.Found.Size))
 		}
 	}
 	return r.showRest(found), nil
@@ -140,9 +146,9 @@ func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolic
 	case err != nil:
 		r.warnf("%s: %s is left out: %v", owner, f.Data, err)
 	case f.Larger:
-		r.progressf("Data", "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+		r.progressf(DataLabel, "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
 	default:
-		r.progressf("Data", "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+		r.progressf(DataLabel, "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
 	}
 }
 

@@ -159,7 +159,7 @@ func testPrunedImageWithData(w *world) {
 	w.write(w.nodes["n1"].VolumeDir("files"), files{"page": "text"})
 	w.buildImage("n1", "app:1", "second")
 	w.nodes["n1"].RemoveImage("first")
-	w.backUp("Pin it with `docker service update --constraint-add node.hostname==")
+	w.backUp("To pin it, run `docker service update --constraint-add node.hostname==")
 }
 
 func testIncompleteImage(w *world) {

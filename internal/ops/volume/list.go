@@ -21,6 +21,8 @@ type Listing struct {
 	// Timeline is the swarm's timeline, and Foreign counts the backups outside it. Both need a manager.
 	Timeline string
 	Foreign  int
+	// IsOwn reports whether a backup is in that timeline. It is nil unless this host is a manager.
+	IsOwn func(*volumes.Backup) bool
 	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
 	Unused []Series
 	// Warnings describe what was ignored.
@@ -57,6 +59,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		own := slices.DeleteFunc(slices.Clone(l.Backups), func(b *volumes.Backup) bool { return !index.Includes(b) })
 		l.Timeline = index.Lineage().Own().ID
 		l.Foreign = countBackups(l.Backups) - countBackups(own)
+		l.IsOwn = index.Includes
 		s.index = index
 		s.inventory = volumes.NewInventory(s.inventory.Model, own)
 		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })

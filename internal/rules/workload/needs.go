@@ -133,7 +133,7 @@ func (n *Need) addDataRisks(s *service, earlier []string) {
 	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
 		return
 	}
-	remedy := fmt.Sprintf("Pin it with `docker service update --constraint-add node.hostname==%s %s`, or use shared storage.", n.DataNodes[0], s.Name)
+	remedy := fmt.Sprintf("To pin it, run `docker service update --constraint-add node.hostname==%s %s`. Shared storage is the alternative.", n.DataNodes[0], s.Name)
 	if len(n.DataNodes) > 1 {
 		remedy = "Use one pinned service for each node, a global service, or shared storage."
 	}

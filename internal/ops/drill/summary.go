@@ -1,0 +1,215 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// maxPassedNames limits the services without a problem that the summary names.
+const maxPassedNames = 5
+
+// Summary returns the verdict, what to do, and the main facts. Unlike Text, it only counts what has passed.
+// hint is the remedy for the drill's error, or "".
+func (r *Report) Summary(screen terminal.Screen, hint string) string {
+	s := summary{Report: r, screen: screen}
+	if r.OK {
+		text := fmt.Sprintf(verified+"the swarm can be recovered%s. The recovery took %s.", r.condition(), units.Seconds(r.Recovery()))
+		s.text.WriteString(screen.Field("", 0, terminal.Good, text))
+	} else {
+		s.text.WriteString(screen.Field("", 0, terminal.Bad, failed+r.Error))
+	}
+	s.printFailures()
+	s.printWarnings()
+	s.printTasks(hint)
+	s.text.WriteString("\n")
+	s.printPassed()
+	s.printInputs()
+	return s.text.String()
+}
+
+type summary struct {
+	*Report
+	screen    terminal.Screen
+	text      strings.Builder
+	lastLabel string
+}
+
+// field prints nothing for an empty text, and does not repeat a label.
+func (s *summary) field(label, text string) {
+	if text == "" {
+		return
+	}
+	style := map[string]terminal.Style{"critical": terminal.Bad, "warning": terminal.Warning}[label]
+	shown := label
+	if label == s.lastLabel {
+		shown = ""
+	}
+	s.lastLabel = label
+	s.text.WriteString(s.screen.Field(shown, terminal.LabelWidth, style, text))
+}
+
+// remark is a text about a service.
+type remark struct{ subject, text string }
+
+// remarks prints each text once, after all its subjects.
+func (s *summary) remarks(label string, all []remark) {
+	subjects := map[string][]string{}
+	for _, r := range all {
+		subjects[r.text] = append(subjects[r.text], r.subject)
+	}
+	for _, r := range all {
+		if names := subjects[r.text]; names != nil {
+			s.field(label, words.List(slices.Compact(names))+": "+r.text)
+			delete(subjects, r.text)
+		}
+	}
+}
+
+func (s *summary) printFailures() {
+	var all []remark
+	for _, one := range s.Started {
+		if one.Result == health.Failed {
+			all = append(all, remark{one.Service, one.Reason})
+		}
+	}
+	for _, v := range s.Volumes {
+		if v.Error != "" {
+			all = append(all, remark{workload.ParseSubject(v.Service).Describe() + " on " + cmp.Or(v.Hostname, "no node"), v.Error})
+		}
+	}
+	s.remarks("critical", all)
+	for _, p := range s.Phases {
+		if p.Error != "" && len(all) == 0 {
+			s.field("critical", fmt.Sprintf("It failed in the phase %q: %s.", p.Name, p.Text))
+		}
+	}
+	var lost []string
+	for _, c := range s.Compared {
+		lost = append(lost, c.Lost...)
+	}
+	slices.Sort(lost)
+	s.field("critical", words.ListSome(lost, maxDataLines))
+}
+
+func (s *summary) printWarnings() {
+	s.field("warning", s.Caution)
+	var all []remark
+	hasFailed := map[string]bool{}
+	for _, one := range s.Started {
+		hasFailed[one.Service] = one.Result == health.Failed
+		if one.Result == health.NotTested {
+			all = append(all, remark{one.Service, "not tested: " + one.Reason})
+		}
+		for _, text := range one.Cautions {
+			all = append(all, remark{one.Service, text})
+		}
+	}
+	for _, v := range s.Volumes {
+		for _, text := range v.Cautions {
+			all = append(all, remark{v.Service, text})
+		}
+	}
+	for _, v := range s.AtRisk {
+		if !hasFailed[v.Service] {
+			all = append(all, remark{v.Service, "at risk: " + v.Reason})
+		}
+	}
+	for _, d := range s.dataWithoutBackup() {
+		all = append(all, remark{d.Service, "the data has no backup, so a recovery does not restore it"})
+	}
+	s.remarks("warning", all)
+	if s.Services != nil && s.Services.Serious() {
+		s.field("warning", "The snapshot has "+s.Services.String()+".")
+	}
+}
+
+func (s *summary) printTasks(hint string) {
+	if hint != "" {
+		s.field("To do", strings.ToUpper(hint[:1])+strings.TrimSuffix(hint[1:], ".")+".")
+	}
+	if len(s.dataWithoutBackup()) > 0 {
+		s.field("To do", "To back up all data, on each host, run `swarmdr setup --volumes all`.")
+	} else if s.OK && len(s.AtRisk) > 0 {
+		s.field("To do", "For the remedies, on a manager, run `swarmdr status`.")
+	}
+	if s.OK && len(s.Volumes)+len(s.Started) == 0 && len(s.BackedUp) > 0 {
+		s.field("To do", "To test the backups of the data too, add --volumes or --services.")
+	}
+}
+
+func (s *summary) printPassed() {
+	s.field("Untested", strings.Join(s.NotCovered, "; "))
+	var total, restored int
+	for _, c := range s.Compared {
+		total += c.Snapshot
+		restored += c.Same + c.Newer
+	}
+	if total > 0 {
+		s.field("Objects", fmt.Sprintf("%d of %d restored", restored, total))
+	}
+	s.printPassedServices()
+
+	var names []string
+	var bytes int64
+	for _, v := range s.Volumes {
+		if v.Error == "" {
+			names = append(names, workload.ParseSubject(v.Service).Owner())
+			bytes += v.Bytes
+		}
+	}
+	if len(names) > 0 {
+		slices.Sort(names)
+		s.field("Backups", fmt.Sprintf("restored and verified %s of %s", units.Size(bytes), words.ListSome(slices.Compact(names), maxPassedNames)))
+	}
+}
+
+func (s *summary) printPassedServices() {
+	var passed []string
+	var age time.Duration
+	unchecked := 0
+	for _, one := range s.Started {
+		if one.Result != health.Passed {
+			continue
+		}
+		passed = append(passed, one.Service)
+		age = max(age, time.Duration(one.DataAgeMS)*time.Millisecond)
+		if !one.Checked {
+			unchecked++
+		}
+	}
+	if len(passed) == 0 {
+		return
+	}
+	text := words.ListSome(passed, maxPassedNames) + " passed"
+	if age > 0 {
+		text += ", with data up to " + units.DescribeAge(age) + " old"
+	}
+	if unchecked > 0 {
+		text += "; " + words.Count(unchecked, "has", "have") + " no check command"
+	}
+	s.field("Services", text)
+}
+
+func (s *summary) printInputs() {
+	if s.Snapshot != "" {
+		s.field("Snapshot", fmt.Sprintf("of %s from %s; %s", s.Hostname, units.Time(s.Created), s.describeSignature()))
+	}
+	s.field("Timeline", s.Timeline)
+	if s.Replayed != nil {
+		s.field("Replayed", s.Replayed.String())
+	}
+	s.field("Store", s.Store)
+	if s.Kind != "" {
+		s.field("Used", "the "+strings.Join(append([]string{s.Kind}, s.ReliedOn...), "; "))
+	}
+	s.field("Drill", fmt.Sprintf("took %s on %s; --verbose prints the whole report", units.Seconds(s.Took()), s.Host))
+}
