@@ -90,7 +90,7 @@ func hintFor(isRoot bool, err error) string {
 		return a.hint
 	}
 	if key := (*unlock.KeyFormatError)(nil); errors.As(err, &key) {
-		return "run docker swarm unlock-key -q on an unlocked manager to print the key"
+		return "run `docker swarm unlock-key -q` on an unlocked manager to print the key"
 	}
 	if key := (host.KeyError{}); errors.As(err, &key) {
 		return "use a file that contains the key, or a command that prints it"

@@ -32,7 +32,7 @@ func TestDrillWithKit(t *testing.T) {
 	f.WantPrinted("m1", []string{"drill", "-i", f.Identity()}, "can be recovered if the unlock key of m1 survives", "swarmdr drill --kit FILE")
 
 	f.Write(bare, "state_dir: "+filepath.Join(f.Dir, "state")+"\nhost: unix://"+f.Dir+"/none.sock\n")
-	f.WantPrinted("m1", []string{"drill", "--config", bare, "--kit", path}, "can be recovered with the kit", "used      the kit\n")
+	f.WantPrinted("m1", []string{"drill", "--config", bare, "--kit", path}, "can be recovered with the kit", "Used       the kit\n")
 	f.Write(bare, f.Read(bare)+"drill: {identity_file: "+path+"}\n")
 	var r drill.Report
 	f.Decode(f.On("m1", "drill", "--config", bare, "-o", "json"), &r)

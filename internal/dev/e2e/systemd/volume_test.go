@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -65,7 +66,7 @@ func TestVolumesKilledInPause(t *testing.T) {
 		}
 		r.hosts[kill.slot].await(t, "the agent runs", "systemctl is-active swarmdr")
 	}
-	if strings.Contains(manager.follow(t, "swarmdr volume list"), "shop_files") {
+	if strings.Contains(manager.follow(t, "swarmdr volume list --verbose"), "shop_files") {
 		t.Error("a killed backup is listed")
 	}
 	worker.follow(t, "rm /usr/local/bin/cp")
@@ -287,9 +288,14 @@ func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 	}
 
 	first.follow(t, "rm "+kitPath, "swarmdr agent run volumes")
-	list := first.follow(t, "swarmdr volume list")
+	var list struct{ Backups []struct{ Service string } }
+	require.NoError(t, json.Unmarshal([]byte(first.must(t, "sh", "-c", "swarmdr volume list -o json 2>/dev/null")), &list))
+	counts := map[string]int{}
+	for _, b := range list.Backups {
+		counts[b.Service]++
+	}
 	for _, service := range []string{"shop_db", "shop_files"} {
-		if n := len(regexp.MustCompile("(?m)^.*"+service).FindAllString(list, -1)); n != 3 && n != 4 {
+		if n := counts[service]; n != 3 && n != 4 {
 			t.Errorf("%s has %d backups, want two from before the loss, a new one, and perhaps the agent's own", service, n)
 		}
 	}
