@@ -18,6 +18,9 @@ import (
 
 // recoverOptions are the flags of plan and run. The same flags give the same token.
 type recoverOptions struct {
+	// offersRun means that a dialogue asks whether to run the plan.
+	offersRun bool
+
 	hostOptions
 	outputOptions
 	managerOptions

@@ -13,8 +13,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -65,6 +63,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		return err
 	}
 	dialog := newHostDialog(c, s)
+	o.offersRun = true
 	if len(q.Nodes) == 0 { // only the backups know them
 		if !dialog.askKit(o, q) {
 			return cmp.Or(dialog.err, err)
@@ -100,14 +99,23 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 			ask = q
 			return err
 		}
-		if err == nil {
-			err = writePlan(c, s, o, t, p, how)
+		if err == nil { // the printed commands must read the same backups
+			pinFlag(c, "store", t.Source().URL)
+			pinFlag(c, "timeline", t.Source().Latest.Timeline)
 		}
+		question := ""
 		if lacksHosts && !o.json() {
-			if errors.Is(err, recovery.ErrNothingToDo) {
-				err = hinted{err, "if a listed node is lost, run the command above. To remove it without a replacement, add --remove NAME to this one"}
-			}
-			err = errors.Join(err, printQuestion(c, s.Out, q))
+			question = formatQuestion(s, q, repeatFlags(c, c), c.Flags().Changed("as"))
+		}
+		if err == nil {
+			return writePlan(c, s, o, t, planScreen{planReport: planReport{Plan: p}, at: how.DataPoint(&p.Evidence), question: question})
+		}
+		if question == "" {
+			return err
+		}
+		fmt.Fprintln(s.Out, question)
+		if errors.Is(err, recovery.ErrNothingToDo) {
+			return hinted{err, "if a listed node is lost, run the command above. To remove it without a replacement, add --remove NAME to this one"}
 		}
 		return err
 	})
@@ -120,29 +128,29 @@ var answerable = []error{
 	recovery.ErrNothingToDo,
 }
 
-func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, p *recovery.Plan, how restore.Options) error {
+func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, v planScreen) error {
 	ctx := c.Context()
-	data := dataPlan{forecasts: t.Forecasts(), at: how.DataPoint(&p.Evidence)}
+	p := v.Plan
+	v.Volumes = t.Forecasts()
+	v.Restarts = restartedServices(p)
 	verdicts, err := t.Verdicts(ctx, p)
 	if err != nil {
 		return err
 	}
 	if h := t.Host(); len(verdicts) > 0 {
-		data.atRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
+		v.AtRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
 	}
 	if o.json() {
-		return terminal.WriteJSON(s.Out, struct {
-			*recovery.Plan
-			Volumes []volume.Forecast `json:"volumes,omitempty"`
-			AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
-		}{p, data.forecasts, data.atRisk})
+		return terminal.WriteJSON(s.Out, v.planReport)
 	}
-	pinFlag(c, "store", t.Source().URL)
-	pinFlag(c, "timeline", t.Source().Latest.Timeline)
 	if t.Kit() != nil && !o.noSetup && p.Evidence.Snapshot != nil {
-		p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
+		if why := o.setupObstacle(t.Kit(), p); why != "" {
+			p.Warnings = append(p.Warnings, why)
+		}
 	}
-	return printPlan(s.Out, p, data, runFlags(c, s, o), isVerbose(c))
+	v.flags = runFlags(c, s, o)
+	v.offersRun = o.offersRun
+	return v.print(s)
 }
 
 // runFlags returns the flags of the command that runs the plan.

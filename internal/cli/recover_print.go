@@ -1,187 +1,309 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// printPlan writes a plan for the operator to confirm. flags are added to the printed run command.
-func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, verbose bool) error {
-	d := &details{verbose: verbose}
-	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
-		return printRepairPlan(w, p, data, flags, d)
+// planReport is the JSON output of `recover plan`.
+type planReport struct {
+	*recovery.Plan
+	Volumes []volume.Forecast `json:"volumes,omitempty"`
+	AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
+	// Restarts names the services with tasks on the old managers that the run stops or rejoins.
+	Restarts []string `json:"restarts,omitempty"`
+}
+
+// planScreen is a plan for the operator to confirm.
+type planScreen struct {
+	planReport
+	// at is zero for the newest backups.
+	at time.Time
+	// flags are added to the printed commands.
+	flags string
+	// question is the text of formatQuestion, if nodes lack a host.
+	question string
+	// offersRun means that a prompt takes the place of the command that runs the plan.
+	offersRun bool
+}
+
+// print ends with the consequences and the command, because a terminal shows the end.
+func (v planScreen) print(s *terminal.Streams) error {
+	b := newSheet(s)
+	p := v.Plan
+	b.paragraph(summarizeProblem(p) + " Nothing was changed yet.")
+	if b.verbose {
+		printPlanEvidence(b, p)
 	}
-	var b strings.Builder
-	e := p.Evidence
-	printPlanSummary(&b, p, data, flags)
-	fmt.Fprintln(&b, "SITUATION")
-	fmt.Fprintf(&b, "  survivor  %s, node %s, %s\n", e.Hostname, e.Contents.NodeID, e.Contents.Address)
-	fmt.Fprintf(&b, "  cluster   %s\n", e.Contents.ClusterID)
-	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(describeEngine(&e, d)))
-	fmt.Fprintf(&b, "  log       term %d, index %d, %s\n", e.Contents.Term, e.Contents.Index, describeAutolock(&e))
-	var counts []string
-	for _, kind := range []string{"service", "secret", "config", "network", "node"} {
-		counts = append(counts, words.Count(e.Contents.Objects[kind], kind, kind+"s"))
+	b.gap()
+	if v.question == "" || len(p.Mapping) > 1 {
+		v.printHosts(b)
 	}
-	fmt.Fprintf(&b, "  objects   %s\n", strings.Join(counts, ", "))
-	printSnapshot(&b, p)
-	printOthers(&b, p, d)
-	printRepairs(&b, &e)
-	if e.Rewind == nil {
-		printTail(&b, p)
+	if p.Token != "" && !v.offersRun {
+		b.WriteString(v.question)
+		b.gap()
 	}
-	d.printHint(&b)
-	if err := printRewind(&b, &e); err != nil {
+	printSource(b, p)
+	printSteps(b, p)
+	printLater(b, p)
+	v.printServices(b)
+	printWarnings(b, p)
+	b.gap()
+	if err := printRewind(b, p.Evidence.Rewind); err != nil {
 		return err
 	}
-	printIdentities(&b, p)
-	printServicePlan(&b, p, data)
-	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Method, p.Why)
-	for i, step := range p.Steps {
-		fmt.Fprintf(&b, "  %d. %s\n", i+1, sanitize.Text(step.Text))
+	b.field("Restarts", v.summarizeRestarts(b)...)
+	b.styled("You lose", terminal.Warning, v.summarizeLoss(b)...)
+	b.styled("Keep off", terminal.Warning, summarizeFences(p)...)
+	if len(p.Unfenced()) > 0 {
+		v.printUnfenced(b)
+	} else if !v.offersRun {
+		b.gap()
+		b.WriteString(formatRunCommand(p, v.flags))
 	}
-	printWarnings(&b, p)
-	printExpired(&b, &e)
-	printConfirm(&b, p, flags)
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(s.Out, b.String())
 	return err
 }
 
-func describeEngine(e *recovery.Evidence, d *details) string {
-	if e.EngineError != "" {
-		return d.with("unreachable", e.EngineError)
+// printHosts writes a row for each host that takes the place of a node.
+func (v planScreen) printHosts(b *sheet) {
+	rows := [][4]string{{"NODE", "ROLE", "HOST", "DATA FROM BACKUPS"}}
+	for _, h := range v.Mapping {
+		where := cmp.Or(h.Host, "this host")
+		if h.Shares != nil && h.Shares.Name == "" {
+			where = "this host"
+		}
+		if h.Hostname != "" && h.Hostname != h.Name {
+			where += ", named " + h.Hostname
+		}
+		role := "manager"
+		if h.Shares != nil {
+			role = "merged"
+		} else if h.Worker {
+			role = "worker"
+		}
+		rows = append(rows, [4]string{cmp.Or(h.Name, "(new)"), role, where, v.describeRestores(h)})
 	}
-	return strings.TrimSpace(fmt.Sprintf("%s, %s %s", e.Engine.Engine, e.Engine.State, e.Engine.Error))
+	b.table(rows)
+	b.gap()
 }
 
-func describeAutolock(e *recovery.Evidence) string {
-	if e.Contents.Autolock {
-		return "autolocked, the unlock key is correct (" + e.Contents.KeyFingerprint + ")"
+// printSource names the snapshot to recover from, or the faults of the broken managers.
+func printSource(b *sheet, p *recovery.Plan) {
+	for _, broken := range p.Broken {
+		b.fieldf("Cause", "%s: %s", broken.Hostname, broken.Why)
 	}
-	return "not autolocked"
-}
-
-func describeManager(m recovery.Manager, d *details) string {
-	if m.Error != "" {
-		return d.with("unreachable", m.Error)
-	}
-	return m.Status.State
-}
-
-func printTail(b *strings.Builder, p *recovery.Plan) {
-	tail := p.Evidence.Tail
-	if len(tail) == 0 {
-		fmt.Fprintln(b, "  tail      none: every entry is committed on disk")
+	f := p.Evidence.Snapshot
+	if f == nil {
 		return
 	}
-	fate := "kept, because acknowledged writes may be among them"
-	if p.DiscardTail {
-		fate = "LOST because of --discard-tail"
+	text := units.Time(f.Created)
+	if f.Store != "" {
+		text += ", in " + f.Store
 	}
-	fmt.Fprintf(b, "  tail      %s beyond the commit index %d on disk: %s\n", words.Count(len(tail), "entry", "entries"), p.Evidence.Contents.Commit, fate)
-	for _, t := range tail {
-		fmt.Fprintf(b, "            %d  %s\n", t.Index, sanitize.Text(t.What))
+	if f.Timeline != "" && f.Timeline != snapshot.InitialTimeline {
+		text += ", timeline " + f.Timeline
 	}
+	if f.Replayed != nil && f.Replayed.Deltas > 0 {
+		text += ", with the changes of the shipped log"
+	}
+	b.fieldf("Snapshot", "%s (%s)", text, words.Count(p.Evidence.Contents.Objects["service"], "service", "services"))
 }
 
-func printWarnings(b *strings.Builder, p *recovery.Plan) {
-	printFences(b, p)
-	for i, text := range p.Warnings {
-		if i == 0 {
-			fmt.Fprintln(b)
-		}
-		fmt.Fprintf(b, "  ! %s\n", sanitize.Text(text))
+func printSteps(b *sheet, p *recovery.Plan) {
+	if b.verbose {
+		b.fieldf("Method", "%s: %s", planLabel(p), p.Why)
+		b.field("Steps", summarizeAction(p))
+	} else {
+		b.fieldf("Steps", "%s Add --verbose for all %d steps and full lists.", summarizeAction(p), len(p.Steps))
 	}
-	printWorkers(b, p)
-}
-
-// journalFormat controls the output of printJournal.
-type journalFormat struct {
-	json bool
-	// omitDone leaves out the finished steps, which a run has printed as its progress.
-	omitDone bool
-}
-
-// printJournal writes the progress of a recovery. flags are added to the printed rollback command.
-func printJournal(w io.Writer, j *recovery.Journal, flags string, format journalFormat) error {
-	if format.json {
-		return terminal.WriteJSON(w, j)
-	}
-	var b strings.Builder
-	state := "unfinished: run the same command again"
-	if j.Undo != nil {
-		state = "rolled back"
-	} else if !j.Finished.IsZero() {
-		state = "finished after " + units.Seconds(j.Finished.Sub(j.Begun))
-	}
-	fmt.Fprintf(&b, "recovery %s, %s, %s\n", j.Plan.Token, planLabel(&j.Plan), state)
-	for i, step := range j.Plan.Steps {
-		if !j.IsDone(i) {
-			fmt.Fprintf(&b, "  [ ] %s\n", step.Text)
-		} else if !format.omitDone {
-			fmt.Fprintf(&b, "  [x] %s\n", step.Text)
+	for i, step := range p.Steps {
+		if b.verbose {
+			b.fieldf("Steps", "%d. %s", i+1, step.Text)
+		} else if isNotable(p, step) {
+			b.field("Steps", "- "+step.Text)
 		}
 	}
-	if j.Aside != "" && j.Undo == nil {
-		fmt.Fprintf(&b, "The old directory is kept as %s\n", j.Aside)
-	}
-	printNextSteps(&b, j)
-	printRollback(&b, j, flags)
-	if j.Undo == nil {
-		printWorkers(&b, &j.Plan)
-	}
-	printProblems(&b, j)
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// printRepairs reports an old snapshot's key, a damaged log and an expired certificate.
-func printRepairs(b *strings.Builder, e *recovery.Evidence) {
-	if e.Snapshot != nil && e.Contents.Autolock {
-		fmt.Fprintf(b, "  key       the swarm will use the snapshot's unlock key, %s, and not any later key\n", e.Contents.KeyFingerprint)
-	}
-	if d := e.Damage; d != nil {
-		fmt.Fprintf(b, "  damage    %s at byte %d: %s; LOST after it: at least %s\n", d.File, d.Offset, d.What, words.Count(d.Lost, "entry", "entries"))
-	}
-	if c := e.Certificate; c.State == recovery.Expired {
-		fmt.Fprintf(b, "  expired   the node certificate, at %s\n", units.Timestamp(c.NotAfter))
+	if b.verbose && hasQuorum(p) {
+		b.field("Steps", "The run counts the voters again before each step, and stops if the quorum is at risk.")
 	}
 }
 
-// printExpired names the nodes whose certificates the recovery cannot renew.
-func printExpired(b *strings.Builder, e *recovery.Evidence) {
-	var names []string
+// isNotable reports whether a step has an effect that the summary does not show.
+func isNotable(p *recovery.Plan, step recovery.Step) bool {
+	e := &p.Evidence
+	switch step.Kind {
+	case recovery.StepHold, recovery.StepAside, recovery.StepPromote, recovery.StepSettle, recovery.StepFailover, recovery.StepRebalance:
+		return true
+	case recovery.StepDemote, recovery.StepRemoveNode:
+		return !slices.ContainsFunc(p.Broken, func(b recovery.Broken) bool { return b.NodeID == step.Target }) && !e.Replaces(step.Target)
+	case recovery.StepLeave:
+		return !slices.ContainsFunc(e.Managers, func(m recovery.Manager) bool {
+			return m.Name == step.Target && m.Status.State == recovery.StateInactive
+		})
+	case recovery.StepPrepare:
+		return e.Torn || e.Damage != nil || e.Certificate.State == recovery.Expired
+	}
+	return false
+}
+
+// printLater lists what the run leaves to the operator.
+func printLater(b *sheet, p *recovery.Plan) {
+	e := &p.Evidence
+	var newHosts, expired []string
+	for _, h := range e.HostSettings {
+		if mapped, _ := p.HostOf(h.NodeID); !mapped.IsHere() {
+			newHosts = append(newHosts, mapped.Name)
+		}
+	}
+	if e.Serving == nil && len(p.NewAddresses()) > 0 {
+		b.fieldf("Later", "The address changes from %s to %s. Update your DNS names and load balancers.", e.Contents.Address, p.Address)
+	} else if len(newHosts) > 0 {
+		b.fieldf("Later", "Update the DNS names and load balancers for %s, unless the address stays.", b.list(newHosts))
+	}
+	printWorkers(b, "Later", p)
 	for _, n := range e.ExpiredNodes {
 		if !n.Manager {
-			names = append(names, n.Hostname)
+			expired = append(expired, n.Hostname)
 		}
 	}
-	if len(names) > 0 {
-		fmt.Fprintf(b, "\nAccording to the log, these workers have expired certificates too: %s.\nEach of them must leave the swarm and rejoin.\n", words.List(names))
+	if len(expired) > 0 {
+		b.fieldf("Later", "According to the log, these workers have expired certificates too: %s. Each of them must leave the swarm and rejoin.", words.List(expired))
+	}
+	if e.Snapshot != nil && e.Contents.Autolock {
+		b.field("Later", "The swarm will use the snapshot's unlock key, and not any later key.")
+	}
+	printConstraints(b, p)
+}
+
+// printWorkers explains how workers find managers that have moved. If the addresses are
+// unchanged, workers reconnect by themselves.
+func printWorkers(b *sheet, label string, p *recovery.Plan) {
+	var names []string
+	for _, w := range p.Evidence.Workers {
+		if !p.Evidence.Replaces(w.NodeID) {
+			names = append(names, w.Hostname)
+		}
+	}
+	if len(p.NewAddresses()) > 0 && len(names) > 0 {
+		b.fieldf(label, "Workers know only the old addresses. Copy the swarmdr binary to %s, and run this there:", words.List(names))
+		b.command(workerCommand(p))
 	}
 }
 
-func printRewind(b *strings.Builder, e *recovery.Evidence) error {
-	r := e.Rewind
+func workerCommand(p *recovery.Plan) string {
+	return "swarmdr recover worker --managers " + strings.Join(p.NewAddresses(), ",")
+}
+
+func printWarnings(b *sheet, p *recovery.Plan) {
+	var all []remark
+	for _, text := range slices.Concat(p.Warnings, warningsOfEvidence(p)) {
+		subject, rest, _ := strings.Cut(text, ": ")
+		service, isService := strings.CutPrefix(subject, "service ")
+		host := slices.IndexFunc(p.Mapping, func(h recovery.MappedHost) bool { return cmp.Or(h.Host, "this host") == subject })
+		switch {
+		case isService && !strings.Contains(service, " "):
+			all = append(all, remarkOn(service, rest))
+		case host >= 0:
+			all = append(all, remark{text, "on each of ", p.Mapping[host].String(), ": " + rest})
+		default:
+			all = append(all, remark{text: text})
+		}
+	}
+	b.remarks("Warning", all)
+}
+
+// warningsOfEvidence returns the risks that are not among Plan.Warnings.
+func warningsOfEvidence(p *recovery.Plan) (all []string) {
+	e := &p.Evidence
+	for _, m := range e.Managers {
+		// The evidence is stored as JSON, so only the text of the error is available.
+		if strings.Contains(m.Error, engine.ErrHostKeyChanged.Error()) {
+			all = append(all, m.Host+": "+m.Error)
+		} else if m.Error != "" {
+			all = append(all, m.Host+": dockerd does not answer.")
+		}
+		if m.LogError != "" {
+			all = append(all, m.Host+": cannot read its log: "+m.LogError)
+		}
+	}
+	if f := e.Snapshot; f != nil && f.LocalError != "" {
+		all = append(all, e.Dir+" has an unreadable log: "+f.LocalError)
+	}
+	var kept []string
+	for _, id := range p.Identities {
+		if id.Keeps {
+			kept = append(kept, id.Name)
+		}
+	}
+	if len(kept) > 0 {
+		all = append(all, "The old certificates of "+words.List(kept)+" stay valid. If a disk was stolen, add --new-id NAME.")
+	}
+	return all
+}
+
+// printUnfenced explains how a plan gets its token.
+func (v planScreen) printUnfenced(b *sheet) {
+	names := slices.Sorted(slices.Values(v.Unfenced()))
+	b.gap()
+	b.paragraph("This plan cannot run yet, because " + words.List(names) + " may still be running.")
+	switch {
+	case v.Evidence.OldHost() != nil:
+		b.fieldf("To do", "If the old host still exists, log in to it and run `swarmdr recover retire --new-addr %s`.", v.Address)
+		b.field("To do", "Then confirm that no other copy of this manager can start:")
+	case v.question != "":
+		b.fieldf("To do", "Switch off or isolate the old %s. Then name the new hosts with the last command.", words.List(names))
+		b.field("Or", "To go on without new hosts and without their data, confirm that the old ones are off:")
+	default:
+		b.fieldf("To do", "Switch off or isolate the old %s, unless you can start the swarmdr agent there, which stops dockerd for you. Confirm that with:", words.List(names))
+	}
+	b.command("swarmdr recover plan" + rewindFlag(v.Plan) + v.flags + " --fenced " + shellQuote(strings.Join(names, ",")))
+	if v.question != "" {
+		b.gap()
+		b.WriteString(v.question)
+	}
+}
+
+func formatRunCommand(p *recovery.Plan, flags string) string {
+	return "To run this plan:\n" + terminal.Command(0, runCommand(p, flags))
+}
+
+// runCommand returns the command that runs a plan with a token.
+func runCommand(p *recovery.Plan, flags string) string {
+	return "swarmdr recover run --confirm " + p.Token + rewindFlag(p) + flags
+}
+
+func rewindFlag(p *recovery.Plan) string {
+	if r := p.Evidence.Rewind; r != nil {
+		return fmt.Sprintf(" --rewind-to %d", r.Index)
+	}
+	return ""
+}
+
+func printRewind(b *sheet, r *recovery.Rewind) error {
 	if r == nil {
 		return nil
 	}
-	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, words.Count(int(r.Last-r.Index), "entry", "entries"))
+	b.fieldf("Rewind", "to index %d, %s before the end of the log", r.Index, words.Count(int(r.Last-r.Index), "entry", "entries"))
 	if r.Note != "" {
-		fmt.Fprintf(b, "  %s\n", r.Note)
+		b.field("Rewind", r.Note)
 	}
-	fmt.Fprintf(b, "  lost (created since):     %s\n", countByKind(r.Lost))
-	fmt.Fprintf(b, "  restored (removed since): %s\n", countByKind(r.Back))
-	fmt.Fprintf(b, "  reverted (changed since): %s\n\n", countByKind(r.Reverted))
+	b.field("Rewind", "restored (removed since): "+countByKind(r.Back))
+	b.gap()
 	return printChanges(b, r.Changes)
 }
 
@@ -198,4 +320,12 @@ func countByKind(objects []recovery.ObjectRef) string {
 		return "nothing"
 	}
 	return strings.Join(parts, ", ")
+}
+
+// planLabel names a plan by its method, or by its situation if it has none.
+func planLabel(p *recovery.Plan) string {
+	if p.Method == recovery.Auto {
+		return string(p.Situation)
+	}
+	return string(p.Method)
 }

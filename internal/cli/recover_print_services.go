@@ -3,92 +3,95 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// dataPlan is what a recovery does with the backups of volumes.
-type dataPlan struct {
-	forecasts []volume.Forecast
-	at        time.Time // zero for the newest backups
-	atRisk    []volumes.Verdict
-}
+func (v planScreen) restores(service, nodeID string) bool { return v.supplies(service, nodeID, false) }
 
-func (d dataPlan) restores(service, nodeID string) bool { return d.supplies(service, nodeID, false) }
-
-func (d dataPlan) supplies(service, nodeID string, image bool) bool {
-	return slices.ContainsFunc(d.forecasts, func(f volume.Forecast) bool {
+func (v planScreen) supplies(service, nodeID string, image bool) bool {
+	return slices.ContainsFunc(v.Volumes, func(f volume.Forecast) bool {
 		return f.Restores && f.Service == service && f.NodeID == nodeID && (f.Backup.Method == workload.Save) == image
 	})
 }
 
-// summarizeLoss returns a sentence with the age of the oldest data that is restored, and one for the data without a backup.
-func (d dataPlan) summarizeLoss(p *recovery.Plan) (lines []string) {
-	if p.Services == nil {
+// describeRestores returns what a host gets from the backups.
+func (v planScreen) describeRestores(h recovery.MappedHost) string {
+	var names []string
+	var images int
+	var size int64
+	for _, f := range v.Volumes {
+		if !f.Restores || f.NodeID != h.NodeID {
+			continue
+		}
+		size += f.Backup.Bytes
+		if f.Backup.Method == workload.Save {
+			images++
+		} else {
+			names = append(names, f.Service)
+		}
+	}
+	if len(names) > 3 {
+		names = []string{words.Count(len(names), "service", "services")}
+	}
+	if images > 0 {
+		names = append(names, words.Count(images, "image", "images"))
+	}
+	switch {
+	case len(names) > 0:
+		return words.List(names) + " (" + units.Size(size) + ")"
+	case h.IsHere() && v.Evidence.Snapshot == nil:
+		return "none; its data stays"
+	}
+	return "none"
+}
+
+// summarizeDataLoss returns the age of the oldest data that is restored, and the data that is not restored.
+func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
+	if v.Services == nil {
 		return nil
 	}
-	if all := p.Services.Restores; len(all) > 0 {
-		oldest := slices.MinFunc(all, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
-		lines = append(lines, fmt.Sprintf("Restored services lose what they wrote after their backups. The oldest is from %s (%s old, service %s).",
-			units.Timestamp(oldest.Started), age(oldest.Started), oldest.Service))
+	var restored, lacking, moved []string
+	for _, r := range v.Services.Restores {
+		restored = appendOnce(restored, r.Service)
 	}
-	var lacking []string
-	for _, g := range p.Services.Guards {
-		if slices.ContainsFunc(g.Missing, func(h workload.Home) bool { return !d.restores(g.Service, h.NodeID) && !p.ChecksOnReturn(h) }) {
-			lacking = append(lacking, g.Service)
+	if len(restored) > 0 {
+		oldest := slices.MinFunc(v.Services.Restores, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
+		backups := words.Plural(len(restored), "its backup of ", "their backups. The oldest, of "+oldest.Service+", is from ")
+		lines = append(lines, "What "+b.list(restored)+" wrote after "+backups+timeAndAge(oldest.Started)+".")
+	}
+	unplaced := v.notRestored()
+	for _, g := range v.Services.Guards {
+		for _, home := range g.Missing {
+			name := g.Service + " on " + home.Hostname
+			if !v.restores(g.Service, home.NodeID) && !v.ChecksOnReturn(home) && !slices.Contains(unplaced, name) {
+				lacking = append(lacking, name)
+			}
 		}
 	}
 	if len(lacking) > 0 {
-		lines = append(lines, "No backup of their own is restored for these services: "+strings.Join(lacking, ", ")+".")
+		lines = append(lines, "The data of "+b.list(lacking)+", until you restore or copy it.")
 	}
-	if names := d.notRestored(p); len(names) > 0 {
-		lines = append(lines, "The plan does not restore the data of "+words.List(names)+". If such a host is lost, name a new one for it.")
+	if len(unplaced) > 0 {
+		lines = append(lines, "The plan does not restore the data of "+b.list(unplaced)+". If such a host is lost, name a new one for it.")
 	}
-	for _, b := range p.Services.Moved {
-		lines = append(lines, "Service "+b.Service+" runs on another node without its data. The warnings have the command that restores it.")
+	for _, m := range v.Services.Moved {
+		moved = appendOnce(moved, m.Service)
 	}
-	var risky []string
-	for _, v := range d.atRisk {
-		risky = append(risky, v.Service)
-	}
-	if len(risky) > 0 {
-		lines = append(lines, "The backups are not known to protect "+words.ListSome(risky, 10)+". The section SERVICES has the reasons.")
-	}
-	return lines
-}
-
-// hostReminders returns the sentences about what a recovery cannot do for new hosts.
-func hostReminders(p *recovery.Plan) (lines []string) {
-	var unprepared, others []string
-	for _, h := range p.Evidence.HostSettings {
-		if len(h.Needs) > 0 && !slices.Contains(unprepared, h.Name) {
-			unprepared = append(unprepared, h.Name)
-		}
-		if mapped, _ := p.HostOf(h.NodeID); !mapped.IsHere() {
-			others = append(others, mapped.Name)
-		}
-	}
-	if len(unprepared) > 0 {
-		lines = append(lines, "Services need settings of Docker on "+words.List(unprepared)+" that no backup has. Check the section SERVICES before the run.")
-	}
-	if p.Evidence.Serving == nil && len(p.NewAddresses()) > 0 {
-		lines = append(lines, "The addresses change. Update the DNS names and load balancers that point to the old hosts.")
-	} else if len(others) > 0 {
-		lines = append(lines, "Update the DNS names and load balancers that point to "+words.List(others)+", unless the address stays the same.")
+	if len(moved) > 0 {
+		lines = append(lines, "Swarm has started "+b.list(moved)+" elsewhere, without the data. A warning above has the command that restores it.")
 	}
 	return lines
 }
 
 // notRestored names the services whose data stays on nodes that get no host, or stays in its backup for another reason.
-func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
+func (v planScreen) notRestored() (names []string) {
+	p := v.Plan
 	if p.Evidence.Snapshot != nil && p.Services.Model != nil {
 		for _, s := range p.Services.Model.DataServices() {
 			for _, home := range s.Homes {
@@ -98,7 +101,7 @@ func (d dataPlan) notRestored(p *recovery.Plan) (names []string) {
 			}
 		}
 	}
-	for _, f := range d.forecasts {
+	for _, f := range v.Volumes {
 		_, hasHost := p.HostOf(f.NodeID)
 		staysInBackup := !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save
 		if staysInBackup && !hasMoved(p, f) && (hasHost || p.Evidence.Snapshot != nil) {
@@ -122,104 +125,150 @@ func hasMoved(p *recovery.Plan, f volume.Forecast) bool {
 	return p.Services != nil && slices.ContainsFunc(p.Services.Moved, func(b recovery.DataBackup) bool { return b.Service == f.Service && b.NodeID == f.NodeID })
 }
 
-func (d dataPlan) print(p *recovery.Plan, line func(key, format string, args ...any)) {
-	for _, f := range d.forecasts {
-		switch {
-		case f.Restores:
-			line("restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
-			for _, text := range append(volume.Cautions(f.Backup, f.Skipped), f.ImageCautions...) {
-				line("caution", "service %s: %s", f.Service, text)
-			}
-			for _, kept := range f.Kept {
-				line("caution", "service %s: %s has files in %s already, which stay in place of the backup", f.Service, f.Hostname, kept)
-			}
-		case hasMoved(p, f): // a warning has its command
-		case len(f.Kept) > 0:
-			line("keep", "service %s on %s keeps the files that are there, and does not get %s", f.Service, f.Hostname, f.Backup)
-		case f.Problem != "":
-			line("backup", "service %s on %s cannot get %s: %s", f.Service, f.Hostname, f.Backup, f.Problem)
-		default:
-			line("backup", "service %s has %s. If %s is lost, add %s %[3]s=ssh://root@ADDRESS, or restore it later with `swarmdr volume restore`.",
-				f.Service, f.Backup, f.Hostname, flagFor(p, f.NodeID))
-		}
-	}
-	for _, v := range d.atRisk {
-		line("at risk", "%s", v)
-	}
-	if len(d.forecasts) > 0 && !d.at.IsZero() {
-		line("backup", "These are the newest backups that had finished by %s.", units.Time(d.at))
-	}
-}
-
-// printServicePlan lists what to copy to each host, and what happens to each service.
-func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
-	if p.Services == nil {
+// printServices lists what to copy to each host, and the services that need attention.
+func (v planScreen) printServices(b *sheet) {
+	if v.Services == nil {
 		return
 	}
-	var lines strings.Builder
-	line := func(key, format string, args ...any) {
-		fmt.Fprintf(&lines, "  %-9s %s\n", key, sanitize.Text(fmt.Sprintf(format, args...)))
+	v.printHostNeeds(b)
+	v.printGuards(b)
+	v.printBackups(b)
+	var risks, stranded []remark
+	for _, r := range v.AtRisk {
+		state := " are not protected: "
+		if r.State == volumes.NotKnown {
+			state = " may not be protected: "
+		}
+		risks = append(risks, remark{r.String(), "", r.Service, state + maskService(r.Reason, r.Service)})
 	}
-	for _, h := range p.Evidence.Hosts {
+	for _, a := range v.Services.Stranded {
+		after := " match only " + words.List(a.Nodes) + ", and will match no node"
+		stranded = append(stranded, remark{"the constraints of service " + a.Service + after, "the constraints of ", a.Service, after})
+	}
+	b.remarks("At risk", risks)
+	b.remarks("Stranded", stranded)
+	b.field("Conflict", v.Services.Sharing.Conflicts...)
+}
+
+func (v planScreen) printHostNeeds(b *sheet) {
+	var missing, unchecked, settings []remark
+	for _, h := range v.Evidence.Hosts {
+		on := "on " + h.Name + ": "
 		for _, r := range h.Missing {
-			if !data.supplies(r.Service, h.NodeID, r.Kind == workload.Image) {
-				line("missing", "on %s: %s", h.Name, r)
+			if !v.supplies(r.Service, h.NodeID, r.Kind == workload.Image) {
+				missing = append(missing, remark{on + r.String(), on, r.String(), ""})
 			}
 		}
 		for _, r := range h.Unchecked {
-			line("unchecked", "on %s: %s", h.Name, r)
+			unchecked = append(unchecked, remark{on + r.String(), on, r.String(), ""})
 		}
 	}
-	for _, h := range p.Evidence.HostSettings {
+	for _, h := range v.Evidence.HostSettings {
 		for _, text := range h.Needs {
-			line("prepare", "on %s: %s", h.Name, text)
+			settings = append(settings, remark{"on " + h.Name + ": " + text, "on ", h.Name, ": " + text})
 		}
 	}
-	for _, g := range p.Services.Guards {
-		if len(g.Missing) == 0 {
-			line("waits", "service %s may start only where its data is", g.Service)
-		}
-		for _, home := range g.Missing {
-			if data.restores(g.Service, home.NodeID) {
-				continue
-			}
-			if p.ChecksOnReturn(home) {
-				line("waits", "service %s starts when the run has found %s", g.Service, home)
-			} else {
-				line("HELD", "service %s does not start without %s", g.Service, home)
-			}
-		}
-	}
-	data.print(p, line)
-	for _, r := range p.Services.Renamings {
-		if r.Manual {
-			line("MANUAL", "change %s in service %s yourself, because an update would run it again or move it", r.Changes, r.Service)
-		} else {
-			line("rename", "the run changes %s in service %s. Update its stack file too.", r.Changes, r.Service)
-		}
-	}
-	for _, a := range p.Services.Stranded {
-		line("STRANDED", "the constraints of service %s match only %s, and will match no node", a.Service, words.List(a.Nodes))
-	}
-	if lines.Len() > 0 {
-		fmt.Fprintf(b, "\nSERVICES\n%s", lines.String())
-	}
-	if strings.Contains(lines.String(), "\n  HELD ") || strings.HasPrefix(lines.String(), "  HELD ") {
-		b.WriteString("  Copy the data before the run, or afterwards and then run `swarmdr services release SERVICE`.\n")
+	b.remarks("Missing", missing)
+	b.remarks("Unchecked", unchecked)
+	b.remarks("Prepare", settings)
+	if len(settings) > 0 {
+		b.field("Prepare", "No backup has these settings of Docker. Check them before the run.")
 	}
 }
 
-// printProblems lists what a finished recovery leaves to the operator.
-func printProblems(b *strings.Builder, j *recovery.Journal) {
-	if len(j.Problems) == 0 || (j.Undo != nil && !j.Undo.GossipChecked) {
+func (v planScreen) printGuards(b *sheet) {
+	var waiting, held []remark
+	for _, g := range v.Services.Guards {
+		service := "service " + g.Service
+		if len(g.Missing) == 0 && b.verbose {
+			waiting = append(waiting, remark{text: service + " may start only where its data is"})
+		}
+		for _, home := range g.Missing {
+			switch {
+			case v.restores(g.Service, home.NodeID):
+			case v.ChecksOnReturn(home):
+				waiting = append(waiting, remark{service + " starts when the run has found " + home.String(), "", g.Service, " start when the run has found their data"})
+			default:
+				held = append(held, remark{service + " does not start without " + home.String() + ".", "", g.Service, " do not start without their data."})
+			}
+		}
+	}
+	b.remarks("Waits", waiting)
+	b.remarks("Held", held)
+	if len(held) > 0 {
+		b.field("Held", "Copy the data before the run, or copy it later and use `swarmdr services release`.")
+	}
+}
+
+func (v planScreen) printBackups(b *sheet) {
+	var paths []string
+	var cautions, unused []remark
+	for _, f := range v.Volumes {
+		service := "service " + f.Service + " on " + f.Hostname
+		switch {
+		case f.Restores:
+			if b.verbose {
+				b.fieldf("Restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
+			}
+			for _, part := range f.Backup.Parts {
+				if part.Kind == workload.Bind { // a forged backup could name any path, so all are shown
+					paths = appendOnce(paths, part.Source+" on "+f.Hostname)
+				}
+			}
+			for _, text := range append(volume.Cautions(f.Backup, f.Skipped), f.ImageCautions...) {
+				cautions = append(cautions, remarkOn(f.Service, text))
+			}
+			for _, kept := range f.Kept {
+				cautions = append(cautions, remarkOn(f.Service, fmt.Sprintf("%s has files in %s already, which stay in place of the backup", f.Hostname, kept)))
+			}
+		case hasMoved(v.Plan, f): // a warning has its command
+		case len(f.Kept) > 0:
+			text := fmt.Sprintf("%s keeps the files that are there, and does not get %s", service, f.Backup)
+			unused = append(unused, remark{text, "", f.Service, " keep the files that are on " + f.Hostname + ", and do not get their backups"})
+		case f.Problem != "":
+			text := fmt.Sprintf("%s cannot get %s: %s", service, f.Backup, f.Problem)
+			unused = append(unused, remark{text, "", f.Service, " cannot get their backups: " + f.Problem})
+		case v.question == "" || v.offersRun || b.verbose: // the question has the same advice
+			before := "If " + f.Hostname + " is lost, add " + flagFor(v.Plan, f.NodeID) + " " + f.Hostname + "=ssh://root@ADDRESS to restore "
+			text := before + f.Service + "."
+			if b.verbose {
+				text += fmt.Sprintf(" It has %s, which `swarmdr volume restore` can also restore later.", f.Backup)
+			}
+			unused = append(unused, remark{text, before, f.Service, "."})
+		}
+	}
+	if len(paths) > 0 && !b.verbose {
+		b.field("Restore", "The run writes to "+words.List(paths)+".")
+	}
+	b.remarks("Backups", unused)
+	if len(v.Volumes) > 0 && !v.at.IsZero() {
+		b.fieldf("Backups", "The plan uses the newest backups that had finished by %s.", units.Time(v.at))
+	}
+	b.remarks("Warning", cautions)
+}
+
+// printConstraints lists the constraints that follow a new host name or node ID.
+func printConstraints(b *sheet, p *recovery.Plan) {
+	for _, id := range p.Identities {
+		if len(id.Rewritten) > 0 {
+			b.fieldf("Later", "%s gets a new node ID. The run rewrites the node.id constraints of %s. Update your stack files too.", id.Name, b.list(id.Rewritten))
+		}
+		if len(id.Manual) > 0 {
+			b.fieldf("Later", "%s gets a new node ID. Change the node.id constraints of %s yourself. An update reruns a job, and may start a service without its data.", id.Name, b.list(id.Manual))
+		}
+	}
+	if p.Services == nil {
 		return
 	}
-	b.WriteString("\nNEEDS ATTENTION\n")
-	for _, p := range j.Problems {
-		what := "service " + p.Service
-		if p.Service == "" {
-			what = "node " + p.Node
+	var all []remark
+	for _, r := range p.Services.Renamings {
+		before := fmt.Sprintf("The run changes %s in ", r.Changes)
+		after := ". Update your stack files too."
+		if r.Manual {
+			before = fmt.Sprintf("Change %s in ", r.Changes)
+			after = " yourself, because an update would rerun or move the service."
 		}
-		fmt.Fprintf(b, "  %s: %s\n    %s\n", sanitize.Text(what), sanitize.Text(p.Reason), sanitize.Text(p.Remedy))
+		all = append(all, remark{before + "service " + r.Service + after, before, r.Service, after})
 	}
+	b.remarks("Later", all)
 }

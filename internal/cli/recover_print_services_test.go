@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -23,10 +25,9 @@ func TestPrintServicePlan(t *testing.T) {
 		"nothing to say": {plan: recovery.Plan{Services: &recovery.ServicePlan{}}},
 		"nothing to copy": {
 			recovery.Plan{Services: &recovery.ServicePlan{Guards: waiting}, Evidence: recovery.Evidence{Hosts: []recovery.HostNeeds{unchecked}}}, `
-SERVICES
-  unchecked on m2: volume pg (service queue)
-  waits     service cache may start only where its data is
-  waits     service queue starts when the run has found volume pg on m2
+Unchecked  on m2: volume pg (service queue)
+Waits      service cache may start only where its data is
+           service queue starts when the run has found volume pg on m2
 `,
 		},
 		"missing data": {
@@ -39,18 +40,18 @@ SERVICES
 					{Service: "db", Data: pg}, {Service: "web", Data: workload.Data{Kind: workload.Bind, Source: "/srv/web"}},
 				}}}},
 			}, `
-SERVICES
-  missing   on m1: volume pg (service db)
-  missing   on m1: path /srv/web (service web)
-  HELD      service db does not start without volume pg on m1
-  HELD      service db does not start without volume pg on m4
-  STRANDED  the constraints of service app match only m4, and will match no node
-  Copy the data before the run, or afterwards and then run ` + "`swarmdr services release SERVICE`.\n",
+Missing    on m1: volume pg (service db)
+           on m1: path /srv/web (service web)
+Held       service db does not start without volume pg on m1.
+           service db does not start without volume pg on m4.
+           Copy the data before the run, or copy it later and use ` + "`swarmdr services release`" + `.
+Stranded   the constraints of service app match only m4, and will match no node
+`,
 		},
 	} {
-		var b strings.Builder
-		printServicePlan(&b, &c.plan, dataPlan{})
-		if b.String() != c.want {
+		b := sheet{verbose: true}
+		planScreen{planReport: planReport{Plan: &c.plan}}.printServices(&b)
+		if b.String() != strings.TrimPrefix(c.want, "\n") {
 			t.Errorf("%s: printed\n%s\nwant\n%s", name, &b, c.want)
 		}
 	}
@@ -60,14 +61,19 @@ func TestPrintProblems(t *testing.T) {
 	j := &recovery.Journal{}
 	printed := func() string {
 		var b strings.Builder
-		printProblems(&b, j)
-		return b.String()
+		require.NoError(t, printJournal(&terminal.Streams{Out: &b}, j, "", journalFormat{}))
+		_, problems, _ := strings.Cut(b.String(), "Problem    ")
+		return problems
 	}
 	if got := printed(); got != "" {
 		t.Errorf("without problems: %q", got)
 	}
-	j.Problems = []recovery.Problem{{Service: "db", Reason: "It waits.", Remedy: "Copy it."}, {Node: "m2", Reason: "It is cut off.", Remedy: "Restart it."}}
-	if got, want := printed(), "\nNEEDS ATTENTION\n  service db: It waits.\n    Copy it.\n  node m2: It is cut off.\n    Restart it.\n"; got != want {
+	for _, name := range []string{"a", "b", "c"} {
+		j.Problems = append(j.Problems, recovery.Problem{Service: name, Reason: "It waits.", Remedy: "Run `copy " + name + "`."})
+	}
+	j.Problems = append(j.Problems, recovery.Problem{Node: "m2", Reason: "It is cut off.", Remedy: "Restart it."})
+	const want = "services a, b and c: It waits.\nTo do      Run `copy SERVICE`.\n\nProblem    node m2: It is cut off.\nTo do      Restart it.\n"
+	if got := printed(); got != want {
 		t.Errorf("printed\n%s\nwant\n%s", got, want)
 	}
 	j.Problems[0].Reason = "A node chose this error.\x1b[2J"

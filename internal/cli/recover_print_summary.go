@@ -5,70 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// printPlanSummary writes the first lines of a plan: what is wrong, what the run does, what is
-// lost, and the command to run.
-func printPlanSummary(b *strings.Builder, p *recovery.Plan, data dataPlan, flags string) {
-	line := func(key string, texts ...string) {
-		for _, text := range texts {
-			fmt.Fprintf(b, "  %-9s %s\n", key, sanitize.Text(text))
-			key = ""
-		}
-	}
-	b.WriteString("SUMMARY\n")
-	line("problem", summarizeProblem(p))
-	line("action", summarizeAction(p))
-	line("hosts", summarizeMapping(p)...)
-	line("data loss", append(summarizeLoss(p), data.summarizeLoss(p)...)...)
-	if p.Services != nil {
-		line("conflict", p.Services.Sharing.Conflicts...)
-		line("reminder", hostReminders(p)...)
-	}
-	if names := p.OnTrust(); len(names) > 0 {
-		line("on trust", fmt.Sprintf("swarmdr has not examined the old %s, which must stay off. Old managers that run "+
-			"can form a second swarm (split brain), whose writes never reach this one.", words.List(names)))
-	}
-	if n := len(p.Warnings); n > 0 {
-		line("caution", fmt.Sprintf("Read the %s marked with ! below first.", words.Count(n, "note", "notes")))
-	}
-	for _, m := range p.Evidence.Managers {
-		if m.Error != "" && p.Evidence.Snapshot != nil {
-			line("no answer", fmt.Sprintf("dockerd does not answer at %s, the host for %s.", m.Host, m.Name))
-		}
-	}
-	if names := p.Unfenced(); len(names) > 0 && p.Evidence.Snapshot != nil && len(p.Evidence.Managers) == 0 {
-		line("next", "Name the new hosts with the command at the end. To go on without them, add --fenced "+fencedNames(p))
-	} else if len(names) > 0 {
-		line("next", fmt.Sprintf("Make sure that the old %s cannot return. Then plan again with --fenced %s", words.List(names), fencedNames(p)))
-		if p.Situation == recovery.QuorumLost && len(p.Mapping) == 1 && len(p.Fenced)+len(p.NewAddresses()) == 0 {
-			line("", "To replace the lost nodes and restore their data too, use the command at the end instead.")
-		}
-	} else {
-		line("command", runCommand(p, flags))
-	}
-	b.WriteString("\n")
-}
-
-// summarizeMapping returns a line for each host that takes the place of a node.
-func summarizeMapping(p *recovery.Plan) (lines []string) {
-	for _, h := range p.Mapping {
-		where := cmp.Or(h.Host, "this host")
-		if h.Shares != nil && h.Shares.Name == "" {
-			where = "this host"
-		}
-		if h.Hostname != "" && h.Hostname != h.Name {
-			where += ", named " + h.Hostname
-		}
-		lines = append(lines, cmp.Or(h.Name, "(no old node)")+" -> "+where)
-	}
-	return lines
+func hasQuorum(p *recovery.Plan) bool {
+	return p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes
 }
 
 func lostWorkers(p *recovery.Plan) (names []string) {
@@ -76,25 +21,6 @@ func lostWorkers(p *recovery.Plan) (names []string) {
 		names = append(names, w.Hostname)
 	}
 	return names
-}
-
-// runCommand returns the command that runs a plan with a token.
-func runCommand(p *recovery.Plan, flags string) string {
-	if r := p.Evidence.Rewind; r != nil {
-		flags = fmt.Sprintf(" --rewind-to %d%s", r.Index, flags)
-	}
-	return "swarmdr recover run --confirm " + p.Token + flags
-}
-
-// fencedNames returns the value for --fenced that gives the plan a token.
-func fencedNames(p *recovery.Plan) string {
-	names := p.Unfenced()
-	for _, f := range p.Fences {
-		if slices.Contains(p.Fenced, f.NodeID) {
-			names = append(names, f.Name)
-		}
-	}
-	return strings.Join(names, ",")
 }
 
 func summarizeProblem(p *recovery.Plan) string {
@@ -139,57 +65,157 @@ func brokenNames(p *recovery.Plan) (names []string) {
 
 func summarizeAction(p *recovery.Plan) string {
 	e := &p.Evidence
-	text := fmt.Sprintf("Restart the swarm from the log of %s", e.Hostname)
+	var parts []string
+	add := func(verb string, names []string) {
+		if len(names) > 0 {
+			parts = append(parts, verb+" "+words.List(names))
+		}
+	}
 	switch {
-	case p.Situation == recovery.ManagerBroken:
-		return fmt.Sprintf("Remove and rejoin %s. The other managers keep running.", words.List(brokenNames(p)))
-	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
-		return fmt.Sprintf("Replace %s. The swarm keeps running.", words.List(lostWorkers(p)))
-	case p.Situation == recovery.StaleNodes:
-		return "The steps below repair the node list. The swarm keeps running."
+	case hasQuorum(p):
+		parts = []string{"Keep the swarm running"}
+		add("rejoin", brokenNames(p))
+		if len(p.Broken)+len(e.NewWorkers) == 0 {
+			parts = append(parts, "repair the node list")
+		}
 	case e.Rewind != nil:
-		text = fmt.Sprintf("Rewind the log of %s to index %d", e.Hostname, e.Rewind.Index)
+		parts = []string{"Rewind the log of " + e.Hostname}
 	case e.Snapshot != nil:
-		text = fmt.Sprintf("Restore the snapshot on this host as %s", e.Hostname)
+		parts = []string{"Restore the snapshot on this host as " + e.Hostname}
+	default:
+		parts = []string{"Restart the swarm from the log of " + e.Hostname}
 	}
-	if len(p.NewAddresses()) > 0 {
-		text += ", at the new address " + p.Address
+	if !hasQuorum(p) {
+		var removed, joined []string
+		for _, peer := range e.Peers {
+			if _, hasHost := p.HostOf(peer.NodeID); !hasHost && !peer.Alive {
+				removed = append(removed, cmp.Or(peer.Hostname, peer.Addr))
+			}
+		}
+		for _, m := range e.Managers {
+			joined = append(joined, m.Name)
+		}
+		slices.Sort(removed)
+		add("remove", removed)
+		add("join", joined)
 	}
-	var names []string
-	for _, m := range e.Managers {
-		names = append(names, m.Name)
+	add("replace", lostWorkers(p))
+	if p.Services != nil && len(p.Services.Restores) > 0 {
+		parts = append(parts, "restore the data")
 	}
-	if len(names) > 0 {
-		text += ", then rejoin " + words.List(names)
+	if hasStep(p, recovery.StepSetUp) {
+		parts = append(parts, "resume the backups (for a rehearsal, add --no-setup)")
 	}
-	if len(e.NewWorkers) > 0 {
-		text += ", and replace " + words.List(lostWorkers(p))
+	if last := len(parts) - 1; last > 0 {
+		parts[last] = "and " + parts[last]
 	}
-	return text + "."
+	return strings.Join(parts, ", ") + "."
 }
 
-// summarizeLoss returns one sentence for each cause of a loss.
-func summarizeLoss(p *recovery.Plan) (lines []string) {
+func hasStep(p *recovery.Plan, kind recovery.StepKind) bool {
+	return slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == kind })
+}
+
+// interruptedHosts returns the hosts that may run tasks, and that the run stops or rejoins.
+func interruptedHosts(p *recovery.Plan) []recovery.MappedHost {
+	return slices.DeleteFunc(slices.Clone(p.Mapping), func(h recovery.MappedHost) bool {
+		if h.IsHere() {
+			return !hasStep(p, recovery.StepStop) && !hasStep(p, recovery.StepAside)
+		}
+		isInSwarm := slices.ContainsFunc(p.Evidence.Managers, func(m recovery.Manager) bool {
+			return m.Name == h.Option && m.Error == "" && m.Status.State != recovery.StateInactive
+		})
+		rejoins := !hasQuorum(p) || slices.Contains(brokenNames(p), h.Option)
+		return !isInSwarm || !rejoins
+	})
+}
+
+// restartedServices returns planReport.Restarts. A snapshot does not show what runs now.
+func restartedServices(p *recovery.Plan) (names []string) {
+	if p.Services == nil || p.Evidence.Snapshot != nil {
+		return nil
+	}
+	hosts := interruptedHosts(p)
+	for _, s := range p.Services.Model.Services() {
+		nodes := p.Services.Model.NodesOf(s.Name)
+		if slices.ContainsFunc(hosts, func(h recovery.MappedHost) bool { return slices.Contains(nodes, h.NodeID) }) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+func (v planScreen) summarizeRestarts(b *sheet) []string {
+	var parts, others []string
+	for _, h := range interruptedHosts(v.Plan) {
+		if h.IsHere() {
+			parts = append(parts, "dockerd and all containers on "+h.String())
+		} else {
+			others = append(others, h.String())
+		}
+	}
+	if len(others) > 0 {
+		parts = append(parts, "the tasks on "+words.List(others))
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	text := strings.Join(parts, ", and ")
+	if len(v.Restarts) > 0 {
+		text += ", including " + b.list(v.Restarts)
+	}
+	return []string{text + "."}
+}
+
+// summarizeLoss returns one entry for each cause of a loss.
+func (v planScreen) summarizeLoss(b *sheet) []string {
+	lines := append(v.summarizeDataLoss(b), summarizeLogLoss(v.Plan)...)
+	switch {
+	case len(lines) > 0:
+		return lines
+	case hasQuorum(v.Plan):
+		return []string{"No loss is known. The swarm keeps its services, secrets, configs and networks."}
+	}
+	return []string{"No loss is known. The log of " + v.Evidence.Hostname + " is kept."}
+}
+
+func timeAndAge(at time.Time) string {
+	return fmt.Sprintf("%s (%s ago)", units.Time(at), age(at))
+}
+
+func describeSnapshotLoss(p *recovery.Plan) string {
+	s := p.Evidence.Snapshot
+	end := timeAndAge(s.Created)
+	if r := s.Replayed; r != nil && r.Time.IsZero() {
+		end = fmt.Sprintf("index %d", r.Index)
+	} else if r != nil {
+		end = timeAndAge(r.Time)
+	}
+	if n := p.KnownLost(); n > 0 {
+		end += ": at least " + words.Count(n, "log entry", "log entries")
+	}
+	return "Changes to the swarm after " + end + "."
+}
+
+func summarizeLogLoss(p *recovery.Plan) (lines []string) {
 	e := &p.Evidence
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	s := e.Snapshot
 	switch {
-	case p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes:
-		return []string{"The swarm keeps its services, secrets, configs and networks."}
+	case hasQuorum(p):
+		return nil
 	case e.Rewind != nil:
-		return []string{fmt.Sprintf("Changes after index %d are lost. The section REWIND lists them.", e.Rewind.Index)}
-	case s != nil && s.Replayed == nil:
-		return []string{fmt.Sprintf("Changes after %s are lost.", units.Timestamp(s.Created))}
-	case s != nil && s.Replayed.Time.IsZero():
-		return []string{fmt.Sprintf("Changes after index %d are lost.", s.Replayed.Index)}
-	case s != nil:
-		return []string{fmt.Sprintf("Changes after %s are lost.", units.Timestamp(s.Replayed.Time))}
+		add("All changes to the swarm after index %d. That removes %s, and reverts %s.", e.Rewind.Index, countByKind(e.Rewind.Lost), countByKind(e.Rewind.Reverted))
+		return lines
+	case e.Snapshot != nil:
+		lines = append(lines, describeSnapshotLoss(p))
 	}
 	if e.Damage != nil {
-		add("The entries after the damage in the log of %s are lost.", e.Hostname)
+		add("At least %s after the damage in the log of %s.", words.Count(e.Damage.Lost, "entry", "entries"), e.Hostname)
 	}
-	if n := len(e.Tail); n > 0 && p.DiscardTail {
-		add("--discard-tail discards the last %s of the log.", words.Count(n, "entry", "entries"))
+	if p.DiscardTail {
+		for _, t := range e.Tail {
+			add("Because of --discard-tail: %s.", t.What)
+		}
 	}
 	var newer, unknown []string
 	for _, a := range p.Ahead {
@@ -201,33 +227,60 @@ func summarizeLoss(p *recovery.Plan) (lines []string) {
 		}
 	}
 	if len(newer) > 0 {
-		add("The newer changes on %s are lost.", words.List(newer))
+		add("The newer changes to the swarm on %s.", words.List(newer))
 	}
 	if len(unknown) > 0 {
-		add("Any changes that reached %s but not %s are lost.", strings.Join(unknown, " or "), e.Hostname)
-	}
-	if len(lines) == 0 {
-		add("None is known. The log of %s is kept.", e.Hostname)
+		slices.Sort(unknown)
+		add("Any changes to the swarm that reached %s but not %s.", strings.Join(unknown, " or "), e.Hostname)
 	}
 	return lines
 }
 
-// details shows connection errors only with --verbose, and records whether it has hidden one.
-type details struct{ verbose, hidden bool }
-
-// with returns text, followed by its cause if that is to be shown. A changed ssh host key is always
-// shown, because the operator must decide whether to trust the host.
-func (d *details) with(text, cause string) string {
-	// The evidence is stored as JSON, so only the text of the error is available.
-	if d.verbose || strings.Contains(cause, engine.ErrHostKeyChanged.Error()) {
-		return text + ": " + cause
+// summarizeFences names the old managers that must not return with their logs.
+func summarizeFences(p *recovery.Plan) (lines []string) {
+	e := &p.Evidence
+	names := append(p.OnTrust(), p.Unfenced()...)
+	var held, late []string
+	for _, f := range p.Held() {
+		held = append(held, f.Name)
 	}
-	d.hidden = true
-	return text
+	for _, m := range e.Managers {
+		if m.Error != "" && slices.Contains(names, m.Name) {
+			late = append(late, m.Name)
+		}
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(append(names, held...))))
+	if len(names) > 0 {
+		lines = append(lines, "The old "+words.List(names)+". Old managers that return can form a second swarm (split brain), "+
+			"which may take over workers, and whose writes never reach this one.")
+	}
+	if len(late) > 0 {
+		lines = append(lines, "Start dockerd on each host that you have named for "+words.List(late)+" when the run waits for it.")
+	}
+	if len(held) > 0 {
+		lines = append(lines, "On "+words.List(held)+", the agent keeps dockerd stopped until you use `swarmdr recover unfence` there.")
+	}
+	if slices.ContainsFunc(p.Fences, func(f recovery.Fence) bool { return f.NodeID == e.Contents.NodeID }) {
+		lines = append(lines, "This host gets the node ID of "+e.Hostname+". Never start another host with that swarm directory.")
+	}
+	if old := e.OldHost(); old != nil && len(p.Fences) > 0 {
+		lines = append(lines, "The old address is "+old.Addr+". "+describeOldHost(old))
+	}
+	for _, id := range p.Identities {
+		if hasQuorum(p) && id.Keeps && !id.IsOldNode {
+			lines = append(lines, "The old "+id.Name+", if it is another machine. The new one gets its node ID.")
+		}
+	}
+	return lines
 }
 
-func (d *details) printHint(b *strings.Builder) {
-	if d.hidden {
-		b.WriteString("  Add --verbose to see the connection errors.\n")
+// describeOldHost reports the probe of the only manager's old address.
+func describeOldHost(old *recovery.Peer) string {
+	switch {
+	case old.Agent != nil:
+		return "Its agent " + describeAgent(old.Agent) + "."
+	case old.Answer != nil:
+		return "A manager of another swarm answers there, " + old.Answer.ClusterID + "."
 	}
+	return "Nothing answers there. A manager that is locked, stopped or behind a firewall does not answer either."
 }

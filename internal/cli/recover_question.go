@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"regexp"
@@ -30,12 +29,13 @@ func roleOf(n recovery.OldNode) string {
 	return "worker"
 }
 
-func printOldNodes(w io.Writer, q *restore.Question) error {
-	t := terminal.NewTable(w, "OLD NODE", "ROLE", "OLD ADDRESS", "HAS DATA OF")
+func printOldNodes(b *sheet, q *restore.Question) {
+	rows := [][4]string{{"OLD NODE", "ROLE", "OLD ADDRESS", "HAS DATA OF"}}
 	for _, n := range q.Nodes {
-		t.Row(n.Name, roleOf(n), cmp.Or(withoutPort(n.Addr), "-"), cmp.Or(words.ListSome(n.Services, 8), "-"))
+		rows = append(rows, [4]string{n.Name, roleOf(n), cmp.Or(withoutPort(n.Addr), "-"), cmp.Or(b.list(n.Services), "-")})
 	}
-	return t.Flush()
+	b.table(rows)
+	b.gap()
 }
 
 func withoutPort(addr string) string {
@@ -52,17 +52,18 @@ func placeholderOf(n recovery.OldNode) string {
 	return "ADDRESS_" + regexp.MustCompile(`[^A-Z0-9]+`).ReplaceAllString(strings.ToUpper(n.Name), "_")
 }
 
-// printQuestion writes the old nodes, and the command that gives each of them a host.
-func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
+// formatQuestion lists the old nodes, and ends with the command that gives each of them a host. hasAs means that flags has --as.
+func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasAs bool) string {
+	b := newSheet(s)
 	var missing string
 	if q.NeedsKit {
 		missing += " --kit KITFILE"
 	}
 	if q.NeedsKit && len(q.Open()) == 0 {
-		_, err := fmt.Fprintf(w, "\n%s Copy it to this host, and run:\n\n  swarmdr recover plan%s%s\n\n", whyKit(q), missing, repeatFlags(c, c))
-		return err
+		b.paragraph(whyKit(q) + " Copy it to this host, and run:")
+		return b.String() + terminal.Command(0, "swarmdr recover plan"+missing+flags)
 	}
-	if q.NeedsFence && !c.Flags().Changed("as") {
+	if q.NeedsFence && !hasAs {
 		missing += " --as " + shellQuote(q.Self.Name)
 	}
 	if q.NeedsAddress {
@@ -74,39 +75,35 @@ func printQuestion(c *cobra.Command, w io.Writer, q *restore.Question) error {
 	for _, n := range q.Open() {
 		missing += " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
 	}
-	fmt.Fprintln(w)
-	if err := printOldNodes(w, q); err != nil {
-		return err
-	}
+	printOldNodes(b, q)
 	if !q.HasSurvivor {
-		fmt.Fprintf(w, "\nThis host takes the place of %s.\n", sanitize.Text(q.Self.Name))
+		b.paragraph("This host takes the place of " + q.Self.Name + ".")
 	}
 	if q.NeedsKit {
-		fmt.Fprintf(w, "\n%s Copy it to this host as KITFILE.\n", whyKit(q))
+		b.paragraph(whyKit(q) + " Copy it to this host as KITFILE.")
 	}
-	printFirstLogins(w, q.Open())
-	_, err := fmt.Fprintf(w, "\nTo give each node a host, fill in the new addresses:\n\n  swarmdr recover plan%s%s\n\n"+
-		"Nodes with the same address share one host, which may be this one. Leave out a worker that still runs.\n"+
-		"Each host needs Docker Engine, swarmdr and restic. The command confirms that the old managers stay off.\n",
-		sanitize.Text(missing), repeatFlags(c, c))
-	return err
+	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, " +
+		"which may be this one. Leave out a worker that still runs.")
+	printFirstLogins(b, q.Open())
+	b.paragraph("To give each node a host, fill in the new addresses. This confirms that the old managers stay off:")
+	return b.String() + terminal.Command(0, "swarmdr recover plan"+missing+flags)
 }
 
 func whyKit(q *restore.Question) string {
 	if len(q.Nodes) == 0 {
-		return "This host is in no swarm. If a manager is left, run `swarmdr recover plan` there. Otherwise you need the recovery kit."
+		return "This host is in no swarm. If a manager is left, use `swarmdr recover plan` there. Otherwise you need the recovery kit."
 	}
 	return "To restore the data of the lost nodes, you need the recovery kit."
 }
 
 // printFirstLogins writes the commands that let ssh learn the host keys. Without them, the next plan would be refused.
-func printFirstLogins(w io.Writer, nodes []recovery.OldNode) {
+func printFirstLogins(b *sheet, nodes []recovery.OldNode) {
 	if len(nodes) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nFirst log in to each other host as yourself, and compare its fingerprint with the one on its console:\n\n")
+	b.paragraph("First log in to each other host as yourself, and compare its fingerprint with its console:")
 	for _, n := range nodes {
-		fmt.Fprintf(w, "  ssh %s true\n", shellQuote(loginUser()+"@"+placeholderOf(n)))
+		b.WriteString(terminal.Command(0, "ssh "+shellQuote(loginUser()+"@"+placeholderOf(n))+" true"))
 	}
 }
 
@@ -127,10 +124,9 @@ func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
 func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)) }
 
 func (d *hostDialog) askHosts(q *restore.Question) error {
-	if err := printOldNodes(d.s.Err, q); err != nil {
-		return err
-	}
-	fmt.Fprintln(d.s.Err)
+	b := newSheet(d.s)
+	printOldNodes(b, q)
+	fmt.Fprint(d.s.Err, b.String())
 	self := d.askSelf(q)
 	own := withoutPort(self.Addr)
 	if q.HasSurvivor {
@@ -305,12 +301,13 @@ func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
 	ctx := d.c.Context()
 	fmt.Fprintln(d.s.Err)
 	if !strings.EqualFold(d.prompt(ctx, "Run this plan now?", "yes or no [no]"), "yes") {
+		fmt.Fprint(d.s.Out, "Nothing was changed. "+formatRunCommand(p, runFlags(d.c, d.s, o)))
 		return d.err
 	}
 	run := restore.RunOptions{Token: p.Token, Wait: defaultRecoverWait}
 	err := runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
 	if err != nil {
-		fmt.Fprintf(d.s.Err, "\nThe command to repeat is: %s\n", runCommand(p, runFlags(d.c, d.s, o)))
+		fmt.Fprintf(d.s.Err, "\nThe command to repeat is:\n%s", terminal.Command(0, runCommand(p, runFlags(d.c, d.s, o))))
 	}
 	return err
 }

@@ -46,7 +46,7 @@ quorum, the rollback ends with a check of the gossip of its overlay networks.
 		if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
 			return err
 		}
-		return cmp.Or(printJournal(s.Out, j, repeatFlags(c, c), journalFormat{json: out.json()}), err)
+		return cmp.Or(printJournal(s, j, repeatFlags(c, c), journalFormat{json: out.json()}), err)
 	})
 	o.AddFlags(c, withEngine|withKey|withKit)
 	o.addCredentialsFlag(c)

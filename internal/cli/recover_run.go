@@ -12,7 +12,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -73,7 +72,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			mutex.Lock()
 			defer mutex.Unlock()
 			answered()
-			fmt.Fprintln(s.Err, sanitize.Text(text))
+			fmt.Fprint(s.Err, s.ErrScreen.Paragraph(text))
 		}
 		var setupErr error
 		run.SetUpHere = func(ctx context.Context, p *recovery.Plan, node *volumes.NodeSettings) error {
@@ -89,15 +88,15 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			printRollbackHint(s, j, flags)
 			return err
 		}
-		if err := printJournal(s.Out, j, flags, journalFormat{json: o.json(), omitDone: true}); err != nil {
+		if err := printJournal(s, j, flags, journalFormat{json: o.json(), omitDone: true}); err != nil {
 			return err
 		}
 		suggestsSetup := !o.noSetup && !o.json()
 		if suggestsSetup && t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && len(t.Config().Recipients) == 0 {
-			fmt.Fprintln(s.Err, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
+			fmt.Fprint(s.Err, s.ErrScreen.Field("To do", terminal.LabelWidth, terminal.Plain, "No backups run yet. On this host, and then on each other manager, run `swarmdr setup`."))
 		}
 		if names := hostsWithoutSetup(&j.Plan); suggestsSetup && t.Kit() != nil && setupErr == nil && len(names) > 0 {
-			fmt.Fprintf(s.Out, "\nTo resume the backups there, run `swarmdr setup` on %s.\n", sanitize.Text(words.List(names)))
+			fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, "To resume the backups of "+words.List(names)+", log in there and run `swarmdr setup`."))
 		}
 		return cmp.Or(setupErr, err)
 	})

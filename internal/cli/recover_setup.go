@@ -14,15 +14,15 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// describeSetup returns the part of a plan that setUpAfterRecovery carries out.
-func (o *recoverOptions) describeSetup(k *host.Kit, p *recovery.Plan) string {
+// setupObstacle returns the reason why setUpAfterRecovery will fail, if one is known.
+func (o *recoverOptions) setupObstacle(k *host.Kit, p *recovery.Plan) string {
 	switch {
 	case k.Settings == nil:
 		return fmt.Sprintf("the run will recover the swarm, but cannot set up backups on this host: %v", k.SettingsErr)
 	case p.Evidence.Contents.Autolock && o.lacksKeySource(k):
 		return "the run will recover the swarm, but cannot set up backups on this host, because the old managers kept the unlock key out of plain files. Add --unlock-key-command, or run `swarmdr setup --kit` with a key source afterwards."
 	}
-	return "at the end, the run restores this host's configuration, starts the agent and makes a backup; for a rehearsal, add --no-setup"
+	return ""
 }
 
 // lacksKeySource reports whether setup needs a source for the unlock key on this host.

@@ -25,7 +25,7 @@ func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printJournal(s.Out, j, repeatFlags(c, newRecoverRollbackCommand(s)), journalFormat{json: out.json()})
+		return printJournal(s, j, repeatFlags(c, newRecoverRollbackCommand(s)), journalFormat{json: out.json()})
 	})
 	o.AddFlags(c, configOnly)
 	out.AddFlags(c)

@@ -117,11 +117,11 @@ func (f *Fixture) Try(node string, args ...string) (stdout, stderr string, code 
 	f.Transcript.Ran(node, "swarmdr "+strings.Join(args, " "), code, errs.String())
 	report := out.String()
 	if f.AwayWorker != "" && len(args) > 1 && args[0] == "recover" && args[1] == "run" && (code == 0 || code == 8) {
-		problem := regexp.MustCompile(`(?m)^  node ` + f.AwayWorker + `: The node has not connected to the managers.*\n.*recover worker --managers.*\n`)
+		problem := regexp.MustCompile(`(?m)^Problem +node ` + f.AwayWorker + `: The node has not connected to the managers.*\n.*recover worker --managers.*\n`)
 		if code != 8 || !problem.MatchString(report) {
 			f.Errorf("exit %d, want 8 and a report of %s\n%s", code, f.AwayWorker, report)
 		}
-		if report = problem.ReplaceAllString(report, ""); strings.HasSuffix(report, "\nNEEDS ATTENTION\n") {
+		if problem.MatchString(report) && strings.Contains(report, "but 1 problem needs attention") {
 			code = 0
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // WantGoesOnWithout kills a manager, and checks that the other two keep working.
@@ -277,6 +278,17 @@ func (f *Fixture) ManagersOf(node string) []string {
 
 // RecoverPlan returns the arguments of `recover plan` with these flags.
 func RecoverPlan(flags []string) []string { return append([]string{"recover", "plan"}, flags...) }
+
+// VerbosePlan is like RecoverPlan, for a plan that lists its evidence, each step and each service.
+func VerbosePlan(flags []string) []string { return append(RecoverPlan(flags), "--verbose") }
+
+// ReadPlan returns the JSON output of `recover plan`.
+func (f *Fixture) ReadPlan(node string, flags []string) *recovery.Plan {
+	f.Helper()
+	p := &recovery.Plan{}
+	f.Decode(f.On(node, append(RecoverPlan(flags), "-o", "json")...), p)
+	return p
+}
 
 // RecoverRun returns the arguments of `recover run` with this token and these flags.
 func RecoverRun(token string, flags []string) []string {

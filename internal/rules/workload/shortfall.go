@@ -202,7 +202,7 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 	switch {
 	case m.countMatching(&own) == 0:
 		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
-		f.Remedy = "Bring back a matching node, or change the constraint with `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
+		f.Remedy = "Bring back a matching node, or change the constraint: `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
 	case len(m.awaited(s)) > 0:
 		f.Reason, f.Remedy = m.describeHold(s)
 		f.Waits = !f.Starting

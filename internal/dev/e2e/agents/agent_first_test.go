@@ -55,9 +55,9 @@ func testAgentsFirst(t *testing.T, c e2e.SwarmCase) {
 // log ends, and keep dockerd stopped.
 func recoverByFirst(a *e2e.Agents, survivor string) {
 	a.Helper()
-	plan := a.On(survivor, "recover", "plan")
+	plan := a.On(survivor, e2e.VerbosePlan(nil)...)
 	for _, name := range a.Others(survivor) {
-		for _, words := range []string{"log of    " + name, "! dockerd on " + name + " (", "is stopped but still has its log", "stop dockerd on " + name + " through its agent"} {
+		for _, words := range []string{"log of " + name, "Warning    dockerd on " + name + " (", "is stopped but still has its log", "stop dockerd on " + name + " through its agent"} {
 			if !strings.Contains(plan, words) {
 				a.Errorf("no %q in\n%s", words, plan)
 			}

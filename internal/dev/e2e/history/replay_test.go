@@ -111,7 +111,7 @@ func TestRecoverAfterDemotion(t *testing.T) {
 	f.On("m3", append(named, before[1])...)
 
 	flags := append(f.SnapshotFlags(), "--fenced", "m1")
-	f.WantPrinted("m2", append([]string{"recover", "plan"}, flags...), other, "demoted")
+	f.WantPrinted("m2", e2e.VerbosePlan(flags), other, "demoted")
 	f.RunRecovery("m2", f.Plan("m2", flags).Token, flags, nil)
 	if f.Count("m2", "late-0") != 1 {
 		t.Error("the last secret is lost")

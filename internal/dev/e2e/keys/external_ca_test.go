@@ -150,5 +150,5 @@ func TestExternalCANamesOwnSnapshot(t *testing.T) {
 	if code != 2 || own == nil || !strings.Contains(stderr, "this host was m2") {
 		t.Fatalf("exit %d\n%s", code, stderr)
 	}
-	f.WantPrinted("m2", append(plan, "--snapshot", own[1]), "survivor  m2, node "+id)
+	f.WantPrinted("m2", append(plan, "--snapshot", own[1], "--verbose"), "Survivor   m2, node "+id)
 }

@@ -45,8 +45,8 @@ func TestDemo(t *testing.T) {
 func everyRun(t *testing.T, recording string) []string {
 	t.Helper()
 	wanted := regexp.MustCompile(`^(== |ok |\$ \[m\d\] (swarmdr backup|docker swarm init) |   \| (` +
-		`PLAN |To run this plan: |all \d+ objects |ok: |Error .*needs to be unlocked|  cold copy of |  [\d.]+ kB, |` +
-		`  \d+\. |\[\d+/\d+\] (stop|compare|check|verify)))`)
+		`Steps |You lose |Keep off |  swarmdr recover run |all \d+ objects |ok: |Error .*needs to be unlocked|  cold copy of |  [\d.]+ kB, |` +
+		`\[\d+/\d+\] ))`)
 	var lines []string
 	for line := range strings.SplitSeq(recording, "\n") {
 		if wanted.MatchString(line) {

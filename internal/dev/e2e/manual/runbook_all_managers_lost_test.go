@@ -34,9 +34,9 @@ func runbookAllManagersLost(t *testing.T) {
 	r.At("Confirm the problem", "docker info").Said = []string{"10.99.0.11:2377"}
 	const without = "What to do/Without a kit"
 	r.At(without, "swarmdr snapshot list").Said = []string{"SHIPPED LOG OF"}
-	r.At(without, "swarmdr recover plan").Said = []string{"of the shipped log", "LOST      everything written after index "}
+	r.At(without, "swarmdr recover plan").Said = []string{"of the shipped log", "Changes to the swarm after "}
 	run := r.At(without, "swarmdr recover run")
-	run.Said = []string{"Run `swarmdr setup`"}
+	run.Said = []string{"No backups run yet", "run `swarmdr setup`"}
 	run.After = func() { r.WantRestored("m1", l, true) } // before setup adds its config
 	agents, waiting := r.Agents(), r.Managers()
 	setup := r.At(without, "swarmdr setup")

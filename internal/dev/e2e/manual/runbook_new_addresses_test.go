@@ -127,7 +127,7 @@ func moveOnlyManager(t *testing.T, c e2e.SwarmCase) {
 			r.Errorf("the retired dockerd is %s", state)
 		}
 		r.WantExit(3, "this manager is retired", "m1", "backup", "--mode", "hot")
-		r.WantPrinted("w2", early[:len(early)-2], "Nothing answers there", "No token yet", "--fenced m1")
+		r.WantPrinted("w2", early[:len(early)-2], "Nothing answers there", "cannot run yet", "--fenced m1")
 	}
 	r.At(move, "swarmdr recover retire").Said = []string{"volume db (service db): " + filepath.Dir(app.DataFile("m1", "db"))}
 	r.At(move, "swarmdr recover plan").Flags = " --no-setup" // a lab has no systemd
@@ -165,7 +165,7 @@ func bootDiskImage(t *testing.T, c e2e.SwarmCase) {
 	plan := e2e.RecoverPlan([]string{"--advertise-addr", r.Words["NEWADDRESS"]})
 	r.WantExit(3, "m1 still runs at its old address", "w2", plan...)
 	r.Kill("m1")
-	r.WantPrinted("w2", plan, "Nothing answers there", "No token yet", "--fenced m1")
+	r.WantPrinted("w2", plan, "Nothing answers there", "cannot run yet", "--fenced m1")
 
 	const image = "What to do/The only manager has a new address"
 	var acked []string

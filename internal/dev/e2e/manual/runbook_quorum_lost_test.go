@@ -51,6 +51,7 @@ func recoverSeveralLeft(t *testing.T) {
 	symptom(r, "m3", "docker node ls")
 	r.At("Confirm the problem", "swarmdr quorum").Code = 2
 	plan := r.At("What to do", "swarmdr recover plan")
+	plan.Flags = " --verbose"
 	plan.Said = []string{"behind the survivor by "}
 	plan.Before = func() {
 		out, code := r.Shell("m4", "swarmdr recover plan --fenced m1,m2 --survivor evidence-m3.json 2>&1")

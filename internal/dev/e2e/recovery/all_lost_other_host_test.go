@@ -50,7 +50,7 @@ func restoreOnOtherManager(t *testing.T, c e2e.SwarmCase) {
 	if !c.Autolock { // with the flags that are needed on any other host
 		flags = append(flags, "--any-signer", "--fenced", "m1,m2", "--advertise-addr", f.Node("m2").Address.String())
 	}
-	f.WantPrinted("m2", append([]string{"recover", "plan"}, flags...), "survivor  m2, node "+ids["m2"], "this host has the address of m2")
+	f.WantPrinted("m2", e2e.VerbosePlan(flags), "Survivor   m2, node "+ids["m2"], "this host has the address of m2")
 	f.BringBack("m2", flags, others)
 
 	f.WantManagers("m2")

@@ -35,7 +35,7 @@ func loseAndStay(t *testing.T, c e2e.SwarmCase) {
 		flags = append(flags, "--manager", name+"="+f.Node(name).DockerHost())
 	}
 	plan := f.Plan(saved, flags)
-	f.WantPrinted(saved, append([]string{"recover", "plan"}, flags...), "LOST      everything written after index ", "s old, Docker ")
+	f.WantPrinted(saved, e2e.VerbosePlan(flags), "Changes to the swarm after ", "s old, Docker ")
 	f.RunRecovery(saved, plan.Token, flags, others)
 	f.WantManagers(saved)
 	f.WantRestored(saved, l, c.Autolock)

@@ -29,7 +29,7 @@ func loseTwoOfFour(t *testing.T, c e2e.SwarmCase) {
 
 	both := leftFlags(f, []string{left, back})
 	text := f.On(survivor, append([]string{"recover", "plan"}, both...)...)
-	if !strings.Contains(text, "No token yet") || !strings.Contains(text, "--fenced "+gone) || strings.Contains(text, "an even number") {
+	if !strings.Contains(text, "cannot run yet") || !strings.Contains(text, "--fenced "+gone) || strings.Contains(text, "an even number") {
 		t.Errorf("%s is not asked for, or not three are counted in\n%s", gone, text)
 	}
 	recoverAs(f, survivor, []string{left, back}, []string{gone})
@@ -57,7 +57,7 @@ func loseWithStaleVoter(t *testing.T, c e2e.SwarmCase) {
 	acked := f.Secrets(survivor, "later", 3)
 	f.Renew(others[1])
 
-	f.WantPrinted(survivor, append([]string{"recover", "plan"}, leftFlags(f, others)...), "taken on trust: another voter has its address")
+	f.WantPrinted(survivor, e2e.VerbosePlan(leftFlags(f, others)), "taken on trust: another voter has its address")
 	recoverAs(f, survivor, others, nil)
 	wantWhole(f, survivor, 3, acked)
 }

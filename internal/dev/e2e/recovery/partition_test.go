@@ -56,7 +56,7 @@ func testPartition(t *testing.T, c e2e.SwarmCase) {
 func wantNotFenced(f *e2e.Fixture) {
 	f.Helper()
 	text := f.On("m1", "recover", "plan")
-	for _, words := range []string{"NOT FENCED", "No token yet", "--fenced m"} {
+	for _, words := range []string{"may still be running", "cannot run yet", "--fenced m"} {
 		if !strings.Contains(text, words) {
 			f.Errorf("no %q in the plan:\n%s", words, text)
 		}

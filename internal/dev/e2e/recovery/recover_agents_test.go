@@ -160,9 +160,9 @@ func (h *heldSwarm) testNoMajority() {
 // planHolds checks that the plan has a token without --fenced, and that planning stops nothing.
 func (h *heldSwarm) planHolds(others, flags []string) (token string) {
 	h.Helper()
-	out := h.On(h.survivor, append([]string{"recover", "plan"}, flags...)...)
+	out := h.On(h.survivor, e2e.VerbosePlan(flags)...)
 	for _, name := range others {
-		for _, words := range []string{"stop dockerd on " + name + " through its agent", "log of    " + name, "dockerd on " + name + " is running without a leader"} {
+		for _, words := range []string{"stop dockerd on " + name + " through its agent", "log of " + name, "dockerd on " + name + " is running without a leader"} {
 			if !strings.Contains(out, words) {
 				h.Errorf("no %q in\n%s", words, out)
 			}

@@ -40,7 +40,7 @@ func TestRecoveryReportsDownManager(t *testing.T) {
 
 		f.Filter(broken, append([]string{"-D"}, rule...)...)
 		f.WantManagers(leader)
-		if out := f.On(broken, run...); strings.Contains(out, "NEEDS ATTENTION") {
+		if out := f.On(broken, run...); strings.Contains(out, "\nProblem ") {
 			t.Errorf("after the port was opened:\n%s", out)
 		}
 		app.WantData(leader)

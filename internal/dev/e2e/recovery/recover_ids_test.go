@@ -33,10 +33,15 @@ func TestRecoveryKeepsNodeIDs(t *testing.T) {
 		f.Start(survivor)
 
 		flags := f.RecoverFlags(c, others)
-		plan := f.On(survivor, append([]string{"recover", "plan"}, flags...)...)
+		kept := map[string]string{}
+		for _, id := range f.ReadPlan(survivor, flags).Identities {
+			if id.Keeps {
+				kept[id.Name] = id.NodeID
+			}
+		}
 		for _, name := range others {
-			if !strings.Contains(plan, name+" keeps its node ID "+ids[name]) {
-				t.Errorf("the plan does not keep the ID of %s:\n%s", name, plan)
+			if kept[name] != ids[name] {
+				t.Errorf("the plan does not keep the ID of %s: %v", name, kept)
 			}
 		}
 		runStarting(f, survivor, flags, func(name string) { f.Start(name) })
@@ -66,7 +71,7 @@ func TestRecoveryWithNewID(t *testing.T) {
 		f.Start(survivor)
 
 		flags := append(f.RecoverFlags(e2e.SwarmCase{Method: "rebuild"}, others), "--new-id", stolen)
-		f.WantPrinted(survivor, append([]string{"recover", "plan"}, flags...), stolen+" does not keep its node ID "+oldID, "constraints of on-"+stolen+".")
+		f.WantPrinted(survivor, e2e.VerbosePlan(flags), stolen+" does not keep its node ID "+oldID, "constraints of on-"+stolen+".")
 		f.BringBack(survivor, flags, others)
 		f.WantSame(survivor, acked)
 		wantLabel(f, survivor, stolen)

@@ -120,7 +120,7 @@ func TestKitRecoveryOnRenamedHosts(t *testing.T) {
 	}
 	f.WantPrinted("m2", []string{"recover", "plan", "--kit", path, "--manager", "new-m1=" + f.Node("m1").DockerHost()}, "--manager m1=ssh://", "To give each node a host")
 	flags := append(f.ManagerFlags([]string{"m1"}), "--kit", path)
-	if out := f.On("m2", append([]string{"recover", "run", "--confirm", f.Plan("m2", flags).Token}, flags...)...); !strings.Contains(out, "run `swarmdr setup` on new-m1") {
+	if out := f.On("m2", append([]string{"recover", "run", "--confirm", f.Plan("m2", flags).Token}, flags...)...); !strings.Contains(out, "backups of new-m1, log in there and run `swarmdr setup`") {
 		t.Errorf("the next step is missing:\n%s", out)
 	}
 	f.WantSecrets("m2", secrets)

@@ -63,9 +63,9 @@ func TestOverlayAndPathsOverSSH(t *testing.T) {
 	flags := append(f.ManagerFlags([]string{"m3"}), "--manager", fmt.Sprintf("m2=ssh://root@%s", f.Node("m2").Address), "--fenced", "m2,m3")
 
 	f.Check(os.Rename(app.Dir, app.Dir+".away"))
-	f.WantPrinted("m1", e2e.RecoverPlan(flags), "missing   on m2: path "+app.Dir+" (service panel)", "HELD      service panel")
+	f.WantPrinted("m1", e2e.VerbosePlan(flags), "Missing ", "on m2: path "+app.Dir+" (service panel)", "service panel does not start without")
 	f.Check(os.Rename(app.Dir+".away", app.Dir))
-	if plan := f.On("m1", e2e.RecoverPlan(flags)...); strings.Contains(plan, "on m2: path") {
+	if plan := f.On("m1", e2e.VerbosePlan(flags)...); strings.Contains(plan, "on m2: path") {
 		t.Errorf("the path is back:\n%s", plan)
 	}
 

@@ -30,7 +30,7 @@ func recoverSurvivor(t *testing.T, c e2e.SwarmCase) {
 	behind := append(gone, "--manager", "m3="+f.Node("m3").DockerHost(), "--survivor", "m3="+f.Node("m3").SwarmDir())
 	f.WantExit(3, "Run the recovery on m3", "m2", append([]string{"recover", "plan"}, behind...)...)
 	flags := fromNewest(f, gone)
-	text := f.On("m3", append([]string{"recover", "plan"}, flags...)...)
+	text := f.On("m3", e2e.VerbosePlan(flags)...)
 	if !strings.Contains(text, "behind the survivor by ") {
 		t.Errorf("the plan says\n%s", text)
 	}
@@ -145,7 +145,7 @@ func TestEvidenceOverSSH(t *testing.T) {
 	}
 	stop()
 	f.StartSSHD("m2", filepath.Dir(e2e.Exe))
-	if out, code := f.Shell("m3", plan); code != 0 || !strings.Contains(out, "  log of    m2: term ") {
+	if out, code := f.Shell("m3", plan+" --verbose"); code != 0 || !strings.Contains(out, "log of m2: term ") {
 		t.Errorf("exit %d", code)
 	}
 }
