@@ -84,6 +84,9 @@ func newStoreObserver(a *Agent) *observer {
 		if o.last().err != nil || data.Error != "" {
 			problems += "store"
 		}
+		if spool := o.last().Spool; spool != nil && spool.Uploading {
+			problems += "upload"
+		}
 		for _, f := range data.Findings {
 			if f.Status != quorum.StatusOK {
 				problems += f.Code + f.Subject

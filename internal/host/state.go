@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,12 +21,17 @@ const minLockWait = time.Second
 func (h *Host) Lock(ctx context.Context, wait time.Duration) (*os.File, error) {
 	limited, cancel := context.WithTimeout(ctx, max(wait, minLockWait))
 	defer cancel()
-	lock, err := durable.LockFile(limited, filepath.Join(h.Config.StateDir, "lock"))
+	lock, err := durable.LockFile(limited, h.lockFile())
 	if ctx.Err() != nil && err != nil {
 		return nil, ctx.Err()
 	}
 	return lock, err
 }
+
+// IsBusy reports whether a run, such as a backup, is known to hold Lock. It creates nothing.
+func (h *Host) IsBusy() bool { return errors.Is(testLock(h.lockFile()), unix.EWOULDBLOCK) }
+
+func (h *Host) lockFile() string { return filepath.Join(h.Config.StateDir, "lock") }
 
 // StateDir returns the state directory, and creates it if it is missing. Unnamed files
 // hold plaintext there.

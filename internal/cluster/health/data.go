@@ -40,6 +40,8 @@ type DataBackups struct {
 	Pending []string `json:"pending,omitempty"`
 	// Healing are the services that the agent is about to back up, or to try again, so that no person is needed yet.
 	Healing []string `json:"healing,omitempty"`
+	// QueuedUntil has the services that lack only a first backup, and until when they may wait for an agent. See Report.Queued.
+	QueuedUntil map[string]time.Time `json:"queued_until,omitempty"`
 	// Accounted is as in workload.Runs.
 	Accounted time.Time `json:"accounted,omitzero"`
 	// Restored is when data was last restored, or a worker was replaced. A newer snapshot is then due.

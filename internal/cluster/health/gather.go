@@ -82,6 +82,10 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 		r.storesAreFresh = true
 	}
 	r.Data, r.services, r.servicesErr = cmp.Or(now.Data, r.Data), now.services, now.servicesErr
+	if r.Spool != nil { // an upload may have ended since the agent looked
+		spool, _ := ReadSpool(context.WithoutCancel(ctx), h) // a slow store may have used up the time
+		r.Spool = cmp.Or(spool, r.Spool)
+	}
 	if records.DrillErr != nil {
 		slog.Warn("the report of the last drill cannot be read", "err", records.DrillErr)
 	}

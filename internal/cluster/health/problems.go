@@ -14,9 +14,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// Problems returns all findings, the worst first. Status, the page, the metrics and the notifications show this list.
+// Problems returns all findings, the worst first. Status, the page and the metrics show this list.
 // It contains Quorum.Findings, which alone decide the status of the quorum.
-func (r *Report) Problems() []quorum.Finding {
+func (r *Report) Problems() []quorum.Finding { return r.problems(r.Queued()) }
+
+// ProblemsToNotify is Problems with the warnings about the queued services. Notifications have a delay of their own, which
+// a further deployment must not restart.
+func (r *Report) ProblemsToNotify() []quorum.Finding { return r.problems(nil) }
+
+func (r *Report) problems(queued []string) []quorum.Finding {
 	all := slices.Clone(quorum.Findings(r.Quorum.Findings))
 	for i, f := range all {
 		if f.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
@@ -41,7 +47,7 @@ func (r *Report) Problems() []quorum.Finding {
 	if err := r.servicesErr; err != nil && (!errors.Is(err, errNoAPI) || r.Quorum.Status == quorum.StatusOK.String()) {
 		add(quorum.StatusWarning, quorum.CodeDataNode, "", "the services cannot be listed, so their data is not known to be protected: %v. Check `docker service ls`", err)
 	}
-	if r.Spool != nil && r.Spool.Snapshots > 0 {
+	if r.Spool.IsWaiting() {
 		add(quorum.StatusWarning, quorum.CodeSpooled, "", "%s waiting in the spool for upload", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are"))
 	}
 	for _, s := range r.Snapshots {
@@ -70,8 +76,8 @@ func (r *Report) Problems() []quorum.Finding {
 		}
 	}
 	if r.Data != nil {
-		first = append(first, r.Data.Findings...)
-		for _, f := range quorum.FindData(r.Data.requested(r.Schedules, true)) {
+		first = append(first, withoutQueued(r.Data.Findings, queued)...)
+		for _, f := range withoutQueued(quorum.FindData(r.Data.requested(r.Schedules, true)), queued) {
 			add(f.Status, f.Code, f.Subject, "%s", f.Text)
 		}
 		for _, v := range r.Data.Protection {
@@ -83,7 +89,7 @@ func (r *Report) Problems() []quorum.Finding {
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
-	return quorum.WorstFirst(all)
+	return quorum.WorstFirst(append(queuedAdvice(queued), all...))
 }
 
 // locals returns the reports of this manager and of the others' agents.

@@ -56,6 +56,7 @@ func (a *assessment) run() {
 	}
 	a.findNeeds()
 	a.findFailures()
+	a.findQueued()
 	a.findOutside()
 	a.findLosses()
 }
@@ -162,13 +163,17 @@ func (a *assessment) addPending(lacking workload.Subject, isRepeated bool) {
 			nodeIDs = append(nodeIDs, b.NodeID)
 		}
 	}
-	isReady := !slices.ContainsFunc(nodeIDs, func(id string) bool {
-		return !slices.ContainsFunc(a.nodes, func(n NodeReport) bool { return n.ID == id && n.Err == nil })
-	})
 	isDue := a.At.Sub(failure.At) > RetryDelay(failure.Retries)
-	if isReady && isDue && model.IsSteady(service, a.At.Add(-startDelay)) && !slices.Contains(a.Pending, service) {
+	if a.canBackUp(nodeIDs) && isDue && model.IsSteady(service, a.At.Add(-startDelay)) && !slices.Contains(a.Pending, service) {
 		a.Pending = append(a.Pending, service)
 	}
+}
+
+// canBackUp reports whether all these nodes have answered without an error.
+func (a *assessment) canBackUp(nodeIDs []string) bool {
+	return !slices.ContainsFunc(nodeIDs, func(id string) bool {
+		return !slices.ContainsFunc(a.nodes, func(n NodeReport) bool { return n.ID == id && n.Err == nil })
+	})
 }
 
 // findFailures leaves out a failure that a newer backup has made obsolete, as after a recovery.

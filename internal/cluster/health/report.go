@@ -301,7 +301,12 @@ func (s Snapshot) IsBad() bool { return s.Proof == "bad" }
 type Spool struct {
 	Snapshots int   `json:"snapshots"`
 	Bytes     int64 `json:"bytes"`
+	// Uploading means that the only snapshot is new, and that its backup is still running.
+	Uploading bool `json:"uploading,omitempty"`
 }
+
+// IsWaiting reports whether an upload has failed or takes too long. s may be nil.
+func (s *Spool) IsWaiting() bool { return s != nil && s.Snapshots > 0 && !s.Uploading }
 
 // Drill is a recovery that was rehearsed.
 type Drill struct {

@@ -65,6 +65,9 @@ func openStores(h *host.Host) (stores []snapshot.Store, trusted []string, err er
 	return stores, trusted, err
 }
 
+// UploadTimeout is how long the upload of a snapshot may take before that is a warning.
+const UploadTimeout = 10 * time.Minute
+
 // ReadSpool counts the snapshots in the spool. It returns nil if backups use no spool.
 func ReadSpool(ctx context.Context, h *host.Host) (*Spool, error) {
 	stores, err := h.Stores()
@@ -83,6 +86,7 @@ func ReadSpool(ctx context.Context, h *host.Host) (*Spool, error) {
 	for _, e := range entries {
 		spool.Bytes += e.Size
 	}
+	spool.Uploading = len(entries) == 1 && time.Since(entries[0].Name.Time()).Abs() < UploadTimeout && h.IsBusy()
 	return spool, nil
 }
 

@@ -45,7 +45,7 @@ func findings(r *health.Report) []finding {
 	if isQuorumCritical(r) {
 		all = append(all, finding{key: lostQuorum, kind: Quorum, swarm: true, text: "critical: " + r.Quorum.Sentence, runbook: quorumRunbook(r), code: quorum.CodeLost})
 	}
-	for _, f := range r.Problems() {
+	for _, f := range r.ProblemsToNotify() {
 		one := finding{
 			key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
 			code: f.Code, subject: f.Subject,

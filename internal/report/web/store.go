@@ -28,7 +28,7 @@ func (c clock) store(r *health.Report) []line {
 	if s := r.WorstShipping(); s != nil {
 		lines = append(lines, line{Grade: s.Status().String(), Text: sentence(text(s.Sentence()))})
 	}
-	if r.Spool != nil && r.Spool.Snapshots > 0 {
+	if r.Spool.IsWaiting() {
 		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("The spool on this host has %s (%s) waiting for upload.", count(r.Spool.Snapshots, "snapshot"), units.Size(r.Spool.Bytes))})
 	}
 	return lines

@@ -131,7 +131,7 @@ func codeSections() []codeSection {
 			{CodeDrill, graded, overdueBy("drill")},
 		}},
 		{"Service data (in `swarmdr quorum` only for services with labels)", []codeRow{
-			{CodeNoDataBackup, warning, "The policy or a service's labels request a backup of a mount that is in no backup, or only in part, or in an untested built-in dump."},
+			{CodeNoDataBackup, mild, "The policy or a service's labels request a backup of a mount that is in no backup, or only in part, or in an untested built-in dump. Advice for up to 30 minutes while an agent is about to back up new data or a new image."},
 			{CodeDataStale, warning, f("The newest backup of a service's data is older than %d intervals.", staleWarn)},
 			{CodeDataLabels, warning, "A service's backup labels are invalid, have no effect, or were dropped by a deployment, or the policy is gone."},
 			{CodeDataSuspect, warning, "The newest backup of a service's data has shrunk sharply, or is of another volume, node or file system."},
@@ -162,7 +162,7 @@ func codeSections() []codeSection {
 			{CodeKeyOnWorker, warning, "A demoted manager still has the unlock key. Its own agent reports that, unless it has the autopilot configured, as a spare does."},
 			{CodeAgentDown, warning, "This manager has schedules, but its agent is unreachable. Only in `swarmdr status`."},
 			{CodeStore, warning, "A store, or the backups of volumes in it, cannot be read."},
-			{CodeSpooled, warning, "Snapshots are waiting in the local spool for upload."},
+			{CodeSpooled, warning, "Snapshots are waiting in the local spool, because an upload has failed or has taken over 10 minutes."},
 			{CodeSnapshotBad, warning, "A manager's newest snapshot failed verification."},
 			{CodeDrillFailed, warning, "The last drill failed."},
 			{CodeKitRecipients, warning, "The kit decrypts for none of a manager's recipients."},

@@ -345,7 +345,7 @@ func startedOf(object string) time.Time {
 func (b *Backup) String() string {
 	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump", BaseBackup: "base backup"}[b.Method]
 	if b.Instant && b.Method == workload.Live {
-		kind = "copy"
+		kind = "instant copy"
 	}
 	if b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
 		kind = "dump and the files"

@@ -35,7 +35,7 @@ type Coverage struct {
 	Method   workload.Method `json:"method,omitempty"`
 	Warnings []string        `json:"warnings,omitempty"`
 	// MethodName is the method as the screens show it.
-	MethodName string `json:"-"`
+	MethodName string `json:"method_name,omitempty"`
 	// Missing and Excluded list the data that is in no backup. The labels request a backup of the
 	// Missing data, but not of the Excluded data.
 	Missing  []workload.Data `json:"missing,omitempty"`

@@ -53,6 +53,8 @@ type Need struct {
 	// Due means that the policy wants a backup of it, which the agent can make without the operator.
 	// IsObsolete means that a restore or a setting has made a new backup due under any policy.
 	Due, IsObsolete bool
+	// IsFirst means that it has had no backup yet, and has no other problem.
+	IsFirst bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
 	// dumpRemedy is for Verdict.DumpRemedy.

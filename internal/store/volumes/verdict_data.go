@@ -52,7 +52,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 		problem, _, _ := strings.Cut(c.Omitted[0].String(), ". ")
 		return Need{Reason: problem}
 	case len(c.Missing) > 0:
-		return Need{Reason: ListData(c.Missing) + " has no backup"}
+		return Need{Reason: ListData(c.Missing) + " has no backup", IsFirst: true}
 	case it.Backup == nil && !hasOnlySharedData:
 		return Need{Reason: "its data has no backup"}
 	}

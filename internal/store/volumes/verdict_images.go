@@ -80,6 +80,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 		n.Finding.Text = fmt.Sprintf("%s. No node of the service has that image, so it cannot be saved. Build or pull it there, and run %s", problem, backUp)
 	default:
 		n.Due = true
+		n.IsFirst = it.Backup == nil
 		n.Finding.Text = fmt.Sprintf("%s. Run %s", problem, backUp)
 	}
 	return n
