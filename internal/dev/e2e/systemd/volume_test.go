@@ -262,7 +262,7 @@ func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 	first, flags := s.hosts[0], " --kit "+kitPath+" "+others
 	require.WriteFile(t, first.path(kitPath), s.kit)
 	begin := time.Now()
-	output := first.follow(t, "swarmdr recover plan"+flags)
+	output := first.follow(t, "swarmdr recover plan --verbose"+flags)
 	wantContains(t, output, "service shop_db on "+s.name(s.db), "service shop_files on "+s.name(s.files))
 	token := regexp.MustCompile(`--confirm \w+`).FindString(output)
 	output += first.follow(t, "swarmdr recover run "+token+flags)
