@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 const (
@@ -83,6 +84,10 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 	local, err := l.a.agents.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
 	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
 		return local, health.AgentError{Err: diagnosis, Remedy: rpc.Remedy(err, cmp.Or(l.a.hostOf(nodeID), host))}
+	}
+	if errors.Is(err, rpc.ErrNoIdentity) && errors.Is(err, unlock.ErrLocked) {
+		self := l.a.name()
+		return local, health.AgentError{Err: fmt.Errorf("the agent on %s cannot read the key of its own node", self), Remedy: rpc.Remedy(rpc.ErrNoNodeKey, self)}
 	}
 	if errno := syscall.Errno(0); errors.Is(err, rpc.ErrNoAgent) && errors.As(err, &errno) {
 		err = fmt.Errorf("port %s: %w", port, errno) // the finding names the manager

@@ -251,7 +251,8 @@ func printCritical(s *terminal.Streams, format string, d health.DiagnosedError) 
 	case "nagios":
 		_, err = fmt.Fprintln(s.Out, strings.Replace(nagiosFailed(d), "UNKNOWN", "CRITICAL", 1))
 	default:
-		_, err = fmt.Fprint(s.Out, status.CausesText(s.Screen, d.Causes))
+		verdict := s.Screen.Field(d.Status().String(), terminal.LabelWidth, terminal.Bad, "This manager has lost its swarm.")
+		_, err = fmt.Fprint(s.Out, verdict, "\n", status.CausesText(s.Screen, d.Causes))
 	}
 	return err
 }

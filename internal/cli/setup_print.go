@@ -83,6 +83,8 @@ func (p setupPrinter) verdict(r *setup.Result, role string) {
 		text += ", but no backup is scheduled until its agent runs."
 	case leavesDataOut(r):
 		text += ", but some services have data without a backup."
+	case len(r.Workers) > 0:
+		text += ", but " + words.Count(len(r.Workers), "worker is", "workers are") + " not."
 	case len(r.Warnings) > 0:
 		text += ", but read the " + words.Plural(len(r.Warnings), "note", "notes") + " above."
 	default:
@@ -141,6 +143,9 @@ func backupTasks(r *setup.Result) (tasks []string) {
 	}
 	if len(r.WithoutAgent) > 0 {
 		tasks = append(tasks, "On "+words.List(r.WithoutAgent)+", run `swarmdr setup`.")
+	}
+	if r.WorkerSetup != nil {
+		tasks = append(tasks, "To back up the workers' data, "+r.WorkerSetup.Advice(words.List(r.Workers))+".")
 	}
 	if leavesDataOut(r) {
 		tasks = append(tasks, "To back up the data of all services, run `swarmdr setup --volumes all`. If you back it up in another way, use --volumes external.")

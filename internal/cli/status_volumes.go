@@ -62,7 +62,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 		role = role + " This host has the configuration of a manager."
 	case c.Stores[0].URL == config.Default().Stores[0].URL:
 		w.Status = quorum.StatusUnknown
-		role = role + " To back up its volumes, run `swarmdr setup --store URL` here."
+		role = role + " This worker is not set up. If it has data to back up, the manager shows the whole command, with the values for: `swarmdr setup --store URL --credentials-file FILE --volumes all`."
 	}
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, w)

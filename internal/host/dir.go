@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // ErrNoDir is returned by SwarmDir if dockerd does not report the directory and it is not found on
@@ -107,10 +105,8 @@ func (h *Host) LastSwarmDir() string {
 // RememberSwarmDir records dir, so that the manager is found after dockerd's data root has
 // changed. It ignores a directory without a manager, such as the one in the new data root.
 func (h *Host) RememberSwarmDir(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, nodecert.CertFile)); err != nil || dir == h.LastSwarmDir() {
-		return nil //nolint:nilerr // there is nothing to record
-	}
-	if _, _, err := swarmdir.ReadNodeKey(os.DirFS(dir)); errors.Is(err, raftlog.ErrWorkerDir) {
+	log, _ := os.ReadDir(filepath.Join(dir, "raft")) // a demotion leaves it empty
+	if len(log) == 0 || dir == h.LastSwarmDir() {
 		return nil
 	}
 	if _, err := h.StateDir(); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -28,6 +29,9 @@ const settingsInterval = time.Second
 // certificate with other agents.
 func (r *run) findEngine(ctx context.Context) error {
 	key, err := r.engine.UnlockKey(ctx)
+	if dir := r.host.LostSwarmDir(); dir != "" && errors.Is(err, engine.ErrNotManager) { // Docker's text advises docker swarm init
+		return fmt.Errorf("%w: its files in %s are gone", engine.ErrNotManager, dir)
+	}
 	if err != nil {
 		return err
 	}

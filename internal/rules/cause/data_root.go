@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -45,7 +44,7 @@ type DatabaseKind struct {
 func DatabaseKinds() []DatabaseKind {
 	const builds = "the cache and history of builds"
 	return []DatabaseKind{
-		{"volumes/metadata.db", "the labels of this host's volumes (their data stays)"},
+		{"volumes/metadata.db", "the labels and options that Docker lists for this host's volumes (their data stays)"},
 		{"network/files/local-kv.db", "this host's local networks (the swarm's networks stay)"},
 		{"buildkit/*.db", builds},
 		{"buildkit/*/*.db", builds},
@@ -60,14 +59,14 @@ func (e Evidence) databaseDamaged() *Cause {
 	}
 	crash := e.quote("panic", "fatal error", "database", "checksum", "file size", ".db", "containerd")
 	c := &Cause{Evidence: crash, harmless: len(crash) == 0} // some versions replace a damaged cache
-	var paths, lost, renames []string
+	var names, lost, renames []string
 	for _, db := range e.Databases {
-		paths = append(paths, db.Path)
+		names = append(names, path.Base(db.Path))
 		lost = append(lost, db.Contents)
 		renames = append(renames, "mv "+sanitize.ShellWord(db.Path)+" "+sanitize.ShellWord(db.Path+".damaged"))
-		c.Evidence = append(c.Evidence, path.Base(db.Path)+": "+db.Damage)
+		c.Evidence = append(c.Evidence, db.Path+": "+db.Damage)
 	}
-	c.Text = fmt.Sprintf("dockerd has %s: %s.", words.Count(len(paths), "damaged database", "damaged databases"), strings.Join(paths, ", "))
+	c.Text = fmt.Sprintf("dockerd has %s: %s.", words.Plural(len(names), "a damaged database", "damaged databases"), words.List(names))
 	c.Fixes = []Fix{{
 		"Rename each damaged file while dockerd is stopped, and dockerd creates an empty one. You lose " + words.List(slices.Compact(lost)) + ".",
 		e.restart(renames...),
