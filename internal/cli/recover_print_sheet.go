@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// maxListed is the number of names in a list of a plan, without --verbose.
-const maxListed = 6
+// maxListedInPlan is the number of names in a list of a plan, without --verbose.
+const maxListedInPlan = 6
 
 // sheet collects the fields of a plan or a journal.
 type sheet struct {
@@ -58,7 +58,7 @@ func (b *sheet) list(names []string) string {
 	if b.verbose {
 		return words.List(names)
 	}
-	return words.ListSome(names, maxListed)
+	return words.ListSome(names, maxListedInPlan)
 }
 
 // table aligns rows of four cells, and wraps the last cell.
