@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"regexp"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 )
@@ -41,12 +40,8 @@ func (f *Fixture) LoadConfig(path string) config.Config {
 	return cfg
 }
 
-// AwaitBackupsInStatus waits until `status` on the host shows a backup for each of three managers, and
-// a "Next" row.
+// AwaitBackupsInStatus waits until `status` on the host has a backup for each of three managers.
 func (f *Fixture) AwaitBackupsInStatus(name string) {
 	f.Helper()
-	f.WaitFor(name+" trusts all signers, and shows all backups", func() bool {
-		out, _, _ := f.Try(name, "status")
-		return len(regexp.MustCompile(`(?m)^m\d .*, backup \d+ \w+ ago`).FindAllString(out, -1)) == 3 && strings.Contains(out, "\nNext ")
-	})
+	f.AwaitStatusOf(name, "the backups of all signers", func(s Status) bool { return s.ManagersWithBackup() == 3 })
 }

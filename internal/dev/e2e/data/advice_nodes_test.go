@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // TestAdviceOnTwoNodes is like TestAdvice, for the situations that need a worker.
@@ -45,8 +46,9 @@ func TestAdviceOnTwoNodes(t *testing.T) {
 	})
 	r.subtest("restored on another node", func(r *adviceRig) {
 		r.Must(r.Confirmed("retired", "--on", "m1")...)
-		if out := r.logStatus(); strings.Contains(out, "has moved") || strings.Contains(out, "--keep-old") {
-			r.Errorf("status does not know of the restore:\n%s", out)
+		s := r.ReadStatus("m1")
+		if s.Reports("has moved") || s.Reports("--keep-old") || len(s.Services.Risks[workload.DataLeftBehind]) > 0 {
+			r.Errorf("status does not know of the restore: %s\n%s", s.Services, s.Findings())
 		}
 	})
 	r.subtest("lost node", func(r *adviceRig) {

@@ -165,17 +165,12 @@ func (r *adviceRig) runPrinted(line, service string, wantExit int) {
 }
 
 func (r *adviceRig) readStatus() status.Summary {
-	out, _, _ := r.Try("m1", "status", "-o", "json")
-	var s status.Summary
-	r.Decode(out, &s)
+	s := r.ReadStatus("m1").Summary
 	*r.status = s
 	return s
 }
 
-func (r *adviceRig) logStatus() string {
-	out, _ := r.Shell("m1", "swarmdr status")
-	return out
-}
+func (r *adviceRig) logStatus() { r.Shell("m1", "swarmdr status") }
 
 // finding returns the one with a code whose text has a name, or the zero value.
 func (r *adviceRig) finding(code, name string) quorum.Finding {

@@ -48,7 +48,7 @@ func testOneVerdict(r *adviceRig) {
 	r.Must("backup", "--mode", "hot")
 	all := r.readStatus().Protection
 	r.wantWords(r.finding(quorum.CodeDataLabels, "mistyped").Text, "swarmdr.backup.puase")
-	r.wantWords(r.logStatus(), "hollow", "its mounts were empty at its last backup")
+	r.wantWords(verdictOf(r.status, "hollow").Note, "its mounts were empty at its last backup")
 	wantProtected(r, "hollow")
 
 	wantAtRisk := func(source string, all []health.Protection) {

@@ -15,7 +15,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -71,7 +70,6 @@ func TestOneListOfFindings(t *testing.T) {
 
 	wantFindings := func(name string, answer string, codes ...string) {
 		t.Helper()
-		var s status.Summary
 		isOwn := regexp.MustCompile("data|image|engine|held|outside").MatchString
 		own := func(all []quorum.Finding) (found []string) {
 			for _, f := range all {
@@ -82,8 +80,7 @@ func TestOneListOfFindings(t *testing.T) {
 			return found
 		}
 		a.ReportOf("m1", fmt.Sprint("the findings ", codes), func(r health.Report) bool { return r.Data != nil && slices.Equal(own(r.Problems()), codes) })
-		out, _, _ := v.Try("m1", "status", "-o", "json")
-		v.Decode(out, &s)
+		s := v.ReadStatus("m1")
 		page, metrics := a.Get("m1", "/"), a.Get("m1", "/metrics")
 		if !slices.Equal(own(s.Problems), codes) || !strings.Contains(page, answer) {
 			t.Errorf("status has %v, want %v and %q on the page", s.Problems, codes, answer)

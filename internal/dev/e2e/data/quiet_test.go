@@ -175,12 +175,12 @@ func (r *quietRig) awaitBackups(since time.Time, services ...string) {
 func (r *quietRig) wantGreen() {
 	r.Helper()
 	r.WaitFor("status is green", func() bool {
-		out, code := r.Shell("m3", "swarmdr status")
-		if code != 0 {
-			r.Log(out)
+		s := r.ReadStatus("m3")
+		if !s.IsGreen() {
+			r.Log(s.Findings())
 			time.Sleep(20 * time.Second)
 		}
-		return code == 0
+		return s.IsGreen()
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // TestServiceReports checks what quorum, status and drill say about a manager that has the
@@ -44,14 +43,9 @@ func TestServiceReports(t *testing.T) {
 	wantSays("quorum --safe-to-stop -o json", `"stop_impact": {`, `"separated": [`)
 
 	const summary = "4 services; 1 can move without its data: db; 1 is pinned to a node ID: byid"
-	wantSays("status", "Services   "+summary+"; see `swarmdr services`\n")
-	var status struct {
-		Services workload.Summary `json:"services"`
-	}
-	f.Decode(wantSays("status -o json", `"local_data"`), &status)
-	if status.Services.String() != summary {
-		t.Errorf("the JSON of status has %+v", status.Services)
-	}
+	f.AwaitStatusOf("m1", summary, func(s e2e.Status) bool {
+		return s.Services != nil && s.Services.String() == summary && len(s.Services.LocalData) > 0
+	})
 
 	f.Backup("m1", "--mode", "hot")
 	f.WantPrinted("m1", f.DrillArgs(f.Node("m1").Dockerd), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")

@@ -13,7 +13,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -37,9 +36,7 @@ func TestVolumeClaims(t *testing.T) {
 
 func wantFinding(v *e2e.VolumeRig, service, code string) {
 	v.Helper()
-	out, _, _ := v.Try("m1", "status", "-o", "json")
-	var s status.Summary
-	v.Decode(out, &s)
+	s := v.ReadStatus("m1")
 	var got []string
 	for _, p := range s.Problems {
 		if p.Subject == service && strings.Contains(p.Code, "data-backup") {

@@ -15,7 +15,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -160,15 +159,9 @@ func (r *mysqlRig) confirmed(service string) []string {
 	return append(args, "--confirm", token)
 }
 
-func (r *mysqlRig) status() (s status.Summary) {
-	out, _, _ := r.Try("m1", "status", "-o", "json")
-	r.Decode(out, &s)
-	return s
-}
-
 // finding returns the text about a service that has these words, or "".
 func (r *mysqlRig) finding(service, words string) string {
-	for _, f := range r.status().Problems {
+	for _, f := range r.ReadStatus("m1").Problems {
 		if f.Subject == service && strings.Contains(f.Text, words) {
 			return f.Text
 		}
@@ -199,7 +192,7 @@ func (r *mysqlRig) follow(service, words string, prefixes ...string) {
 // wantDataProtected relies on the verdict naming its worst need, which must be the image that the test has excluded.
 func (r *mysqlRig) wantDataProtected(service string) {
 	r.Helper()
-	all := r.status().Protection
+	all := r.ReadStatus("m1").Protection
 	if !slices.ContainsFunc(all, func(p health.Protection) bool {
 		return p.Service == service && p.State == volumes.Excluded && strings.HasPrefix(p.Reason, "its image")
 	}) {

@@ -15,7 +15,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -46,9 +45,7 @@ func TestVolumeStatus(t *testing.T) {
 	}
 	wantProblems := func(want ...string) (texts string) {
 		t.Helper()
-		out, _, _ := f.Try("m1", "status", "-o", "json")
-		var s status.Summary
-		f.Decode(out, &s)
+		s := f.ReadStatus("m1")
 		var got []string
 		for _, p := range s.Problems {
 			if p.Status == quorum.StatusWarning && regexp.MustCompile("data|restic").MatchString(p.Code) {
@@ -81,9 +78,11 @@ func TestVolumeStatus(t *testing.T) {
 	}
 	a.ReportOf("m1", "the data backup", func(r health.Report) bool { return len(r.Data.All()) == 2 && !r.Data.Services[0].At.IsZero() })
 	match(wantProblems("live-database files"), "SQLite in volume files")
-	out, _, _ := f.Try("m1", "status")
-	match(out, `files: \d+ s ago \(live\), far: excluded`)
-	t.Log(out)
+	out := ""
+	for _, b := range f.ReadStatus("m1").Data.All() {
+		out += b.Service + ": " + b.Describe(time.Now()) + "\n"
+	}
+	match(out, `^files: \d+ s ago \(live\)$`, `^far: excluded$`)
 	for _, source := range [][]string{nil, {"--snapshot", "latest", "-i", f.Identity()}} {
 		out = f.On("m1", append([]string{"services"}, source...)...)
 		match(out, `^files .* ago \(live\)$`, `^far .* excluded$`, "SQLite")
@@ -106,7 +105,7 @@ func TestVolumeStatus(t *testing.T) {
 	f.Check(os.WriteFile(old, []byte("#!/bin/sh\necho restic 0.12.1\n"), 0o700))
 	for program, text := range map[string]string{old: "is version 0.12.1", old + ".absent": "is not installed"} {
 		a.Configure(scheduled + "volumes: {restic: " + program + "}\n")
-		out, _, _ = f.Try("m1", "status")
+		out = f.ReadStatus("m1").Findings()
 		match(out, "m1 cannot back up its data: .*"+text, "w1 cannot back up its data: its agent is unreachable")
 	}
 	t.Log(out)

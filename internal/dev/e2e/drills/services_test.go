@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // drillServices returns the results by service.
@@ -33,7 +34,7 @@ func drillServices(v *e2e.VolumeRig, want int, flags ...string) map[string]drill
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != want {
 		v.Fatalf("exit %d, want %d\n%s%s", code, want, stderr, r.Text())
 	}
-	v.Logf("%s%s", stderr, r.Summary())
+	v.Logf("%s%s", stderr, r.Summary(terminal.Screen{}, ""))
 	results := map[string]drill.ServiceResult{}
 	for _, s := range r.Started {
 		results[s.Service] = s
@@ -96,11 +97,9 @@ func TestDrillFindsBadBackups(t *testing.T) {
 	v.Fails(`role "nobody" does not exist`, "drill", "--kit", v.Dir+"/kit.txt", "--service", "wrong-user", "--logs")
 
 	v.Must("drill", "--kit", v.Dir+"/kit.txt")
-	status := strings.Join(strings.Fields(v.Fails("Started", "status")), " ")
-	for _, want := range []string{"copied and dumped passed", "service damaged has failed its last drill"} {
-		if !strings.Contains(status, want) {
-			t.Errorf("after a drill without services, status lacks %q", want)
-		}
+	s := v.ReadStatus("m1")
+	if s.Exit == 0 || !s.HasPassedDrill("copied") || !s.HasPassedDrill("dumped") || !s.Reports("service damaged has failed its last drill") {
+		t.Errorf("after a drill without services, status exits with code %d and has %+v\n%s", s.Exit, s.ServiceDrills(), s.Findings())
 	}
 }
 

@@ -98,7 +98,7 @@ func (s *shippers) loseBucket(leader, follower string) {
 	s.compactLog(leader)
 	s.ReportOf(follower, "a late store", func(r health.Report) bool { return strings.Contains(fmt.Sprint(r.Quorum.Findings), "shipping-late") })
 	said, _, _ := s.Try(follower, "quorum")
-	status, _, _ := s.Try(follower, "status")
+	status := s.ReadStatus(follower).Findings()
 	for _, text := range []string{said, status, s.Get(follower, "/")} {
 		if !strings.Contains(text, "he oldest unshipped write is") {
 			s.Errorf("no age in\n%s", text)

@@ -96,9 +96,9 @@ func TestRehearsalIsNotLatest(t *testing.T) {
 	s.EndAgent("w1", syscall.SIGTERM)
 
 	s.WaitFor("the real swarm to report the copy, and to be the latest again", func() bool {
-		status, _, _ := s.Try("m1", "status")
+		status := s.ReadStatus("m1")
 		latest, _, code := s.Try("m1", "snapshot", "show", "latest", "-o", "json")
-		return strings.Contains(status, rehearsal) && code == 0 && !strings.Contains(latest, rehearsal)
+		return status.Reports(rehearsal) && code == 0 && !strings.Contains(latest, rehearsal)
 	})
 	s.create("m1", "s-real-later")
 	s.expire("m1")
@@ -170,8 +170,8 @@ func TestForksWithoutRecovery(t *testing.T) {
 		s.wantStored("s-a s-b s-c s-d", "--at", abandoned)
 
 		whileDown(func() { s.Check(os.RemoveAll(filepath.Join(dir, "raft"))) })
-		if out, _, code := s.Try("m1", "status"); code == 0 || !strings.Contains(out, restored) {
-			t.Errorf("exit %d, and status does not name the timeline %s:\n%s", code, restored, out)
+		if status := s.ReadStatus("m1"); status.Exit == 0 || !status.Reports(restored) {
+			t.Errorf("exit %d, and status does not name the timeline %s:\n%s", status.Exit, restored, status.Findings())
 		}
 		empty, cause := s.timeline("m1")
 		if cause != "empty-log" {

@@ -62,10 +62,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 				t.Fatalf("exit %d\n%s", code, out)
 			}
 		}
-		f.WaitFor("status shows the hold", func() bool {
-			out, _, code := f.Try("m1", "status")
-			return code != 0 && strings.Contains(out, "service db is held")
-		})
+		f.AwaitStatusOf("m1", "the hold", func(s e2e.Status) bool { return s.Exit != 0 && s.Reports("service db is held") })
 		f.Succeed("w1", f.Succeed("m1", "docker swarm join-token worker | grep 'docker swarm join'"))
 		f.WaitFor("w1 is ready", func() bool {
 			out, _ := f.Shell("m1", "docker node inspect --format '{{.Status.State}}' w1")

@@ -93,15 +93,9 @@ func mountStore(f *e2e.Fixture) {
 }
 
 // wantStatus waits for an exit code and a text. A busy machine may cause a warning for a moment.
-func wantStatus(f *e2e.Fixture, code int, words string) (out string) {
+func wantStatus(f *e2e.Fixture, code int, words string) {
 	f.Helper()
-	f.WaitFor("status says "+words, func() bool {
-		var got int
-		out, _, got = f.Try("m1", "status")
-		out = strings.Join(strings.Fields(out), " ")
-		return got == code && strings.Contains(out, words)
-	})
-	return out
+	f.AwaitStatusOf("m1", words, func(s e2e.Status) bool { return s.Exit == code && s.Reports(words) })
 }
 
 // replaceSwarm does what some installers do.
@@ -144,7 +138,9 @@ func testReplacedSwarm(t *testing.T, dockerd string) {
 		t.Errorf("expire changed the store from\n%s\nto\n%s", before, after)
 	}
 
-	plan := regexp.MustCompile("`(swarmdr recover plan[^`]*)`").FindStringSubmatch(wantStatus(r.Fixture, 2, "was replaced"))[1]
+	wantStatus(r.Fixture, 2, "was replaced")
+	screen, _ := r.Shell("m1", "swarmdr status")
+	plan := regexp.MustCompile("swarmdr recover plan[^`\n]*").FindString(screen)
 	plan = strings.Replace(plan, "FILE", r.Identity(), 1)
 	token := strings.TrimSpace(r.Succeed("m1", "docker swarm join-token -q worker"))
 	r.Succeed("w1", "docker swarm leave --force && docker swarm join --token "+token+" 10.99.0.11:2377")

@@ -30,7 +30,7 @@ func TestMarginIsTrue(t *testing.T) {
 		awaitVerdict(f, other, "you can lose 1 more manager", "the autopilot has no spare")
 		a.StartAgent(other)
 		awaitVerdict(f, other, "you can lose 1 more manager", "the autopilot has no spare")
-		if out, _, _ := f.Try(other, "status"); strings.Count(out, "the autopilot has no spare") != 1 {
+		if out := f.ReadStatus(other).Findings(); strings.Count(out, "the autopilot has no spare") != 1 {
 			t.Errorf("status on %s does not show the finding of %s once:\n%s", other, leader, out)
 		}
 		cold := []string{"backup", "--mode", "cold", "--store", f.Store(), "--recipient", f.Recipient}
@@ -104,7 +104,7 @@ func wantNoMargin(a *e2e.Agents, reason string, names ...string) {
 			a.Errorf("on %s:\n%s", name, out)
 		}
 		for _, c := range [][2]string{
-			{"status", "you cannot lose another manager"},
+			{"status -o json", "you cannot lose another manager"},
 			{"metrics", "\nswarmdr_quorum_margin 0\n"},
 			{"quorum -o nagios", "may_fail=0;"},
 			{"quorum --safe-to-stop", "cannot be stopped safely: no other manager can reach a majority: " + reason},

@@ -116,8 +116,8 @@ func testHeldService(t *testing.T, c e2e.SwarmCase) {
 	f.WantProblems("m1", run, "It waits for its data: volume db on m1.", "Load or build image localhost:1/built:here on the node")
 	app.AwaitTask("m1", "named")
 	wantNoVolumes(f, "db")
-	if out, _, _ := f.Try("m1", "status"); !strings.Contains(out, "1 is held: db") {
-		f.Errorf("status does not show the held service:\n%s", out)
+	if s := f.ReadStatus("m1").Services; s == nil || !strings.Contains(s.String(), "1 is held: db") {
+		f.Errorf("status does not show the held service: %v", s)
 	}
 
 	f.Succeed("m1", "docker service rm named built")

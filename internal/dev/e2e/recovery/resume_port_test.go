@@ -33,7 +33,7 @@ func TestWorkerJoinMeetsAClosedPort(t *testing.T) {
 	}
 	f.Succeed("m1", command)
 	f.WantReady("m1", "w1")
-	if out, _, _ := f.Try("m1", "status"); strings.Contains(out, "unfinished") {
-		t.Errorf("status after the recovery:\n%s", out)
+	if s := f.ReadStatus("m1"); s.Unfinished != nil || s.Reports("unfinished") {
+		t.Errorf("status has an unfinished recovery:\n%s", s.Findings())
 	}
 }

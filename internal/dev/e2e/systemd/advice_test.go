@@ -3,6 +3,7 @@ package systemd_test
 import (
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -24,16 +25,16 @@ func TestAdviceToSetUp(t *testing.T) {
 			"--network host --mount src=files,dst=/data 127.0.0.1/postgres sleep infinity")
 	worker.await(t, "the task runs", "docker ps --quiet | grep .")
 
-	const status = "swarmdr status | tr -s ' \\n' ' ' | grep "
 	for _, c := range []struct {
 		host   agentHost
 		advice string
-	}{{manager, "'Run `swarmdr setup` again'"}, {worker, "'Run `swarmdr setup` on w1'"}} {
-		manager.await(t, "status gives the advice", status+c.advice)
+	}{{manager, "Run `swarmdr setup` again"}, {worker, "Run `swarmdr setup` on w1"}} {
+		manager.awaitStatus(t, "status gives the advice", func(s e2e.Status) bool { return s.Reports(c.advice) })
 		c.host.follow(t, "swarmdr setup")
-		manager.await(t, "the finding ends", "! "+status+c.advice)
+		manager.awaitStatus(t, "the finding ends", func(s e2e.Status) bool { return !s.Reports(c.advice) })
 	}
 	manager.follow(t, "swarmdr agent run volumes", "swarmdr agent run hot")
-	manager.await(t, "status is green", "swarmdr status")
-	manager.follow(t, status+"'last backup of files: '")
+	if all := manager.awaitStatus(t, "status is green", e2e.Status.IsGreen).Data.All(); len(all) != 1 || all[0].At.IsZero() {
+		t.Errorf("status has no backup of the service: %+v", all)
+	}
 }

@@ -12,9 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -38,7 +41,8 @@ func TestApplication(t *testing.T) {
 
 	name := a.name(3)
 	flags = a.lose(t, 3)
-	a.hosts[0].await(t, "status gives the command", "swarmdr status | tr -s ' \\n' ' ' | grep 'the worker "+name+" is down.*swarmdr recover plan'")
+	isAdvice := regexp.MustCompile("the worker " + name + " is down.*swarmdr recover plan").MatchString
+	a.hosts[0].awaitStatus(t, "status gives the command", func(s e2e.Status) bool { return isAdvice(s.Findings()) })
 	a.recoverWith(t, flags+" --share-credentials")
 	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(3)+" '")
 	require.WriteFile(t, a.hosts[0].path(kitPath), a.kit)
@@ -223,14 +227,14 @@ func (a *application) awaitShop(t *testing.T) {
 // awaitFirstBackups runs no command that makes one.
 func awaitFirstBackups(t *testing.T, h agentHost, services int) {
 	begin := time.Now()
-	for want := fmt.Sprintf("%d of %[1]d services", services); ; time.Sleep(5 * time.Second) {
-		out, err := h.run("swarmdr", "status")
-		if err == nil && strings.Contains(out, want) {
-			t.Logf("protected %.0f s after the last setup:\n%s", time.Since(begin).Seconds(), out)
+	for ; ; time.Sleep(5 * time.Second) {
+		s, err := h.readStatus(t)
+		if s.IsGreen() && len(s.Protection) == services && len(health.ServicesIn(s.Protection, health.Protected)) == services {
+			t.Logf("protected %.0f s after the last setup", time.Since(begin).Seconds())
 			return
 		}
 		if time.Since(begin) > 6*time.Minute {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("%v\n%v\n%s", err, s.Protection, s.Findings())
 		}
 	}
 }
@@ -376,8 +380,9 @@ func (a *application) wantAnswers(t *testing.T) {
 // wantProtected checks that status is green without a further command, and that all nodes make backups.
 func (a *application) wantProtected(t *testing.T) {
 	first := a.hosts[0]
-	first.await(t, "status is green", "swarmdr status")
-	first.follow(t, "! swarmdr status | tr -s ' \\n' ' ' | grep 'moved without'")
+	if s := first.awaitStatus(t, "status is green", e2e.Status.IsGreen).Services; len(s.Risks[workload.DataLeftBehind]) > 0 {
+		t.Fatalf("status reports %s", s)
+	}
 	a.orderAndBackUp(t)
 	for _, h := range a.hosts[:a.managers] {
 		if h.pid == 0 { // it is lost for good
@@ -386,5 +391,5 @@ func (a *application) wantProtected(t *testing.T) {
 		h.follow(t, "swarmdr snapshot list --long -o json | grep -q /"+h.nodeID(t)+"/")
 	}
 	wantContains(t, first.follow(t, "swarmdr volume list"), a.name(0), a.name(a.files), a.name(a.db))
-	first.await(t, "status is green after the backups", "swarmdr status")
+	first.awaitStatus(t, "status is green after the backups", e2e.Status.IsGreen)
 }

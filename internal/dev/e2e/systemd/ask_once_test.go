@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -123,7 +124,7 @@ func (a *application) recoverOnOneHost(t *testing.T) {
 	})
 	a.wantAnswers(t)
 	a.logSteps(t)
-	first.await(t, "status is green", "swarmdr status")
+	first.awaitStatus(t, "status is green", e2e.Status.IsGreen)
 	first.follow(t, "test $(docker node ls --quiet | wc -l) = 1")
 	awaitFirstBackups(t, first, 5)
 	first.await(t, "the restored data has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(0)+" '")
@@ -137,7 +138,7 @@ func (a *application) grow(t *testing.T) {
 	a.hosts[0].follow(t, "swarmdr setup")
 	a.awaitManagers(t)
 	for _, h := range a.hosts[:3] {
-		h.await(t, "status is green", "swarmdr status")
+		h.awaitStatus(t, "status is green", e2e.Status.IsGreen)
 	}
 	a.orderAndBackUp(t)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -79,7 +80,7 @@ func (h agentHost) testDrillOfServices(t *testing.T) {
 	if after := h.ofTheMachine(t); after != before {
 		t.Errorf("the machine had\n%s\nand has\n%s", before, after)
 	}
-	h.await(t, "status shows the result", "swarmdr status | grep 'db passed'")
+	h.awaitStatus(t, "status shows the result", func(s e2e.Status) bool { return s.HasPassedDrill("db") })
 }
 
 // noFiles makes the bus refuse file descriptors, as an SELinux policy can.

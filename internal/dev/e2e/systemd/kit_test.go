@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
@@ -86,13 +87,13 @@ func (s *kitRig) drillOutside(t *testing.T, bare, manager agentHost) {
 	require.WriteFile(t, bare.path(kitPath), s.kit)
 	bare.follow(t, "dpkg --install "+deb, "swarmdr kit check --kit "+kitPath, "swarmdr drill --kit "+kitPath)
 	manager.follow(t, "systemctl reload swarmdr") // otherwise the agent reads the store only in five minutes
-	manager.await(t, "status shows the drill", "swarmdr status | grep '^Drill .* on m2'")
+	manager.awaitStatus(t, "status shows the drill", func(s e2e.Status) bool { return s.Drill != nil && s.Drill.Host == "m2" })
 }
 
 // wantDisabledUnitReported disables the agent's unit on m3, and asks m1.
 func (s *kitRig) wantDisabledUnitReported(t *testing.T) {
 	s.hosts[2].follow(t, "systemctl disable swarmdr")
-	s.hosts[0].await(t, "status names the unit", "swarmdr status | tr -s ' \\n' ' ' | grep 'agent of m3 will not start after a reboot'")
+	s.hosts[0].awaitStatus(t, "status names the unit", func(s e2e.Status) bool { return s.Reports("agent of m3 will not start after a reboot") })
 	s.hosts[2].follow(t, "systemctl enable swarmdr")
 }
 
@@ -171,7 +172,7 @@ func (s *kitRig) wantProtected(t *testing.T, before []string) {
 		}
 	}
 	wantContains(t, s.hosts[2].follow(t, "swarmdr snapshot verify --all"), " skipped 0; found 0 gaps or forks")
-	s.hosts[0].await(t, "status shows a backup of each manager", "[ $(swarmdr status | grep -cE '^m[1-3] .*, backup [0-9]+ [a-z]+ ago') = 3 ]")
+	s.hosts[0].awaitStatus(t, "status shows a backup of each manager", func(s e2e.Status) bool { return s.ManagersWithBackup() == 3 })
 	s.hosts[0].await(t, "the quorum is healthy", "swarmdr quorum")
 	said := s.hosts[0].follow(t, commandLines(codeBlocks(documentSection(t, runbook, "Verify the result"), "sh")[0])...)
 	wantContains(t, said, "you can lose 1 more manager")

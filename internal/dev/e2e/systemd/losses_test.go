@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -135,7 +136,7 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 	if l.isTotal() {
 		wantContains(t, strings.Join(strings.Fields(screen), " "), "are not recovered: front")
 		first.follow(t, startFront)
-		first.await(t, "status shows the drill", "swarmdr status | tr -s ' \\n' ' ' | grep 'shop_web passed'")
+		first.awaitStatus(t, "status shows the drill", func(s e2e.Status) bool { return s.HasPassedDrill("shop_web") })
 	}
 	wantContains(t, first.follow(t, "docker exec front busybox wget -qO- http://127.0.0.1/shop"), a.page)
 	if l.noHosts {

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -89,7 +90,7 @@ func TestPlatforms(t *testing.T) {
 				h.follow(t, "grep -x "+file+" "+file)
 			}
 			h.await(t, "the database answers", platformQuery+"'TABLE apps' | grep -x 42")
-			h.await(t, "status is green", "swarmdr status")
+			h.awaitStatus(t, "status is green", e2e.Status.IsGreen)
 		})
 	}
 }
