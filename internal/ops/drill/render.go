@@ -161,7 +161,7 @@ func (r *Report) services(b *strings.Builder) {
 		}
 	}
 	for _, v := range r.Volumes {
-		text := fmt.Sprintf("%s on %s: restored and verified %s from %s (%s)", workload.ParseSubject(v.Service).Describe(), v.Hostname, units.Size(v.Bytes), units.Time(v.Started), v.Method)
+		text := fmt.Sprintf("%s on %s: restored and verified %s from %s (%s)", workload.ParseSubject(v.Service).Describe(), v.Hostname, units.Size(v.Bytes), units.Time(v.Started), cmp.Or(v.MethodName, string(v.Method)))
 		if v.Error != "" {
 			text = fmt.Sprintf("%s on %s: FAILED: %s", workload.ParseSubject(v.Service).Describe(), cmp.Or(v.Hostname, "no node"), v.Error)
 		}

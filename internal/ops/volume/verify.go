@@ -37,6 +37,8 @@ type Verified struct {
 	Bytes   int64           `json:"bytes,omitempty"`
 	MS      int64           `json:"ms"`
 	Error   string          `json:"error,omitempty"`
+	// MethodName is the method as the screens show it.
+	MethodName string `json:"method_name,omitempty"`
 	// Cautions are doubts that a trial restore cannot remove.
 	Cautions []string `json:"cautions,omitempty"`
 }
@@ -77,6 +79,7 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 		err := c.err
 		if b := c.backup; err == nil {
 			v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
+			v.MethodName = b.DescribeMethod()
 			err = o.verify(ctx, h, index, b)
 		}
 		v.MS, v.Error = time.Since(begin).Milliseconds(), errlist.Text(err)
