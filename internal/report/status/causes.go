@@ -13,21 +13,21 @@ func CausesText(screen terminal.Screen, causes []cause.Cause) string {
 	var blocks []string
 	label := "Cause"
 	for _, c := range causes {
-		block := screen.Field(label, labelWidth, styleOf(c.Status), c.Text)
+		block := screen.Field(label, terminal.LabelWidth, styleOf(c.Status), c.Text)
 		label = "Evidence"
 		for _, text := range c.Evidence {
-			block += screen.Field(label, labelWidth, terminal.Plain, text)
+			block += screen.Field(label, terminal.LabelWidth, terminal.Plain, text)
 			label = ""
 		}
 		label = "Fix"
 		for _, fix := range c.Fixes {
-			block += screen.Field(label, labelWidth, terminal.Plain, fix.Text)
+			block += screen.Field(label, terminal.LabelWidth, terminal.Plain, fix.Text)
 			for _, command := range fix.Commands {
-				block += terminal.Screen{}.Field("", labelWidth, terminal.Plain, "$ "+command)
+				block += terminal.Screen{}.Field("", terminal.LabelWidth, terminal.Plain, "$ "+command)
 			}
 			label = "Or"
 		}
-		blocks = append(blocks, block+screen.Field("Runbook", labelWidth, terminal.Plain, "swarmdr runbook "+c.Runbook))
+		blocks = append(blocks, block+screen.Field("Runbook", terminal.LabelWidth, terminal.Plain, "swarmdr runbook "+c.Runbook))
 		label = "Also"
 	}
 	return strings.Join(blocks, "\n")

@@ -1,8 +1,10 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
@@ -10,95 +12,197 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// Summarize adds to the problems of a report what only a command can notice. agent is true if this manager's agent
-// responds, and scheduled if it has schedules.
-func Summarize(r health.Report, agent, scheduled bool) Summary {
-	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Protection: r.Protection()}
-	all := quorum.Findings(r.Problems())
-	if scheduled && !agent {
-		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run")
+// problems returns the root cause with its effects, the next step, and the unrelated problems with their remedies.
+func (s view) problems() (verdict, next, others []row) {
+	if s.Status == quorum.StatusOK {
+		return append([]row{{"ok", s.okText(), terminal.Good}}, s.inProgress()...), nil, nil
 	}
-	s.Problems = quorum.WorstFirst(all)
-	if len(s.Problems) > 0 {
-		s.Status = s.Problems[0].Status
+	all := s.entries(s.byRemedy(s.incidents()))
+	if len(all) == 0 {
+		return nil, nil, s.inProgress()
 	}
-	if len(s.Causes) > 0 {
-		s.Status = max(s.Status, quorum.StatusWarning)
+	root := all[0]
+	for _, e := range all[1:] {
+		rows := s.describe(e)
+		if remedy := s.remedyOrRunbook(e); remedy != "" {
+			last := &rows[len(rows)-1]
+			last.text = join(last.text, remedy)
+		}
+		if e.Status == s.Status && root.Status != s.Status { // the first line must agree with the exit code
+			verdict = append(verdict, rows...)
+		} else {
+			others = append(others, rows...)
+		}
 	}
-	return s
+	return append(verdict, s.describe(root)...), s.nextStep(root), append(others, s.inProgress()...)
 }
 
-// isShownAbove reports whether the unfinished recovery, the cause or the line about the quorum has the text of a problem.
-func (s Summary) isShownAbove(p quorum.Finding) bool {
-	if p.Code == quorum.CodeUnfinished {
-		return p.Subject == s.Local.Hostname
+func (s view) okText() string {
+	hasServiceRisk := s.Services != nil && s.Services.Serious()
+	switch {
+	case s.ServicesError != "", hasServiceRisk:
+		return "No problems found with the managers or the backups. Check the services below."
+	case len(s.ConfigWarnings) > 0:
+		return "No problems found, apart from the configuration."
 	}
-	return p.Text == s.Quorum.Sentence || (len(s.Causes) > 0 && p.Code == quorum.CodeCause && p.Subject == s.Local.Hostname)
+	return "No problems found."
 }
 
-// headline names the worst problem, unless the next lines do.
-func (s Summary) headline() []row {
-	isWorst := func(p quorum.Finding) bool { return p.Status == s.Status }
-	if s.Status == quorum.StatusOK || !slices.ContainsFunc(s.Problems, isWorst) || slices.ContainsFunc(s.Problems, func(p quorum.Finding) bool { return isWorst(p) && s.isShownAbove(p) }) {
+// endedBySetup are the codes that are expected before the first setup.
+var endedBySetup = []string{
+	quorum.CodeNoBackup, quorum.CodeUnprotected, quorum.CodeNoImageBackup, quorum.CodeNoDataBackup, quorum.CodeDataUnscheduled, quorum.CodeNoEscrow,
+}
+
+func (s view) isBeforeSetup() bool { return s.needsSetup && s.has(quorum.CodeNoBackup) }
+
+func (s view) has(code string) bool {
+	return slices.ContainsFunc(s.Problems, func(f quorum.Finding) bool { return f.Code == code })
+}
+
+// incidents adds the causes that only this host knows: a missing setup, and the diagnosis of its dockerd.
+func (s view) incidents() []health.Incident {
+	host := cmp.Or(s.Local.Hostname, "this manager")
+	setup := health.Incident{Finding: quorum.Finding{
+		Code: quorum.CodeNotSetUp, Status: quorum.StatusWarning,
+		Text: "swarmdr is not set up on " + host + ", and has found no backup. On each manager, beginning with this one, run `swarmdr setup`",
+	}}
+	isBeforeSetup := s.isBeforeSetup()
+	var findings quorum.Findings
+	for _, f := range s.Problems {
+		switch {
+		case f.Code == quorum.CodeUnfinished && f.Subject == s.Local.Hostname: // the command prints it above the summary
+		case s.isOwnCause(f):
+		case isBeforeSetup && slices.Contains(endedBySetup, f.Code):
+			setup.Effects = append(setup.Effects, f)
+		default:
+			findings = append(findings, f)
+		}
+	}
+	if len(s.Causes) > 0 && !slices.ContainsFunc(findings, s.isDiagnosed) {
+		findings.Add(quorum.StatusWarning, quorum.CodeCause, s.Local.Hostname, "dockerd on %s needs attention", host)
+	}
+	all := s.Incidents(findings)
+	if isBeforeSetup {
+		all = slices.Insert(all, 0, setup)
+		slices.SortStableFunc(all, func(a, b health.Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
+	}
+	return all
+}
+
+func (s view) isOwnCause(f quorum.Finding) bool {
+	return len(s.Causes) > 0 && f.Code == quorum.CodeCause && f.Subject == s.Local.Hostname
+}
+
+// isDiagnosed reports whether the block of causes has the fix for a finding.
+func (s view) isDiagnosed(f quorum.Finding) bool {
+	runbook := cause.Runbook(s.Causes)
+	if runbook == "" || f.Status == quorum.StatusOK {
+		return s.isOwnCause(f)
+	}
+	return s.isOwnCause(f) || quorum.IsOutage(f.Code) || f.Runbook == runbook
+}
+
+// describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.
+func (s view) describe(e entry) []row {
+	rows := []row{{e.Status.String(), e.problem, styleOf(e.Status)}}
+	var effects []health.Incident
+	for _, f := range e.Effects {
+		if s.verbose || !s.repeats(e.Finding, f) {
+			effects = append(effects, health.Incident{Finding: f})
+		}
+	}
+	for _, effect := range s.entries(effects) {
+		canWait := effect.Runbook == "backup-failing" || effect.Code == quorum.CodeUnreachable || e.Code == quorum.CodeNotSetUp
+		isNeeded := !canWait && !strings.HasPrefix(e.remedy, effect.remedy)
+		text := effect.problem
+		if s.verbose || isNeeded {
+			text = join(text, effect.remedy)
+		}
+		rows = append(rows, row{text: text})
+	}
+	return rows
+}
+
+// repeats reports whether an effect adds nothing to its cause and the facts.
+func (s view) repeats(root, effect quorum.Finding) bool {
+	isNodeFault := slices.Contains([]string{quorum.CodeNotSetUp, quorum.CodeAgent, quorum.CodeDataNode, quorum.CodeRestic}, root.Code)
+	switch effect.Code {
+	case quorum.CodeAgent, quorum.CodeDataNode:
+		return effect.Subject != "" && (s.IsUnreachable(effect.Subject) || effect.Subject == root.Subject)
+	case quorum.CodeNoBackup, quorum.CodeUnprotected, quorum.CodeNoImageBackup: // the row Protected names the services
+		return isNodeFault
+	case quorum.CodeNoDataBackup:
+		_, remedy := s.phrase(effect)
+		return isNodeFault && remedy == backUpRemedy(effect.Subject)
+	}
+	return false
+}
+
+func (s view) nextStep(root entry) (rows []row) {
+	if text := s.remedyOrRunbook(root); text != "" {
+		if strings.Contains(text, "--kit FILE") {
+			text += " FILE is your recovery kit."
+		}
+		rows = append(rows, row{"To do", text, terminal.Plain})
+	}
+	if root.remedy != "" && root.Runbook != "" && !s.isDiagnosed(root.Finding) {
+		rows = append(rows, row{"Details", "swarmdr runbook " + root.Runbook, terminal.Plain})
+	}
+	return rows
+}
+
+func (s view) remedyOrRunbook(e entry) string {
+	if e.remedy != "" || e.Runbook == "" || s.isDiagnosed(e.Finding) {
+		return e.remedy
+	}
+	return "For the steps, run `swarmdr runbook " + e.Runbook + "`."
+}
+
+// isInProgress reports whether a finding describes work that continues without the operator.
+func isInProgress(f quorum.Finding) bool {
+	isQueued := f.Code == quorum.CodeNoDataBackup && f.Subject == ""
+	return f.Status == quorum.StatusOK && (isQueued || f.Code == quorum.CodeWork)
+}
+
+func (s view) inProgress() (rows []row) {
+	for _, f := range s.Problems {
+		if isInProgress(f) {
+			rows = append(rows, row{text: sentence(f.Subject, f.Text)})
+		}
+	}
+	return labelled("Under way", rows)
+}
+
+// advice is shown only if nothing more important is.
+func (s view) advice() (rows []row) {
+	if s.Status != quorum.StatusOK && !s.verbose {
 		return nil
 	}
-	return []row{{s.Status.String(), s.Problems[0].Problem(), styleOf(s.Status)}}
+	var all []health.Incident
+	for _, f := range s.Problems {
+		if f.Status == quorum.StatusOK && !isInProgress(f) && f.Text != s.Quorum.Sentence {
+			all = append(all, health.Incident{Finding: f})
+		}
+	}
+	for _, e := range s.entries(all) {
+		rows = append(rows, row{"advice", join(e.problem, e.remedy), terminal.Faint})
+	}
+	return s.shorten(rows, "swarmdr status --verbose")
 }
 
-// maxProblems keeps the summary on one screen.
-const maxProblems = 5
-
-func (s Summary) configWarnings() (rows []row) {
-	const maxWarnings = 3
-	for _, p := range s.ConfigWarnings[:min(len(s.ConfigWarnings), maxWarnings)] {
+func (s view) configWarnings() (rows []row) {
+	for _, p := range s.ConfigWarnings {
 		rows = append(rows, row{"Config", p.String(), terminal.Warning})
 	}
-	if more := len(s.ConfigWarnings) - maxWarnings; more > 0 {
-		rows = append(rows, row{text: fmt.Sprintf("and %d more in `swarmdr config check`", more)})
+	return s.shorten(rows, "swarmdr config check")
+}
+
+// shorten refers to a command for the end of a long list.
+func (s view) shorten(rows []row, command string) []row {
+	if more := len(rows) - maxListed; more > 1 && !s.verbose {
+		return append(rows[:maxListed], row{text: fmt.Sprintf("and %d more in `%s`", more, command)})
 	}
 	return rows
 }
 
-func (s Summary) problems() (rows []row) {
-	if s.Status == quorum.StatusOK {
-		text := "nothing is wrong"
-		if s.ServicesError != "" || (s.Services != nil && s.Services.Serious()) {
-			text += " with the managers or the backups"
-		} else if len(s.ConfigWarnings) > 0 {
-			text = "nothing else is wrong"
-		}
-		rows = append(rows, row{"ok", text, terminal.Good})
-	}
-	for _, p := range s.Problems {
-		switch {
-		case s.isShownAbove(p):
-		case p.Status != quorum.StatusOK:
-			rows = append(rows, row{p.Status.String(), p.Text, styleOf(p.Status)})
-		case s.Status == quorum.StatusOK:
-			rows = append(rows, row{"advice", p.Text, terminal.Faint})
-		}
-	}
-	if more := len(rows) - maxProblems; more > 0 {
-		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more in `swarmdr status -o json`", more)})
-	}
-	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && cause.Runbook(s.Causes) == "" {
-		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})
-	}
-	isLoss := func(p quorum.Finding) bool {
-		return p.Status != quorum.StatusOK && (p.Code == quorum.CodeUnreachable || p.Runbook == "worker-lost")
-	}
-	if len(s.Causes) == 0 && slices.ContainsFunc(s.Problems, isLoss) {
-		rows = append(rows, row{text: "If a host is lost for good, run `swarmdr recover plan`."})
-	}
-	return rows
-}
-
-func styleOf(s quorum.Status) terminal.Style {
-	switch s {
-	case quorum.StatusOK:
-		return terminal.Good
-	case quorum.StatusCritical:
-		return terminal.Bad
-	}
-	return terminal.Warning
-}
+func join(first, second string) string { return strings.TrimSpace(first + " " + second) }

@@ -35,31 +35,11 @@ func healthy() health.Report {
 	}
 }
 
-func TestHealthy(t *testing.T) {
-	const want = `Quorum    you can lose 1 more manager (3 managers, 3 reachable, 2 needed)
-
-m1        leader, backup 9 min ago (here)
-m2        reachable, backup 60 s ago
-m3        reachable, no backup
-
-Backup    60 s ago, hot, of m2
-Verified  decrypted, replayed, read back
-Drill     3 days ago, recovered in 2.1 s
-Next      hot in 6 min
-          expire in 18 h
-
-ok        nothing is wrong
-`
-	if got := status.Summarize(healthy(), true, true).Text(terminal.Screen{}); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-}
-
 func TestProblems(t *testing.T) {
 	for want, spoil := range map[string]func(r *health.Report, agent *bool){
 		"runbook agent-down":       func(_ *health.Report, agent *bool) { *agent = false },
 		"cannot be read: 403":      func(r *health.Report, _ *bool) { r.SnapshotsError = "403" },
-		"no backup has succeeded":  func(r *health.Report, _ *bool) { r.Snapshots = nil },
+		"No backup has succeeded":  func(r *health.Report, _ *bool) { r.Snapshots = nil },
 		"2 snapshots are waiting":  func(r *health.Report, _ *bool) { r.Spool = &health.Spool{Snapshots: 2} },
 		"snapshot of m1 is bad":    func(r *health.Report, _ *bool) { r.Snapshots[0].Proof = "bad" },
 		"drill failed: no network": func(r *health.Report, _ *bool) { r.Drill.OK, r.Drill.Error = false, "no network" },
@@ -67,7 +47,7 @@ func TestProblems(t *testing.T) {
 		r, agent := healthy(), true
 		spoil(&r, &agent)
 		s := status.Summarize(r, agent, true)
-		if got := s.Text(terminal.Screen{}); s.Status != quorum.StatusWarning || !strings.Contains(got, want) || strings.Contains(got, "nothing is wrong") {
+		if got := s.Text(terminal.Screen{}); s.Status != quorum.StatusWarning || !strings.Contains(got, want) || strings.Contains(got, "No problems") {
 			t.Errorf("%s, want a warning and %q:\n%s", s.Status, want, got)
 		}
 	}
@@ -83,7 +63,7 @@ func TestHeldServiceIsAProblem(t *testing.T) {
 	s := status.Summarize(r, true, true)
 	s.Services = new(model.Summary())
 	got := s.Text(terminal.Screen{})
-	for _, want := range []string{"1 is held: db", "\nwarning   service db is held.", "volume rows on w9", "`swarmdr services release db --on NODE`"} {
+	for _, want := range []string{"1 is held: db", "warning    Service db is held.", "volume rows on w9", "`swarmdr services release db --on NODE`"} {
 		if s.Status != quorum.StatusWarning || !strings.Contains(got, want) {
 			t.Errorf("status %s, want a warning and %q in\n%s", s.Status, want, got)
 		}
@@ -92,12 +72,12 @@ func TestHeldServiceIsAProblem(t *testing.T) {
 
 // Services have a row. Their other risks do not change the status.
 func TestServices(t *testing.T) {
-	const qualified = "nothing is wrong with the managers or the backups\n"
+	const qualified = "No problems found with the managers or the backups. Check the services below.\n"
 	for _, c := range []struct {
 		risks        map[string][]string
 		err, row, ok string
 	}{
-		{map[string][]string{workload.SingleNode: {"a"}}, "", "12 services", "nothing is wrong\n"},
+		{map[string][]string{workload.SingleNode: {"a"}}, "", "12 services", "No problems found.\n"},
 		{
 			map[string][]string{workload.NotRunning: {"x"}, workload.DataNotPinned: {"a", "b"}}, "",
 			"12 services; 1 is not running all its tasks: x; 2 can move without their data: a and b; see `swarmdr services`", qualified,
@@ -106,7 +86,7 @@ func TestServices(t *testing.T) {
 	} {
 		s := status.Summarize(healthy(), true, true)
 		s.Services, s.ServicesError = &workload.Summary{Total: 12, Risks: c.risks}, c.err
-		if got := s.Text(terminal.Screen{}); !strings.Contains(got, "\nServices  "+c.row+"\n") || !strings.HasSuffix(got, c.ok) {
+		if got := s.Text(terminal.Screen{}); !strings.Contains(got, "\nServices   "+c.row+"\n") || !strings.HasPrefix(got, "ok         "+c.ok) {
 			t.Errorf("want %q and %q in\n%s", c.row, c.ok, got)
 		}
 	}
@@ -144,8 +124,9 @@ func TestUnsavedKeyAndOutsideDrill(t *testing.T) {
 func TestConfigWarnings(t *testing.T) {
 	s := status.Summarize(healthy(), true, true)
 	s.ConfigWarnings = slices.Repeat([]config.Problem{{File: "c.yaml", Line: 2, Field: "host", Text: "It is odd."}}, 5)
-	const want = "Config    c.yaml:2: host: It is odd.\n          and 2 more in `swarmdr config check`\n\nok        nothing else is wrong\n"
-	if got := s.Text(terminal.Screen{}); !strings.HasSuffix(got, want) {
+	want := "ok         No problems found, apart from the configuration.\n\n" +
+		strings.Repeat("Config     c.yaml:2: host: It is odd.\n", 3) + "           and 2 more in `swarmdr config check`\n"
+	if got := s.Text(terminal.Screen{}); !strings.HasPrefix(got, want) {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -76,14 +76,14 @@ func (e Evidence) quorumLost() *Cause {
 	}
 	c := &Cause{
 		Text:  fmt.Sprintf("Too many other managers are unreachable: a quorum needs %d of %d.", e.Verdict.Majority, e.Verdict.Voters),
-		Fixes: []Fix{{Text: "Start, unlock or reconnect the other managers: `swarmdr status` on each shows why it is down. The quorum then returns by itself."}},
+		Fixes: []Fix{{Text: "Start, unlock or reconnect the other managers. The quorum then returns by itself. `swarmdr status` on each shows why it is down."}},
 	}
 	for _, v := range e.Verdict.View.Voters {
 		if v.ID != e.Self && v.Reach == quorum.Unreachable {
 			c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", cmp.Or(v.Hostname, v.ID), v.Addr))
 		}
 	}
-	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, run `swarmdr recover plan` on this manager."})
+	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, on this manager run `swarmdr recover plan`."})
 	return c
 }
 

@@ -160,8 +160,8 @@ func wantCause(f *e2e.Fixture, node, code, says string) string {
 		return nil
 	})
 	out, _ := f.Shell(node, "swarmdr status")
-	if !strings.HasPrefix(out, "Cause ") || !strings.Contains(out, says) || strings.Contains(out, "quorum-lost") != (code == "quorum-lost") {
-		f.Fatalf("status should begin with the cause, show %q, and refer to quorum-lost only if that is the cause", says)
+	if !regexp.MustCompile(`\A(.+\n)*\n?(To do .*\n(Details .*\n)?\n)?Cause `).MatchString(out) || !strings.Contains(out, says) || strings.Contains(out, "quorum-lost") != (code == "quorum-lost") {
+		f.Fatalf("status should have the cause right after its verdict, show %q, and refer to quorum-lost only if that is the cause", says)
 	}
 	return out
 }

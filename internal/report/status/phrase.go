@@ -1,0 +1,120 @@
+package status
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// phrase returns what is wrong and what to do, as sentences. The remedy may be empty.
+func (s view) phrase(f quorum.Finding) (problem, remedy string) {
+	problem, remedy = splitRemedy(f.Text)
+	down := s.unreachable()
+	switch {
+	case f.Code == quorum.CodeUnreachable && len(down) > 0:
+		problem = s.describeUnreachable(down)
+	case f.Code == quorum.CodeNoMargin:
+		problem = "One more failure of a manager can stop the swarm's API"
+	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
+		problem = "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
+	case quorum.IsOutage(f.Code):
+		problem, _, _ = strings.Cut(problem, " (") // the row Quorum has the counts
+	case f.IsWorkerDown():
+		remedy = join("Start "+f.Subject+".", remedy)
+	case !s.verbose:
+		problem = storeError.ReplaceAllString(problem, "the store $1 cannot be read: ")
+		problem = dialError.ReplaceAllString(problem, "$2 at $1")
+	}
+	if remedy == "" && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
+		remedy = usualRemedy(f, down)
+	}
+	return sentence(f.Subject, problem), commandsLast(sentence(f.Subject, remedy))
+}
+
+// commandsLast ends sentences with their command, which gets a line of its own on a terminal.
+func commandsLast(remedy string) string {
+	remedy = runOnHost.ReplaceAllString(remedy, "On $2, run $1.$3")
+	remedy = thenRunOnHost.ReplaceAllString(remedy, ", on $2 run $1.$3")
+	return strings.ReplaceAll(remedy, "`, and then `", "`. Then run `")
+}
+
+var (
+	runOnHost     = regexp.MustCompile("Run (`[^`]+`) on (a manager|each host|\\S+)\\.( |$)")
+	thenRunOnHost = regexp.MustCompile(", run (`[^`]+`) on (a manager|each host|\\S+)\\.( |$)")
+	storeError    = regexp.MustCompile(`^a store cannot be read: store (\S+): (?:list \S+: )?`)
+	dialError     = regexp.MustCompile(`dial tcp (\S+): connect: ([a-z ]*[a-z])`)
+	// instruction matches a sentence that has a command or begins with an imperative.
+	instruction = regexp.MustCompile("`|^(Add|Allow|Check|Correct|Give|If|Keep|On|Open|Put|Recover|Remove|Restart|Set|Start|Stop|Unlock) ")
+)
+
+// splitRemedy cuts the text of a finding before its first instruction.
+func splitRemedy(text string) (problem, remedy string) {
+	sentences := strings.Split(text, ". ")
+	i := slices.IndexFunc(sentences[1:], instruction.MatchString)
+	if i < 0 {
+		return text, ""
+	}
+	return strings.Join(sentences[:i+1], ". "), strings.Join(sentences[i+1:], ". ")
+}
+
+// usualRemedy is for the common findings whose text has none. down names the unreachable managers.
+func usualRemedy(f quorum.Finding, down []string) string {
+	switch f.Code {
+	case quorum.CodeUnreachable:
+		return "Start " + cmp.Or(words.List(down), "the manager") + ". If the host is up, `swarmdr status` there shows the cause. " +
+			"If it is lost for good, on a working manager run `swarmdr recover plan`"
+	case quorum.CodeStore:
+		return "Check that the store is online or mounted, and that this host has access. To test it, run `swarmdr store check`"
+	case quorum.CodeAgentDown:
+		return "Run `systemctl restart swarmdr`"
+	case quorum.CodeAgent:
+		if slices.Contains(down, f.Subject) {
+			return ""
+		}
+		return "Start the agent on " + f.Subject + ", and check its firewall. If it is not set up yet, on " + f.Subject + " run `swarmdr setup`"
+	case quorum.CodeNoBackup, quorum.CodeBackup:
+		return "Run `swarmdr backup --mode hot`"
+	}
+	return ""
+}
+
+func (s view) unreachable() (hosts []string) {
+	for _, m := range s.Quorum.Managers {
+		if m.Reach == "unreachable" {
+			hosts = append(hosts, cmp.Or(m.Hostname, m.NodeID))
+		}
+	}
+	return hosts
+}
+
+func (s view) describeUnreachable(hosts []string) string {
+	n := len(hosts)
+	text := words.Plural(n, "Manager ", "Managers ") + words.List(hosts) + words.Plural(n, " is", " are") + " unreachable"
+	var services []string
+	for _, b := range s.Data.All() {
+		if slices.Contains(hosts, b.Hostname) && !slices.Contains(services, b.Service) {
+			services = append(services, b.Service)
+		}
+	}
+	if len(services) > 0 {
+		text += words.Plural(n, ", and has", ", and have") + " the data of " + s.list(services)
+	}
+	return text
+}
+
+// commonWord matches a first word that is not the name of a host, a service or a program.
+var commonWord = regexp.MustCompile(`^(a|all|an|another|earlier|losing|no|node|notifications|port|rolling|services?|the|there|this|with) `)
+
+func sentence(subject, text string) string {
+	if text == "" {
+		return ""
+	}
+	if commonWord.MatchString(text) && !strings.HasPrefix(text, subject+" ") {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
