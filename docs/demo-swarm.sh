@@ -112,7 +112,8 @@ fails "$survivor" docker service ls
 bold "6. swarmdr: first a plan, which changes nothing"
 flags=(--fenced "$(echo $lost | tr ' ' ',')")
 for m in $lost; do flags+=(--manager "$m=unix://$LAB/lab/$m/docker.sock"); done
-show on "$survivor" swarmdr recover plan "${flags[@]}"
+show on "$survivor" swarmdr recover plan "${flags[@]}" |
+	sed -E "s/(HOST|this host) {$((${#LAB} + 1))}/\1/" # keeps the table aligned without the path of the lab
 token=$(on "$survivor" swarmdr recover plan "${flags[@]}" -o json | sed -n 's/.*"token": "\(.*\)".*/\1/p')
 [ -n "$token" ] || die "no token"
 

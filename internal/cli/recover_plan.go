@@ -162,12 +162,6 @@ func runFlags(c *cobra.Command, s *terminal.Streams, o *recoverOptions) string {
 	return flags
 }
 
-// isVerbose reports whether the global flag --verbose is set.
-func isVerbose(c *cobra.Command) bool {
-	verbose, _ := c.Flags().GetBool("verbose") // false without the root command
-	return verbose
-}
-
 // waitNoticeDelay is the time without output before the waiting notice appears.
 const waitNoticeDelay = 2 * time.Second
 

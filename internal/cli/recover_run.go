@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -67,12 +67,9 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 	}
 	run.Begun = time.Now()
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
-		var mutex sync.Mutex
 		run.Progress = func(text string) {
-			mutex.Lock()
-			defer mutex.Unlock()
 			answered()
-			fmt.Fprint(s.Err, s.ErrScreen.Paragraph(text))
+			s.Notice(sanitize.Text(text))
 		}
 		var setupErr error
 		run.SetUpHere = func(ctx context.Context, p *recovery.Plan, node *volumes.NodeSettings) error {

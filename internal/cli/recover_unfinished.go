@@ -85,7 +85,7 @@ func (u *unfinishedRecovery) print(w io.Writer, screen terminal.Screen) {
 // printContinueHint follows a run. Its command has the corrections that the run has taken, and none that it has refused.
 func printContinueHint(s *terminal.Streams, stateDir string) {
 	if u := findUnfinished(s, stateDir); u != nil && u.Command != "" && u.journal.Args != nil {
-		fmt.Fprintf(s.Err, "To continue the recovery: %s\n", u.Command)
+		fmt.Fprintf(s.Err, "To continue the recovery:\n%s", terminal.Command(0, u.Command))
 	}
 }
 
