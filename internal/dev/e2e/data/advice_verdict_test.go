@@ -70,7 +70,7 @@ func testOneVerdict(r *adviceRig) {
 		r.Decode(out, &report)
 		wantAtRisk(command, report.AtRisk)
 		out, _ = r.Shell("m1", "swarmdr "+command+" --kit "+r.kit)
-		r.wantWords(out, "at risk service mistyped may not be protected")
+		r.wantWords(out, "service mistyped may not be protected")
 	}
 	wantAtRisk("status", all)
 	wantSame("drill --volumes")

@@ -181,7 +181,7 @@ func followFix(f *e2e.Fixture, node, status string, fix int) {
 	first, _, _ := strings.Cut(status, "\nRunbook ")
 	fixes := regexp.MustCompile(`\n(Fix|Or) `).Split(first, -1)[1:]
 	for _, command := range regexp.MustCompile(`(?m)^ +\$ (.*)$`).FindAllStringSubmatch(fixes[fix], -1) {
-		if _, run, found := strings.Cut(f.Succeed(node, command[1]), "\nTo run this plan: "); found {
+		if _, run, found := strings.Cut(f.Succeed(node, command[1]), "\nTo run this plan:\n"); found {
 			run, _, _ = strings.Cut(run, "\n")
 			f.Succeed(node, run)
 		}

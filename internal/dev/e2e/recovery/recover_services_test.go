@@ -43,7 +43,7 @@ func testRecoveryKeepsData(t *testing.T, c e2e.SwarmCase) {
 	f.AwaitLogs()
 	f.Kill(others...)
 	flags := append(f.RecoverFlags(c, others), "--prove-failover")
-	f.WantPrinted("m1", e2e.RecoverPlan(flags), "service db starts when the run has found volume db on m2")
+	f.WantPrinted("m1", e2e.VerbosePlan(flags), "service db starts when the run has found volume db on m2")
 	recoverStarting(f, "m1", e2e.RecoverRun(f.Plan("m1", flags).Token, flags), func(string) {})
 	wantAsBefore("the loss of the quorum")
 
@@ -70,7 +70,7 @@ func testHeldOnPeer(a *e2e.Application, flags []string) {
 	for _, name := range held {
 		want = append(want, fmt.Sprintf("on m2: volume %s (service %[1]s)", name), fmt.Sprintf("service %s does not start without volume %[1]s on m2", name))
 	}
-	a.WantPrinted("m1", e2e.RecoverPlan(flags), want...)
+	a.WantPrinted("m1", e2e.VerbosePlan(flags), want...)
 	a.WantProblems("m1", e2e.RecoverRun(a.Plan("m1", flags).Token, flags), "service db: It runs 0 of 1 tasks. It waits for its data: volume db on m2.")
 	wantNoVolumes(a.Fixture, held...)
 	for _, name := range held {
@@ -102,7 +102,7 @@ func testHeldService(t *testing.T, c e2e.SwarmCase) {
 	f.Start("m1")
 
 	flags := f.SnapshotFlags()
-	f.WantPrinted("m1", e2e.RecoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
+	f.WantPrinted("m1", e2e.VerbosePlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
 		"service db does not start without volume db on m1", "changes node.hostname==m1 to node.hostname==fresh in service named")
 	run := e2e.RecoverRun(f.Plan("m1", flags).Token, flags)
 	if said, err := f.RunWatching("m1", run, func(line string, p *os.Process) {
@@ -255,7 +255,7 @@ func TestPromotionKeepsData(t *testing.T) {
 		f.Kill("m3")
 		awaitUnreachable(f, "m1")
 		flags := []string{"--remove", "m3", "--promote", "w1"}
-		f.WantPrinted("m1", e2e.RecoverPlan(flags), "service db may start only where its data is")
+		f.WantPrinted("m1", e2e.VerbosePlan(flags), "service db may start only where its data is")
 		rejoinBroken(f, "m1", flags)
 		app.WantData("m1")
 		if after := specs(f)["service db"]; after != before {
@@ -284,7 +284,7 @@ func TestReplicasAndLostWorker(t *testing.T) {
 	f.Kill("m2", "w1")
 
 	flags := append(f.ManagerFlags([]string{"m2"}), "--fenced", "m2")
-	f.WantPrinted("m1", e2e.RecoverPlan(flags), "service pair starts when the run has found volume pair on m2", "service job: A job cannot be held")
+	f.WantPrinted("m1", e2e.VerbosePlan(flags), "service pair starts when the run has found volume pair on m2", "service job: A job cannot be held")
 	run := e2e.RecoverRun(f.Plan("m1", flags).Token, flags)
 	_, _ = f.RunWatching("m1", run, func(line string, _ *os.Process) { // WantProblems checks the result
 		if strings.HasPrefix(line, "waiting for dockerd on m2") {
