@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
@@ -28,10 +29,11 @@ func TestAdviceToSetUp(t *testing.T) {
 	for _, c := range []struct {
 		host   agentHost
 		advice string
-	}{{manager, "Run `swarmdr setup` again"}, {worker, "Run `swarmdr setup` on w1"}} {
-		manager.awaitStatus(t, "status gives the advice", func(s e2e.Status) bool { return s.Reports(c.advice) })
+	}{{manager, "Run `swarmdr setup` again"}, {worker, "w1 cannot back up its data: .* on w1, .*run `swarmdr setup"}} {
+		hasAdvice := regexp.MustCompile(c.advice).MatchString
+		manager.awaitStatus(t, "status gives the advice", func(s e2e.Status) bool { return hasAdvice(s.Findings()) })
 		c.host.follow(t, "swarmdr setup")
-		manager.awaitStatus(t, "the finding ends", func(s e2e.Status) bool { return !s.Reports(c.advice) })
+		manager.awaitStatus(t, "the finding ends", func(s e2e.Status) bool { return !hasAdvice(s.Findings()) })
 	}
 	manager.follow(t, "swarmdr agent run volumes", "swarmdr agent run hot")
 	if all := manager.awaitStatus(t, "status is green", e2e.Status.IsGreen).Data.All(); len(all) != 1 || all[0].At.IsZero() {
