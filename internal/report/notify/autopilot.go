@@ -24,7 +24,7 @@ func (s *State) newSteps(r *health.Report) []event {
 			continue
 		}
 		text := "autopilot: " + e.String()
-		lines := []string{text, "Runbook: " + membership.Runbook, "At " + formatTime(e.At) + ". " + origin(r)}
+		lines := []string{text, runLine(r.Local.Hostname, statusCommand), "Runbook: " + membership.Runbook, "At " + formatTime(e.At) + ". " + origin(r)}
 		events = append(events, event{"step " + e.At.String() + text, Quorum, compose("swarmdr "+r.Local.Hostname+": "+text, lines)})
 		s.Step = e.At
 		s.changed = true

@@ -71,7 +71,8 @@ func groupByNode(r *health.Report, all []finding) []finding {
 	}
 	group := *failureOf[servicesOn[nodes[0]][0]]
 	group.key = failingNodes
-	group.text = "warning: the backups of all services on " + words.ListSome(nodes, 5) + " fail\n" + strings.TrimPrefix(group.text, "warning: ")
+	lines := []string{"warning: the backups of all services on " + words.ListSome(nodes, maxNames) + " fail", strings.TrimPrefix(group.text, "warning: ")}
+	group.text = strings.Join(append(lines, dataOn(r, "", nodes...)...), "\n")
 	for _, services := range servicesOn {
 		for _, name := range services {
 			failureOf[name].isSilenced = true

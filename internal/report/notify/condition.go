@@ -46,6 +46,9 @@ func findings(r *health.Report) []finding {
 		all = append(all, finding{key: lostQuorum, kind: Quorum, swarm: true, text: "critical: " + r.Quorum.Sentence, runbook: quorumRunbook(r), code: quorum.CodeLost})
 	}
 	for _, f := range r.ProblemsToNotify() {
+		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
+			f.Text = words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down)
+		}
 		one := finding{
 			key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
 			code: f.Code, subject: f.Subject,

@@ -22,7 +22,7 @@ func (f finding) message(r *health.Report, c Condition) Message {
 	if !c.Notified.IsZero() {
 		reminder = "still: "
 	}
-	lines := strings.Split(f.text, "\n")
+	lines := f.describe(r)
 	if f.runbook != "" {
 		lines = append(lines, "Runbook: "+f.runbook)
 	}
