@@ -30,7 +30,7 @@ func runbookAllManagersLost(t *testing.T) {
 	r.Words["MANAGERS"] = flags(r, "m2", "m3")
 	symptom(r, "m1", "docker node ls")
 	symptom(r, "w1", "docker node ls")
-	r.At("Confirm the problem", "swarmdr quorum").Code = 3
+	r.At("Confirm the problem", "swarmdr quorum").Code = 2
 	r.At("Confirm the problem", "docker info").Said = []string{"10.99.0.11:2377"}
 	const without = "What to do/Without a kit"
 	r.At(without, "swarmdr snapshot list").Said = []string{"SHIPPED LOG OF"}
