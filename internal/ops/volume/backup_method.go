@@ -128,10 +128,10 @@ func (j *job) chooseMethod() error {
 	return nil
 }
 
-// considerInstant requests a point-in-time copy of data without a recognized database, if the policy covers all
-// data. It does not if that could pause a service whose label forbids pauses.
+// considerInstant requests a point-in-time copy of data without a recognized database.
+// It does not if that could pause a service whose label forbids pauses.
 func (r *backupRun) considerInstant(j *job) {
-	if len(j.allDatabases()) > 0 || !r.coversAll() {
+	if len(j.allDatabases()) > 0 {
 		return
 	}
 	neverPauses := func(s *volumes.Service) bool {

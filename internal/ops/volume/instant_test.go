@@ -139,6 +139,17 @@ func testInstantAdvice(w *world) {
 	w.wantStatus("queue=protected")
 }
 
+// TestBusyFileOfLabelledService has no policy for all data.
+func TestBusyFileOfLabelledService(t *testing.T) {
+	w := newWorld(t, "n1")
+	w.deploy("queue", labels(".pause.max=1ms"), volumeAt("queue", "/data"))
+	w.write(w.nodes["n1"].VolumeDir("queue"), files{"jobs": "1"})
+	w.keepWriting(w.nodes["n1"].VolumeDir("queue") + "/head")
+	w.nodes["n1"].OnEvent = func(string) { time.Sleep(10 * time.Millisecond) }
+	w.backUp("")
+	w.wantStatus("queue=unprotected live-database")
+}
+
 // testFilesBesideLargeDatabase has a database that outgrows its pause after a good backup.
 func testFilesBesideLargeDatabase(w *world) {
 	w.deploy("app", nil, volumeAt("app", "/data"))

@@ -228,9 +228,9 @@ func testShared(w *world) {
 	w.host.Config.Retention = config.Retention{Last: 1}
 	dir := w.nodes["n1"].Binds
 	w.write(dir, files{"top": "1", "inner/rows": "2"})
-	w.deploy("inner", labels("=true"), bindAt(dir+"/inner", "/data"), volumeAt("shared", "/shared"))
+	w.deploy("inner", labels(".pause=false"), bindAt(dir+"/inner", "/data"), volumeAt("shared", "/shared"))
 	w.deploy("outer", labels(".pause=true"), bindAt(dir, "/data"))
-	w.deploy("second", labels("=true"), volumeAt("shared", "/shared"))
+	w.deploy("second", labels(".pause=false"), volumeAt("shared", "/shared"))
 	for range 2 {
 		w.backUp("")
 	}
