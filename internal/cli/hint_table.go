@@ -54,10 +54,10 @@ const noneLeft = "If no manager is left, see `swarmdr runbook all-managers-lost`
 func criticalHints() []hintEntry {
 	return []hintEntry{
 		{errInterrupted, exitInterrupted, ""},
-		{snapshot.ErrEngineDown, exitEngine, "start and unlock dockerd manually: systemctl start docker && docker swarm unlock"},
-		{recovery.ErrLeftDown, exitEngine, "start dockerd on that host. Use `swarmdr recover unfence` if a recovery keeps it stopped, otherwise systemctl start docker"},
+		{snapshot.ErrEngineDown, exitEngine, "start and unlock dockerd manually: `systemctl start docker && docker swarm unlock`"},
+		{recovery.ErrLeftDown, exitEngine, "start dockerd on that host. Use `swarmdr recover unfence` if a recovery keeps it stopped, otherwise `systemctl start docker`"},
 		{verify.ErrBreaks, exitBroken, "check `swarmdr quorum` on every manager, and see `swarmdr runbook snapshot-bad`. Once you know the cause, run `swarmdr snapshot protect latest --accept-breaks --reason WHY`"},
-		{keyring.ErrNotSaved, exitFailed, "the swarm already uses the new key. Run the same command again to save it, or print it with docker swarm unlock-key -q"},
+		{keyring.ErrNotSaved, exitFailed, "the swarm already uses the new key. Run the same command again to save it, or print it with `docker swarm unlock-key -q`"},
 	}
 }
 
@@ -67,7 +67,7 @@ func backupHints() []hintEntry {
 		{backup.ErrNotUp, exitEngine, "check `swarmdr quorum`, and dockerd and the agent on that manager. Then resume with `swarmdr backup --all --newer-than 12h`"},
 		{backup.ErrUnsafe, exitRefused, "check `swarmdr quorum`. `swarmdr backup --all --mode hot` stops nothing"},
 		{backup.ErrDataMove, exitRefused, "omit --mode to take a hot backup instead, or pin each service to the node that has its data. --allow-data-move accepts the risk"},
-		{backup.ErrNoAgent, exitRefused, "--all needs an agent on each manager. Start it with systemctl start swarmdr, or run `swarmdr backup` to back up only this manager"},
+		{backup.ErrNoAgent, exitRefused, "--all needs an agent on each manager. Start it with `systemctl start swarmdr`, or run `swarmdr backup` to back up only this manager"},
 		{lease.ErrHeld, exitRefused, "wait for the other operation to finish, or use --lock-wait. If the holder has crashed, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr process may be stopping managers. Check `swarmdr quorum`, then run the command again. --newer-than skips the managers that are already backed up"},
 		{backup.ErrIncomplete, exitFailed, "make those managers reachable again (see `swarmdr quorum`). Then back them up with `swarmdr backup --all --newer-than 12h`"},
@@ -175,7 +175,7 @@ func keyHints() []hintEntry {
 		{errOnTerminal, exitRefused, "pipe the output to the program that needs the key, or use --reveal"},
 		{unlock.ErrLocked, exitKey, "pass the unlock key with --unlock-key-file or --unlock-key-command, or set it in the configuration. " + keyLost},
 		{unlock.ErrWrongKey, exitKey, "the key may have been rotated. Try the key from before or after the rotation. " + keyLost},
-		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it. Check systemctl status swarmdr, or pass the secret in a file, for example with --unlock-key-file"},
+		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it. Check `systemctl status swarmdr`, or pass the secret in a file, for example with --unlock-key-file"},
 		{snapshot.ErrPlugin, exitKey, "install the plugin in /usr/local/bin or /usr/bin, and connect its hardware key. If it needs a PIN, run the command on a terminal"},
 		{host.ErrNoIdentity, exitKey, "pass the identity with --identity FILE, or the recovery kit with --kit FILE"},
 		{snapshot.ErrNeedPassphrase, exitKey, "pass the passphrase with --identity-passphrase-file"},
@@ -250,7 +250,7 @@ func damageHints() []hintEntry {
 func engineHints() []hintEntry {
 	return []hintEntry{
 		{keyring.ErrNotDelivered, exitFailed, "keep the old key. Run `swarmdr key check` on each manager to see which key it needs"},
-		{engine.ErrNoAutolock, exitFailed, "enable autolock with docker swarm update --autolock=true"},
+		{engine.ErrNoAutolock, exitFailed, "enable autolock with `docker swarm update --autolock=true`"},
 		{engine.ErrUnlockHangs, exitFailed, quorumMayBeLost},
 		{keyring.ErrNoAnswer, exitFailed, quorumMayBeLost},
 		{recovery.ErrObjectsMissing, exitFailed, "the old directory is kept next to the new one. `swarmdr recover status` shows its path"},
@@ -293,7 +293,7 @@ func labHints() []hintEntry {
 		{lab.ErrNotOurs, exitRefused, "name an empty or a new directory with --dir"},
 		{lab.ErrNoNode, exitUsage, "`swarmdr lab ls` lists the hosts"},
 		{lab.ErrNoLab, exitFailed, "create a lab with `swarmdr lab up`, or select another with --dir"},
-		{sandbox.ErrNoEngine, exitFailed, "run apt-get install docker.io, or pass the path of dockerd with --dockerd"},
+		{sandbox.ErrNoEngine, exitFailed, "run `apt-get install docker.io`, or pass the path of dockerd with --dockerd"},
 		{lab.ErrNotAllowed, exitFailed, "an ordinary container does not allow a lab. Use a virtual machine or a privileged container"},
 		{lab.ErrNotStatic, exitFailed, "build swarmdr with CGO_ENABLED=0"},
 		{lab.ErrNotRoot, exitFailed, "run the command with sudo"},
@@ -346,7 +346,7 @@ func volumeHints() []hintEntry {
 func drillHints() []hintEntry {
 	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
-		{drill.ErrServices, exitDamaged, "the report has the reason for each service. Add --logs to see what they have printed"},
+		{drill.ErrServices, exitDamaged, "to see what the failed services have printed, repeat the drill with --logs"},
 		{drill.ErrNotTested, exitFailed, "the report has the reason for each service"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
@@ -374,12 +374,12 @@ func agentHints() []hintEntry {
 		{rpc.ErrNewer, exitFailed, "use the same swarmdr version on all managers"},
 		{rpc.ErrBusy, exitRefused, "wait for the other operation to finish"},
 		{rpc.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},
-		{rpc.ErrInUse, exitRefused, "only one agent can run on a host. Check systemctl status swarmdr"},
+		{rpc.ErrInUse, exitRefused, "only one agent can run on a host. Check `systemctl status swarmdr`"},
 		{rpc.ErrNotLoopback, exitUsage, "use 127.0.0.1:PORT or [::1]:PORT. Use your own proxy for remote access"},
 		{rpc.ErrNoIdentity, exitFailed, "run the command on a manager"},
 		{agent.ErrAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents. `swarmdr config reference` shows the settings"},
-		{agent.ErrAutopilotIdle, exitFailed, "run the command on a manager. If you have just changed the configuration, run systemctl reload swarmdr"},
-		{rpc.ErrNoAgent, exitFailed, "check that `swarmdr agent` is running on that host (systemctl status swarmdr), and that port 2378 is open between the managers"},
+		{agent.ErrAutopilotIdle, exitFailed, "run the command on a manager. If you have just changed the configuration, run `systemctl reload swarmdr`"},
+		{rpc.ErrNoAgent, exitFailed, "check that `swarmdr agent` is running on that host (`systemctl status swarmdr`), and that port 2378 is open between the managers"},
 	}
 }
 

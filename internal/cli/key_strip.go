@@ -57,7 +57,7 @@ func (o *keyStripOptions) Validate() error {
 }
 
 func (o *keyStripOptions) print(s *terminal.Streams, answer *keys.Stripped) error {
-	fmt.Fprintf(s.Err, "warning: %s is a secret. Anyone who has it can decrypt the raft log and act as this manager\n", answer.File)
+	s.Notice(fmt.Sprintf("warning: %s is a secret. Anyone who has it can decrypt the raft log and act as this manager", answer.File))
 	if o.json() {
 		return terminal.WriteJSON(s.Out, answer)
 	}

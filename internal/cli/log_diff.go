@@ -133,7 +133,7 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 		return err
 	}
 	if one, other := d.Before.ClusterID(), d.After.ClusterID(); one != "" && other != "" && one != other {
-		fmt.Fprintf(s.Err, "warning: the states belong to different swarms, %s and %s\n", one, other)
+		s.Notice(fmt.Sprintf("warning: the states belong to different swarms, %s and %s", one, other))
 	}
 	found, err := d.Write(s.Out)
 	if err != nil {

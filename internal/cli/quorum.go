@@ -276,9 +276,9 @@ func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *
 	result := newJSONQuorum(seen)
 	if err != nil {
 		result.StopImpact, result.StopImpactError = nil, err.Error()
-		fmt.Fprintf(s.Err, "warning: cannot determine what a stop of this manager would do to the services: %s\n", sanitize.Text(err.Error()))
+		s.Notice(fmt.Sprintf("warning: cannot determine what a stop of this manager would do to the services: %s", sanitize.Text(err.Error())))
 	} else if result.StopImpact = &impact; !impact.IsZero() {
-		fmt.Fprintf(s.Err, "warning: if this manager stops, %s. See `swarmdr runbook maintenance` first.\n", sanitize.Text(impact.String()))
+		s.Notice(fmt.Sprintf("warning: if this manager stops, %s. See `swarmdr runbook maintenance` first.", sanitize.Text(impact.String())))
 	}
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, result)

@@ -49,7 +49,7 @@ the first chain of its timeline that ends after it was taken.
 				fmt.Fprintf(s.Err, "no snapshots in %s\n", cat.URL())
 			}
 			for _, text := range l.Warnings {
-				fmt.Fprintln(s.Err, "warning:", sanitize.Text(text))
+				s.Notice("warning: " + sanitize.Text(text))
 			}
 			if !long {
 				return printEntries(s.Out, l, o.json())

@@ -13,7 +13,7 @@ import (
 // reached from here. The only check is that the swarm accepts a write with the new voter.
 func (r *run) promote(ctx context.Context, name string) error {
 	if addrs := r.plan().NewAddresses(); len(addrs) > 0 {
-		r.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: swarmdr recover worker --managers %s", name, name, strings.Join(addrs, ",")))
+		r.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: `swarmdr recover worker --managers %s`", name, name, strings.Join(addrs, ",")))
 	}
 	survivor := r.o.Gather.Survivor
 	return r.catchUp(ctx, name, survivor, func() (Survivor, error) { return survivor, r.awaitPromoted(ctx, name) })

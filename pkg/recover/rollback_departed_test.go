@@ -136,7 +136,7 @@ func TestFailedRewindReportsDeparted(t *testing.T) {
 		}
 		s.hook = nil
 		if !slices.ContainsFunc(messages, func(text string) bool {
-			return strings.HasPrefix(text, "m1 has left the swarm, and m2 was about to") && strings.HasSuffix(text, ". Next, run: "+nextOfRewind(s))
+			return strings.HasPrefix(text, "m1 has left the swarm, and m2 was about to") && strings.HasSuffix(text, ". Next, run: `"+nextOfRewind(s)+"`")
 		}) {
 			t.Errorf("reported %q", messages)
 		}

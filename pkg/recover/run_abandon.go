@@ -42,7 +42,7 @@ func (r *run) failStep(ctx context.Context, s Step, err error) error {
 	}
 	r.o.Progress("rolling back: nothing was changed on this host, starting dockerd again")
 	if d := r.journal.Departed(); d != nil {
-		r.o.Progress(fmt.Sprintf("%s. Next, run: %s", d, d.Next))
+		r.o.Progress(fmt.Sprintf("%s. Next, run: `%s`", d, d.Next))
 	}
 	return errors.Join(err, r.journal.abort(ctx, r.o))
 }

@@ -63,7 +63,7 @@ func TestVolumeStatus(t *testing.T) {
 
 	a.StartAgent("m1")
 	match(wantProblems("data-unprotected"), "services far and files has no backup", "swarmdr setup --volumes all")
-	match(f.On("m1", "services"), `^files .* none$`, "swarmdr setup --volumes all")
+	match(f.On("m1", "services"), `^files .* none  `, "swarmdr setup --volumes all")
 	f.Succeed("m1", "swarmdr volume policy --exclude service:far")
 
 	label("files", "swarmdr.backup.pause=false")
@@ -93,7 +93,7 @@ func TestVolumeStatus(t *testing.T) {
 	match(a.Get("m1", "/"), `ago \(live\)`, `volume far \(not requested\)`)
 
 	begin := time.Now()
-	match(f.On("m1", "services", "--config", deadStore), `^files .* unknown$`, `^far .* excluded$`, "127.0.0.1:1|s3://bucket")
+	match(f.On("m1", "services", "--config", deadStore), `^files .* unknown  `, `^far .* excluded  `, "127.0.0.1:1|s3://bucket")
 	if took := time.Since(begin); took > 10*time.Second {
 		t.Errorf("services takes %v with an unreachable store", took)
 	}

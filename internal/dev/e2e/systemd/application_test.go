@@ -44,7 +44,7 @@ func TestApplication(t *testing.T) {
 	isAdvice := regexp.MustCompile("the worker " + name + " is down.*swarmdr recover plan").MatchString
 	a.hosts[0].awaitStatus(t, "status gives the command", func(s e2e.Status) bool { return isAdvice(s.Findings()) })
 	a.recoverWith(t, flags+" --share-credentials")
-	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(3)+" '")
+	a.hosts[0].await(t, "the new worker has a backup", "swarmdr volume list shop_db | grep '^shop_db  *"+a.name(3)+" '")
 	require.WriteFile(t, a.hosts[0].path(kitPath), a.kit)
 	a.hosts[0].await(t, "a snapshot has the new worker", "swarmdr log state nodes --snapshot latest --kit "+kitPath+" | grep "+a.name(3))
 	a.hosts[0].follow(t, "rm "+kitPath)
@@ -390,6 +390,6 @@ func (a *application) wantProtected(t *testing.T) {
 		}
 		h.follow(t, "swarmdr snapshot list --long -o json | grep -q /"+h.nodeID(t)+"/")
 	}
-	wantContains(t, first.follow(t, "swarmdr volume list"), a.name(0), a.name(a.files), a.name(a.db))
+	wantContains(t, first.follow(t, "swarmdr volume list --verbose"), a.name(0), a.name(a.files), a.name(a.db))
 	first.awaitStatus(t, "status is green after the backups", e2e.Status.IsGreen)
 }

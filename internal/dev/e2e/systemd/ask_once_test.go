@@ -127,7 +127,7 @@ func (a *application) recoverOnOneHost(t *testing.T) {
 	first.awaitStatus(t, "status is green", e2e.Status.IsGreen)
 	first.follow(t, "test $(docker node ls --quiet | wc -l) = 1")
 	awaitFirstBackups(t, first, 5)
-	first.await(t, "the restored data has a backup", "swarmdr volume list | grep '^shop_db  *"+a.name(0)+" '")
+	first.await(t, "the restored data has a backup", "swarmdr volume list shop_db | grep '^shop_db  *"+a.name(0)+" '")
 }
 
 func (a *application) grow(t *testing.T) {

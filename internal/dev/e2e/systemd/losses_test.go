@@ -154,7 +154,7 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 // tryWithOnlyTheKit drills the services on an empty host, and gets one file back.
 func (a *application) tryWithOnlyTheKit(t *testing.T) {
 	bare := a.hosts[0]
-	said := bare.follow(t, "swarmdr drill --services --pull --logs --kit "+kitPath)
+	said := bare.follow(t, "swarmdr drill --verbose --services --pull --logs --kit "+kitPath)
 	for _, name := range []string{"db", "files", "proxy", "registry", "web"} {
 		wantContains(t, said, "shop_"+name+": passed")
 	}
