@@ -128,7 +128,7 @@ func Cautions(b, skipped *volumes.Backup) []string {
 	if skipped == nil {
 		return b.Cautions()
 	}
-	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. `swarmdr volume restore %s --suspect --keep-old --kit FILE` restores that one.",
+	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, run `swarmdr volume restore %s --suspect --keep-old --kit FILE`.",
 		b.Hostname, units.Time(skipped.Started), strings.Join(skipped.Suspect, "; "), b.Service))
 }
 
