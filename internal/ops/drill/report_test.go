@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -82,6 +84,17 @@ func TestReportSummary(t *testing.T) {
 		if strings.Contains(text, fragment) != want {
 			t.Errorf("contains %q: want %t:\n%s", fragment, want, text)
 		}
+	}
+}
+
+func TestReportSummarySaysAFailureOnce(t *testing.T) {
+	r := &Report{
+		Error:   "the data cannot be restored: service db on m1: the backup is suspect",
+		Volumes: []volume.Verified{{Service: "db", Hostname: "m1", Error: "the backup is suspect"}},
+		AtRisk:  []volumes.Verdict{{Service: "db", Reason: "its backup is suspect"}, {Service: "web", Reason: "it has moved"}},
+	}
+	if text := r.Summary(terminal.Screen{}, ""); strings.Count(text, "suspect") != 1 || !strings.Contains(text, "it has moved") {
+		t.Error(text)
 	}
 }
 

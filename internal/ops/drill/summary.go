@@ -86,7 +86,8 @@ func (s *summary) printFailures() {
 			all = append(all, remark{workload.ParseSubject(v.Service).Describe() + " on " + cmp.Or(v.Hostname, "no node"), v.Error})
 		}
 	}
-	s.remarks("critical", all)
+	isInVerdict := func(r remark) bool { return strings.Contains(s.Error, r.subject+": "+r.text) }
+	s.remarks("critical", slices.DeleteFunc(slices.Clone(all), isInVerdict))
 	for _, p := range s.Phases {
 		if p.Error != "" && len(all) == 0 {
 			s.field("critical", fmt.Sprintf("It failed in the phase %q: %s.", p.Name, p.Text))
@@ -114,6 +115,7 @@ func (s *summary) printWarnings() {
 		}
 	}
 	for _, v := range s.Volumes {
+		hasFailed[v.Service] = hasFailed[v.Service] || v.Error != ""
 		for _, text := range v.Cautions {
 			all = append(all, remark{v.Service, text})
 		}

@@ -238,6 +238,9 @@ func (j *job) planOnline() bool {
 
 // DescribeMethod returns the method that a backup would choose for a mount.
 func DescribeMethod(f node.Found, policy *workload.BackupPolicy) string {
+	if policy.Automatic && policy.Method == workload.Live && len(f.Databases) == 0 {
+		return "instant if a short pause is enough, otherwise live"
+	}
 	if !policy.Automatic || len(f.Databases) == 0 {
 		return map[workload.Method]string{workload.Live: "live copy", workload.Pause: "pause", workload.Dump: "its dump command"}[policy.Method]
 	}
