@@ -322,7 +322,7 @@ func (a *application) wantAllProblemsReported(t *testing.T, flags string) {
 }
 
 func (a *application) plan(t *testing.T, flags string) (run string) {
-	said := a.hosts[0].follow(t, "swarmdr recover plan"+flags)
+	said := a.hosts[0].follow(t, "swarmdr recover plan --verbose"+flags)
 	wantContains(t, said, "service shop_db on "+a.name(a.db), "node.hostname=="+a.name(a.db))
 	return "swarmdr recover run " + regexp.MustCompile(`--confirm \w+`).FindString(said) + flags
 }
