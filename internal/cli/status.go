@@ -24,15 +24,19 @@ func newStatusCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the swarm and its backups",
-		Long: `Show the quorum, each manager, the services, the last backup and its verification,
-the last drill, what runs next, and what is wrong. It queries the swarm, the stores
-and the agent of this manager, and changes nothing. It also works without a quorum
-and without an agent.
+		Long: `Show what is wrong and what to do, and then the quorum, each manager's last backup,
+the protected services, the last drill and what runs next. It queries the swarm, the
+stores and the agent of this manager, and changes nothing. It also works without a
+quorum and without an agent.
+
+Findings with one cause or one remedy are one entry, and "To do" is for the cause to
+fix first. --verbose shows each finding in full, all advice, the node IDs, and the last
+backup and drill of each service.
 
 An unfinished recovery on this host is shown first, with the command that continues it,
 and is a warning. With -o json it is in unfinished_recovery.
 
-If this manager is not working, the output begins with the cause, the evidence and
+If this manager is not working, the output shows the cause, the evidence and
 the least invasive fix. It also warns if dockerd would not start again. The runbook
 engine-down lists the causes. With -o json they are in causes, even if the exit code
 is 3.
@@ -106,6 +110,8 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 			Recovery *unfinishedRecovery `json:"unfinished_recovery,omitempty"`
 			status.Summary
 		}{unfinished, summary})
+	} else if s.Verbose {
+		_, err = fmt.Fprint(s.Out, summary.VerboseText(s.Screen))
 	} else {
 		_, err = fmt.Fprint(s.Out, summary.Text(s.Screen))
 	}

@@ -52,9 +52,9 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	warnings := ""
 	for _, f := range w.Problems {
 		w.Status = f.Status
-		warnings += s.Screen.Field(f.Status.String(), 10, terminal.Warning, f.Text)
+		warnings += s.Screen.Field(f.Status.String(), terminal.LabelWidth, terminal.Warning, f.Text)
 	}
-	role := "This node is a worker. For the swarm and its backups, run `swarmdr status` on a manager."
+	role := "This node is a worker. For the swarm and its backups, see `swarmdr status` on a manager."
 	c := h.Config
 	switch {
 	case len(c.Schedules)+len(c.Recipients) > 0:
@@ -67,7 +67,8 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, w)
 	} else {
-		_, err = fmt.Fprint(s.Out, s.Screen.Field("Role", 10, terminal.Plain, role), s.Screen.Field("restic", 10, style, text), warnings)
+		_, err = fmt.Fprint(s.Out, s.Screen.Field(w.Status.String(), terminal.LabelWidth, terminal.Plain, role),
+			warnings, s.Screen.Field("restic", terminal.LabelWidth, style, text))
 	}
 	if err == nil && w.Status != quorum.StatusOK {
 		return exitStatus{int(w.Status)}

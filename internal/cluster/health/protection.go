@@ -23,6 +23,9 @@ const (
 	NotKnown    = volumes.NotKnown
 )
 
+// PinnedNote is the value of Protection.Note that describes no risk of a loss.
+const PinnedNote = volumes.PinnedNote
+
 // Protection states whether a service would return after the loss of all hosts.
 type Protection = volumes.Verdict
 

@@ -129,7 +129,8 @@ func (s view) protection() []row {
 func (s view) caveats() (rows []row) {
 	for _, c := range health.Caveats(s.Protection) {
 		isWarning := slices.ContainsFunc(s.Problems, func(f quorum.Finding) bool { return strings.HasPrefix(f.Text, c.Text) })
-		if !isWarning || s.verbose {
+		isNewRisk := !isWarning && c.Text != health.PinnedNote
+		if isNewRisk || s.verbose {
 			rows = append(rows, row{text: s.list(c.Services) + ": " + c.Text})
 		}
 	}

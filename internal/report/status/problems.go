@@ -67,19 +67,22 @@ func (s view) incidents() []health.Incident {
 		Text: "swarmdr is not set up on " + host + ", and has found no backup. On each manager, beginning with this one, run `swarmdr setup`",
 	}}
 	isBeforeSetup := s.isBeforeSetup()
+	ownStatus := quorum.StatusWarning
 	var findings quorum.Findings
 	for _, f := range s.Problems {
 		switch {
 		case f.Code == quorum.CodeUnfinished && f.Subject == s.Local.Hostname: // the command prints it above the summary
 		case s.isOwnCause(f):
+			ownStatus = max(ownStatus, f.Status)
 		case isBeforeSetup && slices.Contains(endedBySetup, f.Code):
 			setup.Effects = append(setup.Effects, f)
 		default:
 			findings = append(findings, f)
 		}
 	}
-	if len(s.Causes) > 0 && !slices.ContainsFunc(findings, s.isDiagnosed) {
-		findings.Add(quorum.StatusWarning, quorum.CodeCause, s.Local.Hostname, "dockerd on %s needs attention", host)
+	isVerdict := func(f quorum.Finding) bool { return s.isDiagnosed(f) && f.Status >= ownStatus }
+	if len(s.Causes) > 0 && !slices.ContainsFunc(findings, isVerdict) {
+		findings.Add(ownStatus, quorum.CodeCause, s.Local.Hostname, "dockerd on %s needs attention", host)
 	}
 	all := s.Incidents(findings)
 	if isBeforeSetup {
