@@ -346,7 +346,7 @@ func volumeHints() []hintEntry {
 func drillHints() []hintEntry {
 	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
-		{drill.ErrServices, exitDamaged, "to see what the failed services have printed, repeat the drill with --logs"},
+		{drill.ErrServices, exitDamaged, "the drill has changed nothing in the running swarm. To see what the failed services print, repeat the command with --logs"},
 		{drill.ErrNotTested, exitFailed, "the report has the reason for each service"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},

@@ -75,7 +75,8 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 		}
 	}
 	if len(lacking) > 0 {
-		lines = append(lines, "The data of "+b.list(lacking)+", until you restore or copy it.")
+		lines = append(lines, "The data of "+b.list(lacking)+". This plan does not restore it, so each of these services stays down. "+
+			"Keep the old disks, which may have the only copy.")
 	}
 	if len(unplaced) > 0 {
 		lines = append(lines, "The plan does not restore the data of "+b.list(unplaced)+". If such a host is lost, name a new one for it.")

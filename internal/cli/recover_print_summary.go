@@ -104,7 +104,7 @@ func summarizeAction(p *recovery.Plan) string {
 		parts = append(parts, "restore the data")
 	}
 	if hasStep(p, recovery.StepSetUp) {
-		parts = append(parts, "resume the backups (for a rehearsal, add --no-setup)")
+		parts = append(parts, "resume the backups (in a test copy of the swarm, prevent that with --no-setup)")
 	}
 	if last := len(parts) - 1; last > 0 {
 		parts[last] = "and " + parts[last]
@@ -251,7 +251,7 @@ func summarizeFences(p *recovery.Plan) (lines []string) {
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, held...))))
 	if len(names) > 0 {
-		lines = append(lines, "The old "+words.List(names)+". Old managers that return can form a second swarm (split brain), "+
+		lines = append(lines, "The old "+words.List(names)+" must be stopped, and stay so. Old managers that return can form a second swarm (split brain), "+
 			"which may take over workers, and whose writes never reach this one.")
 	}
 	if len(late) > 0 {
@@ -268,7 +268,7 @@ func summarizeFences(p *recovery.Plan) (lines []string) {
 	}
 	for _, id := range p.Identities {
 		if hasQuorum(p) && id.Keeps && !id.IsOldNode {
-			lines = append(lines, "The old "+id.Name+", if it is another machine. The new one gets its node ID.")
+			lines = append(lines, "Switch off the old "+id.Name+" first, if it is another machine. The new one gets its node ID.")
 		}
 	}
 	return lines

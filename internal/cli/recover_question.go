@@ -82,9 +82,11 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 	if q.NeedsKit {
 		b.paragraph(whyKit(q) + " Copy it to this host as KITFILE.")
 	}
-	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, " +
-		"which may be this one. Leave out a worker that still runs.")
+	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
 	printFirstLogins(b, q.Open())
+	if strings.Contains(missing, " --worker ") {
+		b.paragraph("Remove --worker from the next command for each worker that still runs. Otherwise it is replaced, with older data.")
+	}
 	b.paragraph("To give each node a host, fill in the new addresses. This confirms that the old managers stay off:")
 	return b.String() + terminal.Command(0, "swarmdr recover plan"+missing+flags)
 }

@@ -260,7 +260,7 @@ func (r *run) checkServices(ctx context.Context) error {
 		case hasFailed(held.Name):
 		case slices.ContainsFunc(short, func(f workload.Shortfall) bool { return f.ServiceID == held.ID }):
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
-				problems[i].Remedy += " The service is held. " + held.Remedy
+				problems[i].Remedy += " The service is held, so that it cannot start without its data. " + held.Remedy
 			}
 		case len(held.Awaited) > 0 || !guarded[held.ID] || r.plan().hasDataOn(held.ID, excused):
 			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})

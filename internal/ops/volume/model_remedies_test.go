@@ -105,9 +105,9 @@ func (m *model) follow(f finding) {
 func (m *model) holds(sentence string, acceptsData bool) bool {
 	begins := func(words string) bool { return strings.HasPrefix(sentence, words) }
 	switch {
-	case begins("Only if the data is right"):
+	case begins("Only if the data is right"), begins("Only if this change was intended"):
 		return acceptsData
-	case begins("If the registry " + outerRegistry), begins("If they need no backup"), begins("If the data is missing"):
+	case begins("If the registry " + outerRegistry), begins("If they need no backup"), begins("If the data is missing"), begins("If data is lost"):
 		return true
 	case begins("If the registry " + innerRegistry), begins("If you back it up in another way"), begins("If it shrinks like this"):
 		return false

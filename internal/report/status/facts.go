@@ -118,7 +118,7 @@ func (s view) protection() []row {
 	if len(times) > 0 {
 		text += " (oldest data backup " + s.ago(slices.MinFunc(times, time.Time.Compare)) + ")"
 	}
-	for _, other := range [][2]string{{health.Unprotected, "not protected"}, {health.NotKnown, "not known"}, {health.Excluded, "excluded"}} {
+	for _, other := range [][2]string{{health.Unprotected, "not protected"}, {health.NotKnown, "cannot be checked now"}, {health.Excluded, "excluded"}} {
 		if names := health.ServicesIn(s.Protection, other[0]); len(names) > 0 {
 			text += "; " + other[1] + ": " + s.list(names)
 		}
@@ -224,7 +224,10 @@ func (s view) next() []row {
 		switch {
 		case one.Running:
 			runs = append(runs, name+" is running")
-		case !one.Next.IsZero():
+		case one.Next.IsZero():
+		case s.At.Sub(one.Next) > time.Minute:
+			runs = append(runs, name+" is overdue")
+		default:
 			runs = append(runs, name+" in "+units.Age(max(one.Next.Sub(s.At), 0)))
 		}
 	}

@@ -58,9 +58,9 @@ func (b DataBackup) findings() (all []dataFinding) {
 	case b.Suspect != "":
 		forGood := ""
 		if b.ShrinkRemedy != "" {
-			forGood = ". If it shrinks like this in normal operation, run " + b.ShrinkRemedy + " instead"
+			forGood = ". If it shrinks like this in normal operation, turn this check off instead: " + b.ShrinkRemedy
 		}
-		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. To restore the last good backup, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`%[5]s", b.Service, b.Hostname, b.Suspect, restore, forGood)
+		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. If data is lost, restore the last good backup: %s. Only if this change was intended, do not restore, but run `swarmdr volume backup %[1]s --accept`%[5]s", b.Service, b.Hostname, b.Suspect, restore, forGood)
 	case b.MovedFrom != "":
 		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, restore)
 	}

@@ -316,7 +316,7 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 	}
 	remedy = fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
 	if m.Decide(s.Service).Requested() {
-		remedy += fmt.Sprintf(" To restore it from a backup instead, run `swarmdr volume restore %s%s --kit FILE`.", s.Name, on)
+		remedy += fmt.Sprintf(" If you have no copy, restore it from a backup: `swarmdr volume restore %s%s --kit FILE`.", s.Name, on)
 	}
 	return "It waits for its data: " + strings.Join(missing, "; ") + ".", remedy
 }

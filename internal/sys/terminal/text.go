@@ -40,7 +40,7 @@ const LabelWidth = 11
 // Control characters are escaped.
 //
 // On a terminal the text is wrapped, and each command to run gets an unbroken line, so that it can be copied. Such a command
-// stands in backquotes after "run" or after a colon. In a pipe, the field stays one line.
+// stands in backquotes after "run", "and then" or a colon. In a pipe, the field stays one line.
 func (c Screen) Field(label string, indent int, style Style, text string) string {
 	var b strings.Builder
 	label, lines := sanitize.Text(label), []string{sanitize.Text(text)}
@@ -70,7 +70,7 @@ const commandIndent = "  "
 
 var (
 	// commandToRun matches what introduces a command, the command, and the punctuation after it.
-	commandToRun = regexp.MustCompile("(\\b[Rr]un|:) `([^`]+ [^`]+)`[.,;]?")
+	commandToRun = regexp.MustCompile("(\\b[Rr]un|and then|:) `([^`]+ [^`]+)`[.,;]?")
 	// unbreakable matches a word. Spaces between backquotes do not end it.
 	unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 )

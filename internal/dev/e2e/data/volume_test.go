@@ -28,7 +28,7 @@ func TestVolumeReturns(t *testing.T) {
 	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm files")
 	v.LoseWithSettings(configs)
 	flags := []string{"--kit", kit}
-	v.WantPrinted("m1", e2e.VerbosePlan(flags), "service files on m1 gets the copy of volume files from ", " old, ")
+	v.WantPrinted("m1", e2e.VerbosePlan(flags), "service files on m1 gets the instant copy of volume files from ", " old, ")
 	v.Must(e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
 	v.WantFiles(dir, want)
 	v.WantReleased("files", "m1")
