@@ -200,10 +200,10 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 func printDrillSummary(s *terminal.Streams, r *drill.Report, failed error) error {
 	isOnScreen := s.Terminal && s.Screen.Columns > 0
 	if !isOnScreen || failed == nil || failed.Error() != r.Error || errors.Is(failed, context.Canceled) {
-		_, err := io.WriteString(s.Out, r.Summary(s.Screen, ""))
+		_, err := io.WriteString(s.Out, formatDrill(s.Screen, r, ""))
 		return errors.Join(failed, err)
 	}
-	if _, err := io.WriteString(s.Out, r.Summary(s.Screen, hint(failed))); err != nil {
+	if _, err := io.WriteString(s.Out, formatDrill(s.Screen, r, hint(failed))); err != nil {
 		return errors.Join(failed, err)
 	}
 	s.ReportError(failed)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -17,51 +16,49 @@ import (
 // maxPassedNames limits the services without a problem that the summary names.
 const maxPassedNames = 5
 
-// Summary returns the verdict, what to do, and the main facts. Unlike Text, it only counts what has passed.
-// hint is the remedy for the drill's error, or "".
-func (r *Report) Summary(screen terminal.Screen, hint string) string {
-	s := summary{Report: r, screen: screen}
+// Summary is the short form of a report. Unlike Text, it only counts what has passed. Its texts are not escaped.
+type Summary struct {
+	Verdict string
+	// Problems end with what to do.
+	Problems, Facts []Row
+}
+
+// Row is a text and its label.
+type Row struct{ Label, Text string }
+
+// Summary shortens the report. hint is the remedy for the drill's error, or "".
+func (r *Report) Summary(hint string) Summary {
+	verdict := failed + r.Error
 	if r.OK {
-		text := fmt.Sprintf(verified+"the swarm can be recovered%s. The recovery took %s.", r.condition(), units.Seconds(r.Recovery()))
-		s.text.WriteString(screen.Field("", 0, terminal.Good, text))
-	} else {
-		s.text.WriteString(screen.Field("", 0, terminal.Bad, failed+r.Error))
+		verdict = fmt.Sprintf(verified+"the swarm can be recovered%s. The recovery took %s.", r.condition(), units.Seconds(r.Recovery()))
 	}
-	s.printFailures()
-	s.printWarnings()
-	s.printTasks(hint)
-	s.text.WriteString("\n")
-	s.printPassed()
-	s.printInputs()
-	return s.text.String()
+	problems := section{Report: r}
+	problems.addFailures()
+	problems.addWarnings()
+	problems.addTasks(hint)
+	facts := section{Report: r}
+	facts.addPassed()
+	facts.addInputs()
+	return Summary{verdict, problems.rows, facts.rows}
 }
 
-type summary struct {
+type section struct {
 	*Report
-	screen    terminal.Screen
-	text      strings.Builder
-	lastLabel string
+	rows []Row
 }
 
-// field prints nothing for an empty text, and does not repeat a label.
-func (s *summary) field(label, text string) {
-	if text == "" {
-		return
+// field adds no row for an empty text.
+func (s *section) field(label, text string) {
+	if text != "" {
+		s.rows = append(s.rows, Row{label, text})
 	}
-	style := map[string]terminal.Style{"critical": terminal.Bad, "warning": terminal.Warning}[label]
-	shown := label
-	if label == s.lastLabel {
-		shown = ""
-	}
-	s.lastLabel = label
-	s.text.WriteString(s.screen.Field(shown, terminal.LabelWidth, style, text))
 }
 
 // remark is a text about a service.
 type remark struct{ subject, text string }
 
-// remarks prints each text once, after all its subjects.
-func (s *summary) remarks(label string, all []remark) {
+// remarks adds each text once, after all its subjects.
+func (s *section) remarks(label string, all []remark) {
 	subjects := map[string][]string{}
 	for _, r := range all {
 		subjects[r.text] = append(subjects[r.text], r.subject)
@@ -74,7 +71,7 @@ func (s *summary) remarks(label string, all []remark) {
 	}
 }
 
-func (s *summary) printFailures() {
+func (s *section) addFailures() {
 	var all []remark
 	for _, one := range s.Started {
 		if one.Result == health.Failed {
@@ -101,7 +98,7 @@ func (s *summary) printFailures() {
 	s.field("critical", words.ListSome(lost, maxDataLines))
 }
 
-func (s *summary) printWarnings() {
+func (s *section) addWarnings() {
 	s.field("warning", s.Caution)
 	var all []remark
 	hasFailed := map[string]bool{}
@@ -134,7 +131,7 @@ func (s *summary) printWarnings() {
 	}
 }
 
-func (s *summary) printTasks(hint string) {
+func (s *section) addTasks(hint string) {
 	if hint != "" {
 		s.field("To do", strings.ToUpper(hint[:1])+strings.TrimSuffix(hint[1:], ".")+".")
 	}
@@ -148,7 +145,7 @@ func (s *summary) printTasks(hint string) {
 	}
 }
 
-func (s *summary) printPassed() {
+func (s *section) addPassed() {
 	s.field("Untested", strings.Join(s.NotCovered, "; "))
 	var total, restored int
 	for _, c := range s.Compared {
@@ -158,7 +155,7 @@ func (s *summary) printPassed() {
 	if total > 0 {
 		s.field("Objects", fmt.Sprintf("%d of %d restored", restored, total))
 	}
-	s.printPassedServices()
+	s.addPassedServices()
 
 	var names []string
 	var bytes int64
@@ -174,7 +171,7 @@ func (s *summary) printPassed() {
 	}
 }
 
-func (s *summary) printPassedServices() {
+func (s *section) addPassedServices() {
 	var passed []string
 	var age time.Duration
 	unchecked := 0
@@ -201,7 +198,7 @@ func (s *summary) printPassedServices() {
 	s.field("Services", text)
 }
 
-func (s *summary) printInputs() {
+func (s *section) addInputs() {
 	if s.Snapshot != "" {
 		s.field("Snapshot", fmt.Sprintf("of %s from %s; %s", s.Hostname, units.Time(s.Created), s.describeSignature()))
 	}

@@ -2,7 +2,6 @@ package cause
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -47,12 +46,12 @@ func (e Evidence) rejoinCommand() string {
 	self := "NAME"
 	working := "MANAGER=ssh://root@ADDRESS"
 	for _, v := range slices.Backward(e.Verdict.View.Voters) {
-		host, _, err := net.SplitHostPort(v.Addr)
+		port := strings.LastIndex(v.Addr, ":")
 		switch {
 		case v.ID == e.Self:
 			self = e.argumentFor(v)
-		case v.Reach == quorum.Reachable && err == nil:
-			working = e.argumentFor(v) + "=ssh://root@" + strings.TrimSuffix(net.JoinHostPort(host, ""), ":")
+		case v.Reach == quorum.Reachable && port > 0:
+			working = e.argumentFor(v) + "=ssh://root@" + v.Addr[:port]
 		}
 	}
 	return fmt.Sprintf("%s --replace %s --manager %s", plan, sanitize.ShellWord(self), sanitize.ShellWord(working))

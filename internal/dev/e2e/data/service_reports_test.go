@@ -17,10 +17,10 @@ func TestServiceReports(t *testing.T) {
 	f := e2e.NewFixture(t, lab.Options{Managers: 1, Workers: 1})
 	app := f.DeployApplication("m1", "m1", "web", "db", "byid", "monitor")
 	// wantSays retries, because each command may time out on a busy dockerd.
-	wantSays := func(command string, words ...string) (said string) {
+	wantSays := func(command string, words ...string) {
 		t.Helper()
 		f.WaitFor(fmt.Sprintf("%s says %q", command, words), func() bool {
-			said, _ = f.Shell("m1", "swarmdr "+command+" 2>&1")
+			said, _ := f.Shell("m1", "swarmdr "+command+" 2>&1")
 			for _, w := range words {
 				if !strings.Contains(said, w) {
 					return false
@@ -28,7 +28,6 @@ func TestServiceReports(t *testing.T) {
 			}
 			return true
 		})
-		return said
 	}
 	f.WaitFor("the global service runs on w1", func() bool { return f.Tasks("w1") == 1 })
 

@@ -22,7 +22,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // drillServices returns the results by service.
@@ -34,7 +33,7 @@ func drillServices(v *e2e.VolumeRig, want int, flags ...string) map[string]drill
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != want {
 		v.Fatalf("exit %d, want %d\n%s%s", code, want, stderr, r.Text())
 	}
-	v.Logf("%s%s", stderr, r.Summary(terminal.Screen{}, ""))
+	v.Logf("%s%s", stderr, r.Summary(""))
 	results := map[string]drill.ServiceResult{}
 	for _, s := range r.Started {
 		results[s.Service] = s
