@@ -94,7 +94,7 @@ matrix: build setup $(NFPM)
 
 soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
-	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestDataLoss|TestRecordedPointsInTime|TestSoakAgents|TestVerdictUnderFaults|TestAutopilotUnderFaults|TestDayOfSchedules' ./internal/dev/e2e/...
+	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestDataLoss|TestRecordedPointsInTime|TestSoakAgents|TestVerdictUnderFaults|TestAutopilotUnderFaults|TestDayOfSchedules|TestQuiet' ./internal/dev/e2e/...
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 120m -v -run TestCostOfHistory ./internal/ops/volume
 
 # The benchmarks of docs/performance.md, for benchstat. They need 5 GB in /var/tmp: in memory, a sync

@@ -78,6 +78,13 @@ func OnSwarms(t *testing.T, engines []string, locks []bool, test func(t *testing
 	OnEach(t, cases, test)
 }
 
+// OnOneEngine runs a test on the installed Docker Engine, and in make matrix on all versions.
+func OnOneEngine(t *testing.T, autolock bool, test func(t *testing.T, c SwarmCase)) {
+	t.Helper()
+	tier.Need(t, tier.E2E)
+	OnSwarms(t, InstalledFirst(t), []bool{autolock}, test)
+}
+
 // OnEngines runs a test on an autolocked swarm of each Docker Engine version.
 func OnEngines(t *testing.T, test func(t *testing.T, c SwarmCase)) {
 	t.Helper()

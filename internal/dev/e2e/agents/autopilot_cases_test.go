@@ -50,7 +50,7 @@ func joinAsManager(p *e2e.Piloted) string {
 // partitioned, so its managers are retired. Then an operator promotes one of them again.
 func TestAutopilotFlappingSite(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnBothEnginesAndLocks(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnSwarms(t, e2e.InstalledFirst(t), e2e.AutolockFirst, func(t *testing.T, c e2e.SwarmCase) {
 		p := e2e.NewFixture(t, c.Lab(5, 0)).WithSpares("mode: act, managers: 3, replace_after: 15s, cooldown: 10s")
 		steady, flapping := []string{"m1", "m2", "m3"}, []string{"m4", "m5"}
 		p.Succeed("m1", "for n in m1 m2 m3; do docker node update --label-add zone=a $n || exit; done")

@@ -15,7 +15,7 @@ import (
 // both the spare and the last active node.
 func TestAutopilotSparesServices(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnBothEnginesAndLocks(t, testAutopilotSparesServices)
+	e2e.OnSwarms(t, e2e.InstalledFirst(t), e2e.AutolockFirst, testAutopilotSparesServices)
 }
 
 func testAutopilotSparesServices(t *testing.T, c e2e.SwarmCase) {
@@ -57,7 +57,7 @@ func TestAutopilotReturnsServices(t *testing.T) {
 		},
 	} {
 		t.Run(service, func(t *testing.T) {
-			e2e.OnBothEnginesAndLocks(t, func(t *testing.T, c e2e.SwarmCase) {
+			e2e.OnSwarms(t, e2e.InstalledFirst(t), e2e.AutolockFirst, func(t *testing.T, c e2e.SwarmCase) {
 				p := e2e.NewFixture(t, c.Lab(3, 1)).WithAutopilot(e2e.BriskPilot)
 				app := p.DeployApplication("m1", "m3", service)
 				loseHost(p, "m3")

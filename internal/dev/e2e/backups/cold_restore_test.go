@@ -20,7 +20,7 @@ import (
 // TestColdSnapshotRestored restores objects, and then the swarm, from a cold snapshot, which contains
 // the lease under which it was taken.
 func TestColdSnapshotRestored(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 0))
 		leader := f.Leader()
 		saved, api := f.Others(leader)[0], f.Client(leader)

@@ -20,7 +20,7 @@ import (
 // or zeroed. dockerd does not recover from that by itself.
 func TestFilesLeftEmpty(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, lab.Options{Managers: 1, Autolock: c.Autolock, Dockerd: c.Engine})
 		f.Populate("m1")
 		acked := f.Secrets("m1", "acked", 3)
@@ -46,7 +46,7 @@ func TestFilesLeftEmpty(t *testing.T) {
 // TestBoundDirectory: a recovery refuses to swap a directory that is a mount point, before it stops
 // anything. It succeeds after the hint is followed.
 func TestBoundDirectory(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, recoverBoundDirectory)
+	e2e.OnOneEngine(t, true, recoverBoundDirectory)
 }
 
 func recoverBoundDirectory(t *testing.T, c e2e.SwarmCase) {

@@ -25,7 +25,7 @@ import (
 // TestQuiet plays events against the agents of three managers, with the README's setup, a bucket and a webhook. Only the
 // schedule of the volumes is faster. All delays of the retries and the messages are the real ones.
 func TestQuiet(t *testing.T) {
-	tier.Need(t, tier.E2E)
+	tier.Need(t, tier.Soak)
 	t.Parallel()
 	t.Run("events", func(t *testing.T) { playEvents(newQuietRig(t, 2)) })
 	t.Run("store", func(t *testing.T) { playStoreOutage(newQuietRig(t, 0)) })

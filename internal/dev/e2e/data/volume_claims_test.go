@@ -18,7 +18,7 @@ import (
 
 // TestVolumeClaims has the situations in which a backup could be reported as good without the data.
 func TestVolumeClaims(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
 		v.Configure("retention: {last: 1}")
 		v.ImportShellImage()

@@ -50,11 +50,11 @@ func startAs(f *e2e.Fixture, node, key string) {
 	})
 }
 
-// TestRewind undoes an accidental removal on each Docker Engine version. The unlock key and the CA
+// TestRewind undoes an accidental removal. The unlock key and the CA
 // were both rotated after the restored point in time.
 func TestRewind(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, removeAndRewind)
+	e2e.OnOldestAndNewest(t, true, removeAndRewind)
 }
 
 func removeAndRewind(t *testing.T, c e2e.SwarmCase) {

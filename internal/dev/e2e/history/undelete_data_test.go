@@ -14,7 +14,7 @@ import (
 // again after that host has left and joined as a new node.
 func TestUndeleteKeepsData(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnBothEnginesAndLocks(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnSwarms(t, e2e.InstalledFirst(t), e2e.AutolockFirst, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(1, 1))
 		app := f.DeployApplication("m1", "w1", "db")
 		const inspect = "docker service inspect --format '{{json .Spec.Labels}} {{.Spec.TaskTemplate.Placement.Constraints}}' db"

@@ -15,9 +15,9 @@ import (
 func runbookNewAddresses(t *testing.T) {
 	t.Parallel()
 	t.Run("several", severalHaveNewAddresses)
-	t.Run("move", func(t *testing.T) { e2e.OnOldestAndNewest(t, true, moveOnlyManager) })
+	t.Run("move", func(t *testing.T) { e2e.OnOneEngine(t, true, moveOnlyManager) })
 	t.Run("image-autolock", func(t *testing.T) { e2e.OnOldestAndNewest(t, true, bootDiskImage) })
-	t.Run("image", func(t *testing.T) { e2e.OnOldestAndNewest(t, false, bootDiskImage) })
+	t.Run("image", func(t *testing.T) { e2e.OnOneEngine(t, false, bootDiskImage) })
 }
 
 func severalHaveNewAddresses(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 // leader.
 func TestPortClosedToOneManager(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, lab.Options{Managers: 3, Autolock: c.Autolock, Dockerd: c.Engine})
 		leader := f.Leader()
 		closed, other := f.Others(leader)[0], f.Others(leader)[1]

@@ -15,7 +15,7 @@ import (
 // then with one. Docker lists it as reachable, but the swarm survives the loss of no other manager.
 func TestMarginIsTrue(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: c.Autolock, Dockerd: c.Engine})
 		a, leader := f.Agents(), f.Leader()
 		mute, other := f.Others(leader)[0], f.Others(leader)[1]

@@ -13,7 +13,7 @@ import (
 // without agents.
 func TestSlowLine(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 0))
 		far := f.Others(f.Leader())[0]
 		for _, each := range []time.Duration{200 * time.Millisecond, 400 * time.Millisecond} {

@@ -46,7 +46,7 @@ func TestVerdictNamesTheCause(t *testing.T) {
 }
 
 func TestVerdictNamesLostAddresses(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 0))
 		f.AwaitLogs()
 		f.Move("m2", f.Node("m3").Address.String())
@@ -61,7 +61,7 @@ func TestVerdictNamesLostAddresses(t *testing.T) {
 // TestAlarmHasItsAllClear partitions the manager whose agent is last in line to notify. That agent
 // raises the alert and resolves it. After the manager is demoted, the agent is idle.
 func TestAlarmHasItsAllClear(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 0))
 		last := slices.MaxFunc(f.Managers(), func(a, b string) int { return strings.Compare(f.NodeID(a), f.NodeID(b)) })
 		a := f.Agents()
@@ -85,7 +85,7 @@ func TestAlarmHasItsAllClear(t *testing.T) {
 
 // TestOwnWorkIsNoAlarm asks for the verdict all through a rolling cold backup.
 func TestOwnWorkIsNoAlarm(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 0))
 		a := f.Agents()
 		a.Configure(e2e.OnDemand)

@@ -12,7 +12,7 @@ import (
 // TestClonedManager refuses to replace a manager from a clone of its host. Then it replaces
 // the original and a reinstalled manager, which keep their settings.
 func TestClonedManager(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f, leader, others, acked := establish(t, c.Lab(3, 1))
 		original, clone := others[0], "w1"
 		addr := f.Node(original).Address.String() + ":2377"
@@ -49,7 +49,7 @@ func TestClonedManager(t *testing.T) {
 // TestStoppedManager recovers a sole manager whose dockerd is down, and so cannot report its
 // directory. The recovery is refused from a copy and on another host, and succeeds at a new address.
 func TestStoppedManager(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(1, 0))
 		acked := f.Secrets("m1", "acked", 3)
 		f.Stop("m1")

@@ -20,7 +20,7 @@ import (
 // again.
 func TestDemotedJustBefore(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	e2e.OnEngines(t, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, lab.Options{Managers: 3, Autolock: c.Autolock, Dockerd: c.Engine})
 		s := demoting(f)
 		run := append([]string{"recover", "run", "--confirm", f.Plan(s.host, s.flags).Token}, s.flags...)

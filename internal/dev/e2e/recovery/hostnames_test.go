@@ -16,7 +16,7 @@ import (
 // TestSharedHostNames recovers three managers that are all called ubuntu, beside a worker
 // whose host name imitates a line of the plan.
 func TestSharedHostNames(t *testing.T) {
-	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, true, func(t *testing.T, c e2e.SwarmCase) {
 		f, survivor, others, acked := establish(t, c.Lab(3, 1))
 		locked, fresh := others[0], others[1]
 		ids := []string{f.NodeID(locked), f.NodeID(fresh)}

@@ -17,13 +17,8 @@ import (
 // the recovered swarm.
 func TestRecoveryKeepsNodeIDs(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	var cases []e2e.SwarmCase
-	for i, engine := range e2e.InstalledFirst(t) {
-		if i < 2 || e2e.InMatrix() {
-			cases = append(cases, e2e.SwarmCase{Engine: engine, Autolock: true, Method: "auto"}, e2e.SwarmCase{Engine: engine, Method: "auto"})
-		}
-	}
-	e2e.OnEach(t, cases, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnBothEnginesAndLocks(t, func(t *testing.T, c e2e.SwarmCase) {
+		c.Method = "auto"
 		f, survivor, others, acked := establish(t, c.Lab(3, 0))
 		withDisk, withoutDisk := others[0], others[1]
 		ids := nodeIDs(f, others...)
@@ -60,7 +55,7 @@ func TestRecoveryKeepsNodeIDs(t *testing.T) {
 // TestRecoveryWithNewID gives one of two managers a new ID. Then the other one loses its disk, and
 // keeps its ID in a repair from a healthy manager.
 func TestRecoveryWithNewID(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		f, survivor, others, acked := establish(t, c.Lab(3, 0))
 		stolen, kept := others[0], others[1]
 		oldID, ids := f.NodeID(stolen), nodeIDs(f, kept)

@@ -143,7 +143,7 @@ func testHeldService(t *testing.T, c e2e.SwarmCase) {
 
 // TestDeploymentEndsHold deploys a stack while one of its services waits for its data.
 func TestDeploymentEndsHold(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(1, 0))
 		f.Write(filepath.Join(f.Dir, "shop.yaml"), `version: "3.8"
 services: {db: {image: "`+lab.TaskImage+`", networks: [host], volumes: ["data:/data"]}}
@@ -243,12 +243,7 @@ func replacingWithData(f *e2e.Fixture) situation {
 // TestPromotionKeepsData removes a dead manager, and promotes the worker that has the data.
 func TestPromotionKeepsData(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	engines := e2e.InstalledFirst(t)
-	var cases []e2e.SwarmCase
-	for _, engine := range engines[:2] {
-		cases = append(cases, e2e.SwarmCase{Engine: engine, Autolock: true}, e2e.SwarmCase{Engine: engine})
-	}
-	e2e.OnEach(t, cases, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnBothEnginesAndLocks(t, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(3, 1))
 		app := f.DeployApplication("m1", "w1")
 		before := specs(f)["service db"]

@@ -14,7 +14,7 @@ import (
 // TestRetirement fails a retirement, kills one, finishes and undoes it, and at last moves the swarm
 // without a kit.
 func TestRetirement(t *testing.T) {
-	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
+	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		f := e2e.NewFixture(t, c.Lab(1, 1))
 		f.Leave("w1")
 		f.RemoveDown("m1", 1)
