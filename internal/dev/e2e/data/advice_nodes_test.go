@@ -5,7 +5,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/report/status"
@@ -16,7 +15,7 @@ import (
 // TestAdviceOnTwoNodes is like TestAdvice, for the situations that need a worker.
 func TestAdviceOnTwoNodes(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1, Workers: 1})
 	r := &adviceRig{VolumeRig: v, kit: v.Dir + "/kit.txt", files: map[string]map[string]string{}, status: &status.Summary{}}
 	v.Configure("")
 	v.CreateKit()

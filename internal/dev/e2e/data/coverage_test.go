@@ -22,7 +22,7 @@ import (
 func TestImages(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
-		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
+		v := newFastRig(t, c.Lab(1, 0))
 		v.Configure("")
 		v.ImportShellImage()
 		const build = `docker rm -f build; docker create --name build swarmdr/shell:1 sh && echo %s >%s/version && docker cp %[2]s/version build:/ && docker commit build app:latest && docker rm build`
@@ -60,7 +60,7 @@ func TestImages(t *testing.T) {
 // TestOneListOfFindings compares status, the page and the metrics before and after one setting.
 func TestOneListOfFindings(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1})
 	a := v.Agents()
 	a.Configure("  - {name: hot, cron: '0 0 1 1 *', run: [backup, --mode, hot]}\n")
 	v.Succeed("m1", "docker service create --no-resolve-image --name db --mount src=rows,dst=/data "+lab.TaskImage)

@@ -16,7 +16,7 @@ import (
 // puts the backup into an ordinary volume. The device must keep its newer files.
 func TestVolumeOnDevice(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 2})
+	v := newFastRig(t, lab.Options{Managers: 1, Workers: 2})
 	v.Configure("")
 	a := v.Agents()
 	a.StartAgent("w1")

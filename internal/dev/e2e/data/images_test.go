@@ -70,7 +70,7 @@ func TestImagesAcrossStores(t *testing.T) {
 // TestImageThatCannotBeSaved removes the image of a running task. The classic store keeps it, and containerd's may not.
 func TestImageThatCannotBeSaved(t *testing.T) {
 	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
-		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
+		v := newFastRig(t, c.Lab(1, 0))
 		v.Configure("")
 		v.ImportShellImage()
 		buildApp(v, "app:latest", "running")
@@ -110,7 +110,7 @@ func TestImageFromLostRegistry(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	e2e.OnOldestAndNewest(t, false, func(t *testing.T, c e2e.SwarmCase) {
 		const image = "127.0.0.1:5000/app:1"
-		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
+		v := newFastRig(t, c.Lab(1, 0))
 		configs, kit := v.BareConfigs(), v.Dir+"/kit.txt"
 		v.ImportShellImage()
 		v.ImportImage("swarmdr/postgres:1")

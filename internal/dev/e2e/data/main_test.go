@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 )
 
-func TestMain(m *testing.M) { e2e.Main(m) }
+func TestMain(m *testing.M) {
+	nodetest.HandleResticInit()
+	e2e.Main(m)
+}

@@ -14,7 +14,7 @@ import (
 // a global one-shot service would write into the volume of another as soon as the new host joins.
 func TestOtherFilesInPlaceOfTheBackup(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1, Workers: 1})
 	v.Configure("")
 	a := v.Agents()
 	a.StartAgent("w1")

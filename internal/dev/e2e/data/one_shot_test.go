@@ -14,7 +14,7 @@ import (
 // old name. It has a volume of its own, and shares one that was created by hand on a disk that survives.
 func TestFinishedServiceOfLostWorker(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 2})
+	v := newFastRig(t, lab.Options{Managers: 1, Workers: 2})
 	disk := t.TempDir()
 	v.Configure("volumes: {bind_paths: [" + disk + "]}")
 	a := v.Agents()

@@ -16,7 +16,7 @@ import (
 // TestRestoreBeside undoes a dropped table without losing later rows, and then rebuilds the swarm under other names.
 func TestRestoreBeside(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configure("")
 	v.ImportImage("swarmdr/postgres:1")
 	v.Succeed("m1", "docker network create --driver overlay back")

@@ -19,7 +19,7 @@ import (
 // TestVolumeClaims has the situations in which a backup could be reported as good without the data.
 func TestVolumeClaims(t *testing.T) {
 	e2e.OnOneEngine(t, false, func(t *testing.T, c e2e.SwarmCase) {
-		v := e2e.NewVolumeRig(t, c.Lab(1, 0))
+		v := newFastRig(t, c.Lab(1, 0))
 		v.Configure("retention: {last: 1}")
 		v.ImportShellImage()
 		part(v, "pruned volume", testPrunedVolume)

@@ -108,7 +108,7 @@ func TestMySQLDumps(t *testing.T) {
 }
 
 func newMySQLRig(t *testing.T) *mysqlRig {
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configs = v.BareConfigs()
 	r := &mysqlRig{v, filepath.Join(v.Dir, "kit.txt")}
 	r.ImportImage(databaseImage, "databases")

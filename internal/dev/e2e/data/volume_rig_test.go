@@ -1,6 +1,7 @@
 package data_test
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -11,6 +12,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
+
+// newFastRig gives the repositories that commands create a cheap key. Agents still create theirs with restic. It does
+// not suit a test that must act while restic runs.
+func newFastRig(t *testing.T, o lab.Options) *e2e.VolumeRig {
+	v := e2e.NewVolumeRig(t, o)
+	v.Check(os.Symlink(nodetest.FastRestic(t), filepath.Join(v.Dir, "restic")))
+	v.Env = append(v.Env, "PATH="+v.Dir+":"+filepath.Dir(e2e.Exe)+":"+os.Getenv("PATH"))
+	return v
+}
 
 // newRigOnExt4 puts the lab on a file system that shows every change, so that a pause needs only the changed files.
 func newRigOnExt4(t *testing.T, o lab.Options) *e2e.VolumeRig {

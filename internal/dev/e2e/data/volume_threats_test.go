@@ -14,7 +14,7 @@ import (
 func TestVolumeThreats(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	tier.NeedCommands(t, "script")
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1, Workers: 1})
 	v.Configure("volumes: {task_binds: true}")
 	v.ImportShellImage()
 	v.Agents().StartAgent("w1")

@@ -22,7 +22,7 @@ import (
 // TestVolumeTimelines recovers a copy beside the swarm. Then the swarm is lost, and is recovered twice.
 func TestVolumeTimelines(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1})
 	spare := e2e.VolumeRigOf(e2e.NewLoneFixture(t, lab.Options{Managers: 1}))
 	configs, kit := v.BareConfigs(), filepath.Join(v.Dir, "kit.txt")
 	spare.BareConfigs()
@@ -86,7 +86,7 @@ func TestVolumeTimelines(t *testing.T) {
 // TestManualCopy starts a copy of the manager's directories in another lab, as a cloned VM would.
 func TestManualCopy(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v := newFastRig(t, lab.Options{Managers: 1})
 	clone := e2e.VolumeRigOf(e2e.NewLoneFixture(t, lab.Options{Managers: 1}))
 	v.Configure("retention: {last: 1}")
 	clone.Write(clone.Node("m1").ConfigFile(), fmt.Sprintf("%sstores: [%s]\nrecipients: [%s]\nretention: {last: 1}\n", clone.Configs["m1"], v.Store(), v.Recipient))

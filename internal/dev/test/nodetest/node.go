@@ -48,7 +48,7 @@ func New(t testing.TB, stores ...string) *Node {
 	n := &Node{t: t, Dir: t.TempDir(), Binds: t.TempDir(), states: map[string]engine.ContainerState{}, images: map[string]string{}}
 	cfg := config.Default()
 	cfg.StateDir, cfg.Stores = filepath.Join(n.Dir, "state"), nil
-	cfg.Volumes = config.Volumes{BindPaths: []string{n.Binds}, Restic: fastRestic(t)}
+	cfg.Volumes = config.Volumes{BindPaths: []string{n.Binds}, Restic: FastRestic(t)}
 	for _, dir := range stores {
 		cfg.Stores = append(cfg.Stores, config.Store{URL: "file://" + dir})
 	}

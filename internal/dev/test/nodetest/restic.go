@@ -29,9 +29,9 @@ const initVariable = "SWARMDR_TEST_RESTIC_INIT"
 
 var findRestic = sync.OnceValues(func() (restic.Program, error) { return restic.Find(context.Background(), "") })
 
-// fastRestic returns a script that runs the restic in PATH, but creates repositories with a cheap key. Each run of
+// FastRestic returns a script that runs the restic in PATH, but creates repositories with a cheap key. Each run of
 // restic would otherwise spend half a second on scrypt.
-func fastRestic(t testing.TB) string {
+func FastRestic(t testing.TB) string {
 	tier.Need(t, tier.Quick)
 	program, err := findRestic()
 	if err != nil {
@@ -63,8 +63,14 @@ func wrapRestic(t testing.TB, program restic.Program) string {
 
 // Main runs the tests of a package that uses New.
 func Main(m *testing.M) {
+	HandleResticInit()
+	os.Exit(m.Run())
+}
+
+// HandleResticInit creates a repository and exits if the script of FastRestic has started this process.
+func HandleResticInit() {
 	if os.Getenv(initVariable) == "" {
-		os.Exit(m.Run())
+		return
 	}
 	flag := func(name string) string { return os.Args[slices.Index(os.Args, name)+1] }
 	if err := initRepository(flag("--repo"), flag("--password-file")); err != nil {
