@@ -133,16 +133,18 @@ func TestNoCommandShowsSecrets(t *testing.T) {
 	tier.Need(t, tier.Quick)
 	p := newCanarySwarm(t)
 	p.run(t, "key", "escrow", "--unlock-key-file", p.keyFile, "--dir", p.dir, "-r", p.token, "--out", p.escrow)
+	valid, invalid := p.inputs()
 	for name, all := range uses(p) {
 		t.Run(name, func(t *testing.T) {
 			forms := formsOf(t, name)
 			for i, u := range all {
-				if tier.Now() < tier.E2E { // one format for each use, in rotation
-					p.checkRedacted(t, u, name, forms[(len(name)+i)%len(forms)])
+				if tier.Now() < tier.E2E { // one format, one valid input and one invalid input for each use, in rotation
+					turn := len(name) + i
+					p.checkRedacted(t, u, name, forms[turn%len(forms)], valid[turn/len(forms)%len(valid)], invalid[turn%len(invalid)])
 					continue
 				}
 				for _, form := range forms {
-					p.checkRedacted(t, u, name, form)
+					p.checkRedacted(t, u, name, form, slices.Concat(valid, invalid)...)
 				}
 			}
 		})
@@ -174,20 +176,29 @@ func commandOf(t *testing.T, name string) *cobra.Command {
 	return c
 }
 
-// checkRedacted runs a use on each source, with valid and with invalid input.
-func (p *canarySwarm) checkRedacted(t *testing.T, u use, name, form string) {
-	t.Helper()
+// useInput has the flags that replace SOURCE and KEY.
+type useInput struct {
+	source, key string
+	good        bool
+}
+
+func (p *canarySwarm) inputs() (valid, invalid []useInput) {
 	key, wrong := "--unlock-key-file "+p.keyFile, "--unlock-key-file "+p.wrongKey
 	dir, damaged := "--dir "+p.dir, "--dir "+p.damaged
 	latest := "--snapshot latest -i " + p.identity
-	for _, with := range []struct {
-		source, key string
-		good        bool
-	}{
-		{dir, key, true}, {latest, key, true}, {dir, wrong, false}, {dir, "", false}, {damaged, key, false}, {latest, wrong, false},
+	valid = []useInput{{dir, key, true}, {latest, key, true}}
+	invalid = []useInput{
+		{dir, wrong, false}, {dir, "", false}, {latest, wrong, false}, {damaged, key, false},
 		{dir, "--unlock-key-file " + p.malformed, false}, {dir, "--unlock-key-command " + p.failing, false},
-	} {
-		if with.source == damaged && form != "json" && name != "log verify" {
+	}
+	return valid, invalid
+}
+
+// checkRedacted runs a use with each input.
+func (p *canarySwarm) checkRedacted(t *testing.T, u use, name, form string, inputs ...useInput) {
+	t.Helper()
+	for _, with := range inputs {
+		if with.source == "--dir "+p.damaged && form != "json" && name != "log verify" {
 			continue // each would be retried for a while, and fail with the same error
 		}
 		line := name + " " + u.args + " -v"

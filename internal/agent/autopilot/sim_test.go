@@ -29,7 +29,7 @@ var (
 )
 
 const (
-	quickSeeds, soakSeeds = 150, 20000
+	quickSeeds, e2eSeeds, soakSeeds = 10, 150, 20000
 
 	simReplaceAfter, simCooldown, simInterval = time.Minute, 90 * time.Second, 10 * time.Second
 	// quietTime without a step shows that no further step follows.
@@ -47,6 +47,8 @@ func TestSimulation(t *testing.T) {
 		count = quickSeeds
 		if tier.Now() == tier.Soak {
 			count = soakSeeds
+		} else if tier.Now() >= tier.E2E {
+			count = e2eSeeds
 		}
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -55,6 +57,9 @@ func TestSimulation(t *testing.T) {
 	var all []uint64
 	for i := range count {
 		all = append(all, *firstSeed+i)
+	}
+	if *seedCount == 0 && count == quickSeeds {
+		all = append(all, 12, 16, 21, 27, 32, 33, 38, 40, 52, 71, 86) // each detects a revert in internal/dev/README.md
 	}
 	if *seedCount == 0 {
 		// Each of these has found a bug in the autopilot, the model or the oracle.

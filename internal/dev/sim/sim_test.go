@@ -33,7 +33,7 @@ var (
 )
 
 const (
-	quickSeeds, soakSeeds = 70, 5000
+	quickSeeds, e2eSeeds, soakSeeds = 10, 70, 5000
 	// maxRefusals is in percent of all restores. The seeds 1 to 200 have 15, because most runs have a copy or a rollback.
 	maxRefusals = 20
 
@@ -51,6 +51,8 @@ func TestSimulation(t *testing.T) {
 		count = quickSeeds
 		if tier.Now() == tier.Soak {
 			count = soakSeeds
+		} else if tier.Now() >= tier.E2E {
+			count = e2eSeeds
 		}
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -63,6 +65,9 @@ func TestSimulation(t *testing.T) {
 		all = append(all, *firstSeed+i)
 	}
 	if *seeds == 0 && count == quickSeeds {
+		all = append(all, 13, 33, 65) // each detects a revert in ../README.md
+	}
+	if *seeds == 0 && count < soakSeeds {
 		all = append(all, 1097, 1516, 1577, 700031, 930166, 930681, 930784, 931196, 931646, 970165, 970481) // each has found a bug
 		all = append(all, 930221, 931139, 931536, 931897)                                                   // each has a refusal that the oracle must allow
 	}
@@ -77,7 +82,7 @@ func TestSimulation(t *testing.T) {
 		}
 	}
 	t.Logf("%d of %d restores were refused", total.refusals, total.restores)
-	if count >= quickSeeds && 100*total.refusals > maxRefusals*total.restores {
+	if count >= e2eSeeds && 100*total.refusals > maxRefusals*total.restores {
 		t.Errorf("more than %d %% of the restores were refused", maxRefusals)
 	}
 }
