@@ -61,12 +61,17 @@ func (a api) Workloads(ctx context.Context) (workload.Swarm, error) {
 	return workload.Swarm{}, a.wait(ctx)
 }
 
+var errLateDeadline = errors.New("the request may outlast the timeout of the check")
+
 // agents answers by node ID. Requests for other nodes hang.
 type agents map[string]func() (health.Local, error)
 
 func (a agents) Local(ctx context.Context, id, _ string) (health.Local, error) {
 	if answer := a[id]; answer != nil {
 		return answer()
+	}
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > health.DefaultTimeout {
+		return health.Local{}, errLateDeadline
 	}
 	<-ctx.Done()
 	return health.Local{}, ctx.Err()
@@ -86,16 +91,18 @@ func seven(t *testing.T) []quorum.Voter {
 
 const leaderTimeout = 5 * time.Second
 
-// slack is the time by which a busy machine may exceed a timeout.
-const slack = 3 * time.Second
-
+// check fails unless the check's own timeouts end the requests that hang. TestCheckUsesALateAPIAnswer measures the
+// durations in virtual time.
 func check(t *testing.T, o health.Options) health.Result {
 	t.Helper()
-	begin := time.Now()
-	result, err := health.Check(t.Context(), o)
-	require.NoError(t, err)
-	if took := time.Since(begin); took > leaderTimeout+slack {
-		t.Errorf("it took %v", took)
+	ctx, cancel := context.WithTimeout(t.Context(), tier.Timeout)
+	defer cancel()
+	result, err := health.Check(ctx, o)
+	require.NoError(t, errors.Join(err, ctx.Err()))
+	for _, m := range result.Quorum.Managers {
+		if m.AgentError == errLateDeadline.Error() {
+			t.Errorf("agent of %s: %s", m.NodeID, m.AgentError)
+		}
 	}
 	return result
 }

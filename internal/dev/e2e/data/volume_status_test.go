@@ -92,11 +92,11 @@ func TestVolumeStatus(t *testing.T) {
 		`^swarmdr_data_backup_excluded_mounts.*"far"} 1`, `^swarmdr_schedule_running{command="volume backup"`)
 	match(a.Get("m1", "/"), `ago \(live\)`, `volume far \(not requested\)`)
 
-	begin := time.Now()
-	match(f.On("m1", "services", "--config", deadStore), `^files .* unknown  `, `^far .* excluded  `, "127.0.0.1:1|s3://bucket")
-	if took := time.Since(begin); took > 10*time.Second {
-		t.Errorf("services takes %v with an unreachable store", took)
-	}
+	// The store accepts connections and never answers, so only a timeout ends the request.
+	listener, err := e2e.ListenIn(f.Node("m1").NetNS(), "127.0.0.1:1")
+	f.Check(err)
+	defer listener.Close()
+	match(f.On("m1", "services", "--config", deadStore), `^files .* unknown  `, `^far .* excluded  `, "127.0.0.1:1|s3://bucket", `deadline\s+exceeded`)
 
 	label("far", "swarmdr.backup=maybe")
 	wantProblems("data-backup-labels far", "live-database files")
