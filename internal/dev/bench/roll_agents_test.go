@@ -42,7 +42,7 @@ func BenchmarkRollByAgents(b *testing.B) {
 
 // startAgent adds settings to the configuration of a node, and runs its agent until the
 // benchmark ends.
-func startAgent(b *testing.B, n *lab.Node, settings string) {
+func startAgent(b *testing.B, n *lab.Node, settings string) (pid int) {
 	config, err := os.ReadFile(n.ConfigFile())
 	require.NoError(b, err)
 	require.NoError(b, os.WriteFile(n.ConfigFile(), append(config, settings...), 0o600))
@@ -55,4 +55,5 @@ func startAgent(b *testing.B, n *lab.Node, settings string) {
 		_, err := socket.Report(b.Context())
 		return err
 	})
+	return agent.Process.Pid
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,15 +18,11 @@ import (
 const (
 	// idleFor covers two checks of the store and one of the log.
 	idleFor = 11 * time.Minute
-	// ticks of /proc/PID/stat are 10 ms: sysconf(_SC_CLK_TCK) is 100 on Linux.
-	tick = 10 * time.Millisecond
 
 	idleMemory = 16 << 10 // KiB of anonymous resident memory
-	idleShare  = 0.002    // of a core
 )
 
-// TestAgentIdle measures agents that only monitor. It includes their child processes, which check the
-// store and the log.
+// TestAgentIdle limits the memory of agents that only monitor. BenchmarkAgentIdle measures their processor time.
 func TestAgentIdle(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	f := e2e.NewLoneFixture(t, lab.Options{Managers: 3, Autolock: true})
@@ -50,10 +45,6 @@ func TestAgentIdle(t *testing.T) {
 		}
 	}
 	begin := time.Now()
-	before := map[string]time.Duration{}
-	for _, name := range a.Managers() {
-		before[name] = cpu(a, name)
-	}
 	peak := map[string]int{}
 	for time.Since(begin) < idleFor {
 		for _, name := range a.Managers() {
@@ -62,27 +53,11 @@ func TestAgentIdle(t *testing.T) {
 		time.Sleep(time.Second)
 	}
 	for _, name := range a.Managers() {
-		share := float64(cpu(a, name)-before[name]) / float64(time.Since(begin))
-		t.Logf("%s: at most %.1f MiB anonymous resident, %.3f %% of a core", name, float64(peak[name])/1024, share*100)
-		if peak[name] > idleMemory || share > idleShare {
-			t.Errorf("the agent of %s needs more than %d MiB or %.1f %%", name, idleMemory>>10, idleShare*100)
+		t.Logf("%s: at most %.1f MiB anonymous resident", name, float64(peak[name])/1024)
+		if peak[name] > idleMemory {
+			t.Errorf("the agent of %s needs more than %d MiB", name, idleMemory>>10)
 		}
 	}
-}
-
-// cpu returns the CPU time of the agent and its exited children: proc(5), fields 14 to 17 of stat.
-func cpu(a *e2e.Agents, name string) time.Duration {
-	a.Helper()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", a.Running[name].Cmd.Process.Pid))
-	a.Check(err)
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	var used time.Duration
-	for _, field := range fields[11:15] {
-		n, err := strconv.Atoi(field)
-		a.Check(err)
-		used += time.Duration(n) * tick
-	}
-	return used
 }
 
 // anonMemory returns the agent's anonymous resident memory in KiB. It omits the
