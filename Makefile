@@ -46,9 +46,14 @@ $(NFPM):
 demo: build
 	@docs/demo.sh $(BIN)
 
+# For make unit and make e2e: ONLY selects tests by a regular expression, and IN selects packages.
+ONLY ?= .
+IN   ?= ./...
+ALL_PACKAGES = $(filter ./...,$(IN))
+
 # The tests that need no root, no Docker and no installed server, without those that take seconds. It installs nothing.
 unit:
-	SWARMDR_TIER=unit $(GO) test -vet=off -p 4 $$($(GO) list ./... | grep -v /internal/dev/)
+	SWARMDR_TIER=unit $(GO) test -vet=off -p 4 -run '$(ONLY)' $(if $(ALL_PACKAGES),$$($(GO) list ./... | grep -v /internal/dev/),$(IN))
 
 # Each feature once: unit tests, command-line scripts, documents, and about
 # twenty swarms, three at a time. make lint runs go vet.
@@ -67,15 +72,15 @@ race:
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
 # Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
-# Then the quick tests that use restic run again, with a current restic in place of Debian's.
-ONLY ?= .
-IN   ?= ./...
+# Then the quick tests that use restic run again, with a current restic in place of Debian's, even after a failure.
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
 e2e: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=e2e testfixtures/test.sh $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN)
-ifeq ($(IN),./...)
-	$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC)
-endif
+	code=0; \
+	$(RUN) SWARMDR_TIER=e2e testfixtures/test.sh $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN) || code=$$?; \
+	if [ -n "$(ALL_PACKAGES)" ]; then \
+		$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC) || code=$$?; \
+	fi; \
+	exit $$code
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
 # and requests through the routing mesh after two recoveries.
