@@ -29,10 +29,10 @@ func buildRelease(t *testing.T, commit string) string {
 }
 
 // TestUpgrade upgrades a running swarm one host at a time, in the order of docs/upgrade.md. After each
-// host, an old and a new manager make backups of the whole swarm.
+// host, an old and a new manager make backups of the whole swarm. At the end, a backup that the old release made restores.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	for _, commit := range []string{"d41151aa", "ad237dbe"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
@@ -57,6 +57,7 @@ func upgradeFrom(t *testing.T, commit string) {
 	before, containers := time.Now().UTC().Format(time.RFC3339Nano), v.Succeed("w1", "docker ps --quiet")
 	v.Fill(dir)
 
+	refusesNewRequests := commit == "d41151aa" || commit == "ad237dbe"
 	for _, name := range hosts {
 		a.EndAgent(name, syscall.SIGTERM)
 		delete(v.Programs, name)
@@ -65,7 +66,7 @@ func upgradeFrom(t *testing.T, commit string) {
 			v.WantManagers(manager, quorum.CodeDataUnscheduled, quorum.CodeNoDataBackup)
 			v.On(manager, "backup", "--all", "--mode", "hot")
 			_, stderr, code := v.Try(manager, "volume", "backup")
-			mustFail := v.Programs[manager] == "" && v.Programs["w1"] == old
+			mustFail := refusesNewRequests && v.Programs[manager] == "" && v.Programs["w1"] == old
 			if (code != 0) != mustFail || mustFail && !strings.Contains(stderr, "far on w1: the request is not understood: install the same version") {
 				t.Errorf("after the upgrade of %s, the volume backup on %s exits with %d:\n%s", name, manager, code, stderr)
 			}
