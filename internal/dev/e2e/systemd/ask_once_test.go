@@ -70,7 +70,7 @@ func (a *application) recoverAsPrinted(t *testing.T) {
 		first.follow(t, asAdmin(strings.Replace(login, "ssh", "ssh -o StrictHostKeyChecking=accept-new", 1)))
 	}
 
-	a.timeUntilAnswer(t, "four hosts", func() {
+	a.timeUntilAnswer(t, "four hosts", answerTimeout, func() {
 		plan := first.follow(t, asAdmin("sudo "+command))
 		wantContains(t, plan, "Keep off   The old m1, m2 and m3.")
 		first.follow(t, asAdmin("sudo "+printedLine(t, plan, "swarmdr recover run --confirm")))
@@ -88,8 +88,16 @@ func (a *application) wantUnknownKeysRefused(t *testing.T, command string) {
 	}
 }
 
+const (
+	// answerTimeout is the time for the application to answer after a recovery.
+	answerTimeout = 10 * time.Second
+	// nameSyncInterval is how often dockerd exchanges the names of tasks with a peer (libnetwork's networkdb, bulkSyncTables).
+	// A restarted manager that joins a network before a running worker has found it learns that worker's names only then.
+	nameSyncInterval = 30 * time.Second
+)
+
 // timeUntilAnswer logs when the application answers with its old data, counted from the beginning of work.
-func (a *application) timeUntilAnswer(t *testing.T, what string, work func()) {
+func (a *application) timeUntilAnswer(t *testing.T, what string, timeout time.Duration, work func()) {
 	begin := time.Now()
 	answered := make(chan time.Duration, 1)
 	go func() {
@@ -107,7 +115,7 @@ func (a *application) timeUntilAnswer(t *testing.T, what string, work func()) {
 	select {
 	case after := <-answered:
 		t.Logf("%s: the application answered after %.1f s, and the commands ended after %.1f s", what, after.Seconds(), took.Seconds())
-	case <-time.After(10 * time.Second):
+	case <-time.After(timeout):
 		t.Errorf("%s: the application does not answer", what)
 	}
 }
@@ -119,7 +127,7 @@ func (a *application) recoverOnOneHost(t *testing.T) {
 		o.hosts[name] = "here"
 	}
 	first := a.hosts[0]
-	a.timeUntilAnswer(t, "one host", func() {
+	a.timeUntilAnswer(t, "one host", answerTimeout, func() {
 		wantContains(t, o.run(t, first, "sudo swarmdr recover plan --kit "+kitPath), "Run this plan now?", "node.role==worker")
 	})
 	a.wantAnswers(t)

@@ -31,6 +31,8 @@ var losses = []loss{
 
 func (l loss) isTotal() bool { return slices.Contains(l.slots, 0) }
 
+func (l loss) restartsSurvivor() bool { return !l.isTotal() && len(l.slots) > 1 }
+
 // TestLosses recovers one application from each kind of loss in turn, with one command on a terminal. Its operator has
 // sudo, and knows only `swarmdr status`, the kit and the new addresses. All hosts run ufw, and no new host has an image.
 func TestLosses(t *testing.T) {
@@ -128,7 +130,11 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 	first.await(t, "status names the command", asAdmin("sudo swarmdr status 2>&1")+" | tee /root/status | tr -s ' \\n' ' ' | grep '"+command+"'")
 	first.follow(t, "cat status")
 	var screen string
-	a.timeUntilAnswer(t, l.name, func() { screen = o.run(t, first, "sudo "+command) })
+	timeout := answerTimeout
+	if l.restartsSurvivor() {
+		timeout += nameSyncInterval
+	}
+	a.timeUntilAnswer(t, l.name, timeout, func() { screen = o.run(t, first, "sudo "+command) })
 	if o.correct != nil {
 		t.Errorf("the plan has not noticed that port %s is closed", l.closedPort)
 	}
