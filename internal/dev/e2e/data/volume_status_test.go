@@ -85,7 +85,7 @@ func TestVolumeStatus(t *testing.T) {
 	match(out, `^files: \d+ s ago \(live\)$`, `^far: excluded$`)
 	for _, source := range [][]string{nil, {"--snapshot", "latest", "-i", f.Identity()}} {
 		out = f.On("m1", append([]string{"services"}, source...)...)
-		match(out, `^files .* ago \(live\)$`, `^far .* excluded$`, "SQLite")
+		match(out, `^files .* ago \(live\)  +node`, `^far .* excluded  +node`, "SQLite")
 	}
 	t.Log(out)
 	match(a.Get("m1", "/metrics"), `^swarmdr_data_backup_timestamp_seconds.*"files"} 1\.`, `^swarmdr_data_backup_missing_mounts.*"files"} 0`,
