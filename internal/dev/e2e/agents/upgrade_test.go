@@ -20,7 +20,7 @@ func buildRelease(t *testing.T, commit string) string {
 		tier.Missing(t, "the history of the repository, up to commit "+commit)
 	}
 	dir := t.TempDir()
-	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -trimpath -buildvcs=false -o swarmdr ./cmd/swarmdr`, commit, dir, e2e.Root)
+	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -buildvcs=false -o swarmdr ./cmd/swarmdr`, commit, dir, e2e.Root)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)
