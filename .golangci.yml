@@ -256,16 +256,16 @@ linters:
             - pkg: flag
               desc: pkg/ reads no flag
         pure:
-          files: ["**/internal/rules/**", "!$test"]
+          files: ["**/internal/rules/**", "**/internal/store/inventory/**", "!$test"]
           deny:
             - pkg: net$
-              desc: rules do no I/O
+              desc: rules and the inventory do no I/O
             - pkg: net/http
-              desc: rules do no I/O
+              desc: rules and the inventory do no I/O
             - pkg: os
-              desc: rules do no I/O
+              desc: rules and the inventory do no I/O
             - pkg: log
-              desc: rules do no I/O
+              desc: rules and the inventory do no I/O
         passive-reports:
           files: ["**/internal/report/metrics/**", "**/internal/report/web/**", "**/internal/report/notify/**", "**/internal/report/status/**", "!$test"]
           deny:

@@ -11,7 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -22,8 +22,8 @@ import (
 // planReport is the JSON output of `recover plan`.
 type planReport struct {
 	*recovery.Plan
-	Volumes []volume.Forecast `json:"volumes,omitempty"`
-	AtRisk  []volumes.Verdict `json:"at_risk,omitempty"`
+	Volumes []volume.Forecast   `json:"volumes,omitempty"`
+	AtRisk  []inventory.Verdict `json:"at_risk,omitempty"`
 	// Restarts names the services with tasks on the old managers that the run stops or rejoins.
 	Restarts []string `json:"restarts,omitempty"`
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -137,7 +137,7 @@ func (v planScreen) printServices(b *sheet) {
 	var risks, stranded []remark
 	for _, r := range v.AtRisk {
 		state := " are not protected: "
-		if r.State == volumes.NotKnown {
+		if r.State == inventory.NotKnown {
 			state = " may not be protected: "
 		}
 		risks = append(risks, remark{r.String(), "", r.Service, state + maskService(r.Reason, r.Service)})

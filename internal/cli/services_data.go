@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -52,7 +52,7 @@ func dataBackupFindings(service string, nodes []health.DataBackup) (all []servic
 			note("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {
-			note("Its labels or the policy exclude %s from the backup.", volumes.ListData(b.Excluded))
+			note("Its labels or the policy exclude %s from the backup.", inventory.ListData(b.Excluded))
 		}
 		for _, text := range b.Warnings {
 			if len(b.Suspect) == 0 || !strings.Contains(text, b.Suspect[0]) { // the advice has that reason

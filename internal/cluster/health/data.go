@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -50,7 +51,7 @@ type DataBackups struct {
 
 // DataBackup is the coverage of one service on one node.
 type DataBackup struct {
-	volumes.Coverage
+	inventory.Coverage
 	// Unknown means that no backup was found, but that a store could not be read.
 	Unknown bool `json:"unknown,omitempty"`
 }
@@ -104,7 +105,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	if check != nil && len(model.Services())+len(services) > 0 {
 		asking.Go(func() { // a slow store must not use up the time of the nodes
 			var err error
-			if nodes, err = check(ctx, h, volumes.NewInventory(model, nil)); err != nil {
+			if nodes, err = check(ctx, h, inventory.New(model, nil)); err != nil {
 				d.Findings.Add(quorum.StatusWarning, quorum.CodeDataNode, "", "the nodes with data cannot be checked: %v", err)
 			}
 		})
@@ -119,8 +120,8 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	}
 	asking.Wait()
 	var others []DataBackup
-	inventory := volumes.NewInventory(model, newest)
-	for _, c := range inventory.Assess() {
+	inv := inventory.New(model, newest)
+	for _, c := range inv.Assess() {
 		switch {
 		case !c.Requested:
 			others = append(others, DataBackup{Coverage: c})
@@ -133,7 +134,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	}
 	d.Services = append(d.Services, others...)
 	if check != nil {
-		a := &assessment{d, inventory, model.Policy(), nodes}
+		a := &assessment{d, inv, model.Policy(), nodes}
 		a.run()
 		a.findRemoved(newest)
 	}
@@ -221,7 +222,7 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
-		Missing: volumes.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
+		Missing: inventory.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 		Repairable: b.Repairable,
 	}

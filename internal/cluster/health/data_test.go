@@ -7,15 +7,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestDataSchedules(t *testing.T) {
 	const day = 24 * time.Hour
 	read := time.Now().Add(-day)
 	d := &DataBackups{At: read, Services: []DataBackup{
-		{Coverage: volumes.Coverage{Service: "db", Requested: true, At: read.Add(-time.Minute)}},
-		{Coverage: volumes.Coverage{Service: "files"}},
+		{Coverage: inventory.Coverage{Service: "db", Requested: true, At: read.Add(-time.Minute)}},
+		{Coverage: inventory.Coverage{Service: "files"}},
 	}}
 	for name, c := range map[string]struct {
 		schedules   []Schedule

@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 // AtRisk returns the verdicts that are neither protected nor excluded, given the drills. drill may be nil.
@@ -28,12 +28,12 @@ func (d *Drill) of(service string) ServiceDrill {
 }
 
 // needs returns what the drills of a service add to its verdict.
-func (s ServiceDrill) needs(v Protection) (all []volumes.Need) {
+func (s ServiceDrill) needs(v Protection) (all []inventory.Need) {
 	if s.Result == Failed {
-		all = append(all, volumes.Need{State: Unprotected, Reason: "it has failed its last drill"})
+		all = append(all, inventory.Need{State: Unprotected, Reason: "it has failed its last drill"})
 	}
 	if s.leavesUntested(v) {
-		all = append(all, volumes.Need{State: NotKnown, Reason: volumes.UntestedDump})
+		all = append(all, inventory.Need{State: NotKnown, Reason: inventory.UntestedDump})
 	}
 	return all
 }

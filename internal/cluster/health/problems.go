@@ -9,7 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -82,7 +82,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 		}
 		for _, v := range r.Data.Protection {
 			if r.Drill.of(v.Service).leavesUntested(v) {
-				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, volumes.UntestedDump, v.DumpRemedy)
+				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, inventory.UntestedDump, v.DumpRemedy)
 			}
 		}
 	}
@@ -144,30 +144,30 @@ func (r *Report) Protection() []Protection {
 }
 
 // recencyNeed requires that a service loses no more than its schedule allows.
-func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) volumes.Need {
+func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) inventory.Need {
 	age := d.At.Sub(v.InUseAt)
 	every := cmp.Or(d.interval(v.Service, schedules), defaultBackupInterval)
 	switch {
 	case v.InUseAt.IsZero(), !quorum.IsOverdue(age, every):
-		return volumes.Need{State: Protected}
+		return inventory.Need{State: Protected}
 	case d.Error != "":
-		return volumes.Need{State: NotKnown, Reason: "a store cannot be read"}
+		return inventory.Need{State: NotKnown, Reason: "a store cannot be read"}
 	}
-	return volumes.Need{State: Unprotected, Reason: fmt.Sprintf("its newest backup is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(every))}
+	return inventory.Need{State: Unprotected, Reason: fmt.Sprintf("its newest backup is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(every))}
 }
 
 // snapshotNeed requires that a good snapshot, or the log that is shipped after it, has a service.
-func (r *Report) snapshotNeed(created time.Time) volumes.Need {
+func (r *Report) snapshotNeed(created time.Time) inventory.Need {
 	backup, _ := r.Ages()
 	shipping := r.WorstShipping()
 	isShipped := shipping != nil && shipping.Status() == quorum.StatusOK
 	switch {
 	case !backup.At.IsZero() && (isShipped || !created.After(backup.At)):
-		return volumes.Need{State: Protected}
+		return inventory.Need{State: Protected}
 	case r.SnapshotsAt.IsZero() || r.SnapshotsError != "":
-		return volumes.Need{State: NotKnown, Reason: "the snapshots of the swarm could not be listed"}
+		return inventory.Need{State: NotKnown, Reason: "the snapshots of the swarm could not be listed"}
 	}
-	return volumes.Need{State: Unprotected, Reason: "no snapshot of the swarm has it yet"}
+	return inventory.Need{State: Unprotected, Reason: "no snapshot of the swarm has it yet"}
 }
 
 // Caveat is a note or a reason that several services may have.

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -17,34 +18,34 @@ import (
 
 // The values of Protection.State.
 const (
-	Protected   = volumes.Protected
-	Excluded    = volumes.Excluded
-	Unprotected = volumes.Unprotected
-	NotKnown    = volumes.NotKnown
+	Protected   = inventory.Protected
+	Excluded    = inventory.Excluded
+	Unprotected = inventory.Unprotected
+	NotKnown    = inventory.NotKnown
 )
 
 // PinnedNote is the value of Protection.Note that describes no risk of a loss.
-const PinnedNote = volumes.PinnedNote
+const PinnedNote = inventory.PinnedNote
 
 // Protection states whether a service would return after the loss of all hosts.
-type Protection = volumes.Verdict
+type Protection = inventory.Verdict
 
 // NodeReport is what a node has answered.
-type NodeReport = volumes.NodeReport
+type NodeReport = inventory.NodeReport
 
 // NodeChecker asks the nodes that matter for an inventory.
-type NodeChecker func(context.Context, *host.Host, *volumes.Inventory) ([]NodeReport, error)
+type NodeChecker func(context.Context, *host.Host, *inventory.Inventory) ([]NodeReport, error)
 
 // assessment completes a DataBackups with all that does not depend on the schedules.
 type assessment struct {
 	*DataBackups
-	inventory *volumes.Inventory
+	inventory *inventory.Inventory
 	policy    workload.Policy
 	nodes     []NodeReport
 }
 
 func (a *assessment) run() {
-	a.Protection = a.inventory.Judge(volumes.Evidence{StoreFailed: a.Error != "", Nodes: a.nodes})
+	a.Protection = a.inventory.Judge(inventory.Evidence{StoreFailed: a.Error != "", Nodes: a.nodes})
 	if a.policy.Err != nil {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)
 	}
@@ -96,17 +97,17 @@ func (a *assessment) findNode(n NodeReport) {
 	}
 }
 
-var problemCodes = map[volumes.ProblemKind]string{
-	volumes.UncoveredData:   quorum.CodeUnprotected,
-	volumes.NoDataBackup:    quorum.CodeNoDataBackup,
-	volumes.NoImageBackup:   quorum.CodeNoImageBackup,
-	volumes.LiveCopy:        quorum.CodeLiveDatabase,
-	volumes.AnonymousVolume: quorum.CodeAnonymous,
+var problemCodes = map[inventory.ProblemKind]string{
+	inventory.UncoveredData:   quorum.CodeUnprotected,
+	inventory.NoDataBackup:    quorum.CodeNoDataBackup,
+	inventory.NoImageBackup:   quorum.CodeNoImageBackup,
+	inventory.LiveCopy:        quorum.CodeLiveDatabase,
+	inventory.AnonymousVolume: quorum.CodeAnonymous,
 }
 
 // findNeeds reports the needs of the verdicts that nothing covers.
 func (a *assessment) findNeeds() {
-	summaries := map[volumes.Problem][]string{}
+	summaries := map[inventory.Problem][]string{}
 	for _, v := range a.Protection {
 		for _, n := range v.Needs {
 			if n.Due {
@@ -122,7 +123,7 @@ func (a *assessment) findNeeds() {
 			}
 		}
 	}
-	for _, f := range slices.SortedFunc(maps.Keys(summaries), func(a, b volumes.Problem) int { return cmp.Compare(a.Summary, b.Summary) }) {
+	for _, f := range slices.SortedFunc(maps.Keys(summaries), func(a, b inventory.Problem) int { return cmp.Compare(a.Summary, b.Summary) }) {
 		a.Findings.Add(quorum.StatusWarning, problemCodes[f.Kind], "", f.Summary, listServices(slices.Compact(summaries[f])))
 	}
 }
@@ -194,7 +195,9 @@ func (a *assessment) findFailures() {
 }
 
 func (a *assessment) lacks(subject workload.Subject) bool {
-	isLacking := func(n volumes.Need) bool { return n.Subject == subject && n.State != Protected && n.State != Excluded }
+	isLacking := func(n inventory.Need) bool {
+		return n.Subject == subject && n.State != Protected && n.State != Excluded
+	}
 	return slices.ContainsFunc(a.Protection, func(v Protection) bool { return slices.ContainsFunc(v.Needs, isLacking) })
 }
 
@@ -216,7 +219,7 @@ func (a *assessment) findOutside() {
 				continue
 			}
 			a.Findings.Add(quorum.StatusWarning, quorum.CodeOutside, n.Name(), text+", and no backup has its %s. Run %s, and then `swarmdr volume backup`. If it needs no backup, run `swarmdr volume policy --exclude container:%[1]s`",
-				name, n.Name(), volumes.ListData(lost), volumes.IncludeCommand(lost))
+				name, n.Name(), inventory.ListData(lost), inventory.IncludeCommand(lost))
 		}
 	}
 }

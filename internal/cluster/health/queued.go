@@ -7,7 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -63,7 +63,7 @@ func (a *assessment) queuedUntil(v Protection, spec workload.Service) (until tim
 }
 
 // neededSince returns when a need may have begun. An update does not count for a service whose data has never had a backup.
-func (a *assessment) neededSince(n volumes.Need, spec workload.Service) time.Time {
+func (a *assessment) neededSince(n inventory.Need, spec workload.Service) time.Time {
 	times := []time.Time{a.policy.Created, spec.Created}
 	if n.Subject.Kind == workload.ImageSubject || n.Backup != nil {
 		times = append(times, spec.UpdateStarted)

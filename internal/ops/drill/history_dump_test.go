@@ -8,12 +8,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestOnlyALoadedDumpEndsItsRisk(t *testing.T) {
 	newHost := func() *host.Host { return &host.Host{Config: config.Config{StateDir: t.TempDir()}} }
-	verdicts := []volumes.Verdict{{Service: "db", State: volumes.Protected, DumpRemedy: "Run a drill"}}
+	verdicts := []inventory.Verdict{{Service: "db", State: inventory.Protected, DumpRemedy: "Run a drill"}}
 	local := newHost()
 	for i, step := range []struct {
 		started  ServiceResult

@@ -7,7 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -80,12 +80,12 @@ type Report struct {
 	// BackedUp names the services that request a backup of their data.
 	BackedUp []string `json:"backed_up,omitempty"`
 	// AtRisk has the services that the backups do not protect, if the drill has read the backups of volumes.
-	AtRisk []volumes.Verdict `json:"at_risk,omitempty"`
+	AtRisk []inventory.Verdict `json:"at_risk,omitempty"`
 	// NotCovered describes what a successful drill has not tested.
 	NotCovered []string `json:"not_covered,omitempty"`
 
 	// verdicts become AtRisk once History is known.
-	verdicts []volumes.Verdict
+	verdicts []inventory.Verdict
 }
 
 // Phase is a part of a drill.

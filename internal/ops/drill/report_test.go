@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -91,7 +91,7 @@ func TestReportSummarySaysAFailureOnce(t *testing.T) {
 	r := &Report{
 		Error:   "the data cannot be restored: service db on m1: the backup is suspect",
 		Volumes: []volume.Verified{{Service: "db", Hostname: "m1", Error: "the backup is suspect"}},
-		AtRisk:  []volumes.Verdict{{Service: "db", Reason: "its backup is suspect"}, {Service: "web", Reason: "it has moved"}},
+		AtRisk:  []inventory.Verdict{{Service: "db", Reason: "its backup is suspect"}, {Service: "web", Reason: "it has moved"}},
 	}
 	if text := fmt.Sprint(r.Summary("")); strings.Count(text, "suspect") != 1 || !strings.Contains(text, "it has moved") {
 		t.Error(text)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -37,7 +37,7 @@ func (t *Target) newData(o Options) *volume.Recovery {
 func (t *Target) Forecasts() []volume.Forecast { return t.forecasts }
 
 // Verdicts returns what the backups show for the services that the result of Plan needs backups for.
-func (t *Target) Verdicts(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+func (t *Target) Verdicts(ctx context.Context, p *recovery.Plan) ([]inventory.Verdict, error) {
 	return t.data.Verdicts(ctx, p)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
@@ -79,12 +80,12 @@ func (r *run) findData(ctx context.Context) error {
 func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {
 	chosen := cmp.Or(r.Answers.Volumes, swarm.Policy.Volumes)
 	swarm.Policy.Volumes = workload.AllData
-	inventory := volumes.NewInventory(workload.New(swarm), nil)
-	isOffered := chosen == "" && r.Offer != nil && (r.isFirst() || len(inventory.Services) > 0)
+	inv := inventory.New(workload.New(swarm), nil)
+	isOffered := chosen == "" && r.Offer != nil && (r.isFirst() || len(inv.Services) > 0)
 	if chosen != workload.AllData && !isOffered {
 		return nil
 	}
-	paths, err := r.showData(ctx, inventory)
+	paths, err := r.showData(ctx, inv)
 	if err != nil {
 		return err
 	}
@@ -100,7 +101,7 @@ func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {
 
 // showData lists the data of each service, and returns the paths that this node needs. Only the data on this node can be
 // measured, because the others may have no agent yet.
-func (r *run) showData(ctx context.Context, x *volumes.Inventory) (paths []string, err error) {
+func (r *run) showData(ctx context.Context, x *inventory.Inventory) (paths []string, err error) {
 	var local []workload.Data
 	for _, s := range x.Services {
 		for _, it := range s.Items {

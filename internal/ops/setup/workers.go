@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 // findWorkers lists the workers that need an agent and have none. A recovery sets up its workers itself.
@@ -56,6 +56,6 @@ func (r *run) checkWorkers(ctx context.Context) ([]health.NodeReport, error) {
 	if !slices.ContainsFunc(swarm.Nodes, needsAgent) {
 		return nil, nil
 	}
-	all, err := r.checkNodes(ctx, r.host.WithConfig(r.plan.Config), volumes.NewInventory(model, nil))
+	all, err := r.checkNodes(ctx, r.host.WithConfig(r.plan.Config), inventory.New(model, nil))
 	return slices.DeleteFunc(all, func(n health.NodeReport) bool { return !needsAgent(n.Node) }), err
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -104,14 +105,14 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		repairErr = r.repair(ctx)
 		services, err = r.chooseServices(ctx)
 	}
-	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil })) {
+	if err == nil && (r.savesImages() || slices.ContainsFunc(services, func(s *inventory.Service) bool { return s.Policy != nil })) {
 		err = r.open(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
 	r.noteLosses(ctx)
-	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *volumes.Service) bool { return s.Policy == nil }))
+	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *inventory.Service) bool { return s.Policy == nil }))
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
 	r.noteMachines(surveys)
 	if len(jobs) > 0 {
@@ -175,7 +176,7 @@ func (j *job) incompleteness() error {
 // failure returns all that keeps the outcome from being good.
 func (j *job) failure() error {
 	failed := j.incompleteness()
-	if b := j.Backup; b != nil && len(b.Suspect) > 0 && !b.LacksOnlyPause() {
+	if b := j.Backup; b != nil && len(b.Suspect) > 0 && !inventory.LacksOnlyPause(b) {
 		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
 	}
 	if err := j.service.Err; j.service.Policy != nil && !errors.Is(err, workload.ErrSettingsGone) {
@@ -197,12 +198,12 @@ func (r *backupRun) isNamed(s workload.Service) bool {
 	return len(r.Services) == 0 || slices.Contains(r.Services, s.Name) || slices.Contains(r.Services, s.ID)
 }
 
-func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, error) {
+func (r *backupRun) chooseServices(ctx context.Context) ([]*inventory.Service, error) {
 	if err := r.inventory.Model.Policy().Err; err != nil {
 		r.host.Noticef("warning: %v", err)
 	}
 	// Only the records show the backups that must continue after their labels or their policy have disappeared.
-	if r.coversAll() || len(r.host.StoreConfigs()) > 0 || slices.ContainsFunc(r.inventory.Services, (*volumes.Service).Requested) {
+	if r.coversAll() || len(r.host.StoreConfigs()) > 0 || slices.ContainsFunc(r.inventory.Services, (*inventory.Service).Requested) {
 		if err := r.readBackups(ctx, time.Time{}); err != nil {
 			return nil, err
 		}
@@ -220,7 +221,7 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, err
 			return nil, host.Usagef("service %s requests no backup: run `swarmdr setup --volumes all`, or give it the label %s=true", s.Name, workload.BackupLabel)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool { return !s.Requested() || !r.isNamed(s.Service) }), nil
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *inventory.Service) bool { return !s.Requested() || !r.isNamed(s.Service) }), nil
 }
 
 func (r *backupRun) open(ctx context.Context) error {

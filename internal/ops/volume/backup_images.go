@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -51,11 +52,11 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 // planDamagedImages returns jobs for the images that were stored already, but in a repository that the run has found
 // damaged. It does not repeat a job that has failed.
 func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*survey, done []*job) ([]*job, error) {
-	inventory, index, newest, err := readInventory(ctx, r.inventory.Model, time.Time{}, r.readOwnIndex)
+	inv, index, newest, err := readInventory(ctx, r.inventory.Model, time.Time{}, r.readOwnIndex)
 	if err != nil {
 		return nil, err
 	}
-	r.inventory = inventory
+	r.inventory = inv
 	r.index = index
 	r.newest = newest
 	return slices.DeleteFunc(r.planImages(ctx, surveys), func(j *job) bool {
@@ -65,7 +66,7 @@ func (r *backupRun) planDamagedImages(ctx context.Context, surveys map[string]*s
 
 // planImage returns the job that backs up an image, or nil if there is nothing to do. Services with the same image
 // share one copy.
-func (r *backupRun) planImage(ctx context.Context, it volumes.ImageItem, planned []*job) *job {
+func (r *backupRun) planImage(ctx context.Context, it inventory.ImageItem, planned []*job) *job {
 	var image volumes.Image
 	switch {
 	case it.Found != nil:
@@ -103,8 +104,8 @@ func (r *backupRun) newImageJob(s workload.Service, home workload.Home, image *v
 	saveImage := workload.DataService{Service: s, Action: workload.BackUp, Policy: &workload.BackupPolicy{Method: workload.Save, Varies: true}}
 	return &job{
 		Outcome: Outcome{Service: name, Hostname: home.Hostname},
-		service: &volumes.Service{DataService: saveImage},
-		item:    &volumes.Item{Home: home},
+		service: &inventory.Service{DataService: saveImage},
+		item:    &inventory.Item{Home: home},
 		template: volumes.Backup{
 			Cluster: r.self.ClusterID, Service: name, NodeID: home.NodeID, Hostname: home.Hostname,
 			Method: workload.Save, Image: image, ByPolicy: true,
@@ -119,7 +120,7 @@ func isSameCopy(a, b *volumes.Image) bool {
 
 // storedImage returns the undamaged copies of one backup of an image, if each store has one. A directory may be on one
 // manager alone, so it need not. A node merely claims a fingerprint, so its copy serves only the services that it may supply.
-func (r *backupRun) storedImage(ctx context.Context, it volumes.ImageItem, image *volumes.Image) []*volumes.Backup {
+func (r *backupRun) storedImage(ctx context.Context, it inventory.ImageItem, image *volumes.Image) []*volumes.Backup {
 	for _, b := range append([]*volumes.Backup{it.Backup}, r.newest...) {
 		if b == nil || b.Method != workload.Save || b.Image == nil || !isSameCopy(b.Image, image) {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
@@ -80,14 +81,14 @@ func (r *backupRun) findDatabases(j *job) {
 // belongsToOther reports whether the backups of another service have a consistent copy of the database. That service
 // writes to it, and has mounted it more closely, or is the only writer, or has a method in its labels.
 func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
-	writes := func(s *volumes.Service, data workload.Data) bool {
+	writes := func(s *inventory.Service, data workload.Data) bool {
 		return slices.ContainsFunc(s.MountsOf(data), func(m workload.Mount) bool { return !m.ReadOnly })
 	}
 	database := f.Data
 	if f.Kind == workload.Bind {
 		database.Source = path.Join(f.Source, d.Path)
 	}
-	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
+	return slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool {
 		it := itemOf(s, j.item.Home)
 		if s == j.service || it == nil || s.Policy == nil {
 			return false
@@ -134,7 +135,7 @@ func (r *backupRun) considerInstant(j *job) {
 	if len(j.allDatabases()) > 0 {
 		return
 	}
-	neverPauses := func(s *volumes.Service) bool {
+	neverPauses := func(s *inventory.Service) bool {
 		it := itemOf(s, j.item.Home)
 		if it == nil || s.Policy == nil || s.Policy.Automatic || s.Policy.Method != workload.Live {
 			return false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
@@ -17,8 +18,8 @@ import (
 // job is the backup of one service on one node.
 type job struct {
 	Outcome
-	service *volumes.Service
-	item    *volumes.Item
+	service *inventory.Service
+	item    *inventory.Item
 	err     error
 
 	// template has the fields of the record that are known before the copy. gaps are its Omitted as errors.
@@ -54,7 +55,7 @@ func (j *job) omit(d workload.Data, cause error) {
 }
 
 // plan completes the inventory, and returns the jobs. Those that cannot begin have an error.
-func (r *backupRun) plan(services []*volumes.Service, surveys map[string]*survey) (jobs []*job) {
+func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*survey) (jobs []*job) {
 	for _, s := range services {
 		if s.Policy == nil {
 			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: s.Err})
@@ -96,7 +97,7 @@ var (
 // isSharedWithOther reports whether another node backs up the same directory of a shared file system. The first
 // node that uses the directory does. If that node may not supply the data of the service, the first node on which
 // the service itself uses the directory does.
-func (r *backupRun) isSharedWithOther(s *volumes.Service, nodeID string, f node.Found, surveys map[string]*survey) bool {
+func (r *backupRun) isSharedWithOther(s *inventory.Service, nodeID string, f node.Found, surveys map[string]*survey) bool {
 	if f.Shared == "" {
 		return false
 	}
@@ -185,7 +186,7 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 
 // dumpSettings returns the value of job.dump. A service whose other settings are invalid keeps its own commands, because
 // only the node of its last backup could decrypt the remembered ones.
-func (r *backupRun) dumpSettings(s *volumes.Service) *workload.DataService {
+func (r *backupRun) dumpSettings(s *inventory.Service) *workload.DataService {
 	if s.Policy.Method != workload.Dump {
 		return nil
 	}
@@ -221,7 +222,7 @@ func (j *job) explainRefusal(f node.Found) error {
 		return f.Err()
 	}
 	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or %s",
-		f.Err(), sanitize.ShellWord(f.Source), j.Hostname, volumes.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
+		f.Err(), sanitize.ShellWord(f.Source), j.Hostname, inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
 }
 
 func (j *job) writableMounts(f node.Found) []workload.Mount {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -39,7 +40,7 @@ func (v *survey) find(d workload.Data) node.Found {
 
 // surveyNodes asks every node for the data that the services could have there, and which patterns match
 // files in it. The result is by node ID.
-func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service, patterns ...string) map[string]*survey {
+func (r *backupRun) surveyNodes(ctx context.Context, services []*inventory.Service, patterns ...string) map[string]*survey {
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
 	surveys := map[string]*survey{}
@@ -85,7 +86,7 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service
 
 // addFound adds to the inventory what the nodes have of a service, although no task uses it. Many nodes may
 // have the same path, so a path counts only where the service has been, or if nothing else is known.
-func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
+func (r *backupRun) addFound(s *inventory.Service, surveys map[string]*survey) {
 	add := func(counts func(n workload.Node, f node.Found, isSlot, allowed bool) bool) {
 		for _, n := range r.nodes {
 			if !r.inventory.MaySupply(s, n) { // it may have reported the data for another service, or unasked
@@ -127,7 +128,7 @@ func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
 }
 
 func (r *backupRun) isInUse(nodeID string, d workload.Data) bool {
-	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
+	return slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool {
 		it := itemOf(s, workload.Home{NodeID: nodeID})
 		return it != nil && slices.Contains(it.InUse, d)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -28,7 +29,7 @@ func TestBuiltInDumpNeedsADrill(t *testing.T) {
 		b.Online = database
 		b.Labels = nil
 		r := w.report()
-		r.Data = &health.DataBackups{At: time.Now(), Protection: volumes.NewInventory(w.inventory().Model, []*volumes.Backup{b}).Judge(volumes.Evidence{})}
+		r.Data = &health.DataBackups{At: time.Now(), Protection: inventory.New(w.inventory().Model, []*volumes.Backup{b}).Judge(inventory.Evidence{})}
 		isAdvice := func(f quorum.Finding) bool {
 			return strings.Contains(f.Text, "`swarmdr drill --service db --kit FILE`") && strings.Contains(f.Text, "--set db:pause.max=1m`")
 		}

@@ -12,15 +12,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 const checkTimeout = 5 * time.Second
 
 // CheckNodes is a health.NodeChecker. It asks this node, those with data, and those whose tasks may have a local
 // image. If the policy covers all data, it asks every node.
-func CheckNodes(ctx context.Context, h *host.Host, x *volumes.Inventory) ([]health.NodeReport, error) {
+func CheckNodes(ctx context.Context, h *host.Host, x *inventory.Inventory) ([]health.NodeReport, error) {
 	s, err := connect(ctx, h)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (s *swarm) checkNodes(ctx context.Context) []health.NodeReport {
 	var g sync.WaitGroup
 	for i, n := range s.nodes {
 		request := node.Request{Op: node.Check, Images: s.inventory.ImagesToFind(n.ID)}
-		hasData := slices.ContainsFunc(s.inventory.Services, func(service *volumes.Service) bool {
+		hasData := slices.ContainsFunc(s.inventory.Services, func(service *inventory.Service) bool {
 			return itemOf(service, workload.Home{NodeID: n.ID}) != nil
 		})
 		if hasData || len(request.Images) > 0 || n.ID == s.self.NodeID || s.inventory.Model.Policy().Volumes == workload.AllData {

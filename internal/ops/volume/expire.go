@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -157,7 +158,7 @@ func sharpLosses(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 		if len(b.Suspect) > 0 || b.Damaged {
 			continue
 		}
-		if after := next[b.Store.URL()]; after != nil && after.HasLostMuchOf(b) {
+		if after := next[b.Store.URL()]; after != nil && inventory.HasShrunkSince(after, b) {
 			losses[b] = after.Started
 			losses[after] = cmp.Or(losses[after], after.Started)
 		}

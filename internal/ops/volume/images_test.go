@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -87,7 +88,7 @@ func (w *world) recoverImages() {
 // wantStateInSnapshot judges the first service without the reports of nodes.
 func (w *world) wantStateInSnapshot(want string) {
 	w.Helper()
-	if v := w.inventory().Judge(volumes.Evidence{})[0]; v.State != want {
+	if v := w.inventory().Judge(inventory.Evidence{})[0]; v.State != want {
 		w.Errorf("without reports, %s, want %s", v, want)
 	}
 }
@@ -112,7 +113,7 @@ func testImageInDamagedRepository(w *world) {
 	w.restart("db", "n1")
 	w.write(w.nodes["n1"].VolumeDir("rows"), files{"rows": "rows"})
 	w.backUp("the repository is damaged")
-	if v := w.verdictOf(w.report(), "web"); v.State != volumes.Protected {
+	if v := w.verdictOf(w.report(), "web"); v.State != inventory.Protected {
 		w.Errorf("after the run that has found the damage, %s", v)
 	}
 	require.NoError(w, w.drill())
@@ -129,7 +130,7 @@ func testRegistries(w *world) {
 	w.deployImage("c", "nginx:1", "n1")
 	for _, policy := range []string{"", workload.LabelledData, workload.AllData} {
 		w.setPolicy(policy, PolicyChange{})
-		w.wantStateInSnapshot(volumes.Unprotected)
+		w.wantStateInSnapshot(inventory.Unprotected)
 		rule := regexp.MustCompile("`swarmdr volume policy --exclude '?([^`']+)").FindStringSubmatch(fmt.Sprint(w.report().Problems()))
 		if rule == nil {
 			w.Fatalf("the policy %q gives no command for the registry: %v", policy, w.report().Problems())
@@ -185,7 +186,7 @@ func testImagePlatforms(w *world) {
 	w.change(func() { w.preferred = "n2" })
 	w.scale("web", 2)
 	w.wantStatus("web=unprotected no-image-backup")
-	w.wantStateInSnapshot(volumes.NotKnown)
+	w.wantStateInSnapshot(inventory.NotKnown)
 	w.wantSaves(1)
 	w.wantSaves(0)
 	w.wantStatus("web=protected")
@@ -219,7 +220,7 @@ func testRebuiltImage(w *world) {
 	n.RemoveImage("second")
 	w.wantStatus("web=unprotected no-image-backup")
 	w.backUp("`docker service update --force web` and then `swarmdr volume backup web`")
-	w.wantStateInSnapshot(volumes.NotKnown)
+	w.wantStateInSnapshot(inventory.NotKnown)
 	w.updateWebImage("app:1")
 	w.backUp("", "web")
 	w.wantStatus("web=protected")
@@ -242,12 +243,12 @@ func testPrunedImage(w *world) {
 	w.scale("web", 0)
 	w.wantSaves(0)
 	w.wantStatus("web=unprotected no-image-backup")
-	w.wantStateInSnapshot(volumes.NotKnown)
+	w.wantStateInSnapshot(inventory.NotKnown)
 	w.buildImage("n2", "app:1", "first")
 	w.wantSaves(1)
 	w.nodes["n2"].RemoveImage("first")
 	w.wantStatus("web=protected")
-	w.wantStateInSnapshot(volumes.Protected)
+	w.wantStateInSnapshot(inventory.Protected)
 
 	w.scale("web", 1)
 	w.nodes["n1"].Engine = downEngine{w.nodes["n1"]}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -44,19 +45,19 @@ func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.
 }
 
 // readSnapshotInventory is readInventory for the swarm in a snapshot or a log. It uses no cache, because it tests the stores.
-func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*volumes.Inventory, *volumes.Index, error) {
-	inventory, index, _, err := readInventory(ctx, model, by, func(ctx context.Context) (*volumes.Index, error) {
+func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*inventory.Inventory, *volumes.Index, error) {
+	inv, index, _, err := readInventory(ctx, model, by, func(ctx context.Context) (*volumes.Index, error) {
 		index, err := ReadIndex(ctx, h, cluster)
 		if err == nil {
 			index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, time.Time{})
 		}
 		return index, err
 	})
-	return inventory, index, err
+	return inv, index, err
 }
 
 // readInventory returns an inventory without backups after an error. read returns the index of one swarm.
-func readInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+func readInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *inventory.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
 	if index, err = read(ctx); err == nil {
 		newest, err = index.Newest(ctx, "", by)
 	}
@@ -66,7 +67,7 @@ func readInventory(ctx context.Context, model *workload.Model, by time.Time, rea
 	if err != nil {
 		newest = nil
 	}
-	return volumes.NewInventory(model, newest), index, newest, err
+	return inventory.New(model, newest), index, newest, err
 }
 
 // Source describes which backups are read, and with what.

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -61,7 +62,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		l.Foreign = countBackups(l.Backups) - countBackups(own)
 		l.IsOwn = index.Includes
 		s.index = index
-		s.inventory = volumes.NewInventory(s.inventory.Model, own)
+		s.inventory = inventory.New(s.inventory.Model, own)
 		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })
 	}
 	return l, nil

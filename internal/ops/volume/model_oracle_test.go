@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -55,13 +56,13 @@ func (m *model) noteBackup(b *volumes.Backup, isAccepted bool) {
 
 func (m *model) runBackups() {
 	outcomes := m.record(BackupOptions{})
-	inventory, claimed := m.inventory(), m.calledProtected()
+	inv, claimed := m.inventory(), m.calledProtected()
 	m.checkDrillChoices(claimed)
 	for u, nodeID := range m.last {
 		isClaimed := slices.Contains(claimed, u.service) && !m.isExcluded(u)
 		if isClaimed || m.isWanted(u) {
 			one, _ := find(outcomes, func(o *Outcome) bool { return o.Service == u.service && o.Hostname == nodeID })
-			m.checkOutcome(u, inventory.Service(u.service), one, isClaimed)
+			m.checkOutcome(u, inv.Service(u.service), one, isClaimed)
 		}
 	}
 	m.hasLostObject = m.hasLostObject && slices.ContainsFunc(m.backups(""), func(b *volumes.Backup) bool {
@@ -71,7 +72,7 @@ func (m *model) runBackups() {
 }
 
 // checkOutcome judges what a complete run has done for some data. one may be nil.
-func (m *model) checkOutcome(u use, s *volumes.Service, one *Outcome, isClaimed bool) {
+func (m *model) checkOutcome(u use, s *inventory.Service, one *Outcome, isClaimed bool) {
 	nodeID := m.last[u]
 	hasFiles := len(nodetest.Files(m.T, m.pathOf(place{nodeID, u.data}))) > 0
 	hasBackup := one != nil && one.Backup != nil && one.Backup.Covers(u.data)
@@ -104,7 +105,7 @@ func (m *model) hasEmptyDump(service, nodeID string) bool {
 }
 
 // checkLoss applies to data that has been emptied or left behind, and that nobody has accepted as such.
-func (m *model) checkLoss(u use, s *volumes.Service, nodeID string, isGood bool) {
+func (m *model) checkLoss(u use, s *inventory.Service, nodeID string, isGood bool) {
 	if isGood {
 		m.Errorf("%v on %s is lost, but its backup is reported as good", u, nodeID)
 	}

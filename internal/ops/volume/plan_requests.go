@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -290,7 +291,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 
 // restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded
 // command, because the user may have corrected the label since the backup.
-func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
+func restoreCommand(s *inventory.Service, step *Step, password string) ([]string, error) {
 	if online, isOnline := node.OnlineMethod(step.Backup.Online); isOnline {
 		return workload.ParseCommand(online.Restore)
 	}

@@ -11,14 +11,14 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // policyReview finds out what rules do, by resolving and judging the swarm with and without them.
 type policyReview struct {
 	*swarm
-	evidence volumes.Evidence
+	evidence inventory.Evidence
 }
 
 // newPolicyReview surveys the nodes for a review. For a change it also reads the backups, because they preserve
@@ -32,13 +32,13 @@ func (s *swarm) newPolicyReview(ctx context.Context, isChange bool) *policyRevie
 			s.host.Noticef("warning: the change may stop more backups than are listed, because the stores cannot be read: %v", err)
 		}
 	}
-	return &policyReview{s, volumes.Evidence{Nodes: s.withPolicy(workload.Policy{Volumes: workload.AllData}).checkNodes(ctx)}}
+	return &policyReview{s, inventory.Evidence{Nodes: s.withPolicy(workload.Policy{Volumes: workload.AllData}).checkNodes(ctx)}}
 }
 
 // withPolicy returns the swarm as it would be with another policy.
 func (s *swarm) withPolicy(p workload.Policy) *swarm {
 	other := *s
-	other.inventory = volumes.NewInventory(s.inventory.Model.WithPolicy(p), s.newest)
+	other.inventory = inventory.New(s.inventory.Model.WithPolicy(p), s.newest)
 	return &other
 }
 
@@ -46,7 +46,7 @@ func (s *swarm) withPolicy(p workload.Policy) *swarm {
 func (r *policyReview) backedUp(p workload.Policy) (all []string) {
 	x := r.withPolicy(p).inventory
 	for _, s := range x.Services {
-		for _, d := range s.Wanted(&volumes.Item{Home: workload.Home{Data: s.LocalData()}}) {
+		for _, d := range s.Wanted(&inventory.Item{Home: workload.Home{Data: s.LocalData()}}) {
 			all = append(all, fmt.Sprintf("%s of %s", d, describe(s.Name, "")))
 		}
 	}
@@ -60,7 +60,7 @@ func (r *policyReview) backedUp(p workload.Policy) (all []string) {
 	return slices.Compact(all)
 }
 
-func isImageExcluded(x *volumes.Inventory, image workload.Subject) bool {
+func isImageExcluded(x *inventory.Inventory, image workload.Subject) bool {
 	s, _ := find(x.Model.Services(), func(s workload.Service) bool { return s.Name == image.Name })
 	return x.Model.Policy().ExcludesImage(s.Image)
 }
@@ -188,7 +188,7 @@ func (r *policyReview) idleOnNodes(ctx context.Context, before, after workload.P
 // search surveys the included data, and all other data too if there are patterns to look for.
 func (r *policyReview) search(ctx context.Context, p workload.Policy, patterns []string) (found []node.Found, isComplete bool) {
 	run := &backupRun{swarm: r.withPolicy(p)}
-	services := slices.DeleteFunc(slices.Clone(run.inventory.Services), func(s *volumes.Service) bool {
+	services := slices.DeleteFunc(slices.Clone(run.inventory.Services), func(s *inventory.Service) bool {
 		return s.Policy == nil || (len(patterns) == 0 && !s.IsIncluded())
 	})
 	isComplete = true

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestPolicy(t *testing.T) {
@@ -44,7 +44,7 @@ func (w *world) setPolicy(volumes string, c PolicyChange) {
 }
 
 func (w *world) report() *health.Report {
-	check := func(ctx context.Context, _ *host.Host, x *volumes.Inventory) ([]health.NodeReport, error) {
+	check := func(ctx context.Context, _ *host.Host, x *inventory.Inventory) ([]health.NodeReport, error) {
 		s := w.open()
 		s.inventory, s.self.NodeID = x, "n1"
 		return s.checkNodes(ctx), nil

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
@@ -171,7 +172,7 @@ func TestBaseBackupRefuses(t *testing.T) {
 func TestBaseBackupBesideOtherDatabase(t *testing.T) {
 	postgres, other := node.Database{Name: node.PostgreSQL, Server: true}, node.Database{Name: "SQLite"}
 	newJob := func(mounts ...[]node.Database) *job {
-		j := &job{running: 1, pause: pauseForDatabase, databases: map[workload.Data][]node.Database{}, service: &volumes.Service{}, item: &volumes.Item{}}
+		j := &job{running: 1, pause: pauseForDatabase, databases: map[workload.Data][]node.Database{}, service: &inventory.Service{}, item: &inventory.Item{}}
 		j.template.Method = workload.Pause
 		for i, all := range mounts {
 			f := node.Found{Data: workload.Data{Kind: workload.Volume, Source: fmt.Sprint(i)}, Databases: all}

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -66,7 +67,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	if err != nil || !mayHaveData || !readsStores {
 		return nil, err
 	}
-	inventory, index, err := readSnapshotInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
+	inv, index, err := readSnapshotInventory(ctx, r.Host, e.Contents.ClusterID, model, r.Point(e))
 	if err != nil {
 		return nil, err
 	}
@@ -82,28 +83,28 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	}
 	for _, s := range model.Services() {
 		for _, n := range model.Nodes() {
-			b := inventory.ImageToLoad(s, n)
+			b := inv.ImageToLoad(s, n)
 			if b == nil || !model.MayRun(s, n.ID) {
 				continue
 			}
-			f := Forecast{Service: s.Name, NodeID: n.ID, Hostname: n.Name(), Backup: b, Problem: errlist.Text(problem(b)), ImageCautions: imageCautions(inventory, s, b, "")}
+			f := Forecast{Service: s.Name, NodeID: n.ID, Hostname: n.Name(), Backup: b, Problem: errlist.Text(problem(b)), ImageCautions: imageCautions(inv, s, b, "")}
 			r.forecasts = append(r.forecasts, f)
 			if f.Problem == "" {
 				chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: n.ID, Name: b.Name(), Started: b.Started, Image: s.Image})
 			}
 		}
 	}
-	for _, s := range inventory.Services {
+	for _, s := range inv.Services {
 		for _, it := range s.Items {
 			f := Forecast{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname}
 			isStopped := len(s.Homes) == 0
 			if f.Backup, f.Skipped = defaultBackup(it); f.Backup == nil || (isStopped && !s.Requested()) {
 				continue
 			}
-			f.ImageCautions = imageCautions(inventory, s.Service, f.Backup, "")
+			f.ImageCautions = imageCautions(inv, s.Service, f.Backup, "")
 			isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
 			if isHome && s.Requested() {
-				f.movedFrom = inventory.MovedFrom(s, it)
+				f.movedFrom = inv.MovedFrom(s, it)
 			}
 			switch {
 			case !isStopped && !isHome:
@@ -248,7 +249,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 			Remedy: r.remedyFor(step),
 		})
 	}
-	isGuarded := func(s *volumes.Service) bool {
+	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
 	}
 	r.releasesStopped = true
@@ -287,7 +288,7 @@ func (r *restorer) chooseNow(nodeIDs map[string]string) (chosen []recovery.DataB
 }
 
 // homeOn returns the home on the first of the nodes that has one.
-func homeOn(s *volumes.Service, nodeIDs ...string) (workload.Home, bool) {
+func homeOn(s *inventory.Service, nodeIDs ...string) (workload.Home, bool) {
 	for _, id := range nodeIDs {
 		if home, found := find(homesOf(s), func(h workload.Home) bool { return h.NodeID == id }); found {
 			return home, true

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // Verdicts returns what the backups show for the services that the plan from the last call of Choose needs backups for.
 // Unless all hosts are lost, those are the services that lack data. It lacks what depends on the drills.
-func (r *Recovery) Verdicts(ctx context.Context, p *recovery.Plan) ([]volumes.Verdict, error) {
+func (r *Recovery) Verdicts(ctx context.Context, p *recovery.Plan) ([]inventory.Verdict, error) {
 	if r.index == nil || p.Services == nil || p.Services.Model == nil {
 		return nil, nil
 	}
@@ -19,9 +19,9 @@ func (r *Recovery) Verdicts(ctx context.Context, p *recovery.Plan) ([]volumes.Ve
 	if err != nil {
 		return nil, err
 	}
-	keepsItsData := func(v volumes.Verdict) bool {
+	keepsItsData := func(v inventory.Verdict) bool {
 		lacksData := func(g workload.Guard) bool { return g.Service == v.Service && len(g.Missing) > 0 }
 		return p.Evidence.Snapshot == nil && !slices.ContainsFunc(p.Services.Guards, lacksData)
 	}
-	return slices.DeleteFunc(volumes.NewInventory(p.Services.Model, newest).Judge(evidenceOf(r.index)), keepsItsData), nil
+	return slices.DeleteFunc(inventory.New(p.Services.Model, newest).Judge(evidenceOf(r.index)), keepsItsData), nil
 }

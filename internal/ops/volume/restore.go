@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -165,7 +166,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 	if err := r.releaseUnlessWaiting(ctx, s); err != nil {
 		return steps, err
 	}
-	return steps, r.releaseRestored(ctx, func(other *volumes.Service) bool { // another restore may be running
+	return steps, r.releaseRestored(ctx, func(other *inventory.Service) bool { // another restore may be running
 		hold, _ := other.Hold()
 		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return hold.Restored[s.node.ID] == s.Backup.Name() })
 	})
@@ -195,7 +196,7 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 	}
 }
 
-func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {
+func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
 	homes, err := r.homesToRestore(s)
 	if err != nil {
 		return nil, err
@@ -225,7 +226,7 @@ func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step,
 	return steps, nil
 }
 
-func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *volumes.Service) error {
+func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *inventory.Service) error {
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
@@ -240,7 +241,7 @@ func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *volumes.Service)
 	return r.release(ctx, s)
 }
 
-func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
+func (r *restorer) release(ctx context.Context, s *inventory.Service) error {
 	if isNeverHeld(s) {
 		return nil
 	}
@@ -254,7 +255,7 @@ func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
 
 // releaseRestored releases the services that have all their data, also from a shared volume or from a run that
 // was interrupted.
-func (r *restorer) releaseRestored(ctx context.Context, skip func(*volumes.Service) bool) error {
+func (r *restorer) releaseRestored(ctx context.Context, skip func(*inventory.Service) bool) error {
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
@@ -86,7 +86,7 @@ func (r *restorer) load(ctx context.Context, step *Step) error {
 
 // renewTasks gives a service new tasks even if its restart policy allows none, unless that would disturb other
 // replicas without need.
-func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated, unchecked bool) error {
+func (r *restorer) renewTasks(ctx context.Context, s *inventory.Service, isolated, unchecked bool) error {
 	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 		if isolated != s.Isolated || unchecked != s.Unchecked || s.Replicas == 1 {
 			s.Restarts++
@@ -101,7 +101,7 @@ func (r *restorer) renewTasks(ctx context.Context, s *volumes.Service, isolated,
 const renewalTimeout = 10 * time.Second
 
 // awaitRenewal waits until no task from before renewTasks is waiting for a node.
-func (r *restorer) awaitRenewal(ctx context.Context, s *volumes.Service) {
+func (r *restorer) awaitRenewal(ctx context.Context, s *inventory.Service) {
 	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
 	defer cancel()
 	_ = await.Until(ctx, 100*time.Millisecond, func() (bool, error) { // the node loads a dump only into an isolated task

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -78,7 +79,7 @@ func (r *restorer) includeVolume(ctx context.Context) (string, error) {
 }
 
 // addHome chooses the node for a volume, or for a service without tasks.
-func (r *restorer) addHome(s *volumes.Service) error {
+func (r *restorer) addHome(s *inventory.Service) error {
 	names := []string{r.On}
 	if b, _, err := r.pick(r.foreign, r.From); r.On == "" && err == nil && s.IsIncluded() {
 		names = []string{b.NodeID, b.Hostname, r.self.NodeID}
@@ -97,7 +98,7 @@ func (r *restorer) addHome(s *volumes.Service) error {
 	return nil
 }
 
-func describeTarget(s *volumes.Service) string {
+func describeTarget(s *inventory.Service) string {
 	if s.IsIncluded() {
 		return listData(s.LocalData())
 	}
@@ -105,7 +106,7 @@ func describeTarget(s *volumes.Service) string {
 }
 
 // planForeign is planStep for the backups of another service or swarm.
-func (r *restorer) planForeign(s *volumes.Service, home workload.Home) (*Step, error) {
+func (r *restorer) planForeign(s *inventory.Service, home workload.Home) (*Step, error) {
 	from := r.From
 	if from == "" && len(homesOf(s)) > 1 {
 		from = home.Hostname
@@ -145,7 +146,7 @@ func (r *restorer) planForeign(s *volumes.Service, home workload.Home) (*Step, e
 
 // matchMounts returns the data of a home that each part of b fills: the one at the same path in the container, or
 // else the one with the same name, or else the only one.
-func (r *restorer) matchMounts(s *volumes.Service, home workload.Home, b *volumes.Backup) (map[workload.Data]workload.Data, error) {
+func (r *restorer) matchMounts(s *inventory.Service, home workload.Home, b *volumes.Backup) (map[workload.Data]workload.Data, error) {
 	if r.IntoVolume != "" {
 		p, err := r.choosePart(b)
 		return map[workload.Data]workload.Data{p.Data: home.Data[0]}, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -16,7 +17,7 @@ import (
 func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Backup) *Step {
 	return &Step{
 		Service: s.Name, Hostname: n.Name(), Backup: b, node: n, report: stepsOf(r.Progress, s.Name, n.Name()),
-		service: &volumes.Service{DataService: workload.DataService{Service: s}},
+		service: &inventory.Service{DataService: workload.DataService{Service: s}},
 	}
 }
 
@@ -93,11 +94,11 @@ func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, er
 
 // imageCautions returns the sentences about the image that a service starts on the data of b. fingerprint is set if
 // the node has an image with that name.
-func imageCautions(inventory *volumes.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {
+func imageCautions(inv *inventory.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {
 	if volumes.IsPinned(s.Image) && b.Method == workload.Save {
 		return []string{fmt.Sprintf("It names a digest. If its registry does not supply that, the run starts the service on the restored image, as %s.", restoredName(s.Image))}
 	}
-	if stored := inventory.ImageBackup(s, inventory.PlatformOf(b)); stored != nil && fingerprint == "" {
+	if stored := inv.ImageBackup(s, inv.PlatformOf(b)); stored != nil && fingerprint == "" {
 		fingerprint = stored.Image.Fingerprint
 	}
 	if text := b.ImageCaution(s.Image, fingerprint); text != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -53,7 +54,7 @@ type Step struct {
 	home      workload.Home
 	node      workload.Node
 	restoring workload.Restoring
-	service   *volumes.Service
+	service   *inventory.Service
 	fills     []*fill // the first is from Backup
 	label     string  // of the hold, for nodes
 	// placed is the data that the node has confirmed to be in place.
@@ -143,7 +144,7 @@ func listData(all []workload.Data) string {
 func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump && !s.skipsDump }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
-func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
+func (r *restorer) finishedStep(s *inventory.Service, home workload.Home) *Step {
 	hold, _ := s.Hold()
 	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
 	if !found || home.Awaited {
@@ -154,7 +155,7 @@ func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
 }
 
 // homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
-func homesOf(s *volumes.Service) (homes []workload.Home) {
+func homesOf(s *inventory.Service) (homes []workload.Home) {
 	if len(s.Homes) > 0 {
 		return slices.Clone(s.Homes)
 	}
@@ -165,7 +166,7 @@ func homesOf(s *volumes.Service) (homes []workload.Home) {
 }
 
 // homesToRestore returns the homes that the service waits for or has just got, or else all.
-func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
+func (r *restorer) homesToRestore(s *inventory.Service) ([]workload.Home, error) {
 	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
 	if len(homes) == 0 {
 		homes = homesOf(s)
@@ -188,7 +189,7 @@ func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
 }
 
 // targetOf returns the node that gets the data of a home.
-func (r *restorer) targetOf(s *volumes.Service, home workload.Home) (workload.Node, error) {
+func (r *restorer) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
 	hold, _ := s.Hold()
 	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
 	names := []string{begun.To, home.NodeID, home.Hostname}
@@ -216,7 +217,7 @@ func (s *swarm) readyNode(names ...string) (workload.Node, bool) {
 }
 
 // defaultBackup returns the last good backup of an item, and the newer one if that is suspect.
-func defaultBackup(it *volumes.Item) (b, skipped *volumes.Backup) {
+func defaultBackup(it *inventory.Item) (b, skipped *volumes.Backup) {
 	if it.Backup != it.Good {
 		skipped = it.Backup
 	}
@@ -224,11 +225,11 @@ func defaultBackup(it *volumes.Item) (b, skipped *volumes.Backup) {
 }
 
 // chooseBackup applies the options to defaultBackup.
-func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
+func (r *restorer) chooseBackup(s *inventory.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
 	it := itemOf(s, home)
 	if r.From != "" {
 		named, _ := find(r.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == r.From || b.NodeID == r.From })
-		it = &volumes.Item{Backup: named, Good: r.inventory.LastGood(named)}
+		it = &inventory.Item{Backup: named, Good: r.inventory.LastGood(named)}
 	}
 	b, skipped = defaultBackup(it)
 	switch {
@@ -243,7 +244,7 @@ func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skip
 }
 
 // planStep chooses the backup and the node for a home.
-func (r *restorer) planStep(s *volumes.Service, home workload.Home) (*Step, error) {
+func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
 	if step := r.finishedStep(s, home); step != nil {
 		return step, nil
 	}
@@ -261,7 +262,7 @@ func (r *restorer) planStep(s *volumes.Service, home workload.Home) (*Step, erro
 }
 
 // newStep continues the restore that the service's hold has for the same backup and nodes.
-func (r *restorer) newStep(s *volumes.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
+func (r *restorer) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
 	step := &Step{
 		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
 		home: home, node: target, service: s, report: stepsOf(r.Progress, cmp.Or(r.IntoVolume, s.Name), target.Name()),

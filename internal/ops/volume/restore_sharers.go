@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
@@ -29,13 +30,13 @@ func (s *Step) overlaps(all []workload.Data) bool {
 }
 
 // awaits returns the home of another held service that waits for data of the step.
-func (s *Step) awaits(other *volumes.Service) (workload.Home, bool) {
+func (s *Step) awaits(other *inventory.Service) (workload.Home, bool) {
 	return find(other.Homes, func(h workload.Home) bool { return h.Awaited && h.NodeID == s.home.NodeID && s.overlaps(h.Data) })
 }
 
 // sharersOf returns the held services that wait for data of a step, and have no step of their own on that node.
-func (r *restorer) sharersOf(step *Step) []*volumes.Service {
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool {
+func (r *restorer) sharersOf(step *Step) []*inventory.Service {
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *inventory.Service) bool {
 		_, waits := step.awaits(s)
 		return !waits || slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.Name && own.node.ID == step.node.ID })
 	})

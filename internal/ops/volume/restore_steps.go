@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
@@ -49,7 +50,7 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 
 // isNeverHeld reports whether data is restored without a hold. Included data has no service, and a hold would run a
 // finished service again. A global one has homes if it will run again anyway, on a new node.
-func isNeverHeld(s *volumes.Service) bool {
+func isNeverHeld(s *inventory.Service) bool {
 	return s.IsIncluded() || (s.Finished && len(s.Homes) == 0)
 }
 
@@ -123,7 +124,7 @@ func eachGroup(steps []*Step, key func(*Step) string, work func([]*Step)) {
 }
 
 // hold keeps a service from running on the node of a home. edit is applied together with the hold.
-func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
+func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
 	hold, held, err := r.manager.Hold(ctx, s.ID)
 	if err != nil {
 		return "", err

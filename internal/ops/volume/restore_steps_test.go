@@ -5,6 +5,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -30,7 +31,7 @@ func TestNeedsSlowStart(t *testing.T) {
 		{volumes.BaseBackup, node.PostgreSQL, "", absent, 1, true},
 		{volumes.BaseBackup, node.PostgreSQL, "", plain, 1, false},
 	} {
-		s := Step{Backup: &volumes.Backup{Method: c.method}, service: &volumes.Service{}}
+		s := Step{Backup: &volumes.Backup{Method: c.method}, service: &inventory.Service{}}
 		s.Backup.Parts = []volumes.Part{{Database: c.database}}
 		s.service.Homes = []workload.Home{{}}
 		s.service.HealthCheck = c.check

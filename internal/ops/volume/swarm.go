@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -62,7 +63,7 @@ type swarm struct {
 	runs      workload.RunLog
 	machines  workload.Machines
 	// inventory knows no backups until readBackups has set index and newest.
-	inventory *volumes.Inventory
+	inventory *inventory.Inventory
 	index     *volumes.Index
 	newest    []*volumes.Backup
 	// listed is what noteLosses has compared.
@@ -113,7 +114,7 @@ func (s *swarm) refresh(ctx context.Context) error {
 	if s.included != nil {
 		w.Policy = workload.Policy{Include: s.included}
 	}
-	s.nodes, s.inventory = w.Nodes, volumes.NewInventory(workload.New(w), s.newest)
+	s.nodes, s.inventory = w.Nodes, inventory.New(workload.New(w), s.newest)
 	return err
 }
 
@@ -157,7 +158,7 @@ func (s *swarm) node(id string) (workload.Node, bool) {
 	return find(s.nodes, func(n workload.Node) bool { return n.ID == id })
 }
 
-func (s *swarm) service(name string) (*volumes.Service, error) {
+func (s *swarm) service(name string) (*inventory.Service, error) {
 	if found := s.inventory.Service(name); found != nil {
 		return found, nil
 	}
@@ -245,7 +246,7 @@ func stepsOf(progress func(string), service, hostname string) func(string) {
 }
 
 // itemOf returns the service's data on the node of home, or nil.
-func itemOf(s *volumes.Service, home workload.Home) *volumes.Item {
-	it, _ := find(s.Items, func(it *volumes.Item) bool { return it.NodeID == home.NodeID })
+func itemOf(s *inventory.Service, home workload.Home) *inventory.Item {
+	it, _ := find(s.Items, func(it *inventory.Item) bool { return it.NodeID == home.NodeID })
 	return it
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -18,7 +19,7 @@ import (
 type Trial struct {
 	*restorer
 	// recorded is the inventory of the swarm in the snapshot.
-	recorded *volumes.Inventory
+	recorded *inventory.Inventory
 }
 
 // Sandbox is the only node of a drill's swarm.
@@ -48,7 +49,7 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 }
 
 // Verdicts returns what the backups show for each service. It lacks what depends on the drills.
-func (t *Trial) Verdicts() []volumes.Verdict { return t.recorded.Judge(evidenceOf(t.index)) }
+func (t *Trial) Verdicts() []inventory.Verdict { return t.recorded.Judge(evidenceOf(t.index)) }
 
 // Sample is what a trial has for a service. It covers one node of a service that has data on several.
 type Sample struct {
@@ -63,15 +64,15 @@ type Sample struct {
 	// Bytes estimates the space that the restored data takes.
 	Bytes int64
 
-	service *volumes.Service
-	item    *volumes.Item
+	service *inventory.Service
+	item    *inventory.Item
 }
 
 // SampleOf chooses the backups as a recovery does.
 func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 	s := t.recorded.Service(service.Name)
 	sandbox, _ := t.node(t.self.NodeID)
-	m = &Sample{Image: t.recorded.ImageBackup(service, sandbox.Platform.Name()), service: s, item: &volumes.Item{}}
+	m = &Sample{Image: t.recorded.ImageBackup(service, sandbox.Platform.Name()), service: s, item: &inventory.Item{}}
 	if s == nil || len(s.LocalData()) == 0 {
 		return m
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -47,7 +48,7 @@ type Verified struct {
 type Verification struct {
 	Backups []Verified
 	// Verdicts has what the backups show for each service. It lacks what depends on the drills.
-	Verdicts []volumes.Verdict
+	Verdicts []inventory.Verdict
 }
 
 // VerifyOptions define a run of Verify.
@@ -67,12 +68,12 @@ var ErrNotRestorable = errors.New("the data of a service cannot be restored")
 // Verify restores the newest backup of each service that requests one into scratch space, has restic
 // compare the files with their hashes, and removes them. It runs no restore command.
 func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOptions) (result Verification, failed error) {
-	inventory, index, err := readSnapshotInventory(ctx, h, o.Cluster, model, o.At)
+	inv, index, err := readSnapshotInventory(ctx, h, o.Cluster, model, o.At)
 	if err != nil {
 		return result, err
 	}
-	result.Verdicts = inventory.Judge(evidenceOf(index))
-	chosen, unprotected := chooseToVerify(inventory, evidenceOf(index))
+	result.Verdicts = inv.Judge(evidenceOf(index))
+	chosen, unprotected := chooseToVerify(inv, evidenceOf(index))
 	for _, c := range chosen {
 		begin := time.Now()
 		v := Verified{Service: c.service, Hostname: c.hostname}
@@ -105,7 +106,7 @@ type toVerify struct {
 }
 
 // chooseToVerify also names the services with data of which no backup is requested.
-func chooseToVerify(x *volumes.Inventory, e volumes.Evidence) (all []toVerify, unprotected []string) {
+func chooseToVerify(x *inventory.Inventory, e inventory.Evidence) (all []toVerify, unprotected []string) {
 	for _, s := range x.Services {
 		for _, n := range x.DataNeeds(s, e) {
 			switch c := n.Coverage; {
@@ -131,15 +132,15 @@ func chooseToVerify(x *volumes.Inventory, e volumes.Evidence) (all []toVerify, u
 }
 
 // evidenceOf returns the evidence for a swarm that was read from a log, whose nodes cannot be queried.
-func evidenceOf(index *volumes.Index) volumes.Evidence {
-	return volumes.Evidence{StoreFailed: len(index.Warnings) > 0}
+func evidenceOf(index *volumes.Index) inventory.Evidence {
+	return inventory.Evidence{StoreFailed: len(index.Warnings) > 0}
 }
 
 // errorOfNeed returns an error if backups of the data are requested, but a drill has none that it could test.
-func errorOfNeed(n volumes.Need) error {
+func errorOfNeed(n inventory.Need) error {
 	c := n.Coverage
 	switch {
-	case !c.Requested, n.Usable, n.State == volumes.Protected:
+	case !c.Requested, n.Usable, n.State == inventory.Protected:
 		return nil
 	case len(c.Suspect) > 0:
 		return fmt.Errorf("%w: %s", ErrSuspect, strings.Join(c.Suspect, "; "))

@@ -9,13 +9,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // homeOfWorker returns the home of a service on the named worker, even if an interrupted run has moved it to the
 // new host.
-func homeOfWorker(s *volumes.Service, name string) (workload.Home, bool) {
+func homeOfWorker(s *inventory.Service, name string) (workload.Home, bool) {
 	return find(homesOf(s), func(h workload.Home) bool {
 		b := itemOf(s, h).Backup
 		return h.Hostname == name || (b != nil && b.Hostname == name)
@@ -24,7 +24,7 @@ func homeOfWorker(s *volumes.Service, name string) (workload.Home, bool) {
 
 // previewWorkers returns the steps that follow the replacement of the workers, and an error unless
 // their backups can be decrypted and the token confirms them.
-func (r *restorer) previewWorkers(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {
+func (r *restorer) previewWorkers(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
 	var actions []string
 	for _, w := range r.Workers {
 		home, found := homeOfWorker(s, w.Name)

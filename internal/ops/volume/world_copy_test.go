@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -61,5 +61,5 @@ func (w *world) copySwarm() *world {
 func (w *world) releaseRestored() {
 	w.Helper()
 	r := w.open().newRestorer(w.Context(), w.restoreOptions(RestoreOptions{}))
-	require.NoError(w, r.releaseRestored(w.Context(), func(*volumes.Service) bool { return false }))
+	require.NoError(w, r.releaseRestored(w.Context(), func(*inventory.Service) bool { return false }))
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -318,7 +319,7 @@ func (w *world) mustRestore(service string, o RestoreOptions) *Step {
 	return steps[0]
 }
 
-func (w *world) inventory() *volumes.Inventory {
+func (w *world) inventory() *inventory.Inventory {
 	s := w.open()
 	require.NoError(w, s.readBackups(w.Context(), time.Time{}))
 	return s.inventory

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -58,7 +58,7 @@ func TestHeldServiceIsAProblem(t *testing.T) {
 	missing := []workload.Home{{NodeID: "n9", Hostname: "w9", Data: []workload.Data{{Kind: workload.Volume, Source: "rows"}}}}
 	workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "s", Missing: missing}}.Apply(&db)
 	r, model := healthy(), workload.New(workload.Swarm{Services: []workload.Service{db}})
-	noNodes := func(context.Context, *host.Host, *volumes.Inventory) ([]health.NodeReport, error) { return nil, nil }
+	noNodes := func(context.Context, *host.Host, *inventory.Inventory) ([]health.NodeReport, error) { return nil, nil }
 	r.Data = health.ReadDataBackups(t.Context(), nil, "", model, noNodes)
 	s := status.Summarize(r, true, true)
 	s.Services = new(model.Summary())

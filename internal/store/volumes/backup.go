@@ -6,6 +6,8 @@
 // A backup exists only if it has a record in the index. A manager writes the record after the node
 // has reported success, so a restic snapshot of an interrupted dump is never a backup. The record
 // names restic snapshots by their hashes, so its signature covers the data.
+//
+// Package inventory decides from these records what is protected.
 package volumes
 
 import (
@@ -135,6 +137,12 @@ type Contents struct {
 
 // WholeMount is the value of Part.Dumped if the dump replaces all files of the mount.
 const WholeMount = "."
+
+// The names of the databases whose files shrink in normal operation.
+const (
+	LevelDB = "LevelDB or RocksDB"
+	Redis   = "Redis"
+)
 
 // Part is one volume or bind mount of a backup.
 type Part struct {

@@ -25,6 +25,20 @@ type Image struct {
 	Checked bool `json:"checked,omitempty"`
 }
 
+// FoundImage is the image of a service on one node. See engine.Image for most fields.
+type FoundImage struct {
+	ServiceID string `json:"service_id"`
+	ID        string `json:"id"`
+	// Fingerprint is empty if a task runs the image, but Docker no longer has it.
+	Fingerprint    string   `json:"fingerprint"`
+	Platform       string   `json:"platform,omitempty"`
+	Size           int64    `json:"size"`
+	Repositories   []string `json:"repositories,omitempty"`
+	HasHealthCheck bool     `json:"health_check,omitempty"`
+	// InUse means that a task runs it.
+	InUse bool `json:"in_use,omitempty"`
+}
+
 // IsSameImage compares two fingerprints. Release ad237dbe wrote only a prefix of the current fingerprint.
 func IsSameImage(a, b string) bool {
 	const earlierLength = 24
@@ -42,12 +56,12 @@ func (b *Backup) CheckedFingerprint() string {
 	return b.Image.Fingerprint
 }
 
-// fitsPlatform is also true if a platform is not known.
-func fitsPlatform(a, b string) bool { return a == b || a == "" || b == "" }
+// FitsPlatform reports whether two platforms are the same, or one of them is not known.
+func FitsPlatform(a, b string) bool { return a == b || a == "" || b == "" }
 
 // ReplacesImage reports whether b is a newer backup of the same service's image for the same platform.
 func (b *Backup) ReplacesImage(old *Backup) bool {
-	return b.Service == old.Service && b.Started.After(old.Started) && b.Image != nil && fitsPlatform(b.Image.Platform, old.Image.Platform)
+	return b.Service == old.Service && b.Started.After(old.Started) && b.Image != nil && FitsPlatform(b.Image.Platform, old.Image.Platform)
 }
 
 // IsPinned reports whether an image's reference has a digest.
@@ -89,7 +103,7 @@ func (x *Index) ImagesNamed(ctx context.Context, service, image string, by time.
 			return nil, err
 		}
 		for _, b := range found {
-			if !slices.ContainsFunc(earlier, func(other *Backup) bool { return fitsPlatform(other.Image.Platform, b.Image.Platform) }) {
+			if !slices.ContainsFunc(earlier, func(other *Backup) bool { return FitsPlatform(other.Image.Platform, b.Image.Platform) }) {
 				all = append(all, b)
 			}
 		}
@@ -111,68 +125,4 @@ func (x *Index) WithImages(ctx context.Context, newest []*Backup, model *workloa
 		}
 	}
 	return newest, nil
-}
-
-func (x *Inventory) imageRecords(s workload.Service) []*Backup {
-	return x.newest[workload.ImageOf(s.Name).String()]
-}
-
-// ChooseImage returns the newest of some backups that has this image for a platform, or nil. An empty platform means any.
-func (x *Inventory) ChooseImage(backups []*Backup, image, platform string) *Backup {
-	for _, b := range NewestFirst(backups) {
-		if b.Image != nil && b.Image.Name == image && fitsPlatform(x.PlatformOf(b), platform) {
-			return b
-		}
-	}
-	return nil
-}
-
-// PlatformOf returns the platform of a backup's node, or "" if it is not known.
-func (x *Inventory) PlatformOf(b *Backup) string {
-	if b.Image != nil && b.Image.Platform != "" {
-		return b.Image.Platform
-	}
-	if i := slices.IndexFunc(x.nodes, func(n workload.Node) bool { return n.ID == b.NodeID }); i >= 0 {
-		return x.nodes[i].Platform.Name()
-	}
-	return ""
-}
-
-// ImageBackup returns the newest backup of the image in a service's spec for a platform, as ChooseImage does.
-func (x *Inventory) ImageBackup(s workload.Service, platform string) *Backup {
-	return x.ChooseImage(x.imageRecords(s), s.Image, platform)
-}
-
-// ImageBackups returns the ImageBackup for the platform of each node, without duplicates.
-func (x *Inventory) ImageBackups(s workload.Service) (all []*Backup) {
-	for _, n := range x.nodes {
-		if b := x.ImageBackup(s, n.Platform.Name()); b != nil && !slices.Contains(all, b) {
-			all = append(all, b)
-		}
-	}
-	return all
-}
-
-// ImageToLoad returns the backup that a node gets for a service, or nil. On a node, all services with the same
-// reference start the same image, so it prefers a backup from a node that may supply each of them.
-func (x *Inventory) ImageToLoad(s workload.Service, n workload.Node) *Backup {
-	own := x.ImageBackup(s, n.Platform.Name())
-	if own == nil {
-		return nil
-	}
-	sharers := slices.DeleteFunc(x.Model.Services(), func(other workload.Service) bool {
-		return other.Image != s.Image || !x.Model.MayRun(other, n.ID)
-	})
-	maySupplyAll := func(b *Backup) bool {
-		return !slices.ContainsFunc(sharers, func(other workload.Service) bool { return !x.MaySupplyImage(other, b.NodeID) })
-	}
-	if maySupplyAll(own) {
-		return own
-	}
-	for _, other := range sharers {
-		if b := x.ImageBackup(other, n.Platform.Name()); b != nil && !b.Damaged && maySupplyAll(b) {
-			return b
-		}
-	}
-	return own
 }

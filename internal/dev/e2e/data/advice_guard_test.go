@@ -28,6 +28,7 @@ var adviceSources = map[string]string{
 	"rules/quorum/find_data.go":    "",
 	"rules/workload/hold.go":       "",
 	"rules/workload/policy.go":     "",
+	"store/inventory/*.go":         "",
 	"store/volumes/*.go":           "",
 }
 
@@ -74,8 +75,8 @@ func TestAllAdviceIsFollowed(t *testing.T) {
 						t.Errorf("%s prints `%s`: add a row to adviceRounds", path, line)
 					}
 				}
-				// Package volumes assembles its commands from a program and flags.
-				isPart := strings.Contains(pattern, "store/volumes") && isPartOfCommand(text)
+				// Package inventory assembles its commands from a program and flags.
+				isPart := strings.Contains(pattern, "store/inventory") && isPartOfCommand(text)
 				if isPart && !slices.ContainsFunc(covered, func(signature string) bool { return strings.Contains(signature+" ", text+" ") }) {
 					t.Errorf("%s prints a command with %q: add a row to adviceRounds", path, text)
 				}

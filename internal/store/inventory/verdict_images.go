@@ -1,16 +1,17 @@
-package volumes
+package inventory
 
 import (
 	"fmt"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // imageNeeds returns the needs by the name of the service, one for each platform. An image that is available elsewhere
 // has none.
 func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
-	found := map[string][]FoundImage{}
+	found := map[string][]volumes.FoundImage{}
 	for _, n := range e.Nodes {
 		found[n.ID] = n.Images
 	}
@@ -35,7 +36,7 @@ const PinnedNote = "it names its image by a digest, so without its registry a re
 
 // pinnedNote returns Verdict.Note for a service that names a saved image by its digest.
 func pinnedNote(spec workload.Service, images []Need) string {
-	if len(images) == 0 || !IsPinned(spec.Image) {
+	if len(images) == 0 || !volumes.IsPinned(spec.Image) {
 		return ""
 	}
 	return PinnedNote
@@ -102,7 +103,7 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport
 	switch {
 	case it.GoneOn != "":
 		return Need{State: Unprotected, Reason: image + " was rebuilt or removed while its task runs, and cannot be saved"}
-	case b == nil && it.Found == nil && isUnreported && !IsPinned(s.Image):
+	case b == nil && it.Found == nil && isUnreported && !volumes.IsPinned(s.Image):
 		return Need{State: NotKnown, Reason: image + " has no backup, and no node has reported where it came from"}
 	case b == nil:
 		return Need{State: Unprotected, Reason: image + " has no backup, and no outside registry is known to have it"}
@@ -110,7 +111,7 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport
 		return Need{State: Unprotected, Reason: "the backup of " + image + " is damaged"}
 	case !b.Image.Checked:
 		return Need{State: NotKnown, Reason: "the backup of " + image + " is from an earlier version of swarmdr, and may be incomplete"}
-	case IsPinned(s.Image):
+	case volumes.IsPinned(s.Image):
 		return Need{State: Protected}
 	case unreachable != nil:
 		return Need{State: NotKnown, Reason: unreachable.Name() + " has not reported whether " + image + " is still the one in the backup"}
@@ -124,7 +125,7 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport
 // images, so it counts only if it must save one.
 func (x *Inventory) unreachableNode(it ImageItem, e Evidence) *NodeReport {
 	for _, n := range e.Nodes {
-		hasTask := slices.Contains(x.Model.NodesOf(it.Service.Name), n.ID) && fitsPlatform(n.Platform.Name(), it.Platform)
+		hasTask := slices.Contains(x.Model.NodesOf(it.Service.Name), n.ID) && volumes.FitsPlatform(n.Platform.Name(), it.Platform)
 		hasReported := n.Err == nil || (n.NoRestic && it.Backup != nil)
 		if hasTask && !hasReported {
 			return &n

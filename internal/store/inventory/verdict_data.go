@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -68,7 +69,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 }
 
 // backupNeed judges a backup that has all the data.
-func (x *Inventory) backupNeed(s *Service, b *Backup, c Coverage) Need {
+func (x *Inventory) backupNeed(s *Service, b *volumes.Backup, c Coverage) Need {
 	switch {
 	case b.Damaged:
 		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
@@ -205,6 +206,3 @@ func ListData(data []workload.Data) string {
 	}
 	return strings.Join(names, ", ")
 }
-
-// HasBuiltInDump reports whether swarmdr has chosen a logical dump by itself.
-func (b *Backup) HasBuiltInDump() bool { return b.Online != "" && b.Dump != "" }

@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -87,7 +88,7 @@ func (x *Inventory) LongerPause(s *Service) string {
 }
 
 // liveDatabaseRemedy is for a service whose backup has a live copy of a database. It has no final period.
-func (x *Inventory) liveDatabaseRemedy(s *Service, b *Backup) string {
+func (x *Inventory) liveDatabaseRemedy(s *Service, b *volumes.Backup) string {
 	if s.Policy.Method == workload.Dump {
 		return fmt.Sprintf("If its dump covers that mount, name the mount in the label %s. Otherwise remove the labels of the dump, so that the files are copied during a pause", workload.DumpMountsLabel)
 	}
@@ -102,7 +103,7 @@ func (x *Inventory) liveDatabaseRemedy(s *Service, b *Backup) string {
 }
 
 // instantRemedy is for a backup with NotInstant. It has no final period.
-func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
+func (x *Inventory) instantRemedy(s *Service, b *volumes.Backup) string {
 	longer := x.LongerPause(s)
 	if b.Method == workload.Live { // pause.max applies only to databases and busy files
 		longer = policyCommand("--set", s.Name+":"+settingName(workload.PauseLabel)+"=1m")
@@ -111,7 +112,7 @@ func (x *Inventory) instantRemedy(s *Service, b *Backup) string {
 }
 
 // shrinkRemedy returns the value of Coverage.ShrinkRemedy.
-func (s *Service) shrinkRemedy(b *Backup) string {
+func (s *Service) shrinkRemedy(b *volumes.Backup) string {
 	if len(b.Shrunk) == 0 || s.Policy == nil {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // The states of a Need and of a Verdict. Any other value, also the empty one, counts as Unprotected.
@@ -47,7 +48,7 @@ type Need struct {
 	// Coverage describes the data on one node. It is zero for any other need.
 	Coverage Coverage
 	// Backup is the one by which that data was judged, or nil. After a restore, it may be that of another node.
-	Backup *Backup
+	Backup *volumes.Backup
 	// Usable means that a backup has all of it, so that a drill can test it in spite of a doubt.
 	Usable bool
 	// Due means that the policy wants a backup of it, which the agent can make without the operator.
@@ -98,7 +99,7 @@ type NodeReport struct {
 	NoRestic, NoAgent bool
 	// AgentRemedy says what to do about NoAgent. It has no final period.
 	AgentRemedy string
-	Images      []FoundImage
+	Images      []volumes.FoundImage
 	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
 	// node has found no database.
 	Anonymous, Plain map[string][]string

@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"net/netip"
@@ -9,21 +9,8 @@ import (
 	"github.com/distribution/reference"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
-
-// FoundImage is the image of a service on one node. See engine.Image for most fields.
-type FoundImage struct {
-	ServiceID string `json:"service_id"`
-	ID        string `json:"id"`
-	// Fingerprint is empty if a task runs the image, but Docker no longer has it.
-	Fingerprint    string   `json:"fingerprint"`
-	Platform       string   `json:"platform,omitempty"`
-	Size           int64    `json:"size"`
-	Repositories   []string `json:"repositories,omitempty"`
-	HasHealthCheck bool     `json:"health_check,omitempty"`
-	// InUse means that a task runs it.
-	InUse bool `json:"in_use,omitempty"`
-}
 
 // ImageItem is the image of a service for one platform, if no outside registry is known to have it.
 type ImageItem struct {
@@ -31,10 +18,10 @@ type ImageItem struct {
 	// Platform is the platform of the nodes. It is empty if it is not known.
 	Platform string
 	// Found is the image on Node. It is nil if no node can supply it.
-	Found *FoundImage
+	Found *volumes.FoundImage
 	Node  workload.Node
 	// Backup is the newest one of this image, or nil. Replaced means that the service has a newer one of another image.
-	Backup   *Backup
+	Backup   *volumes.Backup
 	Replaced bool
 	// GoneOn names a node that no longer has the image of its running task, of which there is no backup. Found and
 	// Backup then belong to the image that has taken its name.
@@ -47,7 +34,7 @@ type ImageItem struct {
 
 // isInRegistry is true if an outside registry has confirmed the image when the service was deployed.
 func (x *Inventory) isInRegistry(s workload.Service) bool {
-	return s.Image == "" || (IsPinned(s.Image) && x.Model.Policy().NamesOutsideRegistry(s.Image))
+	return s.Image == "" || (volumes.IsPinned(s.Image) && x.Model.Policy().NamesOutsideRegistry(s.Image))
 }
 
 // mayBeOutside reports whether only the operator can tell where the registry of an image is.
@@ -59,7 +46,7 @@ func (x *Inventory) mayBeOutside(image string) bool {
 }
 
 // isFromRegistry reports whether the node has exchanged the image with the repository in a reference.
-func (f FoundImage) isFromRegistry(image string) bool {
+func isFromRegistry(f volumes.FoundImage, image string) bool {
 	want, err := reference.ParseNormalizedNamed(image)
 	return err == nil && slices.ContainsFunc(f.Repositories, func(repository string) bool {
 		named, err := reference.ParseNormalizedNamed(repository)
@@ -99,12 +86,12 @@ func (x *Inventory) SavesImage(s workload.Service) bool {
 
 // report is what one node has of the image of a service.
 type report struct {
-	FoundImage
+	volumes.FoundImage
 	node workload.Node
 }
 
 // Images returns an item for each platform that a service uses. found has the images on the nodes, by node ID.
-func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
+func (x *Inventory) Images(found map[string][]volumes.FoundImage) (all []ImageItem) {
 	for _, s := range x.Model.Services() {
 		if x.isInRegistry(s) {
 			continue
@@ -122,14 +109,14 @@ func (x *Inventory) Images(found map[string][]FoundImage) (all []ImageItem) {
 
 // reportsOf returns what the nodes have reported about the image of a service. It omits unrequested reports, and
 // images for another platform unless they run by emulation.
-func (x *Inventory) reportsOf(s workload.Service, found map[string][]FoundImage) (all []report) {
+func (x *Inventory) reportsOf(s workload.Service, found map[string][]volumes.FoundImage) (all []report) {
 	for _, n := range x.nodes {
 		for _, f := range found[n.ID] {
 			if f.ServiceID != s.ID || !x.isAskedFor(s, n.ID) {
 				continue
 			}
 			f.InUse = f.InUse && slices.Contains(x.Model.NodesOf(s.Name), n.ID)
-			if f.InUse || (f.Fingerprint != "" && fitsPlatform(f.Platform, n.Platform.Name())) {
+			if f.InUse || (f.Fingerprint != "" && volumes.FitsPlatform(f.Platform, n.Platform.Name())) {
 				all = append(all, report{f, n})
 			}
 		}
@@ -173,7 +160,7 @@ func (x *Inventory) imageItem(s workload.Service, platform string, reports []rep
 	var best, gone *report
 	for _, r := range reports {
 		switch {
-		case !fitsPlatform(r.node.Platform.Name(), platform):
+		case !volumes.FitsPlatform(r.node.Platform.Name(), platform):
 			continue
 		case r.Fingerprint == "":
 			gone = &r
@@ -182,36 +169,36 @@ func (x *Inventory) imageItem(s workload.Service, platform string, reports []rep
 		}
 	}
 	if gone != nil && (best == nil || !best.InUse) {
-		if b := it.Backup; b != nil && !b.Damaged && (b.Image.ID == gone.ID || IsPinned(s.Image)) {
+		if b := it.Backup; b != nil && !b.Damaged && (b.Image.ID == gone.ID || volumes.IsPinned(s.Image)) {
 			best = nil
 		} else {
 			it.GoneOn = gone.node.Name()
 			it.pinning = x.pinningOf(s)
 		}
 	}
-	it.FromRegistry = IsPinned(s.Image)
+	it.FromRegistry = volumes.IsPinned(s.Image)
 	if best != nil {
 		it.Found = &best.FoundImage
 		it.Node = best.node
-		it.FromRegistry = it.FromRegistry || best.isFromRegistry(s.Image)
+		it.FromRegistry = it.FromRegistry || isFromRegistry(best.FoundImage, s.Image)
 		if !it.isStored(*best) {
 			it.Backup = nil
 		}
 	}
 	if it.Backup != nil {
-		it.Replaced = slices.ContainsFunc(x.imageRecords(s), func(b *Backup) bool { return b.ReplacesImage(it.Backup) })
+		it.Replaced = slices.ContainsFunc(x.imageRecords(s), func(b *volumes.Backup) bool { return b.ReplacesImage(it.Backup) })
 	}
 	return it
 }
 
 func (it ImageItem) isStored(r report) bool {
-	return it.Backup != nil && IsSameImage(it.Backup.Image.Fingerprint, r.Fingerprint)
+	return it.Backup != nil && volumes.IsSameImage(it.Backup.Image.Fingerprint, r.Fingerprint)
 }
 
 // rank prefers an image that runs, then one that no registry has, then the one in the backup, and then a manager's,
 // because other nodes will load it.
 func (it ImageItem) rank(r report) (rank int) {
-	for _, counts := range []bool{r.InUse, !r.isFromRegistry(it.Service.Image), it.isStored(r), r.node.Manager} {
+	for _, counts := range []bool{r.InUse, !isFromRegistry(r.FoundImage, it.Service.Image), it.isStored(r), r.node.Manager} {
 		rank *= 2
 		if counts {
 			rank++

@@ -1,11 +1,20 @@
-package volumes
+// Package inventory decides where the data of a swarm is, and whether it is protected. It does no I/O: its inputs are
+// the swarm's services and tasks, the records of package volumes, and the reports of the nodes.
+//
+//	inventory.go, suppliers.go   which nodes have the data of a service, and which may supply it
+//	coverage.go                  what the newest backups contain of that data
+//	compare.go                   whether a new backup is suspect
+//	image_*.go                   which images need a backup, and which backup a node gets
+//	verdict*.go                  whether a service would return after the loss of all hosts
+//	advice.go                    the commands that findings recommend
+package inventory
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // Inventory lists the local data of a swarm: each volume and host path on each node, with the services
@@ -16,8 +25,8 @@ type Inventory struct {
 	Services []*Service
 	Model    *workload.Model
 
-	// newest has the result of Index.Newest by service, with the newest and undamaged backups first.
-	newest map[string][]*Backup
+	// newest has the result of volumes.Index.Newest by service, with the newest and undamaged backups first.
+	newest map[string][]*volumes.Backup
 	nodes  []workload.Node
 }
 
@@ -35,23 +44,23 @@ type Item struct {
 	InUse []workload.Data
 	// Backup is the newest backup. Good is the same, or the last good one if Backup is suspect. Both
 	// may be nil.
-	Backup, Good *Backup
+	Backup, Good *volumes.Backup
 	// Left is the last good backup of another node that had this data in use before it came into use here.
-	Left *Backup
+	Left *volumes.Backup
 
 	superseded []workload.Data
 	// isSettled is set by asSettled.
 	isSettled bool
 }
 
-// NewInventory builds the inventory of a swarm. newest is the result of Index.Newest, for one or more indexes.
-func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
-	x := &Inventory{newest: map[string][]*Backup{}, nodes: model.Nodes()}
+// New builds the inventory of a swarm. newest is the result of volumes.Index.Newest, for one or more indexes.
+func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
+	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes()}
 	recorded := map[string]*workload.Recorded{}
-	for _, b := range NewestFirst(newest) {
+	for _, b := range volumes.NewestFirst(newest) {
 		x.newest[b.Service] = append(x.newest[b.Service], b)
 		if recorded[b.Service] == nil {
-			recorded[b.Service] = b.recorded()
+			recorded[b.Service] = recordedSettings(b)
 		}
 	}
 	x.Model = model.WithRecorded(recorded)
@@ -64,23 +73,6 @@ func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
 		x.addRecorded(s)
 	}
 	return x
-}
-
-// NewestFirst returns the backups in that order, and the undamaged copy of each before the others.
-func NewestFirst(all []*Backup) []*Backup {
-	return slices.SortedStableFunc(slices.Values(all), func(a, b *Backup) int {
-		return cmp.Or(b.Started.Compare(a.Started), undamagedFirst(a, b))
-	})
-}
-
-func undamagedFirst(a, b *Backup) int {
-	switch {
-	case a.Damaged == b.Damaged:
-		return 0
-	case a.Damaged:
-		return 1
-	}
-	return -1
 }
 
 // Wanted returns the data of an item that its backup must contain.
@@ -107,8 +99,8 @@ func (s *Service) RecordedLabels() map[string]string {
 	return labels
 }
 
-func (b *Backup) recorded() *workload.Recorded {
-	r := &workload.Recorded{Started: b.Started, Settings: b.labels(), ByPolicy: b.ByPolicy, PolicyLost: b.PolicyLost, ExcludeFiles: b.ExcludedFiles}
+func recordedSettings(b *volumes.Backup) *workload.Recorded {
+	r := &workload.Recorded{Started: b.Started, Settings: labelsOf(b), ByPolicy: b.ByPolicy, PolicyLost: b.PolicyLost, ExcludeFiles: b.ExcludedFiles}
 	for _, p := range b.Parts {
 		r.Sources = append(r.Sources, p.Source)
 	}
@@ -118,9 +110,9 @@ func (b *Backup) recorded() *workload.Recorded {
 	return r
 }
 
-// labels returns the backup labels of the record. For a record from an earlier version, it infers them from the
+// labelsOf returns the backup labels of the record. For a record from an earlier version, it infers them from the
 // method.
-func (b *Backup) labels() map[string]string {
+func labelsOf(b *volumes.Backup) map[string]string {
 	switch {
 	case len(b.Labels) > 0:
 		return b.Labels
@@ -134,7 +126,7 @@ func (b *Backup) labels() map[string]string {
 
 // forHome chooses the newest backup of a home, or returns nil. A host with a new node ID gets the backups of
 // the node that it follows, unless they belong to another home.
-func (x *Inventory) forHome(s *Service, home workload.Home) (found *Backup) {
+func (x *Inventory) forHome(s *Service, home workload.Home) (found *volumes.Backup) {
 	for _, b := range x.newest[s.Name] {
 		switch {
 		case b.NodeID == home.NodeID:
@@ -148,21 +140,21 @@ func (x *Inventory) forHome(s *Service, home workload.Home) (found *Backup) {
 }
 
 // follows reports whether a home has the host name of a backup's node, or has replaced that node.
-func (x *Inventory) follows(home workload.Home, b *Backup) bool {
+func (x *Inventory) follows(home workload.Home, b *volumes.Backup) bool {
 	return home.Hostname == b.Hostname || slices.ContainsFunc(x.nodes, func(n workload.Node) bool {
 		return n.ID == home.NodeID && n.HasReplaced(b.NodeID, b.Hostname)
 	})
 }
 
 // LastGood returns b, or the backup that it was compared with if it is suspect. That may be nil.
-func (x *Inventory) LastGood(b *Backup) *Backup {
+func (x *Inventory) LastGood(b *volumes.Backup) *volumes.Backup {
 	if b == nil || len(b.Suspect) == 0 {
 		return b
 	}
 	return x.goodOn(b.Service, b.ComparedWith)
 }
 
-func (x *Inventory) goodOn(service, nodeID string) *Backup {
+func (x *Inventory) goodOn(service, nodeID string) *volumes.Backup {
 	for _, b := range x.newest[service] {
 		if b.NodeID == nodeID && len(b.Suspect) == 0 {
 			return b
@@ -172,9 +164,9 @@ func (x *Inventory) goodOn(service, nodeID string) *Backup {
 }
 
 // Newest returns the newest backup of a service on each node, the newest first.
-func (x *Inventory) Newest(service string) (all []*Backup) {
+func (x *Inventory) Newest(service string) (all []*volumes.Backup) {
 	for _, b := range x.newest[service] {
-		if !slices.ContainsFunc(all, func(other *Backup) bool { return other.NodeID == b.NodeID }) {
+		if !slices.ContainsFunc(all, func(other *volumes.Backup) bool { return other.NodeID == b.NodeID }) {
 			all = append(all, b)
 		}
 	}
@@ -219,7 +211,7 @@ func (it *Item) add(d workload.Data) {
 	}
 }
 
-func (s *Service) itemWith(b *Backup) *Item {
+func (s *Service) itemWith(b *volumes.Backup) *Item {
 	for _, it := range s.Items {
 		if it.NodeID == b.NodeID || (it.Backup != nil && it.Backup.NodeID == b.NodeID) {
 			return it
@@ -234,7 +226,7 @@ func hasNode(nodes []workload.Node, id string) bool {
 
 // homeOf returns the node of a backup, which may have rejoined under another ID. It is Awaited if the
 // node is gone.
-func (x *Inventory) homeOf(b *Backup) workload.Home {
+func (x *Inventory) homeOf(b *volumes.Backup) workload.Home {
 	home := workload.Home{NodeID: b.NodeID, Hostname: b.Hostname, Awaited: true}
 	for _, n := range x.nodes {
 		if own := (workload.Home{NodeID: n.ID, Hostname: n.Name()}); n.ID == b.NodeID || (n.Ready && x.IsPredecessor(b, own)) {
@@ -244,38 +236,30 @@ func (x *Inventory) homeOf(b *Backup) workload.Home {
 	return home
 }
 
-// usage returns the part of d with its period of use. Earlier versions backed up only data in use.
-func (b *Backup) usage(d workload.Data) (p Part, found bool) {
-	if p, found = b.Part(d); found && !p.Idle {
-		p.UsedUntil = b.Started
-	}
-	return p, found
-}
-
 // isSuperseded reports whether d has come into use on another node since it was last used on the node of
 // b, and has a good backup there. The old copy then keeps its backups, but gets no new ones.
-func (x *Inventory) isSuperseded(s *Service, b *Backup, d workload.Data) bool {
-	old, found := b.usage(d)
+func (x *Inventory) isSuperseded(s *Service, b *volumes.Backup, d workload.Data) bool {
+	old, found := b.Usage(d)
 	if found && !old.Idle && b.Finished.After(old.UsedUntil) { // two replicas are not backed up at the same instant
 		old.UsedUntil = b.Finished
 	}
-	return !s.Global && slices.ContainsFunc(x.newest[s.Name], func(other *Backup) bool {
-		p, _ := other.usage(d)
+	return !s.Global && slices.ContainsFunc(x.newest[s.Name], func(other *volumes.Backup) bool {
+		p, _ := other.Usage(d)
 		return other.NodeID != b.NodeID && len(other.Suspect) == 0 && p.UsedSince.After(old.UsedUntil) && (old.Idle || b.Run == "" || b.Run != other.Run)
 	})
 }
 
 // findLeft returns the value of Item.Left.
-func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
+func (x *Inventory) findLeft(s *Service, it *Item) (left *volumes.Backup) {
 	for _, d := range it.InUse {
-		own, found := it.Backup.usage(d)
+		own, found := it.Backup.Usage(d)
 		if s.Global || (found && !own.Idle) {
 			continue
 		}
 		for _, b := range x.Newest(s.Name) {
 			there := s.itemWith(b)
 			other := x.LastGood(b)
-			p, _ := b.usage(d)
+			p, _ := b.Usage(d)
 			isInUseThere := there != nil && slices.Contains(there.InUse, d)
 			hasOtherBackup := other != nil && other != it.Good
 			if there == it || isInUseThere || !hasOtherBackup || x.isSuperseded(s, b, d) {
@@ -315,24 +299,24 @@ func (x *Inventory) Service(name string) *Service {
 }
 
 // Needs reports whether the backups of b's service on b's node protect data of the inventory.
-func (x *Inventory) Needs(b *Backup) bool {
+func (x *Inventory) Needs(b *volumes.Backup) bool {
 	if subject := b.Subject(); subject.Kind == workload.ImageSubject {
 		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == subject.Name && x.ImageBackup(s, "") != nil })
 	}
 	s := x.Service(b.Service)
-	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
+	isSame := func(other *volumes.Backup) bool { return other != nil && other.NodeID == b.NodeID }
 	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool {
 		return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) || x.IsPredecessor(b, it.Home)
 	})
 }
 
 // IsPredecessor reports whether b is from a node that has left the swarm, and whose host name or place a home has.
-func (x *Inventory) IsPredecessor(b *Backup, home workload.Home) bool {
+func (x *Inventory) IsPredecessor(b *volumes.Backup, home workload.Home) bool {
 	return x.follows(home, b) && !hasNode(x.nodes, b.NodeID)
 }
 
 // IsRemoved reports whether a backup is of a service that the swarm no longer has.
-func (x *Inventory) IsRemoved(b *Backup) bool {
+func (x *Inventory) IsRemoved(b *volumes.Backup) bool {
 	subject := b.Subject()
 	return subject.Kind != workload.IncludedSubject && !x.Model.HasService(subject.Name)
 }

@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 )
 
@@ -45,10 +46,10 @@ type Coverage struct {
 	// SharedAt is when the oldest of those backups started.
 	SharedAt time.Time `json:"shared_at,omitzero"`
 	// Unsafe, Omitted and Suspect are as in the newest backup. LastGood is when the last good backup started.
-	Unsafe   []string   `json:"unsafe,omitempty"`
-	Omitted  []Omission `json:"omitted,omitempty"`
-	Suspect  []string   `json:"suspect,omitempty"`
-	LastGood time.Time  `json:"last_good,omitzero"`
+	Unsafe   []string           `json:"unsafe,omitempty"`
+	Omitted  []volumes.Omission `json:"omitted,omitempty"`
+	Suspect  []string           `json:"suspect,omitempty"`
+	LastGood time.Time          `json:"last_good,omitzero"`
 	// ShrinkRemedy is the command that lets the mounts which have made it suspect shrink, if that is the only reason.
 	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
@@ -79,7 +80,7 @@ func (c Coverage) ListExcluded() string { return ListData(c.Excluded) }
 // hasUntriedData reports whether data is missing that the newest backup has not omitted for a reason.
 func (c Coverage) hasUntriedData() bool {
 	return slices.ContainsFunc(c.Missing, func(d workload.Data) bool {
-		return !slices.ContainsFunc(c.Omitted, func(o Omission) bool { return o.Data == d })
+		return !slices.ContainsFunc(c.Omitted, func(o volumes.Omission) bool { return o.Data == d })
 	})
 }
 
@@ -157,7 +158,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)
 	}
 	wanted := s.Wanted(it)
-	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o Omission) bool { return !slices.Contains(wanted, o.Data) })
+	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })
 	for _, d := range it.Data {
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
@@ -179,7 +180,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	b := it.Backup
 	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
-	if b.LacksOnlyPause() {
+	if LacksOnlyPause(b) {
 		c.Suspect = nil
 	}
 	c.MethodName = b.DescribeMethod()
@@ -190,7 +191,7 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	if len(b.Suspect) > 0 && it.Good != nil {
 		c.LastGood = it.Good.Started
 	}
-	c.Unchanged = len(it.InUse) == 0 && !slices.ContainsFunc(b.Parts, func(p Part) bool { return !p.Idle })
+	c.Unchanged = len(it.InUse) == 0 && !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return !p.Idle })
 	for _, other := range x.newest[b.Service] {
 		if other.NodeID == b.NodeID && !c.NewestDamaged && (other.Damaged || other.EarlierDamaged) {
 			c.DamagedIn, c.NewestDamaged = other.Store.URL(), other.Damaged && other.Name() == b.Name()
@@ -200,7 +201,7 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 }
 
 // backupFor is BackupContaining for the data of a service, which not every node may supply.
-func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *Backup, isShared bool) {
+func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *volumes.Backup, isShared bool) {
 	b, isShared := x.BackupContaining(nodeID, d)
 	if b != nil && b.NodeID != nodeID && isShared {
 		home := x.homeOf(b)
@@ -213,7 +214,7 @@ func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *Ba
 
 // BackupContaining returns a good backup of any service that has the data of a node, or nil. isShared means that
 // the data is on a shared file system, so that the backup may be from another node.
-func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup, isShared bool) {
+func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *volumes.Backup, isShared bool) {
 	for _, s := range x.Services {
 		for _, it := range s.Items {
 			b := it.Backup
@@ -230,35 +231,13 @@ func (x *Inventory) BackupContaining(nodeID string, d workload.Data) (_ *Backup,
 	return nil, false
 }
 
-// HasWhole reports whether a part of the backup has a usable copy of d, which may be a path inside it.
-func (b *Backup) HasWhole(p Part, d workload.Data) bool {
-	isOmitted := slices.ContainsFunc(b.Omitted, func(o Omission) bool { return o.Data == p.Data })
-	isUnsafe := p.LiveDatabase && len(b.Unsafe) > 0
-	switch {
-	case isOmitted, isUnsafe:
-		return false
-	case p.Data == d:
-		return true
-	case p.Kind != workload.Bind, d.Kind != workload.Bind, !p.HasFiles():
-		return false
-	}
-	inner := path.Clean(d.Source)
-	outer := path.Clean(p.Source)
-	return IsWithin(inner, outer) && !workload.MatchesFile(b.ExcludedFiles, strings.TrimPrefix(inner[len(outer):], "/"))
-}
-
 // Requests reports whether the backups of a service or of included data will have the data of a node.
 func (x *Inventory) Requests(nodeID string, d workload.Data) bool {
 	contains := func(outer workload.Data) bool {
-		return outer == d || (outer.Kind == workload.Bind && IsWithin(path.Clean(d.Source), path.Clean(outer.Source)))
+		return outer == d || (outer.Kind == workload.Bind && volumes.IsWithin(path.Clean(d.Source), path.Clean(outer.Source)))
 	}
 	return slices.ContainsFunc(x.Services, func(s *Service) bool {
 		return (s.IsIncluded() && slices.ContainsFunc(s.LocalData(), contains)) ||
 			slices.ContainsFunc(s.Items, func(it *Item) bool { return it.NodeID == nodeID && slices.ContainsFunc(s.Wanted(it), contains) })
 	})
-}
-
-// IsWithin reports whether a clean path is dir, or is below it.
-func IsWithin(name, dir string) bool {
-	return dir != "" && strings.HasPrefix(name+"/", strings.TrimSuffix(dir, "/")+"/")
 }

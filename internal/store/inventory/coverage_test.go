@@ -1,4 +1,4 @@
-package volumes
+package inventory
 
 import (
 	"testing"
@@ -7,15 +7,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 func TestForHome(t *testing.T) {
-	older := &Backup{Service: "db", NodeID: "n1", Hostname: "w1", Started: day}
-	newer := &Backup{Service: "db", NodeID: "n2", Hostname: "w1", Started: day.Add(time.Hour)}
-	x := &Inventory{newest: map[string][]*Backup{"db": {newer, older}}}
+	older := &volumes.Backup{Service: "db", NodeID: "n1", Hostname: "w1", Started: day}
+	newer := &volumes.Backup{Service: "db", NodeID: "n2", Hostname: "w1", Started: day.Add(time.Hour)}
+	x := &Inventory{newest: map[string][]*volumes.Backup{"db": {newer, older}}}
 	for name, c := range map[string]struct {
 		id, hostname, otherHome string
-		want                    *Backup
+		want                    *volumes.Backup
 	}{
 		"its own, although older": {id: "n1", hostname: "w1", want: older},
 		"renamed":                 {id: "n1", hostname: "w9", want: older},
@@ -49,8 +50,8 @@ func TestAssess(t *testing.T) {
 	add("plain", "other", "", []string{"n1"}, pg, cache)
 	add("stopped", workload.BackupLabel, "true", nil, cache)
 	add("typo", workload.BackupLabel, "maybe", []string{"n1"}, cache)
-	backup := func(service string, d workload.Data) *Backup {
-		return &Backup{Service: service, NodeID: "n1", Hostname: "w1", Started: day, Method: workload.Live, Contents: Contents{Parts: []Part{{Data: d}}}}
+	backup := func(service string, d workload.Data) *volumes.Backup {
+		return &volumes.Backup{Service: service, NodeID: "n1", Hostname: "w1", Started: day, Method: workload.Live, Contents: volumes.Contents{Parts: []volumes.Part{{Data: d}}}}
 	}
 	want := []Coverage{
 		{Service: "db", NodeID: "n1", Hostname: "w1", Requested: true, At: day, Method: workload.Live, Excluded: []workload.Data{cache}},
@@ -60,7 +61,7 @@ func TestAssess(t *testing.T) {
 		{Service: "stopped", Requested: true, Missing: []workload.Data{cache}},
 		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Missing: []workload.Data{cache}},
 	}
-	if diff := cmp.Diff(want, NewInventory(workload.New(w), []*Backup{backup("db", pg), backup("dropped", own)}).Assess()); diff != "" {
+	if diff := cmp.Diff(want, New(workload.New(w), []*volumes.Backup{backup("db", pg), backup("dropped", own)}).Assess()); diff != "" {
 		t.Error(diff)
 	}
 }

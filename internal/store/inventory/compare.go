@@ -1,14 +1,14 @@
-package volumes
+package inventory
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -19,15 +19,11 @@ const (
 	minComparedFiles = 10
 )
 
-// NewRestoreID returns an ID for a restore of b. The node reports it with later backups, which are
-// then compared with b.
-func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
-
 // NoteUsage sets the periods of use in a new backup of the item. begun is when its run began, so that data which came
 // into use on two nodes does so at one time.
-func (it *Item) NoteUsage(b *Backup, begun time.Time) {
+func (it *Item) NoteUsage(b *volumes.Backup, begun time.Time) {
 	for i, p := range b.Parts {
-		old, found := it.Backup.usage(p.Data)
+		old, found := it.Backup.Usage(p.Data)
 		p.Idle = !slices.Contains(it.InUse, p.Data)
 		p.UsedSince = old.UsedSince
 		p.UsedUntil = old.UsedUntil
@@ -42,13 +38,13 @@ func (it *Item) NoteUsage(b *Backup, begun time.Time) {
 }
 
 // compares reports whether a part can make a backup suspect.
-func (s *Service) compares(p Part) bool {
+func (s *Service) compares(p volumes.Part) bool {
 	return s.Compares(p.Data, p.Target) && (p.Database != "" || !workload.IsTransientMount(p.Data, p.Target))
 }
 
 // accepts reports whether the settings now allow all that has made a backup suspect.
-func (s *Service) accepts(b *Backup) bool {
-	isCompared := func(p Part) bool { return slices.Contains(b.Shrunk, p.Target) && s.compares(p) }
+func (s *Service) accepts(b *volumes.Backup) bool {
+	isCompared := func(p volumes.Part) bool { return slices.Contains(b.Shrunk, p.Target) && s.compares(p) }
 	if len(b.Shrunk) > 0 {
 		return !slices.ContainsFunc(b.Parts, isCompared)
 	}
@@ -58,8 +54,8 @@ func (s *Service) accepts(b *Backup) bool {
 // Compare marks a new backup of an item as suspect if it differs too much from the last good one. It
 // stays suspect until a restore, because data that was emptied may grow again. find returns the backup
 // with a name, or nil.
-func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
-	restored := map[workload.Data]*Backup{}
+func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *volumes.Backup) {
+	restored := map[workload.Data]*volumes.Backup{}
 	for _, p := range b.Parts {
 		if old, _ := it.Backup.Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
 			_, name, _ := strings.Cut(p.Restore, "@")
@@ -67,7 +63,7 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 		}
 	}
 	switch {
-	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !it.Backup.LacksOnlyPause():
+	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !LacksOnlyPause(it.Backup):
 		b.Suspect = it.Backup.Suspect
 		b.ComparedWith = it.Backup.ComparedWith
 		b.Shrunk = it.Backup.Shrunk
@@ -93,7 +89,7 @@ func (s *Service) Compare(it *Item, b *Backup, find func(name string) *Backup) {
 			continue
 		}
 		if isRestored {
-			base = base.withoutChanged()
+			base = withoutChanged(base)
 		} else {
 			b.Suspect = append(b.Suspect, replaced(old, p))
 		}
@@ -119,13 +115,13 @@ const methodChanged = "the method has changed"
 
 // LacksOnlyPause reports whether a backup is suspect only because its database did not fit into the pause. Its
 // data is not lost, so no message may advise a restore.
-func (b *Backup) LacksOnlyPause() bool {
+func LacksOnlyPause(b *volumes.Backup) bool {
 	return len(b.Omitted) > 0 && len(b.Suspect) == 1 && strings.HasPrefix(b.Suspect[0], methodChanged)
 }
 
 // withoutChanged returns a copy that counts only the files that a restore is sure to have. A file that has changed during a
 // live copy may have been created after it.
-func (b *Backup) withoutChanged() *Backup {
+func withoutChanged(b *volumes.Backup) *volumes.Backup {
 	sure := *b
 	sure.Parts = slices.Clone(b.Parts)
 	for i, p := range sure.Parts {
@@ -141,7 +137,7 @@ func (s *Service) hasLeftData(it *Item) bool {
 
 // CompareReturned continues Compare for the data that the last good backup lacks, such as a mount that was excluded for
 // a while. It compares that data with the newest good backup that has it. list returns the backups of the service.
-func (s *Service) CompareReturned(it *Item, b *Backup, list func() ([]*Backup, error)) {
+func (s *Service) CompareReturned(it *Item, b *volumes.Backup, list func() ([]*volumes.Backup, error)) {
 	good := cmp.Or(it.Good, it.Left)
 	if good == nil || len(b.Suspect) > 0 {
 		return
@@ -155,8 +151,8 @@ func (s *Service) CompareReturned(it *Item, b *Backup, list func() ([]*Backup, e
 			b.Suspect = append(b.Suspect, fmt.Sprintf("%s could not be compared with its earlier backups", p.Data))
 			continue
 		}
-		all = NewestFirst(all)
-		i := slices.IndexFunc(all, func(old *Backup) bool {
+		all = volumes.NewestFirst(all)
+		i := slices.IndexFunc(all, func(old *volumes.Backup) bool {
 			isSameHost := old.NodeID == good.NodeID || old.Hostname == b.Hostname
 			return isSameHost && len(old.Suspect) == 0 && old.Covers(p.Data)
 		})
@@ -176,9 +172,9 @@ func (s *Service) CompareReturned(it *Item, b *Backup, list func() ([]*Backup, e
 }
 
 // lostParts describes the data of good that b lacks, unless the labels exclude it or it has moved.
-func (s *Service) lostParts(it *Item, good, b *Backup) (reasons []string) {
+func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (reasons []string) {
 	for _, old := range good.Parts {
-		i := slices.IndexFunc(b.Parts, func(p Part) bool { return p.Target == old.Target && !good.Covers(p.Data) })
+		i := slices.IndexFunc(b.Parts, func(p volumes.Part) bool { return p.Target == old.Target && !good.Covers(p.Data) })
 		switch {
 		case b.Covers(old.Data), slices.Contains(b.Excluded, old.Data), slices.Contains(it.superseded, old.Data), !s.compares(old):
 		case i >= 0:
@@ -190,7 +186,7 @@ func (s *Service) lostParts(it *Item, good, b *Backup) (reasons []string) {
 	return reasons
 }
 
-func replaced(old, p Part) string {
+func replaced(old, p volumes.Part) string {
 	switch {
 	case old.FileSystem != "" && old.FileSystem != p.FileSystem:
 		return fmt.Sprintf("%s is on another file system than before", p.Data)
@@ -200,18 +196,14 @@ func replaced(old, p Part) string {
 	return ""
 }
 
-// LevelDB and Redis are values of Part.Database. emptyRedis is more than the bytes that the files of Redis have without any key.
-const (
-	LevelDB    = "LevelDB or RocksDB"
-	Redis      = "Redis"
-	emptyRedis = 200
-)
+// emptyRedis is more than the bytes that the files of Redis have without any key.
+const emptyRedis = 200
 
 // shrunk describes how a part has shrunk sharply since base, or returns "". The logs of a database neither count as a
 // loss nor hide one. They do count if the database is gone or new, because they may have had all its data.
-func shrunk(base, b *Backup, p Part) string {
+func shrunk(base, b *volumes.Backup, p volumes.Part) string {
 	old, _ := base.Part(p.Data)
-	withLogs := shrunkWithout(base, b, p, Amount{}, Amount{})
+	withLogs := shrunkWithout(base, b, p, volumes.Amount{}, volumes.Amount{})
 	if p.DatabaseLogs == nil {
 		return withLogs
 	}
@@ -222,50 +214,50 @@ func shrunk(base, b *Backup, p Part) string {
 	isGone := p.Database == "" && logs.Files == 0
 	isNew := p.DatabaseCreated.After(base.Finished) && p.Restore == old.Restore
 	hasTables := p.Size-logs.Size >= minComparedBytes
-	compacts := p.Database == LevelDB && hasTables // its newest tables are flushed logs
+	compacts := p.Database == volumes.LevelDB && hasTables // its newest tables are flushed logs
 	switch {
 	case withLogs != "" && (isGone || isNew):
 		return withLogs
 	case old.DatabaseLogs != nil && !compacts:
 		return shrunkWithout(base, b, p, *old.DatabaseLogs, logs)
-	case shrunkWithout(base, b, p, assumedLogs(old, p), Amount{}) == "":
+	case shrunkWithout(base, b, p, assumedLogs(old, p), volumes.Amount{}) == "":
 		return ""
 	}
 	return withLogs
 }
 
 // assumedLogs returns how much of an earlier part may have been logs, if no measurement shows that.
-func assumedLogs(old, p Part) Amount {
+func assumedLogs(old, p volumes.Part) volumes.Amount {
 	files := old.Files * 2 / 3 // an open SQLite database has three files
 	switch {
-	case p.Database == "SQLite", p.Database == LevelDB:
-		return Amount{Files: files, Size: 64 << 20}
+	case p.Database == "SQLite", p.Database == volumes.LevelDB:
+		return volumes.Amount{Files: files, Size: 64 << 20}
 	case p.DatabaseLogs.Files > 0:
-		return Amount{Files: files, Size: 2 << 30} // two binary logs of MySQL
+		return volumes.Amount{Files: files, Size: 2 << 30} // two binary logs of MySQL
 	}
-	return Amount{}
+	return volumes.Amount{}
 }
 
 // shrunkWithout compares a part without these amounts. It compares dumps with dumps, because
 // the files of a database vary more than its contents. If the exclusions have changed and the node has not measured
 // the data with the earlier ones, what is newly excluded counts as lost.
-func shrunkWithout(base, b *Backup, p Part, oldLogs, logs Amount) string {
+func shrunkWithout(base, b *volumes.Backup, p volumes.Part, oldLogs, logs volumes.Amount) string {
 	old, found := base.Part(p.Data)
 	total := b.Bytes
 	if p.AsBefore != nil && !slices.Equal(base.ExcludedFiles, b.ExcludedFiles) {
 		p.Files = p.AsBefore.Files
 		p.Size = p.AsBefore.Size
-		total = b.bytesAsBefore()
+		total = bytesAsBefore(b)
 	} else if p.Transient != nil && old.Transient != nil {
-		old.Measurement = old.without(*old.Transient)
-		p.Measurement = p.without(*p.Transient)
+		old.Measurement = subtract(old.Measurement, *old.Transient)
+		p.Measurement = subtract(p.Measurement, *p.Transient)
 	}
-	old.Measurement = old.without(oldLogs)
-	p.Measurement = p.without(logs)
+	old.Measurement = subtract(old.Measurement, oldLogs)
+	p.Measurement = subtract(p.Measurement, logs)
 	hasOnlyWAL := p.WAL.Files > 0 && p.Size-p.WAL.Size < minComparedBytes
 	if p.WAL.Files > 0 && old.WAL.Files > 0 { // the WAL grows and shrinks with the load
-		old.Measurement = old.without(old.WAL)
-		p.Measurement = p.without(p.WAL)
+		old.Measurement = subtract(old.Measurement, old.WAL)
+		p.Measurement = subtract(p.Measurement, p.WAL)
 	} else if hasOnlyWAL && (base.Dump == "" || b.Dump == "") { // an earlier version has not measured it apart
 		return ""
 	}
@@ -283,7 +275,7 @@ func shrunkWithout(base, b *Backup, p Part, oldLogs, logs Amount) string {
 		what = "the data"
 		before = base.Bytes
 		now = total
-	case p.Database == Redis && now > emptyRedis: // it rewrites its log, which then shrinks to the size of the data
+	case p.Database == volumes.Redis && now > emptyRedis: // it rewrites its log, which then shrinks to the size of the data
 		return ""
 	case isLessThanHalf(old.Files, p.Files, minComparedFiles):
 		return fmt.Sprintf("%s has shrunk from %s to %d", what, words.Count(old.Files, "file", "files"), p.Files)
@@ -294,15 +286,15 @@ func shrunkWithout(base, b *Backup, p Part, oldLogs, logs Amount) string {
 	return ""
 }
 
-func (m Measurement) without(part Amount) Measurement {
+func subtract(m volumes.Measurement, part volumes.Amount) volumes.Measurement {
 	m.Files -= part.Files
 	m.Size -= part.Size
 	return m
 }
 
-// HasLostMuchOf reports whether a mount or the dump has shrunk sharply since an earlier backup, whatever its data is.
-func (b *Backup) HasLostMuchOf(earlier *Backup) bool {
-	return slices.ContainsFunc(earlier.Parts, func(old Part) bool {
+// HasShrunkSince reports whether a mount or the dump has shrunk sharply since an earlier backup, whatever its data is.
+func HasShrunkSince(b, earlier *volumes.Backup) bool {
+	return slices.ContainsFunc(earlier.Parts, func(old volumes.Part) bool {
 		p, found := b.Part(old.Data)
 		p.Transient = nil
 		p.DatabaseLogs = nil
@@ -311,7 +303,7 @@ func (b *Backup) HasLostMuchOf(earlier *Backup) bool {
 	})
 }
 
-func (b *Backup) bytesAsBefore() int64 {
+func bytesAsBefore(b *volumes.Backup) int64 {
 	total := b.Bytes
 	for _, p := range b.Parts {
 		if p.AsBefore != nil && !p.Nested {

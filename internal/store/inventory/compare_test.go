@@ -1,0 +1,76 @@
+package inventory
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+var (
+	pg  = workload.Data{Kind: workload.Volume, Source: "pg"}
+	day = time.Date(2025, 11, 21, 0, 0, 0, 0, time.UTC)
+)
+
+func hour(n int) time.Time { return day.Add(time.Duration(n) * time.Hour) }
+
+func TestCompare(t *testing.T) {
+	before := volumes.Measurement{Files: 100, Size: 1e6, FileSystem: "disk", Created: day}
+	backup := func(m volumes.Measurement) *volumes.Backup {
+		return &volumes.Backup{NodeID: "n1", Method: workload.Live, Contents: volumes.Contents{Bytes: m.Size, Parts: []volumes.Part{{Data: pg, Snapshot: "id", Measurement: m}}}}
+	}
+	for name, c := range map[string]struct {
+		change func(old, now *volumes.Measurement)
+		want   string
+	}{
+		"the same":             {func(_, _ *volumes.Measurement) {}, ""},
+		"half":                 {func(_, now *volumes.Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
+		"fewer bytes":          {func(_, now *volumes.Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
+		"fewer files":          {func(_, now *volumes.Measurement) { now.Files = 49 }, "from 100 files to 49"},
+		"small data":           {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
+		"small data vanishes":  {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
+		"unmounted disk":       {func(_, now *volumes.Measurement) { now.FileSystem = "root" }, "another file system"},
+		"new volume":           {func(_, now *volumes.Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
+		"restored":             {func(_, now *volumes.Measurement) { now.FileSystem, now.Size, now.Restore = "new", 1e4, "id@small" }, ""},
+		"restored and emptied": {func(_, now *volumes.Measurement) { now.Size, now.Restore = 0, "id@small" }, "from 10.0 kB to 0 B"},
+		"restored long ago":    {func(old, now *volumes.Measurement) { old.Restore, now.Restore, now.Size = "id@small", "id@small", 1e4 }, "from 1.0 MB"},
+		"an earlier version":   {func(old, now *volumes.Measurement) { *old, now.Size = volumes.Measurement{Size: old.Size}, 10 }, "the data has shrunk"},
+	} {
+		old, now := before, before
+		c.change(&old, &now)
+		good, b := backup(old), backup(now)
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, func(name string) *volumes.Backup {
+			return map[string]*volumes.Backup{"small": backup(volumes.Measurement{Files: 100, Size: 1e4, FileSystem: "disk"})}[name]
+		})
+		if got := strings.Join(b.Suspect, "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestRedisShrinksItsLog(t *testing.T) {
+	backup := func(size int64) *volumes.Backup {
+		part := volumes.Part{Data: pg, Snapshot: "id", Database: volumes.Redis, Measurement: volumes.Measurement{Files: 3, Size: size, FileSystem: "disk"}}
+		return &volumes.Backup{NodeID: "n1", Method: workload.Pause, Contents: volumes.Contents{Bytes: size, Parts: []volumes.Part{part}}}
+	}
+	for size, isSuspect := range map[int64]bool{1500: false, 177: true} {
+		good, b := backup(64e6), backup(size)
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, nil)
+		if len(b.Suspect) > 0 != isSuspect {
+			t.Errorf("%d bytes: %v", size, b.Suspect)
+		}
+	}
+}
+
+func TestRestoredLiveCopyMayLackChangedFiles(t *testing.T) {
+	good := &volumes.Backup{Contents: volumes.Contents{Parts: []volumes.Part{{Measurement: volumes.Measurement{FileSystem: "a", Files: 106, Changed: 101}}}}}
+	for restore, isSuspect := range map[string]bool{"": true, "id@name": false} {
+		b := &volumes.Backup{Contents: volumes.Contents{Parts: []volumes.Part{{Measurement: volumes.Measurement{FileSystem: "a", Files: 9, Restore: restore}}}}}
+		new(Service).Compare(&Item{Backup: good, Good: good}, b, func(string) *volumes.Backup { return good })
+		if (len(b.Suspect) > 0) != isSuspect {
+			t.Errorf("after the restore %q, the backup has the reasons %q", restore, b.Suspect)
+		}
+	}
+}
