@@ -1,5 +1,13 @@
 // Package volume backs up and restores the local data of services. It runs on a manager, which reads
 // the inventory, asks each node to do the file work (see package node), and keeps the signed index.
+//
+// The prefix of a file names its job:
+//
+//	backup     plans a run, sends its jobs to the nodes, signs the records, and applies the retention
+//	restore    plans and runs the restore of a service in a running swarm
+//	recovery   restores data and images as a step of a recovery
+//	drill      verifies backups, and restores them into a sandbox
+//	policy     changes the policy, and reports the effects of the change
 package volume
 
 import (

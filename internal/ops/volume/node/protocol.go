@@ -4,6 +4,15 @@
 // The work runs in a process of its own, `swarmdr volume node`, which the manager starts directly,
 // through ssh or through this host's agent. That process reads one [Request] from its standard input,
 // and stops when the input ends. So the work never outlives its caller.
+//
+// The prefix of a file names its job:
+//
+//	backup       copies files, live or during a pause, and uploads them
+//	postgres     makes the base backup of a running PostgreSQL
+//	dump         has the commands of the built-in dumps
+//	restore      downloads files, moves them into place, and loads dumps
+//	repository   opens, checks, repairs and prunes the restic repositories
+//	path         resolves host paths, and decides which of them may be read or written
 package node
 
 import (
