@@ -43,7 +43,7 @@ type DataBackups struct {
 	Healing []string `json:"healing,omitempty"`
 	// QueuedUntil has the services that lack only a first backup, and until when they may wait for an agent. See Report.Queued.
 	QueuedUntil map[string]time.Time `json:"queued_until,omitempty"`
-	// Accounted is as in workload.Runs.
+	// Accounted is the end of the last run of all services whose errors are all known from its failures and records.
 	Accounted time.Time `json:"accounted,omitzero"`
 	// Restored is when data was last restored, or a worker was replaced. A newer snapshot is then due.
 	Restored time.Time `json:"restored,omitzero"`

@@ -146,7 +146,7 @@ func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolic
 		r.warnf("%s: %s is on a shared file system. To back it up once, add --bind-path for it on one node", owner, f.Data)
 	case err != nil:
 		r.warnf("%s: %s is left out: %v", owner, f.Data, err)
-	case f.Larger:
+	case f.SearchTruncated:
 		r.progressf(DataLabel, "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
 	default:
 		r.progressf(DataLabel, "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))

@@ -70,7 +70,8 @@ type backupRun struct {
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
-	// withoutData and unsearched are as in workload.Runs.
+	// withoutData are the stopped services of which no node has data. unsearched are the services without a backup
+	// whose data may be on a node that could not be asked.
 	withoutData, unsearched []string
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool

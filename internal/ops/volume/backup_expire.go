@@ -77,8 +77,8 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	images, err := r.chooseExpiredImages(ctx, byService, needed)
 	images, imageLockErr := withoutLocked(ctx, withoutClaimed(images, claims, report))
 	expired = append(expired, images...)
-	r.doomed = expired
-	removed, removeErr := r.remove(ctx, removal{all: all, doomed: expired, progress: r.Progress, isRoutine: true})
+	r.toRemove = expired
+	removed, removeErr := r.remove(ctx, removal{all: all, toRemove: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}

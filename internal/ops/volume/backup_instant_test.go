@@ -49,7 +49,7 @@ func testInstantOfAllMounts(w *world) {
 	}
 	b := w.backUp("")[0].Backup
 	n.OnEvent = nil
-	if !b.Instant || b.Parts[1].Later == "" {
+	if !b.Instant || b.Parts[1].ChangesSnapshot == "" {
 		w.Fatalf("got the backup %+v", b)
 	}
 	record, err := os.ReadFile(filepath.Join(w.store, "volume-index", w.cluster, b.Name()+".txt"))

@@ -52,7 +52,7 @@ func (j *job) checkSearch() error {
 		if u, found := find(f.Unread, func(u node.Unread) bool { return !workload.MatchesFile(j.template.ExcludedFiles, u.Path) }); found {
 			return fmt.Errorf("search %s for databases: %s", f.Data, u.Error)
 		}
-		if f.Larger && j.service.Policy.Automatic {
+		if f.SearchTruncated && j.service.Policy.Automatic {
 			j.warnf("Only a part of %s was searched for databases, because it has too many files. If the rest has one, set the label %s=true.", f.Data, workload.PauseLabel)
 		}
 	}
@@ -160,7 +160,7 @@ func (j *job) wasTooLarge() bool {
 	if last.Method == volumes.BaseBackup {
 		return !j.hasPostgresShrunk(last)
 	}
-	return last.Online != "" && slices.ContainsFunc(j.found, func(f node.Found) bool {
+	return last.BuiltInDump != "" && slices.ContainsFunc(j.found, func(f node.Found) bool {
 		p, _ := last.Part(f.Data)
 		return p.Dumped != "" && f.Size >= p.Size*3/4
 	})
@@ -168,7 +168,7 @@ func (j *job) wasTooLarge() bool {
 
 // avoidPause replaces the pause by a base backup or a built-in dump. Without one, the databases have no backup.
 func (j *job) avoidPause() error {
-	if j.planBaseBackup() || j.planOnline() {
+	if j.planBaseBackup() || j.planBuiltInDump() {
 		return nil
 	}
 	if j.template.Method == volumes.BaseBackup { // another database has not fitted either
@@ -177,7 +177,7 @@ func (j *job) avoidPause() error {
 		return nil
 	}
 	j.template.Method = workload.Live
-	j.template.Online = ""
+	j.template.BuiltInDump = ""
 	j.pause = noPause
 	if last := j.item.Backup; last != nil && last.Method == workload.Live && last.ShortPause == 0 && !j.service.ByPolicy {
 		j.template.ShortPause = 0 // an earlier version has begun these backups, and a finding reports them as unsafe
@@ -215,21 +215,21 @@ func sizeOfAll(all []node.Database) (size int64) {
 	return size
 }
 
-// planOnline switches the job to a built-in dump, and reports whether it could. That needs one task that writes to
+// planBuiltInDump switches the job to a built-in dump, and reports whether it could. That needs one task that writes to
 // exactly one server. Other databases are still copied during a pause.
-func (j *job) planOnline() bool {
+func (j *job) planBuiltInDump() bool {
 	mains := slices.DeleteFunc(j.allDatabases(), func(d node.Database) bool { return !d.Server || d.Auxiliary })
 	if len(mains) != 1 || j.running != 1 || j.template.Method != workload.Pause {
 		return false
 	}
-	online, exists := node.OnlineMethod(mains[0].Name)
-	if _, isKnown := j.findServers(); !exists || online.Dump == "" || !isKnown {
+	builtIn, exists := node.BuiltInDumpFor(mains[0].Name)
+	if _, isKnown := j.findServers(); !exists || builtIn.Dump == "" || !isKnown {
 		return false
 	}
 	j.planDump()
-	j.warnf("%s", online.Caution)
+	j.warnf("%s", builtIn.Caution)
 	j.template.Method = workload.Dump
-	j.template.Online = mains[0].Name
+	j.template.BuiltInDump = mains[0].Name
 	for data, all := range j.databases {
 		j.databases[data] = slices.DeleteFunc(all, func(d node.Database) bool { return d.Server })
 	}

@@ -30,7 +30,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	failures := map[string]workload.Failure{}
 	for _, j := range jobs {
 		// A backup of the other mounts must not hide a pause that has failed, or the agent would repeat that pause.
-		hasReplacedPause := j.template.Online != "" || j.template.Method == volumes.BaseBackup
+		hasReplacedPause := j.template.BuiltInDump != "" || j.template.Method == volumes.BaseBackup
 		failedAfterPause := hasReplacedPause && j.Backup == nil
 		err := j.incompleteness()
 		isLasting := errors.Is(err, ErrTooLargeToPause) || errors.Is(err, node.ErrPauseTooLong) || failedAfterPause
@@ -61,7 +61,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 		p.Runs.Failures = all
 		r.countRecords(&p.Runs, jobs)
-		if len(jobs)+len(r.doomed) > 0 {
+		if len(jobs)+len(r.toRemove) > 0 {
 			p.Runs.Ended = time.Now().UTC()
 		}
 		if len(r.Services) == 0 && len(r.stores) > 0 {
@@ -85,7 +85,8 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	return err
 }
 
-// removed returns the value of workload.Runs.Removed. Only the expiry needs it.
+// removed returns the services of which only backups are left, each with the time at which a run first noticed that.
+// Only the expiry needs it.
 func (r *backupRun) removed() map[string]time.Time {
 	all := map[string]time.Time{}
 	for _, b := range r.newest {

@@ -184,7 +184,8 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	return nil
 }
 
-// dumpSettings returns the value of job.dump. A service whose other settings are invalid keeps its own commands, because
+// dumpSettings returns the settings with the commands of the dump, or nil if the service does not state them.
+// A service whose other settings are invalid keeps its own commands, because
 // only the node of its last backup could decrypt the remembered ones.
 func (r *backupRun) dumpSettings(s *inventory.Service) *workload.DataService {
 	if s.Policy.Method != workload.Dump {

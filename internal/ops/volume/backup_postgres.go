@@ -21,7 +21,7 @@ func (j *job) planBaseBackup() bool {
 	}
 	j.template.Method = volumes.BaseBackup
 	j.files = slices.DeleteFunc(j.files, isServed)
-	for _, f := range j.served() {
+	for _, f := range j.postgresMounts() {
 		delete(j.databases, f.Data)
 	}
 	j.pauseForRest()
@@ -30,11 +30,11 @@ func (j *job) planBaseBackup() bool {
 
 // baseBackup returns the transfer for the mounts of PostgreSQL. It may pause only if they have another database or a busy file.
 func (j *job) baseBackup() *transfer {
-	t := newTransfer(j, volumes.BaseBackup, j.template.ShortPause, j.served()...)
+	t := newTransfer(j, volumes.BaseBackup, j.template.ShortPause, j.postgresMounts()...)
 	t.request.ServiceID = j.service.ID
 	t.request.Automatic = true
 	t.request.MayStayLive = true
-	for _, f := range j.served() {
+	for _, f := range j.postgresMounts() {
 		if slices.ContainsFunc(f.Databases, func(d node.Database) bool { return !isPostgres(d) }) {
 			t.request.MayStayLive = false
 		}
@@ -42,8 +42,8 @@ func (j *job) baseBackup() *transfer {
 	return t
 }
 
-// served returns the mounts that a base backup copies. They are not in j.files.
-func (j *job) served() []node.Found {
+// postgresMounts returns the mounts that a base backup copies. They are not in j.files.
+func (j *job) postgresMounts() []node.Found {
 	if j.template.Method != volumes.BaseBackup {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (j *job) served() []node.Found {
 func (j *job) hasPostgresShrunk(last *volumes.Backup) bool {
 	var before, now int64
 	for _, f := range j.found {
-		if p, _ := last.Part(f.Data); p.Database == node.PostgreSQL && !f.Larger {
+		if p, _ := last.Part(f.Data); p.Database == node.PostgreSQL && !f.SearchTruncated {
 			before += p.Size - p.WAL.Size
 			now += f.Size
 		}

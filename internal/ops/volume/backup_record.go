@@ -86,7 +86,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		}
 		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Shared != ""
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
-		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.served()), isOuter) {
+		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.postgresMounts()), isOuter) {
 			b.Bytes += p.Size
 		}
 		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {

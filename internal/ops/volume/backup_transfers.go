@@ -203,10 +203,10 @@ func (j *job) stream(planned []*transfer) *transfer {
 	replaced := slices.DeleteFunc(slices.Clone(j.found), func(f node.Found) bool { return j.dumped[f.Data] == "" })
 	t := newTransfer(j, workload.Dump, cmp.Or(j.service.Policy.DumpTimeout, workload.DefaultDumpTimeout), replaced...)
 	t.request.ServiceID = j.service.ID
-	online, isOnline := node.OnlineMethod(j.template.Online)
+	builtIn, isBuiltIn := node.BuiltInDumpFor(j.template.BuiltInDump)
 	switch {
-	case isOnline:
-		t.request.Command, _ = workload.ParseCommand(online.Dump) // it is not empty
+	case isBuiltIn:
+		t.request.Command, _ = workload.ParseCommand(builtIn.Dump) // it is not empty
 	case j.dump != nil:
 		t.request.Command = j.dump.Policy.Dump
 	case j.item.Backup != nil:

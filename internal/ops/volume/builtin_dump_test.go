@@ -26,7 +26,7 @@ func TestBuiltInDumpNeedsADrill(t *testing.T) {
 
 	for _, database := range []string{node.MySQL, node.PostgreSQL} {
 		b := w.backups("db")[0]
-		b.Online = database
+		b.BuiltInDump = database
 		b.Labels = nil
 		r := w.report()
 		r.Data = &health.DataBackups{At: time.Now(), Protection: inventory.New(w.inventory().Model, []*volumes.Backup{b}).Judge(inventory.Evidence{})}

@@ -140,7 +140,8 @@ func (m *Sample) ScratchData(mount workload.Mount, dir string) workload.Data {
 	return workload.Data{Kind: mount.Type, Source: name}
 }
 
-// Guard returns the hold under which a service with a backup must be created. dir is as for ScratchData.
+// Guard returns the hold under which a service with a backup must be created. The paths that replace its bind
+// mounts are below dir.
 func (t *Trial) Guard(m *Sample, dir string) *workload.Guard {
 	n, _ := t.node(t.self.NodeID)
 	home := workload.Home{NodeID: n.ID, Hostname: n.Name(), Tasks: 1}

@@ -143,8 +143,8 @@ func (f *Files) add(ctx context.Context, id string, stored []string, shown strin
 // addPart adds the later entries first, because the first entry with a path counts.
 func (f *Files) addPart(ctx context.Context, p volumes.Part) error {
 	shown := f.Backup.PathOf(p)
-	if p.Later != "" {
-		if err := f.add(ctx, p.Later, p.LaterPaths(), shown, nil); err != nil {
+	if p.ChangesSnapshot != "" {
+		if err := f.add(ctx, p.ChangesSnapshot, p.ChangesPaths(), shown, nil); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (s *swarm) countRecords(runs *workload.Runs, jobs []*job) {
 			}
 		}
 		runs.CountRecords(l, false) // the records that go may be the evidence of a shared directory
-		for _, b := range s.doomed {
+		for _, b := range s.toRemove {
 			if i := slices.IndexFunc(l.Starts, b.ListedStart().Equal); i >= 0 && b.Store.URL() == l.Store {
 				l.Starts = slices.Delete(l.Starts, i, i+1)
 			}

@@ -41,7 +41,7 @@ func TestCommandOutputReachesOnlyTheTerminal(t *testing.T) {
 			w.host = host.New(w.host.Config, host.Options{Notice: w.progress, Terminal: func(text string) { shown += text }})
 
 			s := w.open()
-			s.confides = true
+			s.showsCommandOutput = true
 			outcomes, err := s.backUp(t.Context(), BackupOptions{Progress: w.progress})
 			w.wantError(err, "exited with code 3")
 			if !strings.Contains(shown, leaked) {

@@ -65,7 +65,7 @@ func isImageExcluded(x *inventory.Inventory, image workload.Subject) bool {
 	return x.Model.Policy().ExcludesImage(s.Image)
 }
 
-// stopped returns the value of PolicyResult.Stops.
+// stopped describes what has backups before a change of the policy, and gets none after it.
 func (r *policyReview) stopped(before, after workload.Policy) []string {
 	kept := r.backedUp(after)
 	all := slices.DeleteFunc(r.backedUp(before), func(text string) bool { return slices.Contains(kept, text) })
@@ -173,7 +173,7 @@ func (r *policyReview) idleOnNodes(ctx context.Context, before, after workload.P
 		return nil
 	}
 	for _, pattern := range patterns {
-		if !slices.ContainsFunc(found, func(f node.Found) bool { return f.Larger || slices.Contains(f.Matched, pattern) }) {
+		if !slices.ContainsFunc(found, func(f node.Found) bool { return f.SearchTruncated || slices.Contains(f.Matched, pattern) }) {
 			warnings = append(warnings, fmt.Sprintf("the rule files:%s matches no file that is backed up now", pattern))
 		}
 	}

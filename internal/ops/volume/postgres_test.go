@@ -184,11 +184,11 @@ func TestBaseBackupBesideOtherDatabase(t *testing.T) {
 	}
 	j := newJob([]node.Database{postgres}, []node.Database{other})
 	require.NoError(t, j.avoidPause())
-	if len(j.served()) != 1 || len(j.files) != 1 || j.pause != pauseForDatabase {
+	if len(j.postgresMounts()) != 1 || len(j.files) != 1 || j.pause != pauseForDatabase {
 		t.Errorf("the other mount has lost its pause: %+v", j)
 	}
 	require.NoError(t, j.avoidPause())
-	if len(j.served()) != 1 || len(j.files) != 0 || len(j.template.Omitted) != 1 {
+	if len(j.postgresMounts()) != 1 || len(j.files) != 0 || len(j.template.Omitted) != 1 {
 		t.Errorf("want a base backup, and the other mount omitted: %+v", j)
 	}
 }
@@ -257,8 +257,8 @@ func TestBaseBackupOverTCP(t *testing.T) {
 // TestDumpStaysInItsContainer runs the restore command for the dumps of ad237dbe, while the variables name another server.
 func TestDumpStaysInItsContainer(t *testing.T) {
 	t.Parallel()
-	online, _ := node.OnlineMethod(node.PostgreSQL)
-	command, err := workload.ParseCommand(online.Restore)
+	builtIn, _ := node.BuiltInDumpFor(node.PostgreSQL)
+	command, err := workload.ParseCommand(builtIn.Restore)
 	require.NoError(t, err)
 	w := newWorld(t, "n1")
 	w.nodes["n1"].Run("db", "db")

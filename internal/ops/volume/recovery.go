@@ -47,12 +47,12 @@ type Forecast struct {
 	Problem  string `json:"problem,omitempty"`
 	// Kept is the data that the host has already, and that the backup does not replace.
 	Kept []workload.Data `json:"kept,omitempty"`
-	// ImageCautions are as in Step.
+	// ImageCautions explain that the service may start another image than it should.
 	ImageCautions []string `json:"image_cautions,omitempty"`
 
 	// isUnused means that no task uses the data.
 	isUnused bool
-	// movedFrom is as in recovery.DataBackup.
+	// movedFrom is the ID of the node that had the data, if the service runs on NodeID without it.
 	movedFrom string
 }
 

@@ -58,21 +58,21 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	if err != nil {
 		return nil, err
 	}
-	doomed, err := backupsOf(ctx, s.index, o.Services)
+	toRemove, err := backupsOf(ctx, s.index, o.Services)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range s.index.UntrustedCopies() {
 		if len(o.Services) == 0 || slices.Contains(o.Services, b.Service) {
-			doomed = append(doomed, b)
+			toRemove = append(toRemove, b)
 		}
 	}
 	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !s.index.Includes(b) })
 	isOnNode := func(b *volumes.Backup) bool { return o.Node == "" || b.Hostname == o.Node || b.NodeID == o.Node }
-	if o.Node != "" && !slices.ContainsFunc(doomed, isOnNode) {
+	if o.Node != "" && !slices.ContainsFunc(toRemove, isOnNode) {
 		return nil, fmt.Errorf("%w from %s", ErrNoBackup, o.Node)
 	}
-	doomed = slices.DeleteFunc(doomed, func(b *volumes.Backup) bool {
+	toRemove = slices.DeleteFunc(toRemove, func(b *volumes.Backup) bool {
 		switch {
 		case !isOnNode(b):
 			return true
@@ -83,18 +83,18 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		}
 		return len(o.Services) == 0 && s.inventory.Needs(b)
 	})
-	doomed = withoutClaimed(doomed, claims, func(count, timeline string) {
+	toRemove = withoutClaimed(toRemove, claims, func(count, timeline string) {
 		o.Progress(fmt.Sprintf("Keeping %s, because timeline %s may belong to a swarm that still runs. Only if that swarm is gone, add --timeline %[2]s.", count, timeline))
 	})
 	acceptsLosses := o.Damaged && len(o.Services) == 0 && o.Node == ""
-	if len(doomed) == 0 && acceptsLosses {
+	if len(toRemove) == 0 && acceptsLosses {
 		return nil, s.acceptLosses(ctx, o.Progress)
 	}
-	if len(doomed) == 0 {
+	if len(toRemove) == 0 {
 		return nil, nil
 	}
 	var names []string
-	for _, b := range doomed {
+	for _, b := range toRemove {
 		if locked, err := volumes.IsLocked(ctx, b); err != nil {
 			return nil, err
 		} else if locked {
@@ -103,23 +103,23 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		names = append(names, b.Name(), b.Store.URL())
 	}
 	if err := confirm(o.Token, s.self.ClusterID+" remove", names); err != nil {
-		return s.summarize(doomed), err
+		return s.summarize(toRemove), err
 	}
-	if err := s.beginRemoval(ctx, doomed); err != nil {
-		return s.summarize(doomed), err
+	if err := s.beginRemoval(ctx, toRemove); err != nil {
+		return s.summarize(toRemove), err
 	}
-	_, err = s.remove(ctx, removal{all: all, doomed: doomed, progress: o.Progress})
+	_, err = s.remove(ctx, removal{all: all, toRemove: toRemove, progress: o.Progress})
 	if err == nil && acceptsLosses {
 		err = s.acceptLosses(ctx, o.Progress)
 	}
 	s.noteRemoval(ctx)
-	return s.summarize(doomed), err
+	return s.summarize(toRemove), err
 }
 
 // beginRemoval lowers the counts of records first, so that a killed removal does not look like a loss.
-func (s *swarm) beginRemoval(ctx context.Context, doomed []*volumes.Backup) error {
+func (s *swarm) beginRemoval(ctx context.Context, toRemove []*volumes.Backup) error {
 	s.noteLosses(ctx)
-	s.doomed = doomed
+	s.toRemove = toRemove
 	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
 		s.countRecords(&p.Runs, nil)
 		return nil
@@ -148,9 +148,9 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	}
 	records := s.index.Unreadable()
 	var names []string
-	var doomed []*volumes.Backup
+	var toRemove []*volumes.Backup
 	for _, u := range records {
-		doomed = append(doomed, &volumes.Backup{Store: u.Store, Started: u.Started})
+		toRemove = append(toRemove, &volumes.Backup{Store: u.Store, Started: u.Started})
 		names = append(names, u.Object, u.Store.URL())
 		reason := fmt.Sprintf("in %s, %v", u.Store.URL(), u.Cause)
 		selected = append(selected, Series{Service: u.Service, NodeID: u.NodeID, Hostname: u.NodeID, Backups: 1, Newest: u.Started, Reason: reason})
@@ -161,7 +161,7 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	if err := confirm(token, s.self.ClusterID+" remove unreadable", names); err != nil {
 		return selected, err
 	}
-	if err := s.beginRemoval(ctx, doomed); err != nil {
+	if err := s.beginRemoval(ctx, toRemove); err != nil {
 		return selected, err
 	}
 	for _, u := range records {
@@ -177,11 +177,11 @@ func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
 	})
 }
 
-// removal describes the backups to remove. doomed is a subset of all, which has the backups of all timelines as
+// removal describes the backups to remove. toRemove is a subset of all, which has the backups of all timelines as
 // readClaims returns them.
 type removal struct {
-	all, doomed []*volumes.Backup
-	progress    func(string)
+	all, toRemove []*volumes.Backup
+	progress      func(string)
 	// isRoutine means that a busy node and a repository that cannot be deleted are no errors.
 	isRoutine bool
 }
@@ -190,7 +190,7 @@ type removal struct {
 func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backup, failed error) {
 	byHost := map[string][]*volumes.Backup{}
 	isDoomed := map[*volumes.Backup]bool{}
-	for _, b := range r.doomed {
+	for _, b := range r.toRemove {
 		prefix := path.Dir(b.Repository) + "/"
 		byHost[prefix], isDoomed[b] = append(byHost[prefix], b), true
 	}
@@ -198,23 +198,23 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 	var mutex sync.Mutex
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
-	for prefix, doomed := range byHost {
+	for prefix, toRemove := range byHost {
 		g.Go(func() error {
-			err := s.removeData(ctx, r, prefix, doomed, kept)
+			err := s.removeData(ctx, r, prefix, toRemove, kept)
 			done := 0
 			// The records go last, so that the next run completes an interrupted removal.
-			for err == nil && done < len(doomed) {
-				if err = volumes.Delete(ctx, doomed[done]); err == nil {
+			for err == nil && done < len(toRemove) {
+				if err = volumes.Delete(ctx, toRemove[done]); err == nil {
 					done++
 				}
 			}
 			mutex.Lock()
 			defer mutex.Unlock()
-			removed = append(removed, doomed[:done]...)
+			removed = append(removed, toRemove[:done]...)
 			if r.isRoutine && errors.Is(err, node.ErrBusy) {
-				r.progress(fmt.Sprintf("%s: a later run removes the expired backups, because %v", doomed[0].Hostname, err))
+				r.progress(fmt.Sprintf("%s: a later run removes the expired backups, because %v", toRemove[0].Hostname, err))
 			} else if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", doomed[0].Hostname, err))
+				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", toRemove[0].Hostname, err))
 			}
 			return nil
 		})
@@ -225,24 +225,24 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 
 // removeData has the host prune its current repositories, which only it can open. Another repository is
 // deleted as a whole with its last backup.
-func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed, kept []*volumes.Backup) error {
-	step := func(text string) { r.progress(doomed[0].Hostname + ": " + text) }
+func (s *swarm) removeData(ctx context.Context, r removal, prefix string, toRemove, kept []*volumes.Backup) error {
+	step := func(text string) { r.progress(toRemove[0].Hostname + ": " + text) }
 	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.self.ClusterID, n.Name()) == prefix }
 	n, isReady := find(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
 	if owner, isListed := find(s.nodes, isOwner); isListed && !isReady {
 		return fmt.Errorf("%w. If it is lost, first run `docker node rm %s`", ErrNodeDown, owner.ID)
 	}
-	if ids := unsharedSnapshots(doomed, kept); isReady && len(ids) > 0 {
+	if ids := unsharedSnapshots(toRemove, kept); isReady && len(ids) > 0 {
 		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids, Automatic: r.isRoutine}, step); err != nil {
 			return err
 		}
 	}
-	for i, b := range doomed {
+	for i, b := range toRemove {
 		isSame := func(other *volumes.Backup) bool {
 			return other.Repository == b.Repository && other.Store.URL() == b.Store.URL()
 		}
 		switch {
-		case slices.ContainsFunc(doomed[:i], isSame):
+		case slices.ContainsFunc(toRemove[:i], isSame):
 		case slices.ContainsFunc(kept, isSame):
 			if !isReady {
 				step("the data stays in " + b.Repository + " until the last backup in it is removed")
@@ -260,15 +260,15 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed
 	return nil
 }
 
-// unsharedSnapshots returns the restic snapshots that only doomed backups refer to.
-func unsharedSnapshots(doomed, kept []*volumes.Backup) (ids []string) {
+// unsharedSnapshots returns the restic snapshots that only the backups to remove refer to.
+func unsharedSnapshots(toRemove, kept []*volumes.Backup) (ids []string) {
 	isNeeded := map[string]bool{}
 	for _, b := range kept {
 		for _, id := range b.SnapshotIDs() {
 			isNeeded[id] = true
 		}
 	}
-	for _, b := range doomed {
+	for _, b := range toRemove {
 		ids = append(ids, slices.DeleteFunc(b.SnapshotIDs(), func(id string) bool { return isNeeded[id] })...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(ids)))

@@ -292,8 +292,8 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 // restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded
 // command, because the user may have corrected the label since the backup.
 func restoreCommand(s *inventory.Service, step *Step, password string) ([]string, error) {
-	if online, isOnline := node.OnlineMethod(step.Backup.Online); isOnline {
-		return workload.ParseCommand(online.Restore)
+	if builtIn, isBuiltIn := node.BuiltInDumpFor(step.Backup.BuiltInDump); isBuiltIn {
+		return workload.ParseCommand(builtIn.Restore)
 	}
 	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
 		return s.Policy.Restore, nil

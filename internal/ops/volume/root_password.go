@@ -14,7 +14,7 @@ var errNoRootPassword = errors.New("no variable of its container has root's pass
 // lacksRootPassword reports whether the server has refused a built-in command for the backup b.
 func lacksRootPassword(b *volumes.Backup, err error) bool {
 	exit, _ := errors.AsType[engine.ExitError](err)
-	return b.Online == node.MySQL && exit.Code == node.ExitNoRootPassword
+	return b.BuiltInDump == node.MySQL && exit.Code == node.ExitNoRootPassword
 }
 
 // rootPasswordCommands also remove each variable that the official images would prefer to the new one, or refuse beside it.

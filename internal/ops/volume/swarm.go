@@ -56,8 +56,8 @@ type swarm struct {
 
 	cache volumes.Cache
 
-	// confides means that the operator gets the error output of commands.
-	confides bool
+	// showsCommandOutput means that the operator gets the error output of commands.
+	showsCommandOutput bool
 
 	// now is the time by which other timelines are judged.
 	now func() time.Time
@@ -76,8 +76,8 @@ type swarm struct {
 	newest    []*volumes.Backup
 	// listed is what noteLosses has compared.
 	listed []workload.RecordListing
-	// doomed are the backups that this command has begun to remove.
-	doomed []*volumes.Backup
+	// toRemove are the backups that this command has begun to remove.
+	toRemove []*volumes.Backup
 }
 
 func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
@@ -94,7 +94,7 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, confides: true, now: time.Now}
+	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, showsCommandOutput: true, now: time.Now}
 	s.cache = health.RecordCache(h)
 	if s.self, err = client.Status(ctx); err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onSte
 		return node.Result{}, err
 	}
 	result, err := node.ParseResult(answer)
-	if result.CommandOutput != "" && s.confides {
+	if result.CommandOutput != "" && s.showsCommandOutput {
 		s.host.Confide("the error output of "+s.describeCommand(r)+" on "+n.Name(), result.CommandOutput)
 	}
 	return result, err

@@ -136,7 +136,7 @@ func managedSwarm(ctx context.Context, h *host.Host, cluster string) *swarm {
 }
 
 // readClaims returns the backups of all timelines, and the claims of other swarms on them. Each removal needs both, so it
-// fails if anything cannot be read. gone is as for volumes.Index.Claims.
+// fails if anything cannot be read. gone lists the timelines whose other swarms are known to have ended.
 func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []string) ([]*volumes.Backup, *volumes.Claims, error) {
 	all, err := index.Everything(ctx, "")
 	if err = cmp.Or(index.CheckComplete(), err); err != nil {
@@ -157,9 +157,9 @@ func (s *swarm) readClaims(ctx context.Context, index *volumes.Index, gone []str
 }
 
 // withoutClaimed returns the backups that no other swarm may need. It calls report for each timeline that keeps some.
-func withoutClaimed(doomed []*volumes.Backup, claims *volumes.Claims, report func(count, timeline string)) (free []*volumes.Backup) {
+func withoutClaimed(toRemove []*volumes.Backup, claims *volumes.Claims, report func(count, timeline string)) (free []*volumes.Backup) {
 	claimed := map[string][]*volumes.Backup{}
-	for _, b := range doomed {
+	for _, b := range toRemove {
 		if id := claims.Of(b); id != "" {
 			claimed[id] = append(claimed[id], b)
 		} else {

@@ -27,7 +27,7 @@ func (m *Model) Decide(s Service) DataService {
 	return Resolve(s, m.policy, m.recorded[s.Name])
 }
 
-// Exclusion returns DataService.Exclusion for any service.
+// Exclusion explains why a service is excluded from the backups, or returns "". The service need not have data.
 func (m *Model) Exclusion(s Service) string { return m.Decide(s).Exclusion }
 
 // WithRecorded returns a model whose decisions can fall back to the newest backups, which are keyed by

@@ -302,7 +302,7 @@ func (p *sharingPlan) checkTasks(h *sharedHost) {
 	}
 }
 
-// Adjust changes a guard for the shared hosts, which are as for Model.Share.
+// Adjust changes a guard for the shared hosts. hosts has the node IDs for each of them.
 func (s Sharing) Adjust(g Guard, hosts [][]string) Guard {
 	g.Missing = slices.DeleteFunc(slices.Clone(g.Missing), func(h Home) bool { return slices.Contains(s.Dropped, Placed{g.Service, h.NodeID}) })
 	for _, ids := range hosts {

@@ -111,7 +111,7 @@ func (x *Inventory) instantRemedy(s *Service, b *volumes.Backup) string {
 	return fmt.Sprintf("If its files must match each other, allow a longer pause with %s, and then run `swarmdr volume backup %s`", longer, s.Name)
 }
 
-// shrinkRemedy returns the value of Coverage.ShrinkRemedy.
+// shrinkRemedy returns the command that allows the mounts of a suspect backup to shrink, or "" if that would not help.
 func (s *Service) shrinkRemedy(b *volumes.Backup) string {
 	if len(b.Shrunk) == 0 || s.Policy == nil {
 		return ""

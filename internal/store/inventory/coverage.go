@@ -26,7 +26,7 @@ type Coverage struct {
 	Problem   string `json:"problem,omitempty"`
 	// PolicyRemedy has the commands that state the settings again if they came from a policy that was removed.
 	PolicyRemedy string `json:"policy_remedy,omitempty"`
-	// ByPolicy means that the swarm's policy has requested it. Exclusion is as in workload.DataService.
+	// ByPolicy means that the swarm's policy has requested it. Exclusion explains why the service is excluded.
 	ByPolicy  bool   `json:"by_policy,omitempty"`
 	Exclusion string `json:"exclusion,omitempty"`
 	// Job means that no backup is possible.
@@ -45,7 +45,8 @@ type Coverage struct {
 	SharedWith []string `json:"shared_with,omitempty"`
 	// SharedAt is when the oldest of those backups started.
 	SharedAt time.Time `json:"shared_at,omitzero"`
-	// Unsafe, Omitted and Suspect are as in the newest backup. LastGood is when the last good backup started.
+	// Unsafe names the databases of which the newest backup has only a live copy, Omitted is the requested data that
+	// it lacks, and Suspect explains why it may show a loss. LastGood is when the last good backup started.
 	Unsafe   []string           `json:"unsafe,omitempty"`
 	Omitted  []volumes.Omission `json:"omitted,omitempty"`
 	Suspect  []string           `json:"suspect,omitempty"`
@@ -68,7 +69,7 @@ func (c Coverage) GetsNoBackups() bool {
 	return !c.Requested && (len(c.Excluded) > 0 || !c.At.IsZero())
 }
 
-// IsUnprotected is like GetsNoBackups, unless the operator has chosen that.
+// IsUnprotected reports whether some data gets no backups, although the operator has not excluded it.
 func (c Coverage) IsUnprotected() bool { return c.GetsNoBackups() && c.Exclusion == "" }
 
 // ListMissing names the Missing data.
@@ -200,7 +201,8 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	}
 }
 
-// backupFor is BackupContaining for the data of a service, which not every node may supply.
+// backupFor returns a good backup that has the data of a service, or nil. It ignores the backup of a node that may not
+// supply that data.
 func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *volumes.Backup, isShared bool) {
 	b, isShared := x.BackupContaining(nodeID, d)
 	if b != nil && b.NodeID != nodeID && isShared {

@@ -49,7 +49,7 @@ type Item struct {
 	Left *volumes.Backup
 
 	superseded []workload.Data
-	// isSettled is set by asSettled.
+	// isSettled means that a restore or a setting has resolved a move or a suspect backup, so that a new backup is due.
 	isSettled bool
 }
 
@@ -90,7 +90,7 @@ func (s *Service) Wanted(it *Item) []workload.Data {
 // encrypted stands for a command in Backup.Labels.
 const encrypted = "(encrypted)"
 
-// RecordedLabels returns the value of Backup.Labels.
+// RecordedLabels returns the settings that a record stores, with a placeholder for each command of a dump.
 func (s *Service) RecordedLabels() map[string]string {
 	labels := maps.Clone(s.Settings)
 	if s.Policy.Method == workload.Dump {
@@ -249,7 +249,7 @@ func (x *Inventory) isSuperseded(s *Service, b *volumes.Backup, d workload.Data)
 	})
 }
 
-// findLeft returns the value of Item.Left.
+// findLeft returns the last good backup of the node that the service has moved away from, or nil.
 func (x *Inventory) findLeft(s *Service, it *Item) (left *volumes.Backup) {
 	for _, d := range it.InUse {
 		own, found := it.Backup.Usage(d)

@@ -31,7 +31,7 @@ type Verdict struct {
 	InUseAt time.Time `json:"in_use_at,omitzero"`
 	// Created is when the service was created.
 	Created time.Time `json:"created,omitzero"`
-	// DumpRemedy is set if its data is in a dump that swarmdr has chosen. It has the ways out of UntestedDump.
+	// DumpRemedy is set if its data is in a dump that swarmdr has chosen. It says how to test or avoid that dump.
 	DumpRemedy string `json:"dump_remedy,omitempty"`
 	Needs      []Need `json:"-"`
 }
@@ -58,7 +58,7 @@ type Need struct {
 	IsFirst bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
-	// dumpRemedy is for Verdict.DumpRemedy.
+	// dumpRemedy says how to test or avoid a built-in dump. It is empty for any other backup.
 	dumpRemedy string
 }
 

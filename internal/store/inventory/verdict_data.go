@@ -178,7 +178,7 @@ func listTargets(mounts []workload.Mount) string {
 // isDatabaseImage matches the names of database images. It is used only for a note, because names can mislead.
 var isDatabaseImage = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly|postgres(ql)?|postgis|mysql|mariadb|mongo(db)?|etcd)(:[^/]*|@.*)?$`).MatchString
 
-// emptyNote returns Verdict.Note for a service whose backups have no file. A database may keep all in memory, as Redis
+// emptyNote returns a caveat for a service whose backups have no file. A database may keep all in memory, as Redis
 // does until its first save, and nothing on the disk shows that. s may be nil.
 func (x *Inventory) emptyNote(spec workload.Service, s *Service) string {
 	const consequence = ", so what it keeps in memory or in its container does not return"

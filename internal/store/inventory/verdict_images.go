@@ -34,7 +34,7 @@ func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
 // PinnedNote is the only Verdict.Note that describes no risk of a loss.
 const PinnedNote = "it names its image by a digest, so without its registry a recovery starts it on the saved image, under another tag"
 
-// pinnedNote returns Verdict.Note for a service that names a saved image by its digest.
+// pinnedNote returns a caveat for a service that names a saved image by its digest.
 func pinnedNote(spec workload.Service, images []Need) string {
 	if len(images) == 0 || !volumes.IsPinned(spec.Image) {
 		return ""

@@ -40,7 +40,7 @@ const (
 	recordHeader = "swarmdr volume backup 1\n"
 	// strictHeader hides a record from the readers of format 1, which would restore it wrongly.
 	strictHeader = "swarmdr volume backup 2\n"
-	// layeredHeader hides a record with a Part.Later from the readers of format 2, which would restore only its live copy.
+	// layeredHeader hides a record with a Part.ChangesSnapshot from the readers of format 2, which would restore only its live copy.
 	layeredHeader = "swarmdr volume backup 3\n"
 )
 
@@ -67,7 +67,7 @@ type Backup struct {
 	// Repository is the path of the restic repository in the store.
 	Repository string `json:"repository"`
 	Contents
-	// Excluded is the data that the labels leave out. Omitted is what they request in vain.
+	// Excluded is the data that the labels leave out. Omitted is requested data that could not be backed up.
 	Excluded []workload.Data `json:"excluded,omitempty"`
 	Omitted  []Omission      `json:"omitted,omitempty"`
 	// ExcludedFiles are the patterns of the files that are left out.
@@ -78,10 +78,10 @@ type Backup struct {
 	// been removed, and that the backup only continued the earlier ones.
 	ByPolicy   bool `json:"by_policy,omitempty"`
 	PolicyLost bool `json:"policy_lost,omitempty"`
-	// ShortPause is the limit of the pause if the files have decided the method. Online names the database if its
+	// ShortPause is the limit of the pause if the files have decided the method. BuiltInDump names the database if its
 	// built-in dump was used.
-	ShortPause time.Duration `json:"short_pause_ns,omitempty"`
-	Online     string        `json:"online,omitempty"`
+	ShortPause  time.Duration `json:"short_pause_ns,omitempty"`
+	BuiltInDump string        `json:"online,omitempty"`
 	// Unsafe describes the databases of which there is only a live copy.
 	Unsafe []string `json:"unsafe,omitempty"`
 	// Suspect explains why the data may not be what the service had before. The last good backup is
@@ -93,10 +93,11 @@ type Backup struct {
 	Shrunk []string `json:"shrunk,omitempty"`
 	// OldestDamaged names the oldest earlier backup that was damaged when this one was made.
 	OldestDamaged string `json:"oldest_damaged,omitempty"`
-	// Labels are the service's labels for backups, without the commands. See EncryptCommands for those.
+	// Labels are the service's labels for backups, without the commands of a dump. Commands has those, encrypted
+	// with the password of the repository.
 	Labels   map[string]string `json:"labels,omitempty"`
 	Commands string            `json:"commands,omitempty"`
-	// Settings are the node's own. See EncryptSettings.
+	// Settings are the NodeSettings, encrypted with the password of the repository.
 	Settings string `json:"settings,omitempty"`
 	// Signer is the verifier of the manager that has signed the record.
 	Signer string `json:"signer"`
@@ -151,11 +152,11 @@ type Part struct {
 	// if only the dump has its data.
 	Snapshot string `json:"snapshot,omitempty"`
 	Path     string `json:"path,omitempty"`
-	// Later is a second restic snapshot, with what has changed since Snapshot was begun. It may have files at Path.
-	Later string `json:"later_snapshot,omitempty"`
-	// Paused is a path in Later, or else in Snapshot, whose files belong on top of those in Path.
+	// ChangesSnapshot is a second restic snapshot, with what has changed since Snapshot was begun. It may have files at Path.
+	ChangesSnapshot string `json:"later_snapshot,omitempty"`
+	// Paused is a path in ChangesSnapshot, or else in Snapshot, whose files belong on top of those in Path.
 	Paused string `json:"paused,omitempty"`
-	// Kept is a file in Later. It lists the paths that a restore keeps of Snapshot, each ended by a zero byte. Without
+	// Kept is a file in ChangesSnapshot. It lists the paths that a restore keeps of Snapshot, each ended by a zero byte. Without
 	// it, a restore keeps all.
 	Kept string `json:"kept,omitempty"`
 	// Database names a database in the mount. LiveDatabase means that one was copied live.
@@ -208,7 +209,7 @@ type Measurement struct {
 	Restore string `json:"restore,omitempty"`
 }
 
-// Amount is as in Measurement.
+// Amount is a number of files, without directories, and the sum of their sizes in bytes.
 type Amount struct {
 	Files int64 `json:"files"`
 	Size  int64 `json:"size"`
@@ -226,14 +227,14 @@ func (p Part) HasFiles() bool { return p.Snapshot != "" && p.Dumped != WholeMoun
 
 // Paths returns where its files are in Snapshot.
 func (p Part) Paths() []string {
-	if p.Paused == "" || p.Later != "" {
+	if p.Paused == "" || p.ChangesSnapshot != "" {
 		return []string{p.Path}
 	}
 	return []string{p.Path, p.Paused}
 }
 
-// LaterPaths returns where its files may be in Later, in the order in which a restore adds them.
-func (p Part) LaterPaths() []string {
+// ChangesPaths returns where its files may be in ChangesSnapshot, in the order in which a restore adds them.
+func (p Part) ChangesPaths() []string {
 	return slices.DeleteFunc([]string{p.Path, p.Paused}, func(name string) bool { return name == "" })
 }
 
@@ -243,7 +244,7 @@ func (p Part) ReadKept(ctx context.Context, r *restic.Repository) (map[string]bo
 		return nil, nil
 	}
 	var list strings.Builder
-	if err := r.Read(ctx, p.Later, p.Kept, &list); err != nil {
+	if err := r.Read(ctx, p.ChangesSnapshot, p.Kept, &list); err != nil {
 		return nil, err
 	}
 	kept := map[string]bool{}
@@ -278,8 +279,8 @@ func (c *Contents) snapshotFields() (ids []*string) {
 		if c.Dump == "" || c.Parts[i].Snapshot != "" {
 			ids = append(ids, &c.Parts[i].Snapshot)
 		}
-		if c.Parts[i].Later != "" {
-			ids = append(ids, &c.Parts[i].Later)
+		if c.Parts[i].ChangesSnapshot != "" {
+			ids = append(ids, &c.Parts[i].ChangesSnapshot)
 		}
 	}
 	return ids
@@ -413,7 +414,7 @@ func (b *Backup) Mounts() string {
 
 func (b *Backup) object() string { return indexPrefix + b.Cluster + "/" + b.Name() + recordSuffix }
 
-// EncryptKey returns the value of Backup.Key.
+// EncryptKey encrypts the password of a repository for the recipients, in age's ASCII armor.
 func EncryptKey(password string, to *snapshot.Recipients) (string, error) {
 	var out strings.Builder
 	armored := armor.NewWriter(&out)
@@ -449,7 +450,7 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 	if len(b.Suspect) > 0 || b.Method == workload.Save || slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Paused != "" || (b.Dump != "" && p.HasFiles()) }) {
 		header = strictHeader
 	}
-	if slices.ContainsFunc(b.Parts, func(p Part) bool { return p.Later != "" }) {
+	if slices.ContainsFunc(b.Parts, func(p Part) bool { return p.ChangesSnapshot != "" }) {
 		header = layeredHeader
 	}
 	return note.Sign(&note.Note{Text: header + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)

@@ -33,7 +33,7 @@ func undamagedFirst(a, b *Backup) int {
 func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
 
 // HasBuiltInDump reports whether swarmdr has chosen a logical dump by itself.
-func (b *Backup) HasBuiltInDump() bool { return b.Online != "" && b.Dump != "" }
+func (b *Backup) HasBuiltInDump() bool { return b.BuiltInDump != "" && b.Dump != "" }
 
 // Usage returns the part of d with its period of use. Earlier versions backed up only data in use.
 func (b *Backup) Usage(d workload.Data) (p Part, found bool) {

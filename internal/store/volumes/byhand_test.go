@@ -82,7 +82,7 @@ func TestRestoreInstantByHand(t *testing.T) {
 	require.NoError(t, err)
 	later, err := r.Backup(t.Context(), restic.Files{Paths: []string{staged}}, "test")
 	require.NoError(t, err)
-	part := Part{Data: pg, Snapshot: live.ID, Path: volume, Later: later.ID, Paused: staged + "/data", Kept: staged + "/kept"}
+	part := Part{Data: pg, Snapshot: live.ID, Path: volume, ChangesSnapshot: later.ID, Paused: staged + "/data", Kept: staged + "/kept"}
 	b := m.backup(day, workload.Pause, Contents{Parts: []Part{part}})
 	require.NoError(t, Put(t.Context(), file.New(m.dir), b, m.signer))
 	dir, out, err := m.byHand(b, m.verifier)

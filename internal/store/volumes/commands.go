@@ -42,7 +42,7 @@ func decrypt(encrypted string, key *[32]byte, value any) (ok bool) {
 	return ok && json.Unmarshal(text, value) == nil
 }
 
-// EncryptCommands returns the value of Backup.Commands for the password of a repository. So the node
+// EncryptCommands encrypts the commands of a dump with the password of a repository. So the node
 // can repeat a dump after a deployment has dropped the labels, and the kit can restore it.
 func EncryptCommands(c Commands, password string) string {
 	return encrypt(c, keyFor("commands", password))
@@ -67,7 +67,7 @@ type NodeSettings struct {
 	Stores *document.Shared `json:"stores,omitempty"`
 }
 
-// EncryptSettings returns the value of Backup.Settings for the password of a repository.
+// EncryptSettings encrypts the settings of a node with the password of a repository.
 func EncryptSettings(s NodeSettings, password string) string {
 	return encrypt(s, keyFor("settings", password))
 }

@@ -109,7 +109,7 @@ func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Back
 	return copied, nil
 }
 
-// reencrypt returns the new value of Backup.Key, or "" if it stays.
+// reencrypt returns the password of the repository, encrypted for the new recipients, or "" if the key stays.
 func (o CopyOptions) reencrypt(ctx context.Context, source *Index, b *Backup) (string, error) {
 	if o.Recipients == nil {
 		return "", nil

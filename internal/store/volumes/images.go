@@ -12,7 +12,8 @@ import (
 
 // Image is the image of a service.
 type Image struct {
-	// Name is the reference in the service's spec. Fingerprint is as in engine.Image, and may be empty if Name has a digest.
+	// Name is the reference in the service's spec. Fingerprint identifies the contents of the image.
+	// It may be empty if Name has a digest.
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint,omitempty"`
 
@@ -25,7 +26,8 @@ type Image struct {
 	Checked bool `json:"checked,omitempty"`
 }
 
-// FoundImage is the image of a service on one node. See engine.Image for most fields.
+// FoundImage is the image of a service on one node. Size is in bytes, and Repositories are those that the
+// image is known to have been pulled from or pushed to.
 type FoundImage struct {
 	ServiceID string `json:"service_id"`
 	ID        string `json:"id"`

@@ -136,7 +136,7 @@ func restoreEach(v *e2e.VolumeRig, name string, d database, acknowledged [][]int
 	}
 	for i, want := range acknowledged {
 		b := backups[len(backups)-1-i]
-		if isOnline := strings.HasSuffix(name, "-online"); isOnline != (b.Online != "") || !isOnline && b.Method != workload.Pause {
+		if isBuiltIn := strings.HasSuffix(name, "-online"); isBuiltIn != (b.BuiltInDump != "") || !isBuiltIn && b.Method != workload.Pause {
 			v.Errorf("backup %d has the method %s", i, b.Method)
 		}
 		v.Must(v.Confirmed(name, "--keep-old", "--wait", "3m", "--at", b.Finished.Format(time.RFC3339Nano))...)

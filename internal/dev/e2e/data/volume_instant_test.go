@@ -199,7 +199,7 @@ func checkInstants(v *e2e.VolumeRig, name string, all []instantBackup) {
 		if i > 0 && b.acknowledged <= all[i-1].acknowledged {
 			v.Errorf("nothing was written before backup %d", i)
 		}
-		if slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Later != "" }) {
+		if slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.ChangesSnapshot != "" }) {
 			layered++
 		}
 	}

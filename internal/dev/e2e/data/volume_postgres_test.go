@@ -92,8 +92,8 @@ func killBaseBackups(v *e2e.VolumeRig, name string) {
 func loadEarlierDump(v *e2e.VolumeRig, name string) {
 	dump, err := filepath.Abs("../../../../testfixtures/volumes/ad237dbe/files/dump.sql")
 	v.Check(err)
-	online, _ := node.OnlineMethod(node.PostgreSQL)
-	v.Succeed("m1", "docker exec -i -e PGHOST=/tmp/original "+e2e.ContainerOf(name)+" sh -c "+sanitize.ShellWord(online.Restore)+" <"+dump)
+	builtIn, _ := node.BuiltInDumpFor(node.PostgreSQL)
+	v.Succeed("m1", "docker exec -i -e PGHOST=/tmp/original "+e2e.ContainerOf(name)+" sh -c "+sanitize.ShellWord(builtIn.Restore)+" <"+dump)
 	if out, _ := v.InTask(name, "", asOwner+`psql -Atc 'SELECT count(*) FROM orders' app`); strings.TrimSpace(out) != "3" {
 		v.Errorf("the dump has loaded %s", out)
 	}

@@ -80,7 +80,7 @@ func testManyDatabases(v *e2e.VolumeRig) {
 	want := v.ListFiles(dir)
 	v.Must("volume", "backup")
 	b := backups(v, "tenants")[0]
-	if b.Method != workload.Pause || !b.Instant || b.Parts[0].Later == "" || len(b.Unsafe) > 0 {
+	if b.Method != workload.Pause || !b.Instant || b.Parts[0].ChangesSnapshot == "" || len(b.Unsafe) > 0 {
 		v.Errorf("got the backup %+v", b)
 	}
 	target := v.TempDir()

@@ -60,8 +60,8 @@ func (h *History) Repeat(b *volumes.Backup, times int) {
 		b.Started = b.Started.Add(-6 * time.Hour)
 		b.Finished = b.Started
 		b.Parts[0].Snapshot = h.copySnapshot(b, original.Snapshot)
-		if original.Later != "" {
-			b.Parts[0].Later = h.copySnapshot(b, original.Later)
+		if original.ChangesSnapshot != "" {
+			b.Parts[0].ChangesSnapshot = h.copySnapshot(b, original.ChangesSnapshot)
 		}
 		require.NoError(h.t, volumes.Put(h.t.Context(), b.Store, b, h.signingKey))
 	}

@@ -228,7 +228,8 @@ func (in *instant) stayLive(ctx context.Context, cause error) error {
 	return in.recordUploads(volumes.Contents{NotInstant: cause.Error()}, in.begin)
 }
 
-// recordUploads sets the copies. Of the template, it uses Instant and NotInstant. live is as for measure.
+// recordUploads sets the copies. Of the template, it uses Instant and NotInstant.
+// If live is not zero, it is when a live copy began.
 func (in *instant) recordUploads(template volumes.Contents, live time.Time) error {
 	in.toEachStore(context.Background(), func(_ context.Context, r *repository, contents *volumes.Contents) error {
 		in.describe(contents, template)

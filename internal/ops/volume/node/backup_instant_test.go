@@ -95,7 +95,7 @@ func testInstantUnderWrites(r *rig, fileSystem string, seed uint64) {
 		if diff := cmp.Diff(want, describeTree(r.T, r.restoreElsewhere(c))); diff != "" || !c.Instant {
 			r.Fatalf("backup %d differs from the files at its pause:\n%s", round, diff)
 		}
-		hasPaused, isLayered := r.pauses() > pauses, c.Parts[0].Later != ""
+		hasPaused, isLayered := r.pauses() > pauses, c.Parts[0].ChangesSnapshot != ""
 		if fileSystem != "tmpfs" && (hasPaused == isResting || isLayered == isResting) {
 			r.Errorf("backup %d: the writer rested: %v, was paused: %v, and has a second snapshot: %v", round, isResting, hasPaused, isLayered)
 		}

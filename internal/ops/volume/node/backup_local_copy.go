@@ -271,7 +271,7 @@ func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Sna
 			p.Path = l.at(s.path)
 			p.Nested = s.path != l.path
 		case !s.isFile:
-			p.Later = stored.ID
+			p.ChangesSnapshot = stored.ID
 			p.Paused = l.at(s.path)
 			p.Kept = l.keptFile()
 		}

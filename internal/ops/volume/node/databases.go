@@ -141,14 +141,14 @@ func (f *Found) searchUpTo(limit int, except, patterns []string) {
 		f.addFile(".", info, -1, reflinks)
 		return
 	}
-	for queue, left := []searchedDir{{".", true, -1}}, limit; len(queue) > 0 && !f.Larger; queue = queue[1:] {
+	for queue, left := []searchedDir{{".", true, -1}}, limit; len(queue) > 0 && !f.SearchTruncated; queue = queue[1:] {
 		dir := queue[0]
 		entries, err := readDir(filepath.Join(f.Path, dir.path), left)
 		if dir.database < 0 {
 			f.noteUnread(dir.path, err)
 		}
 		left -= len(entries)
-		f.Larger = left == 0
+		f.SearchTruncated = left == 0
 		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return slices.Contains(except, filepath.Join(f.Path, dir.path, e.Name())) })
 		if d, ok := recognizeDir(entries); ok && dir.database < 0 {
 			d.Path = dir.path

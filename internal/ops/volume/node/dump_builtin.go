@@ -2,19 +2,19 @@ package node
 
 import "github.com/swarmdr/swarmdr/internal/store/volumes"
 
-// Online is a built-in dump of a whole database server. Its commands need only the programs and the variables of
+// BuiltInDump is a built-in dump of a whole database server. Its commands need only the programs and the variables of
 // the official image.
-type Online struct {
+type BuiltInDump struct {
 	volumes.Commands
 	// Caution describes what the dump lacks.
 	Caution string
 }
 
-// OnlineMethod returns the built-in dump for a Database.Name.
-func OnlineMethod(name string) (o Online, exists bool) {
-	o, exists = map[string]Online{
+// BuiltInDumpFor returns the built-in dump for a Database.Name.
+func BuiltInDumpFor(name string) (o BuiltInDump, exists bool) {
+	o, exists = map[string]BuiltInDump{
 		PostgreSQL: {Commands: volumes.Commands{Restore: postgresLogin + postgresRestore}}, // for the dumps of earlier versions
-		MySQL:      mysqlOnline,
+		MySQL:      mysqlBuiltInDump,
 	}[name]
 	return o, exists
 }

@@ -2,7 +2,7 @@ package node
 
 import "github.com/swarmdr/swarmdr/internal/store/volumes"
 
-var mysqlOnline = Online{
+var mysqlBuiltInDump = BuiltInDump{
 	Commands: volumes.Commands{Dump: mysqlLogin + mysqlDump, Restore: mysqlLogin + mysqlRestore},
 	Caution:  "The dump has all users and databases, but not the values of SET PERSIST. Only InnoDB tables are dumped at the same instant.",
 }

@@ -375,10 +375,10 @@ func (b *baseBackup) uploadLater(ctx context.Context, r *repository, staged stri
 	}
 	for i, s := range b.sources {
 		if s.contains(wal) {
-			c.Parts[i].Later = later.ID
+			c.Parts[i].ChangesSnapshot = later.ID
 		}
 		if s.contains(b.server.dir) {
-			c.Parts[i].Later = later.ID
+			c.Parts[i].ChangesSnapshot = later.ID
 			c.Parts[i].Paused = staged + s.path[len(b.server.root.path):]
 		}
 	}
@@ -419,7 +419,7 @@ func (b *baseBackup) abandonLater(c Copy) {
 	for _, r := range b.repositories {
 		for _, p := range c.Parts {
 			if r.location() == c.Location {
-				b.abandon(r, p.Later)
+				b.abandon(r, p.ChangesSnapshot)
 			}
 		}
 	}

@@ -141,7 +141,7 @@ var neededDirs = map[string]int{
 // layoutSearch finds on the host what a container has, by device and inode.
 type layoutSearch struct {
 	server *postgresServer
-	// containerRoot is as in engine.ContainerState.
+	// containerRoot is the container's root directory as this process sees it, or empty if it is not visible.
 	containerRoot string
 	listed        map[fileID]string
 	found         postgresLayout

@@ -85,7 +85,7 @@ type Request struct {
 	Mounts    []Mount         `json:"mounts,omitempty"`
 	// Command is the dump command or the restore command, for the task's container.
 	Command []string `json:"command,omitempty"`
-	// EncryptedCommands takes the place of the dump command. It is as in volumes.Backup.Commands.
+	// EncryptedCommands takes the place of the dump command. It is encrypted with the password of the repository.
 	EncryptedCommands string `json:"encrypted_commands,omitempty"`
 	// Commands are those that Verify encrypts, by service.
 	Commands map[string]volumes.Commands `json:"commands,omitempty"`
@@ -155,7 +155,8 @@ type Mount struct {
 
 // Result is the answer to a request. It contains no secrets, apart from CommandOutput.
 type Result struct {
-	// Repository and Key are as in volumes.Backup. Copies has one entry for each store that works.
+	// Repository is the path of the restic repository in a store, and Key is its encrypted password.
+	// Copies has one entry for each store that works.
 	Repository string `json:"repository,omitempty"`
 	Key        string `json:"key,omitempty"`
 	Copies     []Copy `json:"copies,omitempty"`
@@ -163,7 +164,7 @@ type Result struct {
 	Verified []Location        `json:"verified,omitempty"`
 	Damage   []string          `json:"damage,omitempty"`
 	Commands map[string]string `json:"commands,omitempty"`
-	// Settings is as in volumes.Backup.
+	// Settings are what a replacement of this node needs, encrypted with the password of the repository.
 	Settings string `json:"settings,omitempty"`
 	// Version and Obstacles are the result of Inspect.
 	Version   string    `json:"version,omitempty"`

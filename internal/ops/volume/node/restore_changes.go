@@ -35,10 +35,10 @@ func restorePart(ctx context.Context, r *restic.Repository, p volumes.Part, dir 
 	if err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
 	}
-	if p.Later == "" {
+	if p.ChangesSnapshot == "" {
 		return nil
 	}
-	return addLater(ctx, r, p, dir, kept)
+	return addChanges(ctx, r, p, dir, kept)
 }
 
 // largeOutdated returns the largest files of the live upload that a restore does not keep, as negated paths for restic.
@@ -59,9 +59,9 @@ func largeOutdated(ctx context.Context, r *restic.Repository, p volumes.Part, ke
 	return negated, err
 }
 
-// addLater completes the files of a part, which restic has restored below dir, with its later snapshot. That gets a
+// addChanges completes the files of a part, which restic has restored below dir, with the snapshot of its changes. That gets a
 // directory of its own, so that no link in the first snapshot can redirect restic.
-func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir string, kept map[string]bool) error {
+func addChanges(ctx context.Context, r *restic.Repository, p volumes.Part, dir string, kept map[string]bool) error {
 	to, err := inSnapshot(dir, p.Path)
 	if errors.Is(err, fs.ErrNotExist) && p.Nested { // its directory was away during the live copy
 		err = mkdirInside(dir, p.Path)
@@ -79,10 +79,10 @@ func addLater(ctx context.Context, r *restic.Repository, p volumes.Part, dir str
 	if err := durable.SyncFileSystem(dir); err != nil { // some file systems free the space only now
 		return err
 	}
-	if err := r.Restore(ctx, p.Later, p.LaterPaths(), later, false); err != nil {
+	if err := r.Restore(ctx, p.ChangesSnapshot, p.ChangesPaths(), later, false); err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
 	}
-	for _, name := range p.LaterPaths() {
+	for _, name := range p.ChangesPaths() {
 		if err := layOver(later, name, to); err != nil && (name == p.Paused || !errors.Is(err, errNotInSnapshot)) {
 			return err
 		}

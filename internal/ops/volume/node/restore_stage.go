@@ -103,7 +103,7 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		}
 	}
 	dir, err := t.staged(t.Path)
-	if err == nil && t.Paused != "" && t.Later == "" {
+	if err == nil && t.Paused != "" && t.ChangesSnapshot == "" {
 		err = t.addPaused(dir)
 	}
 	if err != nil {

@@ -26,10 +26,10 @@ type Found struct {
 	// and is the same on each node that has that directory.
 	OnHost bool   `json:"on_host,omitempty"`
 	Shared string `json:"shared,omitempty"`
-	// Size is in bytes. Larger means that the search has stopped before it had seen all files.
-	Size      int64      `json:"size,omitempty"`
-	Larger    bool       `json:"larger,omitempty"`
-	Databases []Database `json:"databases,omitempty"`
+	// Size is in bytes. SearchTruncated means that the search has stopped before it had seen all files.
+	Size            int64      `json:"size,omitempty"`
+	SearchTruncated bool       `json:"larger,omitempty"`
+	Databases       []Database `json:"databases,omitempty"`
 	// Unread are the entries that the search could not read.
 	Unread []Unread `json:"unread,omitempty"`
 	// Matched are the patterns of Request.ExcludeFiles that match a file or a directory outside of the databases.
