@@ -201,3 +201,7 @@ type damageError string
 
 func (e damageError) Error() string { return string(e) }
 func (damageError) Unwrap() error   { return restic.ErrDamaged }
+
+func (e damageError) Is(target error) bool {
+	return target == restic.ErrIndexDamaged && restic.IsAboutIndex(string(e))
+}

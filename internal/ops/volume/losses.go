@@ -9,7 +9,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -109,8 +108,4 @@ func (r *backupRun) repair(ctx context.Context) (failed error) {
 		}
 	}
 	return failed
-}
-
-func (e damageError) Is(target error) bool {
-	return target == restic.ErrIndexDamaged && restic.IsAboutIndex(string(e))
 }

@@ -230,7 +230,7 @@ func shrunk(base, b *volumes.Backup, p volumes.Part) string {
 func assumedLogs(old, p volumes.Part) volumes.Amount {
 	files := old.Files * 2 / 3 // an open SQLite database has three files
 	switch {
-	case p.Database == "SQLite", p.Database == volumes.LevelDB:
+	case p.Database == volumes.SQLite, p.Database == volumes.LevelDB:
 		return volumes.Amount{Files: files, Size: 64 << 20}
 	case p.DatabaseLogs.Files > 0:
 		return volumes.Amount{Files: files, Size: 2 << 30} // two binary logs of MySQL

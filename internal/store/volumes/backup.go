@@ -141,6 +141,7 @@ const WholeMount = "."
 
 // The names of the databases whose files shrink in normal operation.
 const (
+	SQLite  = "SQLite"
 	LevelDB = "LevelDB or RocksDB"
 	Redis   = "Redis"
 )

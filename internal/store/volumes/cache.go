@@ -37,12 +37,8 @@ func cachedFile(dir string, o snapshot.Object) string {
 	if dir == "" || o.Modified.IsZero() || isCoarse {
 		return ""
 	}
-	return filepath.Join(dir, versionOf(o))
-}
-
-// versionOf returns a digest of what a listing shows of an object.
-func versionOf(o snapshot.Object) string {
-	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano(), " ", o.ETag)))
+	version := fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano(), " ", o.ETag)
+	return filepath.Join(dir, fmt.Sprintf("%.16x", sha256.Sum256(version)))
 }
 
 // download returns the record of an entry. It uses a copy only if accept does.

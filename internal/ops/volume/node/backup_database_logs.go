@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -49,7 +48,7 @@ func pendingGrowth(path string) (growth int64) {
 	if !hasSuffix || err != nil || database.Size() == 0 {
 		return 0
 	}
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	f, err := os.OpenFile(path, safeReadFlags, 0)
 	if err != nil {
 		return 0
 	}

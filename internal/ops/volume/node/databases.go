@@ -51,7 +51,7 @@ var markers = []struct {
 	{"WiredTiger", Database{Name: "MongoDB", Server: true}},
 	{"appendonlydir", Database{Name: volumes.Redis}},
 	{"appendonly.aof", Database{Name: volumes.Redis}},
-	{"MANIFEST-[0-9][0-9][0-9][0-9][0-9][0-9]*", Database{Name: "LevelDB or RocksDB"}},
+	{"MANIFEST-[0-9][0-9][0-9][0-9][0-9][0-9]*", Database{Name: volumes.LevelDB}},
 	{"write.lock", Database{Name: "Lucene or Elasticsearch"}},
 }
 
@@ -64,6 +64,9 @@ func recognizeDir(entries []os.DirEntry) (Database, bool) {
 	return Database{}, false
 }
 
+// safeReadFlags open a file that a container may have replaced by a link or a FIFO.
+const safeReadFlags = os.O_RDONLY | syscall.O_NOFOLLOW | syscall.O_NONBLOCK
+
 // recognizeFile reads the header of a file that consists of whole pages. It returns "" for any other file.
 func recognizeFile(path string, info os.FileInfo) (string, error) {
 	const minPage = 512
@@ -71,15 +74,14 @@ func recognizeFile(path string, info os.FileInfo) (string, error) {
 		return "", nil
 	}
 	if slices.Contains([]string{".sqlite", ".sqlite3"}, filepath.Ext(path)) { // it may be encrypted, or still empty
-		return "SQLite", nil
+		return volumes.SQLite, nil
 	}
 	if info.Size() == 0 || info.Size()%minPage != 0 {
 		return "", nil
 	}
-	const flags = os.O_RDONLY | syscall.O_NOFOLLOW | syscall.O_NONBLOCK
-	f, err := os.OpenFile(path, flags|syscall.O_NOATIME, 0)
+	f, err := os.OpenFile(path, safeReadFlags|syscall.O_NOATIME, 0)
 	if errors.Is(err, syscall.EPERM) { // O_NOATIME is only for the owner
-		f, err = os.OpenFile(path, flags, 0)
+		f, err = os.OpenFile(path, safeReadFlags, 0)
 	}
 	if err != nil {
 		return "", err
@@ -89,7 +91,7 @@ func recognizeFile(path string, info os.FileInfo) (string, error) {
 	_, err = f.Read(header) // zeros match nothing
 	switch {
 	case bytes.HasPrefix(header, []byte("SQLite format 3\x00")):
-		return "SQLite", nil
+		return volumes.SQLite, nil
 	case bytes.Equal(header[16:], []byte{0xed, 0xda, 0x0c, 0xed}):
 		return "BoltDB", nil
 	}
