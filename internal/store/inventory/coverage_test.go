@@ -54,9 +54,9 @@ func TestAssess(t *testing.T) {
 		return &volumes.Backup{Service: service, NodeID: "n1", Hostname: "w1", Started: day, Method: workload.Live, Contents: volumes.Contents{Parts: []volumes.Part{{Data: d}}}}
 	}
 	want := []Coverage{
-		{Service: "db", NodeID: "n1", Hostname: "w1", Requested: true, At: day, Method: workload.Live, Excluded: []workload.Data{cache}},
+		{Service: "db", NodeID: "n1", Hostname: "w1", Requested: true, At: day, Method: workload.Live, MethodName: "live", Excluded: []workload.Data{cache}},
 		{Service: "db", NodeID: "n2", Hostname: "w2", Requested: true, Missing: []workload.Data{pg}, Excluded: []workload.Data{cache}},
-		{Service: "dropped", NodeID: "n1", Hostname: "w1", Requested: true, Dropped: true, At: day, Method: workload.Live},
+		{Service: "dropped", NodeID: "n1", Hostname: "w1", Requested: true, Dropped: true, At: day, Method: workload.Live, MethodName: "live"},
 		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: []workload.Data{cache}, SharedWith: []string{"db"}, SharedAt: day},
 		{Service: "stopped", Requested: true, Missing: []workload.Data{cache}},
 		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Missing: []workload.Data{cache}},
