@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 // mysqlRig is one manager, whose services start with testdata/mysql-entrypoint.sh.
@@ -89,11 +89,11 @@ func TestMySQLDumps(t *testing.T) {
 	r.follow("supplied", "root's password", "docker secret create", "docker service update", "swarmdr volume backup")
 	r.Must(r.confirmed("supplied")...)
 	r.sql("supplied", "SELECT 1")
-	r.follow("supplied", volumes.UntestedDump, "swarmdr volume policy", "swarmdr volume backup")
+	r.follow("supplied", inventory.UntestedDump, "swarmdr volume policy", "swarmdr volume backup")
 	r.wantDataProtected("supplied")
 
 	r.wantAtRisk("drill --volumes", "mariadb", "mysql")
-	r.follow("mariadb", volumes.UntestedDump, "swarmdr drill")
+	r.follow("mariadb", inventory.UntestedDump, "swarmdr drill")
 	r.wantDataProtected("mariadb")
 	r.wantAtRisk("drill --volumes", "mysql")
 	r.wantDataProtected("mariadb")
@@ -194,7 +194,7 @@ func (r *mysqlRig) wantDataProtected(service string) {
 	r.Helper()
 	all := r.ReadStatus("m1").Protection
 	if !slices.ContainsFunc(all, func(p health.Protection) bool {
-		return p.Service == service && p.State == volumes.Excluded && strings.HasPrefix(p.Reason, "its image")
+		return p.Service == service && p.State == inventory.Excluded && strings.HasPrefix(p.Reason, "its image")
 	}) {
 		r.Errorf("the data of service %s is not protected: %v", service, all)
 	}
