@@ -18,7 +18,7 @@ var quotedScreen = regexp.MustCompile("(?ms)^(" + screenMarker + "(\\S+) -->\n``
 
 // TestScreens checks that the output in the manual is what the tests of the commands have recorded.
 func TestScreens(t *testing.T) {
-	for _, pattern := range []string{"../README.md", "*.md", "runbooks/*.md"} {
+	for _, pattern := range []string{"../README.md", "../schedules/README.md", "*.md", "runbooks/*.md"} {
 		pages, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		for _, page := range pages {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -73,7 +72,7 @@ it is running but does not answer within 2 s.
 			if err != nil {
 				return err
 			}
-			return printLab(c.Context(), s, l, out.json())
+			return printLab(s, l.List(c.Context()), out.json())
 		},
 	}
 	o.AddFlags(c)
@@ -81,8 +80,7 @@ it is running but does not answer within 2 s.
 	return c
 }
 
-func printLab(ctx context.Context, s *terminal.Streams, l *lab.Lab, asJSON bool) error {
-	all := l.List(ctx)
+func printLab(s *terminal.Streams, all []lab.Status, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, all)
 	}

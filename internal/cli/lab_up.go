@@ -75,5 +75,5 @@ func runLabUp(ctx context.Context, s *terminal.Streams, o *labUpOptions) error {
 	if err != nil {
 		return err
 	}
-	return printLab(ctx, s, l, o.json())
+	return printLab(s, l.List(ctx), o.json())
 }

@@ -6,6 +6,12 @@
 // get the store's position from that shipper, so they take over without querying the store. This needs
 // no consensus: two active shippers only store the same entries twice.
 //
+// Entries that a new leader replaces are shipped again, and the newer leader's entries take precedence.
+// After 5,000 entries, 4 MiB or an hour, one upload repeats the small deltas as a merged delta. To keep
+// replays short, a snapshot follows after 100,000 entries, and with the first write after a day, but
+// never without a leader. Every minute, the active shipper audits whether a recovery from each store would
+// reach its uploads. The audit decrypts nothing.
+//
 // One goroutine owns all state. Work that can block, such as a snapshot or a request to a store or a
 // peer, runs in another goroutine and hands its result back: see session.start.
 package ship

@@ -3,6 +3,9 @@
 //
 // Without an identity it checks manifests, signatures and digests. With an identity, and with the
 // unlock key of an autolocked swarm, it also decrypts each snapshot and replays its log.
+//
+// A sample reads a part of the deltas before a timeline's newest snapshot, but still finds every missing
+// delta. A removed delta directly before a snapshot looks like a gap in the shipped log.
 package verify
 
 import (

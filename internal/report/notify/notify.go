@@ -5,6 +5,11 @@
 // blocks. There is one message when a problem begins, one when it is resolved, and a daily reminder in
 // between. condition.go defines the problems.
 //
+// The agents share what they have sent. The agent that sent an alarm also reports its resolution, once no
+// manager has the problem. A cause suppresses its consequences until ten minutes after it has ended
+// (causes.go). In a recipient's queue, a new message precedes all retries, and replaces a waiting message
+// about the same problem (queue.go).
+//
 // URLs are secrets: errors, logs and messages contain only the scheme, the name of the server if there
 // is one, and the addresses of mail recipients.
 package notify

@@ -7,6 +7,16 @@
 // No step separates a task from its data. A step leaves a task without a node only if the
 // quorum's margin or a node's own labels call for it, and then its text says so.
 //
+// A dead voter is demoted before a spare is promoted. Otherwise three of four votes would be needed,
+// and a spare that fails to start would break the quorum. A voter also counts as dead if it is down and
+// another manager answers at its address, although Docker lists it as reachable. A nameless node that a
+// failed join has left is ignored after a minute.
+//
+// A manager is healthy if its port and its agent answer, the leader lists it as reachable, and it has
+// links in both directions to the other managers. Followers that were absent recently are retired first.
+// The next criteria are the fewest remaining zones on which the quorum depends, the fullest zone, a
+// drained node, and the spare label. stability.go has the details.
+//
 // Package autopilot observes the swarm and takes the steps.
 package membership
 
