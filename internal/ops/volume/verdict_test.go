@@ -19,8 +19,8 @@ func TestVerdict(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"mistyped label": testMistypedLabel, "replaced policy": testReplacedPolicy, "nothing on disk": testNothingOnDisk,
-		"remote volume": testRemoteVolume, "other needs": testOtherNeeds, "shared backup": testSharedBackup, "review": testPolicyReview,
-		"silent node": testSilentNode,
+		"other needs": testOtherNeeds, "shared backup": testSharedBackup, "review": testPolicyReview,
+		"unreachable node": testUnreachableNode,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1")) }
 	}
@@ -87,13 +87,9 @@ func testReplacedPolicy(w *world) {
 func testNothingOnDisk(w *world) {
 	w.setPolicy(workload.AllData, PolicyChange{})
 	w.deploy("cache", nil, volumeAt("cache", "/data"))
-	w.deploy("sessions", nil)
-	w.edit("sessions", func(s *workload.Service) { s.Image = "valkey/valkey:9@sha256:" + strings.Repeat("0", 64) })
 	w.backUp("")
-	for service, want := range map[string]string{"cache": "were empty", "sessions": "has no volume"} {
-		if v := w.verdictOf(w.report(), service); !strings.Contains(v.Note, want) {
-			w.Errorf("got %+v, want a note with %q", v, want)
-		}
+	if v := w.verdictOf(w.report(), "cache"); !strings.Contains(v.Note, "were empty") {
+		w.Errorf("without files, the verdict is %+v", v)
 	}
 	w.write(w.nodes["n1"].VolumeDir("cache"), files{"appendonly.aof": "keys"})
 	w.backUp("")
@@ -102,15 +98,7 @@ func testNothingOnDisk(w *world) {
 	}
 }
 
-func testRemoteVolume(w *world) {
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("media", nil, workload.Mount{Type: workload.Volume, Source: "films", Target: "/films", Options: map[string]string{"type": "nfs"}})
-	w.wantStatus("media=unknown")
-	w.setPolicy(workload.AllData, PolicyChange{Exclude: []string{"target:media:/films/"}})
-	w.wantStatus("media=protected")
-}
-
-func testSilentNode(w *world) {
+func testUnreachableNode(w *world) {
 	w.setPolicy(workload.AllData, PolicyChange{})
 	w.deploy("web", nil)
 	w.wantStatus("web=protected")

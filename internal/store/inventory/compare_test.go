@@ -9,13 +9,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-var (
-	pg  = workload.Data{Kind: workload.Volume, Source: "pg"}
-	day = time.Date(2025, 11, 21, 0, 0, 0, 0, time.UTC)
-)
-
-func hour(n int) time.Time { return day.Add(time.Duration(n) * time.Hour) }
-
 func TestCompare(t *testing.T) {
 	before := volumes.Measurement{Files: 100, Size: 1e6, FileSystem: "disk", Created: day}
 	backup := func(m volumes.Measurement) *volumes.Backup {
