@@ -44,16 +44,40 @@ func Read(name string) (Runbook, error) {
 		return Runbook{}, fmt.Errorf("read runbook %q: %w", name, ErrUnknown)
 	}
 	title, _, _ := strings.Cut(string(text), "\n")
-	return Runbook{Name: name, Title: strings.TrimPrefix(title, "# "), Text: string(text)}, nil
+	return Runbook{Name: name, Title: strings.TrimPrefix(title, "# "), Text: markExamples(string(text))}, nil
 }
 
-// code matches command blocks and inline code.
-var code = regexp.MustCompile("(?s)```sh\n.*?```|`[^`]+`")
+var (
+	// example matches a recorded screen, and the comment that names its golden file.
+	example = regexp.MustCompile("(?s)<!-- screen: \\S+ -->\n```text\n(.*?)```")
+	token   = regexp.MustCompile(`--confirm \w+`)
+)
 
-// Fill replaces placeholders in code. It also returns those that have no value.
+// markExamples sets the screens of the test swarm apart from the commands, which have the reader's
+// own host names. Each line becomes a shell comment, so that pasting it does nothing.
+func markExamples(text string) string {
+	return example.ReplaceAllStringFunc(text, func(block string) string {
+		screen := example.FindStringSubmatch(block)[1]
+		screen = token.ReplaceAllString(screen, "--confirm EXAMPLE")
+		var b strings.Builder
+		b.WriteString("```text\n#| EXAMPLE from another swarm. Do not copy its commands.\n#|\n")
+		for line := range strings.Lines(screen) {
+			b.WriteString(strings.TrimSpace("#| "+line) + "\n")
+		}
+		return b.String() + "```"
+	})
+}
+
+// code matches fenced blocks and inline code.
+var code = regexp.MustCompile("(?s)```.*?```|`[^`]+`")
+
+// Fill replaces placeholders in code, except in examples. It also returns those that have no value.
 func (r Runbook) Fill(values map[string]string) (text string, left []Word) {
 	used := map[string]bool{}
 	text = code.ReplaceAllStringFunc(r.Text, func(code string) string {
+		if strings.HasPrefix(code, "```text\n") {
+			return code
+		}
 		return anyWord().ReplaceAllStringFunc(code, func(name string) string {
 			used[name] = true
 			if value := values[name]; value != "" {

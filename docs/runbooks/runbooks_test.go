@@ -95,6 +95,25 @@ func TestRead(t *testing.T) {
 	}
 }
 
+func TestExamplesAreMarkedAndNotFilled(t *testing.T) {
+	const page = "<!-- screen: a/b.txt -->\n```text\nSERVICE `LOST`\n\n  run --confirm abc123 -v\n```\n\nSERVICE `SERVICE`\n"
+	const want = "```text\n#| EXAMPLE from another swarm. Do not copy its commands.\n#|\n" +
+		"#| SERVICE `LOST`\n#|\n#|   run --confirm EXAMPLE -v\n```\n\nSERVICE `db`\n"
+	text, left := Runbook{Text: markExamples(page)}.Fill(map[string]string{"SERVICE": "db"})
+	if text != want || len(left) > 0 {
+		t.Errorf("%q with %v left, want %q", text, left, want)
+	}
+}
+
+func TestNoRunbookHasAnUnmarkedExample(t *testing.T) {
+	unmarked := regexp.MustCompile("<!--.*|```text\n[^#].*|--confirm [a-z0-9]+")
+	for _, r := range all(t) {
+		if found := unmarked.FindString(r.Text); found != "" {
+			t.Errorf("%s prints %q", r.Name, found)
+		}
+	}
+}
+
 func TestFill(t *testing.T) {
 	r := Runbook{Text: "# LOST\n\nTOKEN `a LOST b`, `LOSTS`\n\n```sh\nrun --fenced LOST TOKEN\n```\n> LOST\n"}
 	text, left := r.Fill(map[string]string{"LOST": "m1,m2", "STORE": "x"})

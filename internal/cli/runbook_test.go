@@ -20,6 +20,7 @@ func TestRunbookCommands(t *testing.T) {
 	code := regexp.MustCompile("`(swarmdr [^`]+)`")
 	block := regexp.MustCompile("(?s)```sh\n(.*?)```")
 	begin := regexp.MustCompile("(?m)^swarmdr .*$")
+	example := regexp.MustCompile("(?s)```text\n.*?```")
 	checked := 0
 	for _, name := range runbooks.Names() {
 		r, err := runbooks.Read(name)
@@ -28,6 +29,7 @@ func TestRunbookCommands(t *testing.T) {
 			"MANAGERS": "--manager m1=x", "SERVING": "--manager m2=x", "OTHERS": "--manager m3=x", "NEWADDRESSES": "--manager-addr m1=10.0.0.1",
 			"INDEX": "17", "TIMESTAMP": "2026-11-20T03:00:00Z",
 		})
+		text = example.ReplaceAllString(text, "")
 		var lines []string
 		for _, m := range block.FindAllStringSubmatch(text, -1) {
 			lines = append(lines, begin.FindAllString(m[1], -1)...)

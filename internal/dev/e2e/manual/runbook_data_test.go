@@ -31,7 +31,8 @@ func runbookDataLost(t *testing.T) {
 	dir := v.VolumeDir("m1", "files")
 	random := v.Read(dir + "/sub/random")
 	v.Succeed("m1", "rm -r "+dir+"/sub "+dir+"/hard")
-	symptom(r, "m1", "swarmdr volume backup")
+	symptom(r, "m1", "swarmdr volume backup", "is suspect")
+	symptom(r, "m1", "swarmdr status", normalizeText("The newest data backup of service files on m1 is suspect: volume files has shrunk"))
 	v.CreateService("copy", "--label swarmdr.backup=false "+lab.TaskImage)
 
 	r.At("Confirm the problem", "swarmdr volume files").Said = []string{"/data/sub/random"}
@@ -69,7 +70,7 @@ func runbookWorkerLost(t *testing.T) {
 	v.Lose([]string{"w1"})
 	v.LoseVolumes("w1")
 	v.Start("w1")
-	symptom(r, "m1", "swarmdr status")
+	symptom(r, "m1", "swarmdr status", normalizeText("The worker w1 is down, and has the data of files."))
 	r.Words["WORKER"], r.Words["NEWHOST"] = "w1", v.Node("w1").DockerHost()
 	r.Follow()
 	v.WantFiles(v.VolumeDir("w1", "files"), files)

@@ -20,5 +20,16 @@ func runbookEngineDown(t *testing.T) {
 	symptom(r, "m1", "docker info")
 	status := r.At("Confirm the problem", "swarmdr status")
 	status.Code, status.After = 2, func() { followFix(r.Fixture, "m1", status.Out, 0) }
+	r.At("What to do", "swarmdr recover accept").Skip = true
 	r.Follow()
+
+	backups(r)
+	r.Succeed("m1", "swarmdr backup --mode hot && docker swarm leave --force")
+	symptom(r, "m1", "swarmdr status", "This host was a manager")
+	const left = "What to do/The host has left on purpose"
+	r.At(left, "swarmdr recover accept").Said = []string{"Accepted that this host has left"}
+	r.Follow(left)
+	if out, code := r.Shell("m1", "swarmdr quorum 2>&1"); code != 3 {
+		t.Errorf("quorum exits with code %d on a host that has left, want 3:\n%s", code, out)
+	}
 }
