@@ -61,6 +61,7 @@ func TestEveryCommandIsRun(t *testing.T) {
 // hiddenCommands returns the lines of other blocks, fenced or indented, that look like commands. It
 // skips recordings (which begin with $), usage lines (which end in [flags]) and YAML comments.
 func hiddenCommands(text string) []string {
+	text = quotedScreen.ReplaceAllString(text, "")
 	var hidden []string
 	language, fenced := "", false
 	for line := range strings.Lines(text) {
@@ -75,6 +76,9 @@ func hiddenCommands(text string) []string {
 	}
 	return hidden
 }
+
+// quotedScreen matches output that TestScreens compares with its golden file.
+var quotedScreen = regexp.MustCompile("(?s)<!-- screen: \\S+ -->\n```text\n.*?```")
 
 var aCommand = regexp.MustCompile(`^\s*(sudo )?(swarmdr|docker|make|go|apt|apt-get|dpkg|install|systemctl|curl|ssh) `)
 
