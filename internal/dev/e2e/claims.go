@@ -12,16 +12,20 @@ type Claim struct{ Document, section, begins, Test string }
 
 // Claims returns all claims, with the general ones before those that override them.
 func Claims() []Claim {
+	const workerSetup = "swarmdr setup --store s3://swarm-backups/prod --endpoint https://s3.example.com --credentials-file s3-credentials --volumes all"
 	all := []Claim{
 		{"README.md", "", "make ", "TestMakeTargets"},
 		{"README.md", "", "make demo", "TestDemo"},
 		{"README.md", "Set up", "", "TestFirstHalfHour"},
+		{"README.md", "Set up", workerSetup, "TestEverydayTasks"},
 		{"README.md", "Install", "CGO_ENABLED=0 ", "TestGoInstall"},
 		{"CONTRIBUTING.md", "", "make ", "TestMakeTargets"},
 		{"CONTRIBUTING.md", "", "go test ", "TestRewriteCommands"},
 		{"docs/autopilot.md", "", "", "TestAutopilotDocument"},
 		{"docs/backups.md", "", "", "TestBackupsDocument"},
-		{"docs/everyday.md", "", "", "TestEverydayDocument"},
+		{"docs/everyday.md", "", "", "TestEverydayTasks"},
+		{"docs/everyday.md", "Read the log", "", "TestEverydayDocument"},
+		{"docs/everyday.md", "Keep the unlock key", "", "TestEverydayDocument"},
 		{"docs/data.md", "", "", "TestDataGuide"},
 		{"docs/drills.md", "", "", "TestDataGuide"},
 		{"docs/services.md", "", "", "TestDataGuide"},
@@ -33,6 +37,7 @@ func Claims() []Claim {
 		{"docs/timelines.md", "", "", "TestOpeningCommands"},
 		{"docs/times.md", "", "", "TestOpeningCommands"},
 		{"schedules/README.md", "", "", "TestOpeningCommands"},
+		{"docs/install.md", "", "swarmdr setup ", "TestEverydayTasks"},
 		{"docs/install.md", "Without a package", "", "TestSetupWithoutPackage"},
 		{"docs/install.md", "", "make ", "TestMakeTargets"},
 		{"docs/install.md", "A backup by hand", "", "TestBackupByHand"},

@@ -33,7 +33,7 @@ func s3(r *e2e.Runbook, hosts ...string) s3Stores {
 	through, cable := s3test.Toxiproxy(r.T, s.server)
 	s.cable, s.endpoint = cable, through.Endpoint
 	for _, host := range hosts {
-		lead(r, host, strings.TrimPrefix(through.Endpoint, "http://"))
+		forward(r.Fixture, host, strings.TrimPrefix(through.Endpoint, "http://"))
 	}
 	s.yaml = fmt.Sprintf("url: %s, endpoint: %q, credentials_file: %s, lock_mode: governance, lock_for: 1h",
 		s.url, through.Endpoint, through.CredentialsFile)
@@ -49,11 +49,11 @@ func configure(r *e2e.Runbook, host, more string) {
 	r.Write(path, string(text)+more)
 }
 
-// lead forwards a loopback address of a host to the same address on this machine.
-func lead(r *e2e.Runbook, host, address string) {
-	r.Helper()
-	l, err := e2e.ListenIn(r.Node(host).NetNS(), address)
-	r.Check(err)
+// forward forwards a loopback address of a host to the same address on this machine.
+func forward(f *e2e.Fixture, host, address string) {
+	f.Helper()
+	l, err := e2e.ListenIn(f.Node(host).NetNS(), address)
+	f.Check(err)
 	var open sync.WaitGroup
 	open.Go(func() {
 		for {
@@ -64,8 +64,8 @@ func lead(r *e2e.Runbook, host, address string) {
 			open.Go(func() { pipe(c, address) })
 		}
 	})
-	r.Cleanup(func() {
-		r.Check(l.Close())
+	f.Cleanup(func() {
+		f.Check(l.Close())
 		open.Wait()
 	})
 }

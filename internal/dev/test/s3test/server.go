@@ -109,7 +109,14 @@ const kmsKey = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 // VersityGW starts a versitygw over a directory.
 func VersityGW(t testing.TB) *Server {
 	t.Helper()
+	return VersityGWIn(t, t.TempDir())
+}
+
+// VersityGWIn starts a versitygw over dir. Several servers, each with its own keys, can share a directory.
+func VersityGWIn(t testing.TB, dir string) *Server {
+	t.Helper()
 	s := newServer(t, "http")
+	s.Dir = dir
 	s.start(t, "versitygw", []string{"--quiet", "--port", s.address(), "posix", "--versioning-dir", t.TempDir(), s.Dir},
 		"ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey)
 	return s
