@@ -20,7 +20,7 @@ import (
 func TestVolumeReturns(t *testing.T) {
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Autolock: true})
 	configs, kit, dir := v.BareConfigs(), filepath.Join(v.Dir, "kit.txt"), v.VolumeDir("m1", "files")
-	v.CreateService("files", lab.TaskImage)
+	v.CreateService("files", liveCopy+lab.TaskImage)
 	want := v.Fill(dir)
 	v.SetUp("m1", "--store", v.Store(), "--new-kit", kit)
 	whileFilesVanish(v, filepath.Join(dir, "busy"), func() { v.Must("volume", "backup") })
@@ -28,7 +28,7 @@ func TestVolumeReturns(t *testing.T) {
 	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm files")
 	v.LoseWithSettings(configs)
 	flags := []string{"--kit", kit}
-	v.WantPrinted("m1", e2e.VerbosePlan(flags), "service files on m1 gets the instant copy of volume files from ", " old, ")
+	v.WantPrinted("m1", e2e.VerbosePlan(flags), "service files on m1 gets the live copy of volume files from ", " old, ")
 	v.Must(e2e.RecoverRun(v.Plan("m1", flags).Token, flags)...)
 	v.WantFiles(dir, want)
 	v.WantReleased("files", "m1")
@@ -36,6 +36,9 @@ func TestVolumeReturns(t *testing.T) {
 	v.Must("volume", "backup")
 	wantBackups(v, "files", 2)
 }
+
+// liveCopy is the option of a service whose files are uploaded from their own directory, without a pause.
+const liveCopy = "--label swarmdr.backup.pause=false "
 
 // whileFilesVanish keeps creating and removing files in a directory during work.
 func whileFilesVanish(v *e2e.VolumeRig, dir string, work func()) {
@@ -70,7 +73,7 @@ func TestVolumeOnOneNode(t *testing.T) {
 
 // testSlowStop restores the volume of a task that keeps running until the test lets it exit.
 func testSlowStop(v *e2e.VolumeRig) {
-	v.CreateService("slow", "--stop-grace-period 10m swarmdr/shell:1 sleep infinity") // as process 1, it ignores SIGTERM
+	v.CreateService("slow", liveCopy+"--stop-grace-period 10m swarmdr/shell:1 sleep infinity") // as process 1, it ignores SIGTERM
 	dir := v.VolumeDir("m1", "slow")
 	want := v.Fill(dir)
 	v.Must("volume", "backup")
