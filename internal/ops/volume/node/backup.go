@@ -290,7 +290,7 @@ func (b *backup) measure(live time.Time) error {
 		m.DatabaseLogs = new(t.databaseLogs)
 		m.DatabaseCreated = s.databaseCreated()
 		if b.ExcludedBefore != nil {
-			if t, err = tally(s.path, time.Time{}, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
+			if t, err = tally(s.path, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}

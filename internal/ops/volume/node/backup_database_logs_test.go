@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -29,7 +28,7 @@ func TestDatabaseLogs(t *testing.T) {
 		for name := range strings.FieldsSeq(logs) {
 			require.WriteFile(t, filepath.Join(dir, name), "x")
 		}
-		got, err := tally(dir, time.Time{})
+		got, err := tally(dir)
 		require.NoError(t, err)
 		if got.databaseLogs.Size != got.size || got.databaseLogs.Files != got.size {
 			t.Errorf("beside %s, the logs are %+v, want %s", data, got.databaseLogs, logs)
@@ -44,7 +43,7 @@ func TestSQLiteCountsAsAfterCheckpoint(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), "sqlite3", "db", fill+sql, ".shell mkdir open", ".shell cp db db-wal db-shm open")
 		cmd.Dir = t.TempDir()
 		require.NoError(t, cmd.Run())
-		open, err := tally(cmd.Dir+"/open", time.Time{})
+		open, err := tally(cmd.Dir+"/open")
 		require.NoError(t, err)
 		closed, err := os.Stat(cmd.Dir + "/db")
 		require.NoError(t, err)

@@ -24,11 +24,12 @@ type totals struct {
 	wal, databaseLogs, transient volumes.Amount
 }
 
-// tally skips what is removed meanwhile, and what the patterns exclude. If since is zero, nothing counts as changed.
-func tally(path string, since time.Time, exclude ...string) (totals, error) {
-	return tallyWith(path, since, func(string) bool { return false }, exclude)
+// tally skips what is removed meanwhile, and what the patterns exclude.
+func tally(path string, exclude ...string) (totals, error) {
+	return tallyWith(path, time.Time{}, func(string) bool { return false }, exclude)
 }
 
+// tallyWith also counts the transient files, and the changes after since, unless that is zero.
 func tallyWith(path string, since time.Time, isTransient func(path string) bool, exclude []string) (t totals, err error) {
 	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
 		if name != path && workload.MatchesFile(exclude, name[len(path)+1:]) {

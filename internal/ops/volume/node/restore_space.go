@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -55,7 +54,7 @@ func (w *worker) checkSpace(targets []target) (failed error) {
 			disks[i].advice = ". " + sparseAdvice
 		}
 		for _, leftover := range []string{t.stagingDir(), t.prefetchDir()} { // the restore removes these first
-			used, _ := tally(leftover, time.Time{}) // what was counted is a lower bound
+			used, _ := tally(leftover) // what was counted is a lower bound
 			needed -= used.allocated
 		}
 		disks[i].needed += needed
@@ -78,7 +77,7 @@ func checkFree(dir string, needed int64) error {
 // checkInnerSpace refuses if the files that were downloaded to dir do not fit on a file system inside the target.
 func (t target) checkInnerSpace(dir string) error {
 	for _, point := range readMounts().inside(t.path) {
-		staged, err := tally(filepath.Join(dir, t.Path, point[len(t.path):]), time.Time{})
+		staged, err := tally(filepath.Join(dir, t.Path, point[len(t.path):]))
 		if err == nil && !isWithinAny(point, t.others) {
 			err = checkFree(point, staged.allocated)
 		}
