@@ -255,7 +255,7 @@ func summarizeFences(p *recovery.Plan) (lines []string) {
 			"which may take over workers, and whose writes never reach this one.")
 	}
 	if len(late) > 0 {
-		lines = append(lines, "Start dockerd on each host that you have named for "+words.List(late)+" when the run waits for it.")
+		lines = append(lines, "Start dockerd on each host that you have named for "+words.List(late)+" when the run waits for it, even if that is the old host.")
 	}
 	if len(held) > 0 {
 		lines = append(lines, "On "+words.List(held)+", the agent keeps dockerd stopped until you use `swarmdr recover unfence` there.")

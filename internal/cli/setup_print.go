@@ -123,7 +123,7 @@ func (p setupPrinter) workerSteps(r *setup.Result) {
 	if r.Volumes == workload.AllData {
 		p.field("", "The managers back up its data once they are set up with --volumes all. `swarmdr status` on a manager shows when.")
 	} else {
-		tasks = append(tasks, "Give your services the label swarmdr.backup=true. Or, here and on each manager, run `swarmdr setup --volumes all`.")
+		tasks = append(tasks, "Unless you have set up the swarm with --volumes all, give your services the label swarmdr.backup=true. Or, here and on each manager, run `swarmdr setup --volumes all`.")
 	}
 	p.toDo(tasks)
 }
