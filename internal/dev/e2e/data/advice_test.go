@@ -54,7 +54,7 @@ var adviceRounds = []struct {
 		{name: "new-data", provoke: createFilled, code: quorum.CodeNoDataBackup, follow: []string{backUp}, check: wantProtected},
 		{name: "new-image", provoke: createWithOwnImage, code: quorum.CodeNoImageBackup, follow: []string{backUp}, check: wantProtected},
 		{name: "pulled", provoke: createFromRegistry, code: quorum.CodeNoImageBackup, follow: []string{exclude}, check: wantProtected},
-		{name: "lost", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{restoreKeeping, backUp}, check: wantRestored},
+		{name: "wiped", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{restoreKeeping, backUp}, check: wantRestored},
 		{name: "accepted", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{accept}, check: wantProtected},
 		{name: "varying", prepare: createFilled, provoke: makeSuspect, code: quorum.CodeDataSuspect, follow: []string{setRule}, check: wantProtected},
 		{

@@ -62,7 +62,7 @@ func testOneVerdict(r *adviceRig) {
 			r.Errorf("%s has %q at risk, want only the mistyped service: %v", source, names, all)
 		}
 	}
-	wantSame := func(command string) {
+	wantSame := func(command, warning string) {
 		var report struct {
 			AtRisk []health.Protection `json:"at_risk"`
 		}
@@ -70,10 +70,10 @@ func testOneVerdict(r *adviceRig) {
 		r.Decode(out, &report)
 		wantAtRisk(command, report.AtRisk)
 		out, _ = r.Shell("m1", "swarmdr "+command+" --kit "+r.kit)
-		r.wantWords(out, "service mistyped may not be protected")
+		r.wantWords(out, warning)
 	}
 	wantAtRisk("status", all)
-	wantSame("drill --volumes")
+	wantSame("drill --volumes", "mistyped: at risk")
 
 	r.Succeed("m1", "docker swarm leave --force")
 	r.WaitFor("the volumes to be removed", func() bool {
@@ -82,5 +82,5 @@ func testOneVerdict(r *adviceRig) {
 	})
 	r.Empty(r.hostDir)
 	r.LoseWithSettings(r.bareConfigs)
-	wantSame("recover plan")
+	wantSame("recover plan", "service mistyped may not be protected")
 }

@@ -47,7 +47,7 @@ func TestServiceReports(t *testing.T) {
 	})
 
 	f.Backup("m1", "--mode", "hot")
-	f.WantPrinted("m1", f.DrillArgs(f.Node("m1").Dockerd), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")
+	f.WantPrinted("m1", append(f.DrillArgs(f.Node("m1").Dockerd), "--verbose"), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")
 	app.WantData("m1")
 
 	f.Succeed("m1", "docker service rm db byid")

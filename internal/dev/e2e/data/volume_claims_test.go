@@ -185,7 +185,7 @@ func testStoppedServiceInNewStore(v *e2e.VolumeRig) {
 	v.Must("snapshot", "copy", "--all", "--to", "file://"+moved)
 	v.Succeed("m1", "rm -r "+v.StoreDir()+"/* && mv "+moved+"/* "+v.StoreDir())
 	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm parked")
-	v.WantPrinted("m1", e2e.VerbosePlan(v.SnapshotFlags()), "service parked on m1 gets the instant copy")
+	v.WantPrinted("m1", e2e.VerbosePlan(v.SnapshotFlags()), "service parked on m1 gets the live copy")
 	v.Must(e2e.RecoverRun(v.Plan("m1", v.SnapshotFlags()).Token, v.SnapshotFlags())...)
 	v.WantFiles(dir, want)
 	v.WantReleased("parked")
