@@ -59,7 +59,11 @@ func (w *worker) forgetIn(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	w.step("removing expired data from %s", r.store.URL())
+	if len(ids) > 0 {
+		w.step("removing expired data from %s", r.store.URL())
+	} else {
+		w.step("pruning the repository in %s", r.store.URL())
+	}
 	if err := r.Forget(ctx, append(ids, abandoned...), prunes); err != nil {
 		return err
 	}
