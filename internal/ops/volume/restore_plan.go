@@ -130,7 +130,7 @@ func Cautions(b, skipped *volumes.Backup) []string {
 		return b.Cautions()
 	}
 	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, run `swarmdr volume restore %s --suspect --keep-old --kit FILE`.",
-		b.Hostname, units.Time(skipped.Started), strings.Join(skipped.Suspect, "; "), b.Service))
+		b.Hostname, units.Time(skipped.Finished), strings.Join(skipped.Suspect, "; "), b.Service))
 }
 
 func listData(all []workload.Data) string {

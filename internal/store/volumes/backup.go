@@ -363,7 +363,8 @@ func (b *Backup) String() string {
 	if b.Method == workload.Save {
 		kind = "backup"
 	}
-	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Started), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
+	// The time is the one that selects this backup with --at. The age counts from the start.
+	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Finished), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
 
 // DescribeMethod returns the method, or "instant" for a live copy that is exact or was completed during a pause.
