@@ -43,7 +43,7 @@ func TestSQLiteCountsAsAfterCheckpoint(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), "sqlite3", "db", fill+sql, ".shell mkdir open", ".shell cp db db-wal db-shm open")
 		cmd.Dir = t.TempDir()
 		require.NoError(t, cmd.Run())
-		open, err := tally(cmd.Dir+"/open")
+		open, err := tally(cmd.Dir + "/open")
 		require.NoError(t, err)
 		closed, err := os.Stat(cmd.Dir + "/db")
 		require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 func TestOrderOfFallbacks(t *testing.T) {
@@ -60,10 +61,9 @@ func TestReaderLockOpensOnlyTheListedFile(t *testing.T) {
 
 // The test claims reflinks for tmpfs, which stands for a NOCOW file on btrfs.
 func TestImpossibleReflinkKeepsTheReserve(t *testing.T) {
+	tier.NeedRoot(t)
 	disk := t.TempDir()
-	if err := unix.Mount("tmpfs", disk, "tmpfs", 0, "size=270M"); err != nil {
-		t.Skip("cannot mount tmpfs:", err)
-	}
+	require.NoError(t, unix.Mount("tmpfs", disk, "tmpfs", 0, "size=270M"))
 	defer func() { require.NoError(t, unix.Unmount(disk, 0)) }()
 	for size, fits := range map[int]bool{1 << 20: true, 10 << 20: false} {
 		require.WriteFile(t, disk+"/app/file", string(make([]byte, size)))
