@@ -113,6 +113,7 @@ func openSQLite(t *testing.T, path string) func(string) string {
 }
 
 func TestSQLiteReaderLock(t *testing.T) {
+	tier.Need(t, tier.E2E)
 	for _, fileSystem := range []string{"ext4", "tmpfs"} {
 		t.Run(fileSystem, func(t *testing.T) {
 			r := newRig(t, 1)

@@ -86,7 +86,10 @@ func (l *historyRig) expireFirst() {
 func (l *historyRig) abandonUpload() (note string) {
 	request := instantOf(volume("app"))
 	request.Timeout = time.Nanosecond
-	script := fmt.Sprintf(`2i case "$*" in *' backup '*) touch '%s/rows';; esac`, l.VolumeDir("app"))
+	database := l.VolumeDir("app") + "/WiredTiger" // other files would stay live
+	require.WriteFile(l.T, database, "tables")
+	defer os.Remove(database)
+	script := fmt.Sprintf(`2i case "$*" in *' backup '*) touch '%s';; esac`, database)
 	l.edit(script, l.Host.Config.Volumes.Restic) // an unchanged volume needs no pause
 	l.fails("within a pause of", request)
 	return l.stateFiles("volume-abandoned/*/*")[0]
