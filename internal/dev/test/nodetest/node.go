@@ -30,7 +30,7 @@ type Node struct {
 	node.Node
 	// Dir has the volumes. Binds is the directory in volumes.bind_paths.
 	Dir, Binds string
-	// OnEvent, if set, is called after "pause ID", "unpause ID" and "kill ID".
+	// OnEvent, if set, is called after "pause ID", "unpause ID" and "kill ID", and with each step of Do.
 	OnEvent func(string)
 	// LacksLayers makes SaveImage leave them out, as the containerd store may.
 	LacksLayers bool
@@ -56,26 +56,34 @@ func New(t testing.TB, stores ...string) *Node {
 	return n
 }
 
-// Send takes and returns JSON, as node.Call does.
-func (n *Node) Send(ctx context.Context, request []byte, onStep func(string)) (result []byte, err error) {
+// Send takes and returns JSON, as node.Call does. The node waits while onStep runs, so that a test can change
+// files at an exact point of the request.
+func (n *Node) Send(ctx context.Context, request []byte, onStep func(string)) ([]byte, error) {
 	in, open := io.Pipe() // the request ends when its input does
 	defer open.Close()    //nolint:errcheck // closing a pipe cannot fail
-	lines, out := io.Pipe()
-	go func() {
-		out.CloseWithError(n.Serve(ctx, bufio.NewReader(io.MultiReader(bytes.NewReader(request), in)), out))
-	}()
-	for decoder := json.NewDecoder(lines); err == nil && result == nil; {
-		var line struct {
-			Step   string
-			Result json.RawMessage
-		}
-		err = decoder.Decode(&line)
-		if line.Step != "" {
-			onStep(line.Step)
-		}
-		result = line.Result
+	out := answer{onStep: onStep}
+	err := n.Serve(ctx, bufio.NewReader(io.MultiReader(bytes.NewReader(request), in)), &out)
+	return out.result, err
+}
+
+// answer decodes the output of a node, which writes one line at a time.
+type answer struct {
+	onStep func(string)
+	result []byte
+}
+
+func (a *answer) Write(p []byte) (int, error) {
+	var line struct {
+		Step   string
+		Result json.RawMessage
 	}
-	return result, err
+	err := json.Unmarshal(p, &line)
+	if line.Step != "" {
+		a.onStep(line.Step)
+	} else {
+		a.result = line.Result
+	}
+	return len(p), err
 }
 
 // Do carries out a request.

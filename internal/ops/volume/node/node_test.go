@@ -160,9 +160,12 @@ func TestNestedMountsAreCopiedOnce(t *testing.T) {
 func TestLiveCopyReportsChanges(t *testing.T) {
 	r := newRig(t, 1)
 	dir := r.start("app", files{"app.sqlite": "rows"})
-	r.hooks["copying volume app"] = func() { time.Sleep(20 * time.Millisecond); r.write(dir, files{"app.sqlite": "more"}) }
+	r.hooks["copying volume app"] = func() {
+		time.Sleep(200 * time.Millisecond) // the times of files come from a coarse clock, which lags
+		r.write(dir, files{"app.sqlite": "more"})
+	}
 	if p := r.must(backupOf(workload.Live, volume("app"))).Copies[0].Parts[0]; p.Changed != 1 {
-		t.Errorf("got %+v", p)
+		t.Errorf("the backup counts %d changed files, want 1", p.Changed)
 	}
 }
 
