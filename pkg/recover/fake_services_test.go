@@ -256,7 +256,7 @@ func (s *scheduledSwarm) refresh() error {
 	s.f.Nodes = nil
 	for _, n := range nodes {
 		old, _ := find(before, func(old workload.Node) bool { return old.ID == n.ID })
-		s.f.Nodes = append(s.f.Nodes, workload.Node{ID: n.ID, Hostname: n.Hostname, Ready: n.Ready || n.Reachable, Availability: workload.Active, Labels: old.Labels})
+		s.f.Nodes = append(s.f.Nodes, workload.Node{ID: n.ID, Hostname: n.Hostname, Addr: old.Addr, Ready: n.Ready || n.Reachable, Availability: workload.Active, Labels: old.Labels})
 	}
 	return nil
 }

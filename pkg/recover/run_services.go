@@ -218,6 +218,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	var excused []string
 	var workers []Problem
+	var nodes []workload.Node
 	read := func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
 		if err != nil {
@@ -228,9 +229,13 @@ func (r *run) checkServices(ctx context.Context) error {
 		}
 		excused = r.plan().excuseWorkers(swarm.Nodes)
 		workers = r.plan().workerProblems(swarm, excused)
+		nodes = swarm.Nodes
 		return swarm, nil
 	}
 	model, short, err := awaitServices(ctx, d, r.o.Wait, before, true, read)
+	if err == nil && r.awaitReturningWorkers(ctx, d, nodes, short) {
+		model, short, err = awaitServices(ctx, d, r.o.Wait, before, true, read)
+	}
 	if err == nil && r.switchImages(ctx, model, short) {
 		model, short, err = awaitServices(ctx, d, r.o.Wait, before, true, read)
 	}

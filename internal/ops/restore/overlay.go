@@ -22,7 +22,12 @@ func (overlay) Closed(ctx context.Context, addrs []string) []bool {
 	return probe.WithoutGossip(ctx, addrs)
 }
 
-var _ recovery.GossipMerger = overlay{}
+var (
+	_ recovery.GossipMerger = overlay{}
+	_ recovery.GossipProber = overlay{}
+)
+
+func (overlay) Gossips(ctx context.Context, host string) bool { return probe.Gossips(ctx, host) }
 
 func (o overlay) Outside(ctx context.Context) (nodes []recovery.Node, err error) {
 	st, err := o.target.outage.Client.Status(ctx)
