@@ -67,17 +67,36 @@ func TestPauseEndsWithItsTurn(t *testing.T) {
 	}
 }
 
-// keepWriting changes a file until stop is called or the test ends, also during a pause.
+// keepWriting changes a file until stop is called or the test ends, even during a pause.
 func (w *world) keepWriting(path string) (stop func()) {
+	writeTime(path)
+	w.busyFiles.Store(path, true)
 	ctx, cancel := context.WithCancel(w.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-			_ = os.WriteFile(path, []byte(time.Now().Format(time.StampNano)), 0o600) // a restore may have moved its directory
+			writeTime(path)
 		}
 	}()
-	stop = func() { cancel(); <-done }
+	stop = func() {
+		w.busyFiles.Delete(path)
+		cancel()
+		<-done
+	}
 	w.Cleanup(stop)
 	return stop
+}
+
+// writeBusyFiles makes sure that the files of keepWriting change during each upload, however short that is.
+func (w *world) writeBusyFiles(step string) {
+	if strings.HasPrefix(step, "copying ") {
+		for path := range w.busyFiles.Range {
+			writeTime(path.(string))
+		}
+	}
+}
+
+func writeTime(path string) {
+	_ = os.WriteFile(path, []byte(time.Now().Format(time.StampNano)), 0o600) // a restore may have moved its directory
 }

@@ -38,6 +38,7 @@ type world struct {
 	cluster, store, identity string
 	host                     *host.Host
 	nodes                    map[string]*nodetest.Node // by node ID, which is also the host name
+	busyFiles                sync.Map                  // the paths of keepWriting
 
 	mutex sync.Mutex
 	state workload.Swarm
@@ -262,7 +263,10 @@ func (w *world) open() *swarm {
 	s.cache = health.RecordCache(w.host)
 	s.now = func() time.Time { return time.Now().Add(w.elapsed) }
 	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
-		return w.nodes[n.ID].Send(ctx, request, onStep)
+		return w.nodes[n.ID].Send(ctx, request, func(step string) {
+			w.writeBusyFiles(step)
+			onStep(step)
+		})
 	}
 	require.NoError(w, s.refresh(w.Context()))
 	return s

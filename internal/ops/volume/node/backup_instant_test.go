@@ -85,7 +85,9 @@ func testInstantUnderWrites(r *rig, fileSystem string, seed uint64) {
 	for round := range 5 {
 		isResting, pauses := round%3 == 2, r.pauses()
 		stop := func() { want = describeTree(r.T, dir) }
+		r.hooks["copying path "+dir] = nil
 		if !isResting {
+			r.hooks["copying path "+dir] = w.step // a short upload could end between two steps of run
 			stop = w.run()
 		}
 		result, err := r.try(instantOf(bind(dir)))

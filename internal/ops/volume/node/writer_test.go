@@ -68,9 +68,7 @@ func (w *writer) run() (stop func()) {
 				return
 			case <-time.After(15 * time.Millisecond):
 			}
-			w.Lock()
 			w.step()
-			w.Unlock()
 		}
 	}()
 	return func() { close(stopped); <-done }
@@ -78,6 +76,8 @@ func (w *writer) run() (stop func()) {
 
 // step ignores errors, because its paths may be gone or have another type.
 func (w *writer) step() {
+	w.Lock()
+	defer w.Unlock()
 	pages := w.mapped[w.random.IntN(len(w.mapped))]
 	copy(pages[w.random.IntN(100):], w.text())
 	anyFile := func() string { return w.name(w.random.IntN(writerDirs), w.random.IntN(writerFiles)) }
