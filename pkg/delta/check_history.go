@@ -14,7 +14,7 @@ import (
 
 // CheckOptions configure History.Check. All fields are optional.
 type CheckOptions struct {
-	// Trusted and Roots are as in ResolveOptions. If With is set, each delta is also decrypted.
+	// Trusted lists the accepted signers, and Roots the CAs of their managers. If With is set, each delta is also decrypted.
 	Trusted []string
 	Roots   []*x509.Certificate
 	With    *snapshot.Identities

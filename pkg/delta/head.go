@@ -26,7 +26,7 @@ type OwnLog struct {
 	Committed  Point
 	Written    time.Time
 	Leadership uint64
-	// Node is the manager's ID. RaftID is as in snapshot.Contents, and optional.
+	// Node is the manager's ID. RaftID is its hexadecimal ID in raft, and is optional.
 	Node, RaftID string
 	// Current is true if the log has every entry that was committed when the history was read.
 	Current bool

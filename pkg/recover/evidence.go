@@ -146,7 +146,7 @@ type Manager struct {
 	Zone     string `json:"zone,omitempty"`
 	// Addrs are the addresses of its host's interfaces; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
-	// Shares is as in NamedDaemon.
+	// Shares is set if the host takes the place of another node too.
 	Shares *SharedHost `json:"shares,omitempty"`
 
 	hangs bool   // dockerd runs and does not answer: it may have no leader

@@ -25,7 +25,7 @@ type MappedHost struct {
 	Worker   bool   `json:"worker,omitempty"`
 	// Member means that the host is another node of the swarm already.
 	Member bool `json:"member,omitempty"`
-	// Shares is as in NamedDaemon. Worker is then true, whatever the role of the node was.
+	// Shares is set if the host takes the place of another node too. Worker is then true, whatever the role of the node was.
 	Shares *SharedHost `json:"shares,omitempty"`
 }
 

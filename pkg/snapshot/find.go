@@ -32,7 +32,7 @@ type FindOptions struct {
 	// Timeline, if set, restricts Find to the timeline with this ID. Without it, Find may choose a
 	// snapshot of a copy of the swarm. delta.FindPoint chooses the timeline too.
 	Timeline string
-	// Trusted is as in Load.
+	// Trusted lists the verifiers of the accepted signers. If it is empty, no signature is checked.
 	Trusted []string
 	Now     time.Time
 }

@@ -76,7 +76,7 @@ type Options struct {
 	// Reported are recent replies of other agents. Agents queries the rest.
 	Reported []Member
 	Agents   Agents
-	// AskAgents is as in Records.
+	// AskAgents returns the replies of the managers' agents by node ID, without the agents that fail.
 	AskAgents func(ctx context.Context) map[string]Local
 	// If the API does not answer, LastLease is used until it expires.
 	LastLease *Lease
@@ -87,14 +87,14 @@ type Options struct {
 	Failing  []quorum.Failing
 	Shipping *Shipping // as reported by this manager's agent
 	Kit      *quorum.Kit
-	// UnitDisabled is as in Local. Follows means that the agent of this manager follows rotations of
-	// the unlock key, and had the right key at its last check.
+	// UnitDisabled means that systemd will not start the agent after a reboot. Follows means that the agent
+	// follows rotations of the unlock key, and had the right key at its last check.
 	UnitDisabled, Follows bool
-	// Undelivered is as in Local.
+	// Undelivered lists the recipients that the agent's notifications do not reach, with the reasons.
 	Undelivered []string
-	// PageError is as in Local.
+	// PageError is why the agent serves no status page.
 	PageError string
-	// SingleManager is as in quorum.View. Cluster is the swarm that this host is expected to be in.
+	// SingleManager means that one manager is intended. Cluster is the swarm that this host is expected to be in.
 	SingleManager bool
 	Cluster       host.ClusterRecord
 	Stores        []quorum.Store

@@ -177,7 +177,7 @@ func (c *Collector) findManager(state cause.State, root string, s dockerd.Settin
 	return dirs[i], root
 }
 
-// lostDir returns the value of cause.Evidence.LostDir. A recovery empties the directory on purpose.
+// lostDir returns the directory from which a manager's files have vanished, unless a recovery has emptied it.
 func (c *Collector) lostDir(state cause.State, root string) string {
 	if state != cause.Inactive && state != cause.Down {
 		return ""

@@ -103,7 +103,7 @@ func (r *Report) locals() []*Local {
 	return all
 }
 
-// FindingsOf returns the value of Local.Causes. They are warnings, as the loss of one manager is, and leave a lost quorum
+// FindingsOf turns a host's causes into findings. They are warnings, as the loss of one manager is, and leave a lost quorum
 // to its own finding. An empty data root is critical, because no finding about the quorum accompanies it.
 func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 	for _, c := range causes {

@@ -98,7 +98,7 @@ type Member struct {
 	Self       bool   `json:"self"`
 	Local      *Local `json:"local,omitempty"`
 	AgentError string `json:"agent_error,omitempty"`
-	// AgentRemedy is as in quorum.Voter.
+	// AgentRemedy says what to do about an agent that does not answer, if that is known.
 	AgentRemedy string `json:"agent_remedy,omitempty"`
 	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.
 	NotSetUp bool `json:"not_set_up,omitempty"`

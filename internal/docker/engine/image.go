@@ -29,7 +29,7 @@ func (c *Client) CheckImage(ctx context.Context, image, credentials string) erro
 // Image is an image on dockerd's host.
 type Image struct {
 	ID string
-	// Fingerprint is as in imagearchive.Config, and Platform is as in workload.Platform.Name.
+	// Fingerprint identifies the image in both of Docker's image stores. Platform is, for example, linux/amd64.
 	Fingerprint, Platform string
 	// Size is in bytes.
 	Size int64

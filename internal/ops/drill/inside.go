@@ -41,7 +41,7 @@ func Inside(in io.Reader, out io.Writer) error {
 type hostProcess struct {
 	spec                hostSpec
 	dockerd, containerd *daemon
-	// driver is as in sandbox.Engine.
+	// driver is a classic storage driver. If it is empty, each container gets a full copy of its image.
 	driver string
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// findUncovered returns the value of NotCovered.
+// findUncovered describes what a successful drill has not tested.
 func (r *Report) findUncovered(model *workload.Model) (all []string) {
 	hasPassed := func(name string) bool {
 		return slices.ContainsFunc(r.Started, func(s ServiceResult) bool { return s.Service == name && s.Result == health.Passed })

@@ -50,7 +50,7 @@ type KitResult struct {
 	Kit         string `json:"kit"`
 	Anchor      string `json:"anchor"`
 	HasIdentity bool   `json:"has_identity"`
-	// NeedsUnlockKey is as in Result.
+	// NeedsUnlockKey means that a recovery needs a copy of the unlock key, which the stores lack.
 	NeedsUnlockKey bool `json:"needs_unlock_key"`
 	// Others are the host names of the managers that must run setup. Those in NeedKit must be given the kit.
 	Others   []string `json:"other_managers,omitempty"`

@@ -18,7 +18,7 @@ type finding struct {
 	// swarm means that all agents see it, and only one of them reports it.
 	swarm         bool
 	text, runbook string
-	// code and subject are as in quorum.Finding. For a schedule, they are quorum.CodeSchedule and its command.
+	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
 	heals, isStoreFailure bool

@@ -133,7 +133,7 @@ func (n *Notifier) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// Alerts returns the value of health.Local.Alerts. An agent without targets leaves the messages to the others.
+// Alerts returns the problems that this agent reports, by key. An agent without targets leaves the messages to the others.
 func (n *Notifier) Alerts() map[string]health.Alert {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()

@@ -30,7 +30,7 @@ func (e Evidence) dataRootEmpty() *Cause {
 // Database is a damaged bbolt file.
 type Database struct {
 	Path, Damage string
-	// Contents is as in DatabaseKind.
+	// Contents describes what is lost with the file.
 	Contents string
 }
 

@@ -95,7 +95,7 @@ type Invitation struct {
 	Token        string   `json:"token"`    // for workers; secret
 	Managers     []string `json:"managers"` // HOST:PORT
 	Availability string   `json:"availability"`
-	// Witnesses are as in Replaced.
+	// Witnesses are the IDs of the voters that stayed.
 	Witnesses []string `json:"witnesses"`
 }
 
