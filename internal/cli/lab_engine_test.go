@@ -24,7 +24,7 @@ func TestLabRefused(t *testing.T) {
 		code       int
 		args       []string
 	}{
-		{"no such engine", "run apt-get install docker.io, or pass the path of dockerd with --dockerd", 1,
+		{"no such engine", "run `apt-get install docker.io`, or pass the path of dockerd with --dockerd", 1,
 			[]string{"--dir", filepath.Join(t.TempDir(), "lab"), "--dockerd", "/nowhere/dockerd"}},
 		{"directory of others", "name an empty or a new directory with --dir", 3, []string{"--dir", foreign}},
 	}
