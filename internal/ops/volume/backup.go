@@ -126,7 +126,9 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		damage = append(append(damage, err), r.runOnNodes(ctx, images)...)
 	}
 	expiryErr := r.expire(ctx, jobs)
-	r.prune(ctx, jobs)
+	if expiryErr == nil {
+		r.prune(ctx, jobs)
+	}
 	if err := r.noteRun(ctx, jobs, surveys, expiryErr == nil); err != nil {
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
