@@ -56,7 +56,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		addrs = append(addrs, n.Addr)
 	}
 	for i, closed := range r.o.Overlay.Closed(ctx, addrs) {
-		if !closed || !nodes[i].Reachable {
+		if !nodes[i].Reachable || (!closed && !r.keepsOldGossip(ctx, nodes[i])) {
 			continue
 		}
 		reason, err := r.repairOverlay(ctx, manager, nodes[i])
@@ -81,14 +81,20 @@ func (p *Plan) recovers(n Node) bool {
 // an error only if ctx is done, or this host's manager has not returned.
 func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
 	own, here := r.daemonOfNode(ctx, n.ID)
+	var fault string
 	works := func(ctx context.Context) bool {
-		return !r.o.Overlay.Closed(ctx, []string{n.Addr})[0] || closedHarmlessly(ctx, manager, own)
+		if r.o.Overlay.Closed(ctx, []string{n.Addr})[0] {
+			fault = noOverlay
+			return closedHarmlessly(ctx, manager, own)
+		}
+		fault = outsideGossip
+		return !r.keepsOldGossip(ctx, n)
 	}
 	if !r.journal.Recovered().IsZero() {
 		if works(ctx) {
 			return "", nil
 		}
-		return noOverlay, nil
+		return fault, nil
 	}
 	restarted := false
 	restart := func(ctx context.Context) error {
@@ -112,7 +118,29 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 	if fatal != nil || err == nil || ctx.Err() != nil {
 		return "", errors.Join(fatal, ctx.Err())
 	}
-	return fmt.Sprintf("%s The recovery could not repair that: %v.", noOverlay, err), nil
+	return fmt.Sprintf("%s The recovery could not repair that: %v.", fault, err), nil
+}
+
+// keepsOldGossip reports whether a manager that has rejoined is in none of the overlay networks that it should be in.
+// If dockerd needs over a second to announce that it leaves a swarm, its old gossip keeps the port until a restart
+// (libnetwork networkdb, clusterLeave; 20.10.24 and 26.1.5, but not 28.5.2). A finished recovery leaves this check
+// to mergeGossip, which waits for a manager that has just restarted.
+func (r *run) keepsOldGossip(ctx context.Context, n Node) bool {
+	merger, ok := r.o.Overlay.(GossipMerger)
+	if !ok || !r.journal.Recovered().IsZero() {
+		return false
+	}
+	outside, _ := merger.Outside(ctx) // mergeGossip reports the error
+	if found, _ := nodeByID(outside, n.ID); !found.Ready {
+		return false
+	}
+	own, here := r.daemonOfNode(ctx, n.ID)
+	reporter, ok := own.(OverlayReporter)
+	if !ok || here { // this host's dockerd has been restarted
+		return false
+	}
+	_, joined, err := reporter.Overlays(ctx)
+	return err == nil && !joined
 }
 
 // closedHarmlessly reports whether the swarm has no overlay network, or the node's own dockerd has

@@ -57,6 +57,21 @@ func (f *fakeOverlay) Hold(ctx context.Context, _ Daemon, _ string, work func(co
 	return work(ctx)
 }
 
+// splitOverlay has open ports, but the managers that need a restart are outside the gossip.
+type splitOverlay struct{ *fakeOverlay }
+
+func (splitOverlay) Closed(_ context.Context, addrs []string) []bool { return make([]bool, len(addrs)) }
+func (splitOverlay) Introduce(context.Context, Node, [][]byte) error { return nil }
+
+func (s splitOverlay) Outside(context.Context) (nodes []Node, _ error) {
+	for _, n := range s.nodes {
+		if s.needs[n.Hostname] > 0 {
+			nodes = append(nodes, Node{ID: n.ID, Ready: true})
+		}
+	}
+	return nodes, nil
+}
+
 type overlayManager struct {
 	fakeManager
 	overlay *fakeOverlay
@@ -102,6 +117,11 @@ func TestVerifyOverlays(t *testing.T) {
 		{name: "a firewall refuses", needs: needs{"m1": 1, "m2": 1}, change: func(_ *run, f *fakeOverlay) { f.firewall = true }},
 		{name: "the port opens late", needs: needs{"m2": 1}, waits: true, change: func(_ *run, f *fakeOverlay) { f.opens = time.Now().Add(10 * time.Second) }},
 		{name: "this host", needs: needs{"m1": 1}, calls: here},
+		{name: "the old gossip has the port", needs: needs{"m2": 1}, calls: "restart m2", change: func(r *run, f *fakeOverlay) { r.o.Overlay = splitOverlay{f} }},
+		{name: "a firewall drops the gossip", needs: needs{"m2": 1}, change: func(r *run, f *fakeOverlay) {
+			r.o.Overlay = splitOverlay{f}
+			f.firewall = true
+		}},
 		{name: "all hosts", needs: needs{"m1": 2, "m2": 1, "m3": 1}, calls: here + ", " + here + ", restart m2, restart m3"},
 		{name: "restarts do not help", needs: needs{"m1": 6}, calls: strings.Repeat(here+", ", 4) + here, problem: "m1: restarts did not help."},
 		{name: "the only manager", needs: needs{"m1": 1}, calls: here, change: func(_ *run, f *fakeOverlay) { f.nodes = f.nodes[:1] }},

@@ -76,7 +76,14 @@ func (f *Fixture) RunRecovery(node, token string, flags, others []string) {
 	f.Helper()
 	f.Start(others...)
 	defer f.RevivePanicked()()
-	out := f.On(node, append([]string{"recover", "run", "--confirm", token}, flags...)...)
+	run := RecoverRun(token, flags)
+	out, stderr, code := f.Try(node, run...)
+	if code == 8 && f.restartOldGossips(out) {
+		out, stderr, code = f.Try(node, run...)
+	}
+	if code != 0 {
+		f.Fatalf("on %s: swarmdr %s: exit %d\n%s%s", node, strings.Join(run, " "), code, out, stderr)
+	}
 	if strings.Contains(out, "[ ]") || !strings.Contains(out, "finished") {
 		f.Errorf("unfinished:\n%s", out)
 	}
@@ -84,7 +91,7 @@ func (f *Fixture) RunRecovery(node, token string, flags, others []string) {
 	if status := f.On(node, "recover", "status"); status == out || regexp.MustCompile(`(?m)^  \[x\] .*\n`).ReplaceAllString(status, "") != out {
 		f.Errorf("status says\n%s\nand run said\n%s", status, out)
 	}
-	if again := f.On(node, append([]string{"recover", "run", "--confirm", token}, flags...)...); again != out {
+	if again := f.On(node, run...); again != out {
 		f.Errorf("a second run said\n%s", again)
 	}
 }

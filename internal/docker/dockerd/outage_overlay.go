@@ -35,14 +35,16 @@ func (o *Outage) restoreOverlay(ctx context.Context, r *record) (startErr error)
 }
 
 // RestartForOverlay restarts dockerd once, with the checks of Stop. It refuses if the gossip
-// port is open.
+// port is open, unless dockerd has not joined the ingress network: the gossip of an earlier swarm may have the port.
 func (o *Outage) RestartForOverlay(ctx context.Context) error {
 	st, err := o.Client.Status(ctx)
 	if err != nil {
 		return err
 	}
 	if probe.Gossips(ctx, st.NodeAddr) {
-		return errors.New("the port is open on the host itself")
+		if lacks, err := o.Client.LacksIngress(ctx); !lacks {
+			return errors.Join(errors.New("the port is open on the host itself"), err)
+		}
 	}
 	err = o.Stop(ctx)
 	return errors.Join(err, o.Start(context.WithoutCancel(ctx)))

@@ -42,6 +42,17 @@ func (c *Client) IngressPeers(ctx context.Context) ([]string, error) {
 	return nil, err
 }
 
+// LacksIngress reports whether the swarm has an ingress network that this manager has not joined.
+func (c *Client) LacksIngress(ctx context.Context) (bool, error) {
+	networks, err := c.overlayNetworks(ctx)
+	i := slices.IndexFunc(networks, func(n network.Summary) bool { return n.Ingress })
+	if i < 0 {
+		return false, err
+	}
+	peers, err := c.peers(ctx, networks[i].ID)
+	return err == nil && len(peers) == 0, err
+}
+
 // OutsideGossip returns the nodes that are not gossip peers of this manager, whose node ID is self. If the
 // manager has no overlay networks, it returns only that node. Without an ingress network, dockerd lists
 // peers only for the networks of this manager's own tasks. It needs a leader.

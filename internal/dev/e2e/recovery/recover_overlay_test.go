@@ -76,6 +76,41 @@ func TestOverlayAndPathsOverSSH(t *testing.T) {
 	app.WantData("m1")
 }
 
+// TestRejoinWithOldGossip has a manager whose dockerd has not closed its gossip when it left the swarm. Through
+// ssh, the run restarts that dockerd. Through a socket it cannot, and the test follows its advice.
+func TestRejoinWithOldGossip(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	for _, way := range []string{"ssh", "socket"} {
+		t.Run(way, func(t *testing.T) {
+			f := e2e.NewFixture(t, lab.Options{Managers: 3})
+			app := f.DeployApplication("m1", "m1", "db", "server", "client")
+			f.AwaitLogs()
+			f.Stop("m1") // as in a recovery; otherwise the old gossip could later announce the old m1 to the new one
+			f.LeaveWithOldGossip("m2")
+			f.Leave("m3")
+			f.Start("m1")
+			if way == "socket" {
+				f.BringBack("m1", f.ManagerFlags(f.Others("m1")), nil)
+			} else {
+				f.SSHKeys()
+				f.StartSSHD("m2", filepath.Dir(e2e.Exe))
+				f.Env = append(f.Env, "PATH="+f.Dir+":"+os.Getenv("PATH"))
+				flags := append(f.ManagerFlags([]string{"m3"}), "--manager", fmt.Sprintf("m2=ssh://root@%s", f.Node("m2").Address))
+				f.On("m1", e2e.RecoverRun(f.Plan("m1", flags).Token, flags)...)
+			}
+			app.WantData("m1")
+			f.WaitFor("the client on m2 to reach the server", func() bool { return app.CallServer("m2") != "" })
+
+			pid := f.Node("m2").PID()
+			out, _, _ := f.Try("m2", "agent", "query", "restart")
+			if !strings.Contains(out, "the port is open") || f.Node("m2").PID() != pid {
+				t.Errorf("the repaired manager has not refused another restart: %s", out)
+			}
+		})
+	}
+}
+
 func holdGossipPort(f *e2e.Fixture, node string) (conn net.PacketConn) {
 	f.WaitFor("port 7946 of "+node, func() bool {
 		return lab.InNetwork(f.Node(node).NetNS(), func() (err error) {
