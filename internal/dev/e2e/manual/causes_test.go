@@ -47,7 +47,7 @@ func faults() []fault {
 		{name: "hung", code: "engine-hung", make: freeze, stopped: true, says: "does not answer"},
 		{name: "tasks.db with zeros", code: "tasks-db-damaged", make: func(f *e2e.Fixture) { resizeTasksDB(f, 8192, 1<<20) }, says: "panic"},
 		{name: "tasks.db oversized", code: "tasks-db-oversized", make: func(f *e2e.Fixture) { resizeTasksDB(f, tasksdb.MaxSize+1) }, says: "268 MB"},
-		{name: "leads without its address", code: "address-gone", make: func(f *e2e.Fixture) { readdress(f, "10.99.0.59") }, says: "m1        leader"},
+		{name: "leads without its address", code: "address-gone", make: func(f *e2e.Fixture) { readdress(f, "10.99.0.59") }, says: "m1 leader"},
 		{name: "address late", code: "address-late", make: startBeforeAddress, says: "cannot assign requested address"},
 		{name: "address gone", code: "address-gone", make: func(f *e2e.Fixture) { readdress(f, "10.99.0.60") }, says: "cannot assign requested address"},
 		{name: "clock", code: "certificate-not-yet-valid", make: postdate, says: "The clock of this host"},
