@@ -98,11 +98,15 @@ func (s view) isOwnCause(f quorum.Finding) bool {
 
 // isDiagnosed reports whether the block of causes has the fix for a finding.
 func (s view) isDiagnosed(f quorum.Finding) bool {
-	runbook := cause.Runbook(s.Causes)
-	if runbook == "" || f.Status == quorum.StatusOK {
-		return s.isOwnCause(f)
+	switch {
+	case s.isOwnCause(f):
+		return true
+	case len(s.Causes) == 0 || f.Status == quorum.StatusOK:
+		return false
+	case cause.Runbook(s.Causes) == "": // the manager still works
+		return f.Subject == s.Local.Hostname && f.Runbook == s.Causes[0].Runbook
 	}
-	return s.isOwnCause(f) || quorum.IsOutage(f.Code) || f.Runbook == runbook
+	return quorum.IsOutage(f.Code) || f.Runbook == s.Causes[0].Runbook
 }
 
 // describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -50,6 +51,20 @@ func TestProblems(t *testing.T) {
 		if got := s.Text(terminal.Screen{}); s.Status != quorum.StatusWarning || !strings.Contains(got, want) || strings.Contains(got, "No problems") {
 			t.Errorf("%s, want a warning and %q:\n%s", s.Status, want, got)
 		}
+	}
+}
+
+// The manager still works, so the cause is only a warning.
+func TestDiagnosedWarningIsSaidOnce(t *testing.T) {
+	r := healthy()
+	r.Local.Hostname = "m1"
+	r.Quorum.Findings = []quorum.Finding{
+		{Code: quorum.CodeDynamic, Status: quorum.StatusWarning, Subject: "m1", Text: "m1 no longer has its address", Runbook: "new-addresses"},
+	}
+	r.Quorum.Causes = []cause.Cause{{Status: quorum.StatusWarning, Text: "The address is gone.", Runbook: "new-addresses"}}
+	got := status.Summarize(r, true, true).Text(terminal.Screen{})
+	if strings.Count(got, "warning") != 1 || strings.Count(got, "runbook new-addresses") != 1 {
+		t.Errorf("want one warning and one runbook:\n%s", got)
 	}
 }
 
