@@ -71,7 +71,8 @@ func testHeldOnPeer(a *e2e.Application, flags []string) {
 		want = append(want, fmt.Sprintf("on m2: volume %s (service %[1]s)", name), fmt.Sprintf("service %s does not start without volume %[1]s on m2", name))
 	}
 	a.WantPrinted("m1", e2e.VerbosePlan(flags), want...)
-	a.WantProblems("m1", e2e.RecoverRun(a.Plan("m1", flags).Token, flags), "service db: It runs 0 of 1 tasks. It waits for its data: volume db on m2.")
+	a.WantProblems("m1", e2e.RecoverRun(a.Plan("m1", flags).Token, flags),
+		"services byid, bylabel, byname and db: It runs 0 of 1 tasks. It waits for its data: volume SERVICE on m2.")
 	wantNoVolumes(a.Fixture, held...)
 	for _, name := range held {
 		a.Succeed(a.Home, "docker volume create "+name)

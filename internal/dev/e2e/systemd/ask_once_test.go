@@ -72,7 +72,7 @@ func (a *application) recoverAsPrinted(t *testing.T) {
 
 	a.timeUntilAnswer(t, "four hosts", answerTimeout, func() {
 		plan := first.follow(t, asAdmin("sudo "+command))
-		wantContains(t, plan, "Keep off   The old m1, m2 and m3.")
+		wantContains(t, plan, "Keep off   The old m1, m2 and m3 must be stopped")
 		first.follow(t, asAdmin("sudo "+printedLine(t, plan, "swarmdr recover run --confirm")))
 	})
 	a.wantAnswers(t)
