@@ -245,7 +245,7 @@ func (m *fakeManager) Close() {}
 func (m *fakeManager) wantCalls(want ...string) {
 	m.t.Helper()
 	got := slices.DeleteFunc(slices.Clone(m.calls), func(call string) bool {
-		return !slices.Contains([]string{"claim", "daemon-reload", "enable", "restart"}, call) && !strings.HasPrefix(call, "backup")
+		return !slices.Contains([]string{"claim", "enable", "daemon-reload", "restart"}, call) && !strings.HasPrefix(call, "backup")
 	})
 	if !slices.Equal(got, want) {
 		m.t.Errorf("%s: calls %q, want %q", m.name, got, want)

@@ -24,7 +24,7 @@ import (
 func TestFirstManager(t *testing.T) {
 	m := newFakeSwarm(t, 3)[0]
 	result := m.mustSetUp(m.withStore())
-	m.wantCalls("claim", "daemon-reload", "enable", "restart", "backup hot")
+	m.wantCalls("claim", "enable", "daemon-reload", "restart", "backup hot")
 	cfg := m.host().Config
 	own, err := m.host().OwnSigner()
 	require.NoError(t, err)
@@ -69,7 +69,7 @@ func TestRepeatedSetupDoesOnlyWhatIsNeeded(t *testing.T) {
 			time.Sleep(time.Minute)
 			change()
 			result := m.mustSetUp(Options{})
-			m.wantCalls("daemon-reload", "enable", "restart", "backup hot")
+			m.wantCalls("enable", "daemon-reload", "restart", "backup hot")
 			if !result.Changed || result.Snapshot <= last.Snapshot {
 				t.Errorf("result %+v after snapshot %s", result, last.Snapshot)
 			}
@@ -96,7 +96,7 @@ func TestLaterManagerTakesSettingsAndExchangesSigners(t *testing.T) {
 	first.mustSetUp(first.withStore())
 	result := m.mustSetUp(Options{})
 	wantFollower(t, m, first, result)
-	m.wantCalls("daemon-reload", "enable", "restart", "backup hot")
+	m.wantCalls("enable", "daemon-reload", "restart", "backup hot")
 	own, _ := m.host().OwnSigner()
 	theirs, _ := first.host().OwnSigner()
 	cfg := m.host().Config
@@ -189,7 +189,7 @@ func TestNoSecondIdentity(t *testing.T) {
 
 func TestFailedSetupCanBeRepeated(t *testing.T) {
 	early := []string{"unlock key", "status", "find agents", "read claim", "claim"}
-	for _, call := range append(early, "show", "daemon-reload", "enable", "restart", "backup hot") {
+	for _, call := range append(early, "show", "enable", "daemon-reload", "restart", "backup hot") {
 		t.Run(call, func(t *testing.T) {
 			m := newFakeSwarm(t, 1)[0]
 			m.fail(call)

@@ -148,7 +148,7 @@ func (s systemd) startAgent(ctx context.Context, cfg config.Config, outdated boo
 			return false, err
 		}
 	}
-	for _, args := range [][]string{{"daemon-reload"}, {"enable", unitName}, {"restart", unitName}} {
+	for _, args := range [][]string{{"enable", "--no-reload", unitName}, {"daemon-reload"}, {"restart", unitName}} {
 		if _, err := s.systemctl(ctx, args...); err != nil {
 			return true, err
 		}
