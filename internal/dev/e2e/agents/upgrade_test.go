@@ -32,7 +32,7 @@ func buildRelease(t *testing.T, commit string) string {
 // host, an old and a new manager make backups of the whole swarm. At the end, a backup that the old release made restores.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
@@ -82,12 +82,18 @@ func upgradeFrom(t *testing.T, commit string) {
 	v.Must("volume", "backup")
 }
 
-// TestUpgradeDuringRecovery kills a recovery of commit d41151aa, which restored data and replaced workers after
-// its last step. This version must finish it with the same command.
+// TestUpgradeDuringRecovery kills a recovery of an earlier release. This version must finish it with the same command.
+// Commit d41151aa restored data and replaced workers after its last step.
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	old := buildRelease(t, "d41151aa")
+	for _, commit := range []string{"d41151aa", "123fe1a0"} {
+		t.Run(commit, func(t *testing.T) { finishRecoveryOf(t, commit) })
+	}
+}
+
+func finishRecoveryOf(t *testing.T, commit string) {
+	old := buildRelease(t, commit)
 	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
 		t.Run(step, func(t *testing.T) {
 			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
