@@ -163,15 +163,14 @@ type application struct {
 const deploy = "docker stack deploy --resolve-image never --compose-file shop.yaml shop"
 
 func startApplication(t *testing.T, r *rack, web, db int, labelled bool) *application {
-	a := deployApplication(t, r, web, db, labelled)
+	a := deployApplication(t, r, applicationStack, web, db, labelled)
 	a.protect(t, 5)
 	a.orderAndBackUp(t)
 	return a
 }
 
-func deployApplication(t *testing.T, r *rack, web, db int, labelled bool) *application {
+func deployApplication(t *testing.T, r *rack, stack string, web, db int, labelled bool) *application {
 	a := &application{dataRig: newDataRig(t, r), labelled: labelled}
-	stack := applicationStack
 	if !labelled {
 		stack = regexp.MustCompile(`(?m)^(x-backup:|      labels:).*\n(        .*\n)*`).ReplaceAllString(stack, "")
 		stack = strings.Replace(stack, "image: 127.0.0.1:5000/web", "image: shop-web", 1)
@@ -208,13 +207,17 @@ func (a *application) protect(t *testing.T, services int) {
 		a.setUpFirst(t, " --bind-path /srv/shop")
 		a.setUpOthers(t, "")
 	}
-	a.hosts[a.db].await(t, "the table exists", inDB+"psql -U postgres -c 'TABLE orders' app")
+	a.awaitTable(t)
 	a.awaitShop(t)
 	if !a.labelled {
 		a.setUpFirst(t, " --volumes all")
 		a.setUpOthers(t, " --volumes all")
 		awaitFirstBackups(t, first, services)
 	}
+}
+
+func (a *application) awaitTable(t *testing.T) {
+	a.hosts[a.db].await(t, "the table exists", inDB+"psql -U postgres -c 'TABLE orders' app")
 }
 
 func (a *application) awaitShop(t *testing.T) {
@@ -341,9 +344,12 @@ func (a *application) logSteps(t *testing.T) {
 	require.NoError(t, err)
 	last := j.Begun
 	for _, done := range j.Done {
-		t.Logf("%5.1f s  %s", done.At.Sub(last).Seconds(), j.Plan.Steps[done.Step].Kind)
+		step := j.Plan.Steps[done.Step]
+		t.Logf("%5.1f s  %s %s", done.At.Sub(last).Seconds(), step.Kind, step.Target)
 		last = done.At
 	}
+	t.Logf("%5.1f s  until the services were back", j.Recovered().Sub(j.Begun).Seconds())
+	t.Logf("%5.1f s  more until the backups were set up", last.Sub(j.Recovered()).Seconds())
 }
 
 // recoverWithKills kills the run shortly after each of these lines, and repeats it.

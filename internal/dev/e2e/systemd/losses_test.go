@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // loss is a disaster, and what the operator has to replace the lost hosts.
@@ -21,12 +23,13 @@ type loss struct {
 	closedPort string
 }
 
+// No name is part of another, so that -run TestLosses/NAME selects one row.
 var losses = []loss{
 	{name: "a worker", slots: []int{3}},
 	{name: "one manager", slots: []int{1}},
 	{name: "two managers", slots: []int{1, 2}},
 	{name: "everything", slots: []int{0, 1, 2, 3}, closedPort: "2377/tcp"},
-	{name: "two managers for good", slots: []int{1, 2}, noHosts: true},
+	{name: "a majority for good", slots: []int{1, 2}, noHosts: true},
 }
 
 func (l loss) isTotal() bool { return slices.Contains(l.slots, 0) }
@@ -39,16 +42,25 @@ func TestLosses(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	a := startGuardedApplication(t)
+	deployed := a.updateSettings(t)
 	for _, l := range losses {
 		passed := t.Run(l.name, func(sub *testing.T) {
 			o := a.suffer(t, l) // the new hosts outlive the subtest
 			a.recoverFrom(sub, l, o)
+			a.wantAsDeployed(sub, deployed)
 		})
 		if !passed {
 			return
 		}
 	}
 }
+
+// ordinaryStack is applicationStack with Dokploy's default for failed updates. Like most applications, its
+// web application exits if the database does not answer at its start, and Swarm then rolls back the update that started it.
+var ordinaryStack = strings.NewReplacer(
+	"    deploy:\n", "    deploy:\n      update_config: {failure_action: rollback}\n",
+	"busybox httpd", "pg_isready -h db || exit 1; busybox httpd",
+).Replace(applicationStack)
 
 // startGuardedApplication adds a firewall, a one-shot service, an image that is named by its digest in the swarm's own
 // registry, and a proxy outside the swarm.
@@ -58,14 +70,15 @@ func startGuardedApplication(t *testing.T) *application {
 	for _, h := range r.hosts {
 		h.enableFirewall(t, "")
 	}
-	a := deployApplication(t, r, 1, 3, false)
+	a := deployApplication(t, r, ordinaryStack, 1, 3, false)
 	first := r.hosts[0]
+	a.awaitTable(t) // or the next update would be rolled back
 	r.hosts[1].follow(t,
 		"docker tag shop-web 127.0.0.1:5000/shop:1 && docker push -q 127.0.0.1:5000/shop:1",
-		"docker service update --quiet --image 127.0.0.1:5000/shop:1 shop_web",
+		"docker service update --quiet --update-order start-first --image 127.0.0.1:5000/shop:1 shop_web",
 		"docker service inspect shop_web | grep shop:1@sha256",
 		"docker service create --detach --no-resolve-image --name shop_init --restart-condition none --constraint node.hostname==m2 "+
-			"--mount src=shop_uploads,dst=/uploads 127.0.0.1/postgres sh -c 'echo initialized >>/uploads/settings'")
+			"--update-failure-action rollback --mount src=shop_uploads,dst=/uploads 127.0.0.1/postgres sh -c 'echo initialized >>/uploads/settings'")
 	first.await(t, "the one-shot service has finished", "docker service ps shop_init | grep Complete")
 	first.follow(t, startFront)
 	first.admitAdmin(t)
@@ -135,6 +148,8 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 		timeout += nameSyncInterval
 	}
 	a.timeUntilAnswer(t, l.name, timeout, func() { screen = o.run(t, first, "sudo "+command) })
+	a.logSteps(t)
+	wantServicesBeforeSetup(t, screen)
 	if o.correct != nil {
 		t.Errorf("the plan has not noticed that port %s is closed", l.closedPort)
 	}
@@ -154,6 +169,42 @@ func (a *application) recoverFrom(t *testing.T, l loss, o *operator) {
 	}
 	if slices.Contains(l.slots, 1) {
 		a.hosts[a.files].follow(t, "! docker ps --all | grep shop_init")
+	}
+}
+
+func wantServicesBeforeSetup(t *testing.T, screen string) {
+	back := strings.Index(screen, "The services are back")
+	setup := regexp.MustCompile(`\[ *\d+/\d+\].*set up the backups`).FindStringIndex(screen)
+	switch {
+	case back < 0:
+		t.Error("the run does not report that the services are back")
+	case setup == nil:
+		t.Error("the run sets up no backups")
+	case setup[0] < back:
+		t.Error("the run sets up the backups before it reports that the services are back")
+	}
+}
+
+// inspectServices returns one line for each service.
+func (a *application) inspectServices(t *testing.T, format string) string {
+	return a.hosts[0].follow(t, "set -o pipefail; docker service inspect --format '{{.Spec.Name}} "+format+"' $(docker service ls --quiet) | sort")
+}
+
+func (a *application) updateSettings(t *testing.T) string {
+	return a.inspectServices(t, "{{json .Spec.UpdateConfig}} {{json .Spec.RollbackConfig}} {{json .Spec.TaskTemplate.RestartPolicy}}")
+}
+
+// wantAsDeployed checks that the recovery has taken back its temporary changes of services and nodes.
+func (a *application) wantAsDeployed(t *testing.T, deployed string) {
+	if got := a.updateSettings(t); got != deployed {
+		t.Errorf("the update settings are\n%swant\n%s", got, deployed)
+	}
+	if got := a.inspectServices(t, "{{json .Spec.Labels}} {{json .Spec.TaskTemplate.Placement}}"); strings.Contains(got, "swarmdr.") {
+		t.Errorf("a service still has a label or a constraint of swarmdr:\n%s", got)
+	}
+	nodes := a.hosts[0].follow(t, "docker node inspect --format '{{.Description.Hostname}} {{json .Spec.Labels}}' $(docker node ls --quiet)")
+	if strings.Contains(nodes, workload.DataLabelPrefix) {
+		t.Errorf("a node still has the label of a hold:\n%s", nodes)
 	}
 }
 
