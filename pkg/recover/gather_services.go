@@ -110,7 +110,7 @@ type inspector struct {
 	// dataRoot is the Docker directory on the host, if it is known.
 	dataRoot string
 	isRemote bool
-	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
+	// newDisk means that this host is not known to have the node's log. Then an empty directory is more likely
 	// made by provisioning than the data of a service.
 	newDisk bool
 	// isMember means that the host is another node, which does not have the volumes of the node that it replaces.
@@ -125,17 +125,31 @@ func (e *Evidence) hosts(o GatherOptions) (all []inspector) {
 	return all
 }
 
+// managerOf returns what is known about the dockerd of a host. It is the zero value for this host.
+func (e *Evidence) managerOf(h MappedHost) Manager {
+	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
+	return m
+}
+
+// hasOldDisk reports whether a host is known to have been in a swarm before the recovery.
+func (e *Evidence) hasOldDisk(h MappedHost) bool {
+	if h.IsHere() || h.sharesThisHost() {
+		return e.Snapshot == nil || e.Snapshot.Local != nil
+	}
+	m := e.managerOf(h)
+	return m.hangs || (m.Status.State != "" && m.Status.State != StateInactive)
+}
+
 func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
 	isHere := h.IsHere() || h.sharesThisHost()
 	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member}
-	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
+	m := e.managerOf(h)
 	i.dataRoot = m.Status.DataRoot
-	i.newDisk = m.Error == "" && m.Status.State == StateInactive
+	i.newDisk = !e.hasOldDisk(h)
 	if isHere {
 		m.Error = e.EngineError
 		m.hangs = e.hangs
 		i.dataRoot = filepath.Dir(e.Dir)
-		i.newDisk = e.Snapshot != nil && e.Snapshot.Local == nil
 	}
 	if h.Shares != nil && !i.newDisk && e.HasSurvivor() { // a volume with the same name is not the lost node's
 		i.isMember = true

@@ -219,7 +219,10 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 	if err != nil && statusErr != nil {
 		err = fmt.Errorf("%w: %w", err, statusErr)
 	}
-	return st, r.explainMissingCA(err, st)
+	if err != nil {
+		return st, r.explainMissingCA(err, st)
+	}
+	return st, r.noteFirstStatus(m.Name, st)
 }
 
 // replaceNode gives the node of a manager that has joined the place of its old node, if it had one.

@@ -65,6 +65,18 @@ func (r *run) holdServices(ctx context.Context) error {
 	return nil
 }
 
+// noteFirstStatus completes the evidence about a host that did not answer for the plan. Once the host has joined,
+// nothing shows whether it has its old disk.
+func (r *run) noteFirstStatus(name string, st Status) error {
+	managers := r.plan().Evidence.Managers
+	i := slices.IndexFunc(managers, func(m Manager) bool { return m.Name == name && m.Error != "" && m.Status.State == "" })
+	if i < 0 {
+		return nil
+	}
+	managers[i].Status = st
+	return r.journal.save()
+}
+
 // findData labels each host of the recovery that has the data of a held service. By now every host
 // answers, even one that was down for the plan or has a new node ID.
 func (r *run) findData(ctx context.Context) error {
@@ -99,6 +111,9 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 	e := &r.plan().Evidence
 	host := e.inspectorOf(h.MappedHost, h.named)
 	host.editor, _ = h.named.Daemon.(ServiceEditor)
+	if host.isRemote {
+		host.dataRoot = h.now.DataRoot
+	}
 	for _, g := range r.plan().guards() {
 		for _, home := range g.Homes() {
 			if home.NodeID != h.NodeID && (h.NodeID != "" || home.Hostname != h.now.Hostname) {
@@ -121,6 +136,8 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 			for _, one := range home.Data {
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: one})
 			}
+			isPromised := slices.ContainsFunc(r.plan().Services.Restores, func(b DataBackup) bool { return b.Service == g.Service && b.NodeID == home.NodeID })
+			host.newDisk = isPromised || !e.hasOldDisk(h.MappedHost)
 			if renamed || g.IsRestoring(home.NodeID) || r.plan().awaitsRestore(home) || !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
