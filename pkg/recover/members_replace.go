@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // replace hands the place of an old node over, and removes that node unless it has a vote again.
@@ -152,6 +153,9 @@ func (m members) editServices(ctx context.Context, editOf func(workload.Service)
 	}
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
+		return err
+	}
+	if err := data.RestoreUpdateSettings(ctx, d, swarm.Services); err != nil {
 		return err
 	}
 	for _, s := range workload.New(swarm).Services() {

@@ -10,7 +10,7 @@ import (
 // ImageSwitcher is an optional interface of a DataRestorer.
 type ImageSwitcher interface {
 	// SwitchImage updates a service that names its image by a digest, so that it runs the backup of that image
-	// without a registry. It reports whether the plan has such a backup.
+	// without a registry. It reports whether the plan has such a backup, and the node of a task lacks the image.
 	SwitchImage(ctx context.Context, p *Plan, service string) (bool, error)
 }
 
@@ -22,7 +22,7 @@ func (r *run) switchImages(ctx context.Context, model *workload.Model, short []w
 		return false
 	}
 	for _, f := range short {
-		if f.Waits || !model.AwaitsImage(f.Service) {
+		if f.Waits || len(model.UnpreparedOn(f.Service)) == 0 {
 			continue
 		}
 		switched, err := switcher.SwitchImage(ctx, r.plan(), f.Service)

@@ -75,7 +75,8 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	}
 	held, ok := find(workload.New(swarm).Held(), isNamed)
 	if !ok {
-		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d))
+		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d),
+			data.RestoreUpdateSettings(ctx, d, swarm.Services))
 	}
 	if len(held.Restoring) > 0 && !o.Force {
 		return fmt.Errorf("service %s: %w", held.Name, ErrRestoreUnfinished)
@@ -230,10 +231,11 @@ func unhold(ctx context.Context, d ServiceEditor, id string) error {
 	if err := d.EditService(ctx, id, restoreSpec); err != nil {
 		return err
 	}
-	if err := d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }); err != nil {
+	removeLabel := func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }
+	if err := d.EditService(ctx, id, removeLabel); err != nil {
 		return err
 	}
-	return d.EditService(ctx, id, func(*workload.Service) {})
+	return d.EditService(ctx, id, removeLabel) // the service has its own update settings again, which may have rolled it back
 }
 
 // removeUnusedLabels removes the data labels that no constraint names, and that no ended hold needs.
@@ -288,6 +290,7 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 	period := steadyPeriod
 	fewest := 0
 	progress := time.Now()
+	var prepared time.Time
 	restarts := restarter{}
 	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
@@ -310,7 +313,11 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		for _, f := range short {
 			missing = missing + f.Expected - f.Running
 			settled = settled && giveUp && f.Waits
-			if f.Starting {
+			if f.Prepared {
+				prepared = time.Now()
+			}
+			// A task that exits until its database answers is not prepared at every moment.
+			if f.Starting || time.Since(prepared) < stalledTimeout {
 				idleTimeout = startingTimeout
 			}
 			if f.Replaying {
@@ -326,7 +333,10 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 	if model == nil || (readErr != nil && len(short) == 0) {
 		return nil, nil, cmp.Or(readErr, err)
 	}
-	return model, short, ignoreTimeout(err)
+	if err := ignoreTimeout(err); err != nil {
+		return model, short, err
+	}
+	return model, short, data.RestoreUpdateSettings(ctx, d, model.Services())
 }
 
 // maxRestarts allows for a task that fails until its registry or its database is back.

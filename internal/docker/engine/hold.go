@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -65,22 +66,54 @@ func (d Daemon) EditNodeLabels(ctx context.Context, id string, edit func(map[str
 	return err
 }
 
-// EditService implements recovery.ServiceEditor. It edits dockerd's own JSON, so that the spec keeps
-// the fields that this client does not know.
+// EditService implements recovery.ServiceEditor. It overrides the update settings, so that Swarm cannot undo the edit.
+// A held service gets them back at its release, and any other one before EditService returns.
 func (d Daemon) EditService(ctx context.Context, id string, edit func(*workload.Service)) error {
-	err := d.Client.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
+	var before, after workload.Service
+	err := d.Client.updateService(ctx, id, func(s *workload.Service) bool {
+		before = *s
+		s.Labels = maps.Clone(s.Labels)
+		s.Constraints = slices.Clone(s.Constraints)
+		edit(s)
+		after = *s
+		return needsFirmUpdate(before, after)
+	})
+	if _, held := after.Hold(); err != nil || held {
+		return err
+	}
+	resubmit := func() error {
+		return d.Client.updateService(context.WithoutCancel(ctx), id, func(s *workload.Service) bool {
+			_, held := s.Hold()
+			return held
+		})
+	}
+	if needsFirmUpdate(before, after) {
+		d.Client.awaitReplacement(ctx, after)
+		if err := resubmit(); err != nil {
+			return err
+		}
+	} else if !before.HasLeftoverOverride() {
+		return nil
+	}
+	return resubmit() // the previous spec becomes the same, so a rollback changes nothing
+}
+
+// updateService edits dockerd's own JSON, so that the spec keeps the fields that this client does not know.
+// edit returns whether to override the update settings.
+func (c *Client) updateService(ctx context.Context, id string, edit func(*workload.Service) (isFirm bool)) error {
+	err := c.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
 		return retryOnConflict(ctx, func() error {
-			found, err := d.Client.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
+			found, err := c.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
 			if err != nil {
 				return err
 			}
 			s := workloadService(found.Service)
-			edit(&s)
-			spec, err := editedSpec(found.Raw, s)
+			isFirm := edit(&s)
+			spec, err := editedSpec(found.Raw, s, isFirm)
 			if err != nil {
 				return err
 			}
-			return d.Client.post(ctx, fmt.Sprintf("/services/%s/update?version=%d", found.Service.ID, found.Service.Version.Index), spec)
+			return c.post(ctx, fmt.Sprintf("/services/%s/update?version=%d", found.Service.ID, found.Service.Version.Index), spec)
 		})
 	})
 	if errdefs.IsNotFound(err) {
@@ -91,7 +124,7 @@ func (d Daemon) EditService(ctx context.Context, id string, edit func(*workload.
 
 // editedSpec returns the spec of a service with the labels, the image and the placement of s. It never
 // removes the placement itself, because swarmkit's orchestrator dereferences it.
-func editedSpec(service []byte, s workload.Service) ([]byte, error) {
+func editedSpec(service []byte, s workload.Service, isFirm bool) ([]byte, error) {
 	var raw struct{ Spec map[string]any }
 	decoder := json.NewDecoder(bytes.NewReader(service))
 	decoder.UseNumber()
@@ -110,6 +143,9 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	if container, ok := task["ContainerSpec"].(map[string]any); ok && s.Image != "" {
 		container["Image"] = s.Image
 	}
+	if err := restoreUpdateSettings(raw.Spec, labels); err != nil { // stopFirst must see the service's own order
+		return nil, fmt.Errorf("service %s: %w", s.Name, err)
+	}
 	if err := setIsolated(raw.Spec, task, labels, s.Isolated); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.IsolatedLabel, err)
 	}
@@ -119,6 +155,9 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	}
 	if err := setUnchecked(task, labels, s.Unchecked); err != nil {
 		return nil, fmt.Errorf("service %s: label %s: %w", s.Name, workload.UncheckedLabel, err)
+	}
+	if isFirm {
+		overrideUpdateSettings(raw.Spec, labels)
 	}
 	return json.Marshal(raw.Spec)
 }

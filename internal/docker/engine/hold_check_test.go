@@ -12,7 +12,7 @@ func TestHealthCheckReturnsAsItWas(t *testing.T) {
 	edit := func(spec string, change func(*workload.Service)) string {
 		d, updates := serveService(t, spec)
 		require.NoError(t, d.EditService(t.Context(), "db", change))
-		_, edited, _ := strings.Cut(updates()[0], " ")
+		_, edited, _ := strings.Cut(updates()[len(updates())-1], " ")
 		return edited
 	}
 	keep := func(*workload.Service) {}

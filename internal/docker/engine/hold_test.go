@@ -22,6 +22,10 @@ func serveService(t *testing.T, spec string, refusals ...string) (d engine.Daemo
 	d.Client = serveEngine(t, "1.99", func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
+		if strings.HasSuffix(r.URL.Path, "/tasks") {
+			fmt.Fprint(w, "[]")
+			return
+		}
 		if r.Method == http.MethodGet {
 			fmt.Fprintf(w, `{"ID":"s1","Version":{"Index":%d},"Spec":%s}`, len(seen), spec)
 			return
@@ -29,7 +33,9 @@ func serveService(t *testing.T, spec string, refusals ...string) (d engine.Daemo
 		body, _ := io.ReadAll(r.Body)
 		if seen = append(seen, r.URL.String()+" "+string(body)); len(seen) <= len(refusals) {
 			answer(http.StatusInternalServerError, refusals[len(seen)-1])(w, r)
+			return
 		}
+		spec = string(body)
 	})
 	return d, func() []string {
 		mu.Lock()
@@ -40,13 +46,13 @@ func serveService(t *testing.T, spec string, refusals ...string) (d engine.Daemo
 
 func TestEditServiceKeepsTheRestOfTheSpec(t *testing.T) {
 	const spec = `{"Labels":{%s},"Name":"db","Newer":[1.5,null],"TaskTemplate":{"ContainerSpec":{"Newer":{"a":true}},"ForceUpdate":18446744073709551615,` +
-		`"Placement":{"Constraints":[%s],"MaxReplicas":%d,"Newer":9007199254740993,"Preferences":[{"Spread":{"SpreadDescriptor":"node.labels.zone"}}]}}}`
+		`"Placement":{"Constraints":[%s],"MaxReplicas":%d,"Newer":9007199254740993,"Preferences":[{"Spread":{"SpreadDescriptor":"node.labels.zone"}}]}},"UpdateConfig":{"Newer":1}}`
 	d, updates := serveService(t, fmt.Sprintf(spec, `"a":"b"`, `"x==y"`, 3))
 	require.NoError(t, d.EditService(t.Context(), "db", func(s *workload.Service) {
 		s.Labels["c"], s.Constraints, s.MaxPerNode = "d", append(s.Constraints, "v==w"), s.MaxPerNode-1
 	}))
-	want := "/v1.99/services/s1/update?version=0 " + fmt.Sprintf(spec, `"a":"b","c":"d"`, `"x==y","v==w"`, 2)
-	if got := updates(); !slices.Equal(got, []string{want}) {
+	want := "/v1.99/services/s1/update?version=2 " + fmt.Sprintf(spec, `"a":"b","c":"d"`, `"x==y","v==w"`, 2)
+	if got := updates(); len(got) != 3 || got[2] != want {
 		t.Errorf("sent\n%s\nwant\n%s", got, want)
 	}
 }

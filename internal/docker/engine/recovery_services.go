@@ -65,7 +65,11 @@ func service(s swarm.Service, tasks []swarm.Task) recovery.Service {
 	return out
 }
 
-// ForceUpdate implements recovery.Survivor.
+// ForceUpdate implements recovery.Survivor. It replaces healthy tasks, so the service's own update settings apply.
 func (d Daemon) ForceUpdate(ctx context.Context, id string) error {
-	return d.EditService(ctx, id, func(s *workload.Service) { s.Restarts++ })
+	return d.Client.updateService(ctx, id, func(s *workload.Service) bool {
+		s.Restarts++
+		_, held := s.Hold()
+		return held
+	})
 }

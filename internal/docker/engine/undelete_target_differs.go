@@ -52,11 +52,16 @@ func (l UndeleteTarget) bothForms(ctx context.Context, v api.StoreObject, id str
 			return nil, nil, err
 		}
 		r, err := l.Client.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
+		if err != nil {
+			return nil, nil, err
+		}
 		if c := r.Service.Spec.TaskTemplate.ContainerSpec; c != nil {
 			c.Image = normalizeImage(c.Image)
 		}
 		request.Spec.TaskTemplate.ContainerSpec.Image = normalizeImage(request.Spec.TaskTemplate.ContainerSpec.Image)
-		return request.Spec, r.Service.Spec, err
+		want, wantErr := withOwnUpdateSettings(request.Spec)
+		have, haveErr := withOwnUpdateSettings(r.Service.Spec)
+		return want, have, errors.Join(wantErr, haveErr)
 	}
 	return nil, nil, fmt.Errorf("users cannot create a %T", v)
 }

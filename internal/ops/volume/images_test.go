@@ -28,7 +28,7 @@ func TestImageBackups(t *testing.T) {
 		"registries": testRegistries, "incomplete": testIncompleteImage, "platforms": testImagePlatforms, "rebuilt": testRebuiltImage,
 		"update": testImageDuringUpdate, "pruned": testPrunedImage, "earlier release": testUncheckedImage, "older snapshot": testImageOfOlderSnapshot,
 		"retention": testImageRetention, "suppliers": testImageSuppliers, "lost policy": testImageWithoutPolicy,
-		"damage": testImageInDamagedRepository, "pruned with data": testPrunedImageWithData,
+		"damage": testImageInDamagedRepository, "pruned with data": testPrunedImageWithData, "switch": testImageSwitch,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")

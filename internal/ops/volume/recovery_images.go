@@ -2,10 +2,12 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -42,7 +44,29 @@ func (r *Recovery) SwitchImage(ctx context.Context, p *recovery.Plan, service st
 	if err := s.readBackups(ctx, r.Point(&p.Evidence)); err != nil {
 		return false, err
 	}
-	return true, s.newRestorer(ctx, r.RestoreOptions).switchImage(ctx, b)
+	restorer := s.newRestorer(ctx, r.RestoreOptions)
+	if lacks, err := restorer.lacksImage(ctx, b); !lacks {
+		return false, err
+	}
+	return true, restorer.switchImage(ctx, b)
+}
+
+// lacksImage asks the nodes on which a service gets no container whether they have its image.
+func (r *restorer) lacksImage(ctx context.Context, b recovery.DataBackup) (lacks bool, failed error) {
+	unprepared := r.inventory.Model.UnpreparedOn(b.Service)
+	request := node.Request{Op: node.Survey, Images: map[string]string{b.Service: b.Image}}
+	for _, n := range r.nodes {
+		if !n.Ready || !slices.Contains(unprepared, n.ID) {
+			continue
+		}
+		result, err := r.call(ctx, n, request, func(string) {})
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("look for the image on %s: %w", n.Name(), err))
+		} else if len(result.Images) == 0 {
+			return true, nil
+		}
+	}
+	return false, failed
 }
 
 // switchImage loads an image as its restoredName wherever the service may run, and updates the service.
@@ -70,7 +94,7 @@ func (r *restorer) switchImage(ctx context.Context, b recovery.DataBackup) error
 	r.Progress(fmt.Sprintf("service %s cannot pull its image, so it starts on the restored one, %s. Deploy it again when its registry is back", s.Name, name))
 	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 		if s.Image == b.Image {
-			s.Image = name
+			s.SwitchImage(name)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // imageStep returns the step that loads the backup of a service's image on a node.
@@ -85,6 +86,9 @@ func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 
 // restoreImage is the restore of a service without data.
 func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
+	if err := data.RestoreUpdateSettings(ctx, r.editor, r.inventory.Model.Services()); err != nil {
+		return nil, err
+	}
 	r.loadImages(ctx, steps)
 	if err := errorOf(steps); err != nil || slices.ContainsFunc(steps, func(s *Step) bool { return s.Done }) {
 		return steps, err

@@ -23,6 +23,9 @@ const (
 	// StartPeriodLabel and UpdateOrderLabel keep the settings that Service.SlowStart and Service.StopsFirst override.
 	StartPeriodLabel = "swarmdr.start-period"
 	UpdateOrderLabel = "swarmdr.update-order"
+	// UpdateConfigLabel keeps the fields of UpdateConfig that swarmdr overrides for its own updates, in the JSON of the
+	// Docker API. It is "null" if the spec had no UpdateConfig.
+	UpdateConfigLabel = "swarmdr.update-config"
 	// DataLabelPrefix begins the Hold.NodeLabel of each held service.
 	DataLabelPrefix = "swarmdr.data."
 	// DataLabelValue is the value of a Hold.NodeLabel.
@@ -68,6 +71,13 @@ func (h Home) String() string { return listData(h.Data) + " on " + h.Hostname }
 func (s Service) Hold() (h Hold, held bool) {
 	err := json.Unmarshal([]byte(s.Labels[HeldLabel]), &h)
 	return h, err == nil && strings.HasPrefix(h.NodeLabel, DataLabelPrefix)
+}
+
+// HasLeftoverOverride reports whether an interrupted update has left the update settings overridden. Any edit restores
+// them. It is false after an ended hold, because that edit would hide the warning.
+func (s Service) HasLeftoverOverride() bool {
+	_, held := s.Hold()
+	return s.Labels[UpdateConfigLabel] != "" && !held && s.EndedHold == nil
 }
 
 func (h Hold) constraint() string { return "node.labels." + h.NodeLabel + "==" + DataLabelValue }

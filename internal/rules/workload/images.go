@@ -2,6 +2,7 @@ package workload
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -21,19 +22,34 @@ func (p Platform) Name() string {
 	return cmp.Or(p.OS, "linux") + "/" + arch
 }
 
-// AwaitsImage reports whether the tasks of a service fail for lack of their image, or are still pulling it.
-func (m *Model) AwaitsImage(name string) bool {
-	s := cmp.Or(m.service(name), &service{})
-	hasTask := func(state string) bool {
-		return slices.ContainsFunc(s.slots, func(t slot) bool { return t.State == state })
+// StackImageLabel has the image in the stack file. While it is unchanged, a deployment may keep the service's image.
+const StackImageLabel = "com.docker.stack.image"
+
+// SwitchImage sets an image that lasts until the next deployment.
+func (s *Service) SwitchImage(image string) {
+	s.Image = image
+	if s.Labels[StackImageLabel] != "" {
+		s.Labels = maps.Clone(s.Labels)
+		s.Labels[StackImageLabel] = image
 	}
-	return (s.lackedImage() && !hasTask("starting")) || (s.lastError == "" && hasTask("preparing"))
 }
 
-func (s *service) lackedImage() bool {
-	return slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, func(text string) bool {
-		return strings.Contains(strings.ToLower(s.lastError), text)
-	})
+// UnpreparedOn returns the IDs of the nodes that have not created the container for the newest task of a replica.
+// Only such a node can tell whether it lacks the image, because the errors differ between versions of Docker Engine.
+func (m *Model) UnpreparedOn(name string) (nodeIDs []string) {
+	s := cmp.Or(m.service(name), &service{})
+	seen := map[slotKey]bool{}
+	for _, t := range s.tasks {
+		key := s.keyOf(slot{Task: t})
+		if t.NodeID == "" || seen[key] {
+			continue
+		}
+		seen[key] = true
+		if !t.HasContainer && slices.Contains([]string{"assigned", "accepted", "preparing", "rejected"}, t.State) {
+			nodeIDs = append(nodeIDs, t.NodeID)
+		}
+	}
+	return nodeIDs
 }
 
 // HasRunningTask reports whether a task of a service runs.

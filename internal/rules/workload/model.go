@@ -56,6 +56,7 @@ type service struct {
 	constraints []constraint.Constraint
 	data        []Data
 	slots       []slot
+	tasks       []*Task  // the newest first
 	lastError   string   // of the newest task that has one
 	stoppedOn   []string // IDs of the nodes of a global service's tasks that have run and ended
 	// lastStart has the creation of the newest task that has started on each node, by its ID.
@@ -102,7 +103,7 @@ func New(s Swarm) *Model {
 }
 
 func newService(spec Service, tasks []*Task) *service {
-	s := &service{Service: spec, data: spec.LocalData(), constraints: parseConstraints(spec.Constraints)}
+	s := &service{Service: spec, tasks: tasks, data: spec.LocalData(), constraints: parseConstraints(spec.Constraints)}
 	slices.SortFunc(tasks, func(a, b *Task) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
 	ranOn := map[int][]string{} // by slot, the newest first
 	hasNewer := map[int]bool{}

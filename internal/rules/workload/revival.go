@@ -98,13 +98,19 @@ func (s *Service) Unhold() {
 	s.Unpin()
 	s.Labels = maps.Clone(s.Labels)
 	delete(s.Labels, HeldLabel)
+	delete(s.Labels, UpdateConfigLabel)
 }
 
-// EditSpec stores in spec the labels, the constraints and the limit per node that edit sets.
+// EditSpec stores in spec the labels, the constraints and the limit per node that edit sets. After Unhold, it also
+// restores the update settings.
 func EditSpec(spec *api.ServiceSpec, edit func(*Service)) {
 	p := cmp.Or(spec.Task.Placement, &api.Placement{})
 	s := Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints, MaxPerNode: int(p.MaxReplicas)}
+	kept := s.Labels[UpdateConfigLabel]
 	edit(&s)
+	if kept != "" && s.Labels[UpdateConfigLabel] == "" {
+		restoreUpdateSettings(spec, kept)
+	}
 	spec.Annotations.Labels = s.Labels
 	p.Constraints = s.Constraints
 	p.MaxReplicas = uint64(s.MaxPerNode)

@@ -79,6 +79,9 @@ type Shortfall struct {
 	// Starting means that a task is starting. Waits means that no task can start until an operator
 	// acts.
 	Starting, Waits bool `json:"-"`
+	// Prepared means that a task has its container and does not run yet. It may wait for its restart delay, or for up
+	// to a minute for the task that it replaces.
+	Prepared bool `json:"-"`
 	// Abandoned means that Swarm creates no further task, usually because of the restart policy. It is set only
 	// if an update would disturb no task that keeps running through a recovery.
 	Abandoned bool `json:"-"`
@@ -184,6 +187,7 @@ func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string
 			f.Starting, state = true, "Its node "+m.nodes[i].Name()+" is not ready."
 		case t.State != "running":
 			f.Starting, state = f.Starting || t.Desired == "running", fmt.Sprintf("A task on %s is %s.", m.nodes[i].Name(), t.State)
+			f.Prepared = f.Prepared || t.State == "ready" || t.State == "starting"
 		case !counted:
 			runs[key] = true
 			f.Running++
@@ -223,7 +227,7 @@ func (s *service) remedyForTask() string {
 	switch {
 	case errorContains("bind source path does not exist"):
 		return "Copy that path to the node. Swarm then starts the task again."
-	case s.lackedImage():
+	case slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, errorContains):
 		return "Load or build image " + s.Image + " on the node, or push it to a registry. Swarm then starts the task again."
 	}
 	return "See `docker service ps --no-trunc " + s.Name + "` and `docker service logs " + s.Name + "`."
