@@ -166,24 +166,23 @@ func newRecoverCommand(s *terminal.Streams) *cobra.Command {
 }
 
 // repeatFlags returns the flags that c shares with the command next, quoted for a shell.
-// It omits flags that apply to one run only, and key commands, which may contain the
-// key.
+// It omits only the format of the output and the token.
 func repeatFlags(c, next *cobra.Command) string {
-	var b strings.Builder
+	var args []string
 	c.Flags().SortFlags = false
 	c.Flags().Visit(func(f *pflag.Flag) {
-		switch f.Name {
-		case "output", "confirm", "rewind-to", "at", "unlock-key-command":
+		if f.Name == "output" || f.Name == "confirm" || next.Flags().Lookup(f.Name) == nil {
 			return
 		}
-		if next.Flags().Lookup(f.Name) != nil {
-			b.WriteString(formatFlag(f))
+		values := valuesOf(f)
+		if f.Value.Type() == "stringSlice" {
+			values = []string{strings.Join(values, ",")}
+		}
+		for _, value := range values {
+			args = append(args, argOf(f, value))
 		}
 	})
-	if c.Flags().Changed("unlock-key-command") {
-		b.WriteString(", and the same --unlock-key-command")
-	}
-	return b.String()
+	return formatArgs(args)
 }
 
 // pinFlag makes repeatFlags print a choice that the command has made, unless value is empty.
@@ -195,24 +194,6 @@ func pinFlag(c *cobra.Command, name, value string) {
 		must(list.Replace(nil))
 	}
 	must(c.Flags().Set(name, value))
-}
-
-func formatFlag(f *pflag.Flag) string {
-	values := []string{f.Value.String()}
-	if list, ok := f.Value.(pflag.SliceValue); ok {
-		values = list.GetSlice()
-	}
-	switch f.Value.Type() {
-	case "bool":
-		return " --" + strings.TrimSuffix(f.Name+"="+values[0], "=true")
-	case "stringSlice":
-		values = []string{strings.Join(values, ",")}
-	}
-	text := ""
-	for _, value := range values {
-		text += " --" + f.Name + " " + shellQuote(value)
-	}
-	return text
 }
 
 // shellQuote quotes a word for a shell if it needs quotes.

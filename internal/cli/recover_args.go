@@ -66,17 +66,25 @@ func (o *recoverOptions) givenArgs() (args []string) {
 	return args
 }
 
-func argsOf(f *pflag.Flag) (args []string) {
-	flag := "--" + f.Name
-	values := []string{f.Value.String()}
-	isSwitchedOn := f.Value.Type() == "bool" && values[0] == "true"
+func valuesOf(f *pflag.Flag) []string {
 	if list, ok := f.Value.(pflag.SliceValue); ok {
-		values = list.GetSlice()
-	} else if flag == keyCommandArg || isSwitchedOn {
-		return []string{flag}
+		return list.GetSlice()
 	}
+	return []string{f.Value.String()}
+}
+
+func argOf(f *pflag.Flag, value string) string {
+	flag := "--" + f.Name
+	isSwitchedOn := f.Value.Type() == "bool" && value == "true"
+	if flag == keyCommandArg || isSwitchedOn {
+		return flag
+	}
+	return flag + "=" + value
+}
+
+func argsOf(f *pflag.Flag) (args []string) {
 	kind, _ := pflag.UnquoteUsage(f)
-	for _, value := range values {
+	for _, value := range valuesOf(f) {
 		isPath := (kind == "FILE" || kind == "DIRECTORY") && value != "" && value != "-" && !strings.ContainsAny(value, ":=")
 		if dir, err := os.Getwd(); err == nil && isPath && !filepath.IsAbs(value) {
 			value = filepath.Join(dir, value)
@@ -84,7 +92,7 @@ func argsOf(f *pflag.Flag) (args []string) {
 		if u, err := url.Parse(value); err == nil && u.User != nil {
 			value = u.Redacted()
 		}
-		args = append(args, flag+"="+value)
+		args = append(args, argOf(f, value))
 	}
 	return args
 }
@@ -95,9 +103,6 @@ func (o *recoverOptions) journalArgs(s *terminal.Streams) func(*recovery.Journal
 		given := append([]string{}, o.givenArgs()...)
 		switch {
 		case resumed == nil:
-			if i := slices.Index(given, "--at="+o.at.text); i >= 0 && o.command.Name() == "plan" { // as the plan has printed it
-				given[i] = "--at=" + o.at.PointInTime.String()
-			}
 			return given, nil
 		case resumed.Args != nil:
 			return mergeArgs(resumed.Args, given)

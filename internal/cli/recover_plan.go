@@ -58,6 +58,8 @@ The address has changed (new-addresses):
 }
 
 func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
+	o.at.pin()
+	o.rewindTo.pin()
 	_, q, err := printRecoverPlan(c, s, o, s.IsInteractive() && !o.json())
 	if q == nil {
 		return err
@@ -102,6 +104,9 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 		if err == nil { // the printed commands must read the same backups
 			pinFlag(c, "store", t.Source().URL)
 			pinFlag(c, "timeline", t.Source().Latest.Timeline)
+			if r := p.Evidence.Rewind; r != nil {
+				pinFlag(c, "rewind-to", fmt.Sprint(r.Index))
+			}
 		}
 		question := ""
 		if lacksHosts && !o.json() {
@@ -154,12 +159,8 @@ func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *rest
 }
 
 // runFlags returns the flags of the command that runs the plan.
-func runFlags(c *cobra.Command, s *terminal.Streams, o *recoverOptions) string {
-	flags := repeatFlags(c, newRecoverRunCommand(s))
-	if !o.at.IsZero() { // "90m" will mean a later point in time
-		flags = " --at " + o.at.PointInTime.String() + flags
-	}
-	return flags
+func runFlags(c *cobra.Command, s *terminal.Streams, _ *recoverOptions) string {
+	return repeatFlags(c, newRecoverRunCommand(s))
 }
 
 // waitNoticeDelay is the time without output before the waiting notice appears.

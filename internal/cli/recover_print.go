@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -271,7 +270,7 @@ func (v planScreen) printUnfenced(b *sheet) {
 	default:
 		b.fieldf("To do", "Switch off or isolate the old %s, unless you can start the swarmdr agent there, which stops dockerd for you. Confirm that with:", words.List(names))
 	}
-	b.command("swarmdr recover plan" + rewindFlag(v.Plan) + v.flags + " --fenced " + shellQuote(strings.Join(names, ",")))
+	b.command("swarmdr recover plan" + v.flags + " --fenced " + shellQuote(strings.Join(names, ",")))
 	if v.question != "" {
 		b.gap()
 		b.WriteString(v.question)
@@ -284,14 +283,7 @@ func formatRunCommand(p *recovery.Plan, flags string) string {
 
 // runCommand returns the command that runs a plan with a token.
 func runCommand(p *recovery.Plan, flags string) string {
-	return "swarmdr recover run --confirm " + p.Token + rewindFlag(p) + flags
-}
-
-func rewindFlag(p *recovery.Plan) string {
-	if r := p.Evidence.Rewind; r != nil {
-		return fmt.Sprintf(" --rewind-to %d", r.Index)
-	}
-	return ""
+	return "swarmdr recover run --confirm " + p.Token + flags
 }
 
 func printRewind(b *sheet, r *recovery.Rewind) error {

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -108,6 +109,7 @@ func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.
 	if o.json() {
 		return errors.Join(terminal.WriteJSON(s.Out, u), err, u.Refused())
 	}
+	pinFlag(c, "at", fmt.Sprint(u.Index))
 	pinFlag(c, "store", u.Store)
 	pinFlag(c, "timeline", u.Timeline) // the printed command has an index
 	return errors.Join(printUndelete(s.Out, u.Undelete, o.token != "", repeatFlags(c, c)), err, u.Refused())

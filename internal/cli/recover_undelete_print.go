@@ -29,11 +29,11 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	case done:
 		_, err = fmt.Fprintf(w, "%s to be created\n", words.Count(missing, "object is left", "objects are left"))
 	case missing == 0 && slices.ContainsFunc(u.Objects, func(o recovery.UndeleteItem) bool { return o.Held }):
-		_, err = fmt.Fprintf(w, "There is nothing to create. To release the held services that run with their data: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
+		_, err = fmt.Fprintf(w, "There is nothing to create. To release the held services that run with their data: swarmdr recover undelete --confirm %s%s\n", u.Token, flags)
 	case missing == 0:
 		_, err = fmt.Fprintln(w, "there is nothing to create")
 	default:
-		_, err = fmt.Fprintf(w, "Nothing was created yet. To run this plan: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
+		_, err = fmt.Fprintf(w, "Nothing was created yet. To run this plan: swarmdr recover undelete --confirm %s%s\n", u.Token, flags)
 	}
 	return err
 }

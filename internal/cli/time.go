@@ -83,6 +83,13 @@ func (p *pointValue) Set(text string) (err error) {
 	return err
 }
 
+// pin replaces the text with the time that it means now. In a printed command, "90m" would mean a later one.
+func (p *pointValue) pin() {
+	if !p.Time.IsZero() {
+		p.text = p.PointInTime.String()
+	}
+}
+
 // timeValue is a flag that takes a TIME.
 type timeValue struct{ pointValue }
 

@@ -58,11 +58,8 @@ A worker is lost. Do not join its replacement by hand:
 		}
 		steps, err := o.run(ctx, s, h, args[0])
 		if unconfirmed, ok := errors.AsType[volume.UnconfirmedError](err); ok {
-			flags := repeatFlags(c, c)
-			if o.at.text != "" { // "90m" will mean a later time
-				flags += " --at " + o.at.Time.UTC().Format(time.RFC3339Nano)
-			}
-			err = askToConfirmRestore(err, args[0], unconfirmed.Token, flags)
+			o.at.pin()
+			err = askToConfirmRestore(err, args[0], unconfirmed.Token, repeatFlags(c, c))
 			if o.json() {
 				return cmp.Or(terminal.WriteJSON(s.Out, map[string]any{"steps": steps, "token": unconfirmed.Token}), err)
 			}
