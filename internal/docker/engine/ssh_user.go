@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -73,29 +72,33 @@ var sudoCaller = sync.OnceValue(func() *sshUser {
 	}
 	command := []string{setpriv, "--reuid", caller.Uid, "--regid", caller.Gid, "--init-groups"}
 	command = append(command, "env", "-i", "HOME="+caller.HomeDir, "USER="+caller.Username, "PATH="+os.Getenv("PATH"))
-	if socket := callersAgent(caller.Uid); socket != "" {
+	if socket := callersAgent(caller.Uid, os.Getppid()); socket != "" {
 		command = append(command, "SSH_AUTH_SOCK="+socket)
 	}
 	uid, _ := strconv.Atoi(caller.Uid) // it is a number on Linux
 	return &sshUser{prefix: command, uid: uid, isOperator: true}
 })
 
-// callersAgent returns the socket of the ssh agent in the shell that has called sudo, which removes that variable.
-func callersAgent(uid string) string {
-	for pid := os.Getppid(); pid > 1; pid = parentOf(pid) {
+// callersAgent returns the socket of the ssh agent in the shell that has called sudo, which removes that variable. It
+// searches a process and its ancestors. /proc shows only the variables that a process began with, so an agent that
+// was started in that shell appears only in the process of sudo, which belongs to root.
+func callersAgent(uid string, pid int) string {
+	for ; pid > 1; pid = parentOf(pid) {
 		dir := fmt.Sprint("/proc/", pid)
-		info, err := os.Stat(dir)
-		if err != nil || fmt.Sprint(info.Sys().(*syscall.Stat_t).Uid) != uid {
-			continue
-		}
 		variables, _ := os.ReadFile(dir + "/environ") // the process may have exited
-		for variable := range bytes.SplitSeq(variables, []byte{0}) {
-			if socket, found := bytes.CutPrefix(variable, []byte("SSH_AUTH_SOCK=")); found {
-				return string(socket)
+		for variable := range strings.SplitSeq(string(variables), "\x00") {
+			socket, found := strings.CutPrefix(variable, "SSH_AUTH_SOCK=")
+			if found && (belongsTo(uid, dir) || belongsTo(uid, socket)) {
+				return socket
 			}
 		}
 	}
 	return os.Getenv("SSH_AUTH_SOCK")
+}
+
+func belongsTo(uid, path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && fmt.Sprint(info.Sys().(*syscall.Stat_t).Uid) == uid
 }
 
 // parentOf returns 0 for a process that has exited.
