@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,24 +59,24 @@ The address has changed (new-addresses):
 func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
 	o.at.pin()
 	o.rewindTo.pin()
-	_, q, err := printRecoverPlan(c, s, o, s.IsInteractive() && !o.json())
-	if q == nil {
+	r, err := printRecoverPlan(c, s, o, s.IsInteractive() && !o.json())
+	if r.Question == nil {
 		return err
 	}
 	dialog := newHostDialog(c, s)
 	o.offersRun = true
-	if len(q.Nodes) == 0 { // only the backups know them
-		if !dialog.askKit(o, q) {
+	if len(r.Question.Nodes) == 0 { // only the backups know them
+		if !dialog.askKit(o, r.Question) {
 			return cmp.Or(dialog.err, err)
 		}
-		var p *recovery.Plan
-		if p, q, err = printRecoverPlan(c, s, o, true); q == nil {
-			if err != nil || p.Token == "" {
+		if r, err = printRecoverPlan(c, s, o, true); r.Question == nil {
+			if err != nil || r.Plan.Token == "" {
 				return err
 			}
-			return dialog.offerRun(o, p)
+			return dialog.offerRun(o, r.Plan)
 		}
 	}
+	q := r.Question
 	if err := dialog.askHosts(q); err != nil {
 		return err
 	}
@@ -87,33 +86,32 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 	return dialog.planAndRun(o)
 }
 
-// printRecoverPlan prints the plan and the hosts that it lacks. With mayAsk, it returns the question for those instead.
-func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, mayAsk bool) (p *recovery.Plan, ask *restore.Question, err error) {
+// printRecoverPlan prints the plan and the hosts that it lacks. With mayAsk, it may leave them to a dialogue instead.
+// Only then does the report keep its question.
+func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, mayAsk bool) (r restore.Report, err error) {
 	ctx := c.Context()
 	err = o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) (err error) {
-		p, err = t.Plan(ctx, how)
+		r, err = t.Plan(ctx, how)
 		answered()
-		q := t.Question()
-		lacksHosts := err == nil || slices.ContainsFunc(answerable, func(kind error) bool { return errors.Is(err, kind) })
-		lacksHosts = q != nil && (lacksHosts || len(q.Nodes) == 0)
+		q := r.Question
 		namesSnapshot := o.snapshot != "" && o.kitFile == ""
-		if lacksHosts && mayAsk && !how.NamesNodes() && !namesSnapshot {
-			ask = q
+		if q != nil && mayAsk && !how.NamesNodes() && !namesSnapshot {
 			return err
 		}
+		r.Question = nil
 		if err == nil { // the printed commands must read the same backups
-			pinFlag(c, "store", t.Source().URL)
-			pinFlag(c, "timeline", t.Source().Latest.Timeline)
-			if r := p.Evidence.Rewind; r != nil {
-				pinFlag(c, "rewind-to", fmt.Sprint(r.Index))
+			pinFlag(c, "store", r.Source.URL)
+			pinFlag(c, "timeline", r.Source.Latest.Timeline)
+			if rewind := r.Plan.Evidence.Rewind; rewind != nil {
+				pinFlag(c, "rewind-to", fmt.Sprint(rewind.Index))
 			}
 		}
 		question := ""
-		if lacksHosts && !o.json() {
+		if q != nil && !o.json() {
 			question = formatQuestion(s, q, repeatFlags(c, c), c.Flags().Changed("as"))
 		}
 		if err == nil {
-			return writePlan(c, s, o, t, planScreen{planReport: planReport{Plan: p}, at: how.DataPoint(&p.Evidence), question: question})
+			return writePlan(c, s, o, t, r, planScreen{at: how.DataPoint(&r.Plan.Evidence), question: question})
 		}
 		if question == "" {
 			return err
@@ -124,26 +122,15 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 		}
 		return err
 	})
-	return p, ask, err
+	return r, err
 }
 
-// answerable are the refusals for which the list of the old nodes helps.
-var answerable = []error{
-	recovery.ErrNotHere, recovery.ErrAmbiguousHost, recovery.ErrUnknownWorker, recovery.ErrUnknownManager, restore.ErrHostsNotReady,
-	recovery.ErrNothingToDo,
-}
-
-func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, v planScreen) error {
+func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, r restore.Report, v planScreen) error {
 	ctx := c.Context()
-	p := v.Plan
-	v.Volumes = t.Forecasts()
-	v.Restarts = restartedServices(p)
-	verdicts, err := t.Verdicts(ctx, p)
-	if err != nil {
-		return err
-	}
-	if h := t.Host(); len(verdicts) > 0 {
-		v.AtRisk = health.AtRisk(verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
+	p := r.Plan
+	v.planReport = planReport{Plan: p, Volumes: r.Forecasts, Restarts: r.Restarts}
+	if h := t.Host(); len(r.Verdicts) > 0 {
+		v.AtRisk = health.AtRisk(r.Verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
 	}
 	if o.json() {
 		return terminal.WriteJSON(s.Out, v.planReport)

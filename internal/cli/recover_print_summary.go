@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -116,38 +117,9 @@ func hasStep(p *recovery.Plan, kind recovery.StepKind) bool {
 	return slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == kind })
 }
 
-// interruptedHosts returns the hosts that may run tasks, and that the run stops or rejoins.
-func interruptedHosts(p *recovery.Plan) []recovery.MappedHost {
-	return slices.DeleteFunc(slices.Clone(p.Mapping), func(h recovery.MappedHost) bool {
-		if h.IsHere() {
-			return !hasStep(p, recovery.StepStop) && !hasStep(p, recovery.StepAside)
-		}
-		isInSwarm := slices.ContainsFunc(p.Evidence.Managers, func(m recovery.Manager) bool {
-			return m.Name == h.Option && m.Error == "" && m.Status.State != recovery.StateInactive
-		})
-		rejoins := !hasQuorum(p) || slices.Contains(brokenNames(p), h.Option)
-		return !isInSwarm || !rejoins
-	})
-}
-
-// restartedServices returns planReport.Restarts. A snapshot does not show what runs now.
-func restartedServices(p *recovery.Plan) (names []string) {
-	if p.Services == nil || p.Evidence.Snapshot != nil {
-		return nil
-	}
-	hosts := interruptedHosts(p)
-	for _, s := range p.Services.Model.Services() {
-		nodes := p.Services.Model.NodesOf(s.Name)
-		if slices.ContainsFunc(hosts, func(h recovery.MappedHost) bool { return slices.Contains(nodes, h.NodeID) }) {
-			names = append(names, s.Name)
-		}
-	}
-	return names
-}
-
 func (v planScreen) summarizeRestarts(b *sheet) []string {
 	var parts, others []string
-	for _, h := range interruptedHosts(v.Plan) {
+	for _, h := range restore.InterruptedHosts(v.Plan) {
 		if h.IsHere() {
 			parts = append(parts, "dockerd and all containers on "+h.String())
 		} else {

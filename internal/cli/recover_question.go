@@ -268,7 +268,8 @@ func (d *hostDialog) planAndRun(o *recoverOptions) error {
 		for _, url := range d.urls {
 			engine.OfferHostKey(ctx, url)
 		}
-		p, _, err := printRecoverPlan(d.c, d.s, o, false)
+		r, err := printRecoverPlan(d.c, d.s, o, false)
+		p := r.Plan
 		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) && !errors.Is(err, recovery.ErrManagerUnreachable) {
 			return err
 		}

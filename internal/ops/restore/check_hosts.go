@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,18 +42,16 @@ type hostCheck struct {
 
 // checkHosts refuses a plan if a host cannot join or get its data. Anything else, and anything uncertain, is a warning:
 // the managers must be recoverable with nothing but dockerd on them.
-func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (err error) {
-	t.forecasts = t.data.Forecasts(p)
+func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) (checks []*hostCheck, err error) {
 	if o.SkipChecks {
-		return nil
+		return nil, nil
 	}
-	var checks []*hostCheck
 	for _, h := range p.Mapping {
 		if h.Shares != nil {
 			continue
 		}
 		c := &hostCheck{MappedHost: h, url: t.urlOf(h), client: t.clientOf(h), version: t.host.Options().Version}
-		c.restores = slices.DeleteFunc(slices.Clone(t.forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
+		c.restores = slices.DeleteFunc(slices.Clone(forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
 		c.dockerd, _ = find(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 		if h.IsHere() {
 			c.dockerd.Status.State = p.Evidence.Engine.State
@@ -63,7 +62,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		getsData := len(c.restores) > 0 && !strings.HasPrefix(c.url, "tcp://")
 		if getsData || (isSSH(c.url) && c.getsSetUp) {
 			if c.inspect, err = t.data.Inspection(ctx, c.url, c.dockerd.Status.DataRoot, c.restores); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if h.Worker && c.getsSetUp {
@@ -76,14 +75,19 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, o Options) (e
 		wg.Go(func() { c.run(ctx) })
 	}
 	wg.Wait()
+	checks = t.checkPorts(ctx, p, checks)
+	return checks, cmp.Or(refusalOf(checks), ctx.Err())
+}
+
+// refusalOf returns nil if all hosts are ready.
+func refusalOf(checks []*hostCheck) error {
 	var lines, lesser []string
-	for _, c := range t.checkPorts(ctx, p, checks) {
+	for _, c := range checks {
 		lines = append(lines, c.labeled(c.refusals)...)
 		lesser = append(lesser, c.labeled(c.warnings)...)
-		p.Warnings = slices.Concat(p.Warnings, c.labeled(c.notes), c.labeled(c.warnings))
 	}
 	if len(lines) == 0 {
-		return ctx.Err()
+		return nil
 	}
 	return fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(append(lines, lesser...), "\n"))
 }

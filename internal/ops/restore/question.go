@@ -37,8 +37,14 @@ func (q *Question) Open() []recovery.OldNode {
 	return slices.DeleteFunc(slices.Clone(q.Nodes), func(n recovery.OldNode) bool { return n.HasHost || n.NodeID == q.Self.NodeID })
 }
 
-// Question returns nil unless Plan has found that a host, an address or the kit is missing. Plan may have failed.
-func (t *Target) Question() *Question { return t.question }
+// isAnswerable reports whether the list of the old nodes helps with a refusal.
+func isAnswerable(err error) bool {
+	kinds := []error{
+		recovery.ErrNotHere, recovery.ErrAmbiguousHost, recovery.ErrUnknownWorker, recovery.ErrUnknownManager, ErrHostsNotReady,
+		recovery.ErrNothingToDo,
+	}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+}
 
 // newQuestion takes nil if no evidence could be gathered.
 func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
@@ -156,11 +162,7 @@ func (t *Target) gatherEvidence(ctx context.Context) (*recovery.Evidence, error)
 }
 
 // furtherRefusals returns what a plan would refuse once this host's place and address are known.
-func (t *Target) furtherRefusals(ctx context.Context, e *recovery.Evidence, o Options) error {
-	q := t.question
-	if q == nil {
-		return nil
-	}
+func (t *Target) furtherRefusals(ctx context.Context, e *recovery.Evidence, q *Question, o Options) error {
 	if q.NeedsAddress {
 		o.Plan.Advertise = unknownAddress
 	}
@@ -168,5 +170,5 @@ func (t *Target) furtherRefusals(ctx context.Context, e *recovery.Evidence, o Op
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Preflight(ctx, t.outage), t.checkHosts(ctx, p, o))
+	return errors.Join(p.Preflight(ctx, t.outage), t.completePlan(ctx, p, t.data.Forecasts(p), o))
 }

@@ -49,16 +49,14 @@ type Options struct {
 
 // Target is the host that is recovered. It serves one call of Plan or Run.
 type Target struct {
-	host      *host.Host
-	outage    *dockerd.Outage
-	gather    recovery.GatherOptions
-	managers  []host.Manager
-	workers   []host.Manager
-	agents    *agents
-	data      *volume.Recovery
-	forecasts []volume.Forecast
-	snapshot  *host.OpenedSnapshot // nil until the recovery needs it
-	question  *Question
+	host     *host.Host
+	outage   *dockerd.Outage
+	gather   recovery.GatherOptions
+	managers []host.Manager
+	workers  []host.Manager
+	agents   *agents
+	data     *volume.Recovery
+	snapshot *host.OpenedSnapshot // nil until the recovery needs it
 	// settingsMutex guards data while the hosts are set up.
 	settingsMutex sync.Mutex
 }
@@ -161,55 +159,6 @@ func classifyRefusal(e *recovery.Evidence, err error) error {
 	return err
 }
 
-// Plan gathers the evidence and returns what Run would do. It changes nothing.
-func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
-	if err := t.configure(ctx, &o, ""); err != nil {
-		return nil, err
-	}
-	t.data.Describe = true
-	e, err := t.gatherEvidence(ctx)
-	t.question = t.newQuestion(ctx, e, o)
-	if e == nil {
-		return nil, err
-	}
-	if err != nil {
-		return nil, errors.Join(err, t.furtherRefusals(ctx, e, o))
-	}
-	p, err := recovery.NewPlan(e, o.Plan)
-	if err != nil && !errors.Is(err, recovery.ErrNotHere) {
-		return nil, classifyRefusal(e, err)
-	}
-	own := t.suggestOwnSnapshot(ctx, e, o.Snapshot)
-	if err != nil && own != "" {
-		err = fmt.Errorf("%w\n%s", err, own)
-	}
-	if err != nil {
-		return nil, errors.Join(err, t.furtherRefusals(ctx, e, o))
-	}
-	if own != "" {
-		p.Warnings = append(p.Warnings, own)
-	}
-	if err := errors.Join(p.Preflight(ctx, t.outage), t.checkHosts(ctx, p, o)); err != nil {
-		return nil, err
-	}
-	if s := p.Evidence.Snapshot; s != nil {
-		s.Store = t.snapshot.Store.URL()
-	}
-	warnOfNewer(ctx, t.host, p)
-	warnOfGossipKeys(p, time.Now())
-	return p, nil
-}
-
-// Source returns the store that Plan has chosen, or the zero value if it has read no snapshot. Run
-// arrives at the same token if it is given that store, regardless of which other stores are reachable
-// by then.
-func (t *Target) Source() host.Candidate {
-	if t.snapshot == nil {
-		return host.Candidate{}
-	}
-	return t.snapshot.Candidate
-}
-
 // Kit returns the recovery kit that the snapshot is read with, or nil.
 func (t *Target) Kit() *host.Kit { return t.host.Kit() }
 
@@ -255,7 +204,9 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Args: run.Args, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,
-		CheckHosts: func(ctx context.Context, p *recovery.Plan) error { return t.checkHosts(ctx, p, o) },
+		CheckHosts: func(ctx context.Context, p *recovery.Plan) error {
+			return t.completePlan(ctx, p, t.data.Forecasts(p), o)
+		},
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
 			return t.setUp(ctx, j, h, o, run)
 		},

@@ -1,12 +1,10 @@
 package restore
 
 import (
-	"context"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -31,14 +29,6 @@ func (t *Target) newData(o Options) *volume.Recovery {
 	return &volume.Recovery{
 		Host: t.host, Point: o.DataPoint, RestoreOptions: volume.RestoreOptions{Source: source, Hosts: t.otherHosts()},
 	}
-}
-
-// Forecasts returns what the result of Plan does with the backups of volumes.
-func (t *Target) Forecasts() []volume.Forecast { return t.forecasts }
-
-// Verdicts returns what the backups show for the services that the result of Plan needs backups for.
-func (t *Target) Verdicts(ctx context.Context, p *recovery.Plan) ([]inventory.Verdict, error) {
-	return t.data.Verdicts(ctx, p)
 }
 
 // Host returns the host that Open was called with.

@@ -1,0 +1,136 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Report is the result of planning.
+type Report struct {
+	// Question is nil unless a host, an address or the kit is missing. It also accompanies a refusal that an answer may resolve.
+	Question *Question
+
+	// Plan and the fields below are empty after an error.
+	Plan *recovery.Plan
+	// Source is the chosen store, if a snapshot was read. Run arrives at the same token if it is given that store,
+	// regardless of which other stores are reachable by then.
+	Source host.Candidate
+	// Forecasts are what the plan does with the backups of volumes.
+	Forecasts []volume.Forecast
+	// Verdicts are what the backups show for the services that need them.
+	Verdicts []inventory.Verdict
+	// Restarts names the services with tasks on the InterruptedHosts.
+	Restarts []string
+}
+
+// Plan gathers the evidence and returns what Run would do. It changes nothing.
+func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
+	if err := t.configure(ctx, &o, ""); err != nil {
+		return r, err
+	}
+	t.data.Describe = true
+	e, err := t.gatherEvidence(ctx)
+	q := t.newQuestion(ctx, e, o)
+	mayHideRefusals := err != nil
+	if err == nil {
+		r, err = t.report(ctx, e, o)
+		mayHideRefusals = errors.Is(err, recovery.ErrNotHere)
+	}
+	if mayHideRefusals && e != nil && q != nil {
+		err = errors.Join(err, t.furtherRefusals(ctx, e, q, o))
+	}
+	if q != nil && (err == nil || isAnswerable(err) || len(q.Nodes) == 0) {
+		r.Question = q
+	}
+	return r, err
+}
+
+func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (Report, error) {
+	p, err := t.newPlan(ctx, e, o)
+	if err != nil {
+		return Report{}, err
+	}
+	r := Report{Plan: p, Forecasts: t.data.Forecasts(p), Restarts: restartedServices(p)}
+	if err := errors.Join(p.Preflight(ctx, t.outage), t.completePlan(ctx, p, r.Forecasts, o)); err != nil {
+		return Report{}, err
+	}
+	if t.snapshot != nil {
+		r.Source = t.snapshot.Candidate
+	}
+	if s := p.Evidence.Snapshot; s != nil {
+		s.Store = t.snapshot.Store.URL()
+	}
+	warnOfNewer(ctx, t.host, p)
+	warnOfGossipKeys(p, time.Now())
+	if r.Verdicts, err = t.data.Verdicts(ctx, p); err != nil {
+		return Report{}, err
+	}
+	return r, nil
+}
+
+func (t *Target) newPlan(ctx context.Context, e *recovery.Evidence, o Options) (*recovery.Plan, error) {
+	p, err := recovery.NewPlan(e, o.Plan)
+	if err != nil && !errors.Is(err, recovery.ErrNotHere) {
+		return nil, classifyRefusal(e, err)
+	}
+	own := t.suggestOwnSnapshot(ctx, e, o.Snapshot)
+	if own == "" {
+		return p, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w\n%s", err, own)
+	}
+	p.Warnings = append(p.Warnings, own)
+	return p, nil
+}
+
+// completePlan adds what the backups and the checks of the hosts show. It refuses a plan whose hosts are not ready.
+func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) error {
+	checks, err := t.checkHosts(ctx, p, forecasts, o)
+	if err != nil {
+		return err
+	}
+	for _, c := range checks {
+		p.Warnings = slices.Concat(p.Warnings, c.labeled(c.notes), c.labeled(c.warnings))
+	}
+	return nil
+}
+
+// InterruptedHosts returns the hosts that may run tasks, and that the run stops or rejoins.
+func InterruptedHosts(p *recovery.Plan) []recovery.MappedHost {
+	hasQuorum := p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes
+	stopsDockerd := func(s recovery.Step) bool { return s.Kind == recovery.StepStop || s.Kind == recovery.StepAside }
+	return slices.DeleteFunc(slices.Clone(p.Mapping), func(h recovery.MappedHost) bool {
+		if h.IsHere() {
+			return !slices.ContainsFunc(p.Steps, stopsDockerd)
+		}
+		isInSwarm := slices.ContainsFunc(p.Evidence.Managers, func(m recovery.Manager) bool {
+			return m.Name == h.Option && m.Error == "" && m.Status.State != recovery.StateInactive
+		})
+		rejoins := !hasQuorum || slices.ContainsFunc(p.Broken, func(b recovery.Broken) bool { return b.Hostname == h.Option })
+		return !isInSwarm || !rejoins
+	})
+}
+
+// restartedServices returns nothing for a snapshot, which does not show what runs now.
+func restartedServices(p *recovery.Plan) (names []string) {
+	if p.Services == nil || p.Evidence.Snapshot != nil {
+		return nil
+	}
+	hosts := InterruptedHosts(p)
+	for _, s := range p.Services.Model.Services() {
+		nodes := p.Services.Model.NodesOf(s.Name)
+		if slices.ContainsFunc(hosts, func(h recovery.MappedHost) bool { return slices.Contains(nodes, h.NodeID) }) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
