@@ -140,13 +140,13 @@ func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *rest
 			p.Warnings = append(p.Warnings, why)
 		}
 	}
-	v.flags = runFlags(c, s, o)
+	v.flags = runFlags(c, s)
 	v.offersRun = o.offersRun
 	return v.print(s)
 }
 
 // runFlags returns the flags of the command that runs the plan.
-func runFlags(c *cobra.Command, s *terminal.Streams, _ *recoverOptions) string {
+func runFlags(c *cobra.Command, s *terminal.Streams) string {
 	return repeatFlags(c, newRecoverRunCommand(s))
 }
 

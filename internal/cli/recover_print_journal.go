@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -51,6 +52,7 @@ func printJournal(s *terminal.Streams, j *recovery.Journal, flags string, format
 	}
 	if isRecovered {
 		printNextSteps(b, j)
+		printCleanup(b, j)
 	}
 	_, err := io.WriteString(s.Out, b.String())
 	return err
@@ -128,6 +130,24 @@ func printNextSteps(b *sheet, j *recovery.Journal) {
 	}
 	if !slices.ContainsFunc(j.Problems, func(p recovery.Problem) bool { return strings.Contains(p.Remedy, workerCommand(&j.Plan)) }) {
 		printWorkers(b, "To do", &j.Plan)
+	}
+}
+
+// printCleanup lists the access that only the recovery has needed. A repeated run needs it again.
+func printCleanup(b *sheet, j *recovery.Journal) {
+	remove := "Remove"
+	if j.Finished.IsZero() || len(j.Problems) > 0 {
+		remove = "When nothing else is left to do, remove"
+	}
+	for _, arg := range j.Args {
+		name, path, _ := splitArg(arg)
+		isStream := path == "-" || path == "/dev/stdin" || strings.Contains(path, "/fd/")
+		if name == "kit" && path != "" && !isStream {
+			b.fieldf("To do", "%s the recovery kit %s from this host. Keep a copy elsewhere.", remove, shellQuote(path))
+		}
+	}
+	if hosts := j.Plan.SudoRules; len(hosts) > 0 {
+		b.fieldf("To do", "%s the recovery's sudo rule. On %s, run `sudo rm %s`.", remove, words.List(hosts), engine.SudoRuleFile)
 	}
 }
 

@@ -113,10 +113,10 @@ func printFirstLogins(b *sheet, nodes []recovery.OldNode) {
 type hostDialog struct {
 	*prompter
 	c *cobra.Command
-	// urls has the URLs of the other hosts.
-	urls []string
-	// same has the names of the nodes that return on their old hosts.
-	same []string
+	// question and ownAddress are set by askHosts.
+	question   *restore.Question
+	ownAddress string
+	answers    []*hostAnswer
 }
 
 func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
@@ -142,16 +142,20 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 		d.set("as", self.Name)
 		d.set("fenced", self.Name)
 	}
+	d.question = q
+	d.ownAddress = own
 	for _, n := range q.Nodes {
 		if n.NodeID != self.NodeID {
-			d.askHost(q, n, own)
+			a := &hostAnswer{OldNode: n, text: "none"}
+			d.answers = append(d.answers, a)
+			d.askHost(a)
 		}
 	}
 	return d.err
 }
 
 func (d *hostDialog) askSelf(q *restore.Question) recovery.OldNode {
-	for question := "Which manager does this host replace?"; q.IsGuess && d.err == nil; {
+	for question := "Which manager does this host replace? This host gets the data of that manager."; q.IsGuess && d.err == nil; {
 		name := cmp.Or(d.prompt(d.c.Context(), question, "Name ["+sanitize.Text(q.Self.Name)+"]"), q.Self.Name)
 		if i := slices.IndexFunc(q.Nodes, func(n recovery.OldNode) bool { return n.Manager && n.Name == name }); i >= 0 {
 			return q.Nodes[i]
@@ -179,12 +183,14 @@ func (d *hostDialog) askKit(o *recoverOptions, q *restore.Question) bool {
 	question := whyKit(q) + ` Answer with its path on this host, or with "none" if you have no kit.`
 	for d.err == nil {
 		named := o.kit(d.s)
-		switch named.File = d.prompt(d.c.Context(), question, "Kit file"); named.File {
+		answer := d.prompt(d.c.Context(), question, "Kit file")
+		switch unquote(answer) {
 		case "":
 			continue
 		case "none":
 			return false
 		}
+		named.File = typedPath(answer, operatorsHomes())
 		k, err := host.ReadKit(named)
 		if err == nil && q.Cluster != "" && k.Cluster != q.Cluster {
 			err = fmt.Errorf("it is for the swarm %s, and this is the swarm %s", k.Cluster, q.Cluster)
@@ -194,123 +200,94 @@ func (d *hostDialog) askKit(o *recoverOptions, q *restore.Question) bool {
 			return true
 		}
 		o.typedPassphrase = nil
-		question = sanitize.Text(fmt.Sprintf("That kit cannot be used: %v.", err))
+		question = sanitize.Text(fmt.Sprintf(`That kit cannot be used: %v. Answer with another path, or with "none".`, err))
 	}
 	return false
 }
 
-// survivorTakes reports whether this host takes the place of a node that no other host replaces.
-func survivorTakes(q *restore.Question, n recovery.OldNode) bool {
-	return q.HasSurvivor && (n.Manager || q.HasQuorum)
-}
-
-func hostQuestion(q *restore.Question, n recovery.OldNode) (question, label string) {
-	question = fmt.Sprintf(`Which host replaces the %s %s? Answer with [USER@]ADDRESS, with "same" for its old address, or with `, roleOf(n), sanitize.Text(n.Name))
-	if survivorTakes(q, n) {
-		question += `"none", so that this host takes its services and data.`
-	} else {
-		question += `"here" for this host.`
-	}
-	if q.HasQuorum {
-		question += ` "skip" leaves the node as it is.`
-	}
-	if !n.Manager && !q.HasQuorum {
-		return question, "Host [none, it still runs]"
-	}
-	return question, "Host [none]"
-}
-
-func (d *hostDialog) askHost(q *restore.Question, n recovery.OldNode, ownAddress string) {
-	question, label := hostQuestion(q, n)
-	answer := cmp.Or(d.prompt(d.c.Context(), question, label), "none")
-	for answer == "same" && n.Addr == "" {
-		answer = cmp.Or(d.prompt(d.c.Context(), "Its old address is not known. Answer with [USER@]ADDRESS.", label), "none")
-	}
-	switch {
-	case answer == "here", answer == "none" && survivorTakes(q, n):
-		answer = ownAddress
-	case answer == "none", answer == "skip":
-		if n.Manager && !q.HasQuorum {
-			d.set("fenced", n.Name)
-		}
-		return
-	case answer == "same":
-		answer = withoutPort(n.Addr)
-		d.same = append(d.same, n.Name)
-	}
-	url := sshURL(answer)
-	if answer != ownAddress && !slices.Contains(d.urls, url) {
-		d.urls = append(d.urls, url)
-	}
-	d.set(roleOf(n), n.Name+"="+url)
-}
-
-// sshURL completes [USER@]ADDRESS, and leaves a URL as it is.
-func sshURL(answer string) string {
-	if strings.Contains(answer, "://") {
-		return answer
-	}
-	user, addr, hasUser := strings.Cut(answer, "@")
-	if !hasUser {
-		user = loginUser()
-		addr = answer
-	}
-	if ip := net.ParseIP(addr); ip != nil && ip.To4() == nil {
-		addr = "[" + addr + "]"
-	}
-	return "ssh://" + user + "@" + addr
-}
-
 // planAndRun repeats the plan until the hosts are ready, and runs it if the operator agrees.
 func (d *hostDialog) planAndRun(o *recoverOptions) error {
-	ctx := d.c.Context()
+	p, err := d.planUntilReady(func() (restore.Report, error) {
+		for _, url := range d.otherHosts() {
+			engine.OfferHostKey(d.c.Context(), url)
+		}
+		return printRecoverPlan(d.c, d.s, o, false)
+	})
+	if err != nil {
+		return err
+	}
+	return d.offerRun(o, p)
+}
+
+func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recovery.Plan, error) {
 	for d.err == nil {
-		for _, url := range d.urls {
-			engine.OfferHostKey(ctx, url)
-		}
-		r, err := printRecoverPlan(d.c, d.s, o, false)
-		p := r.Plan
-		if err != nil && !errors.Is(err, restore.ErrHostsNotReady) && !errors.Is(err, recovery.ErrManagerUnreachable) {
-			return err
-		}
-		if err == nil && p.Token != "" {
-			return d.offerRun(o, p)
-		}
-		if err != nil {
-			fmt.Fprintf(d.s.Err, "%v\n", err)
-		} else if d.askFences(p) {
+		r, err := plan()
+		unready := d.answersFor(r.Unready)
+		switch {
+		case errors.Is(err, restore.ErrHostsNotReady), errors.Is(err, recovery.ErrManagerUnreachable):
+			fmt.Fprintf(d.s.Err, "%v\n\n", err)
+		case errors.Is(err, recovery.ErrOtherSwarm) && len(d.otherHosts()) > 0:
+			fmt.Fprintf(d.s.Err, "%v\n\n", err)
+			unready = slices.DeleteFunc(slices.Clone(d.answers), func(a *hostAnswer) bool { return !d.isOtherHost(a) })
+		case err != nil:
+			return nil, err
+		case r.Plan.Token != "": // the run would wait for these hosts, even at a mistyped address
+			unready = slices.DeleteFunc(unready, func(a *hostAnswer) bool { return a.isRepeated || a.text == "same" })
+			if len(unready) == 0 {
+				return r.Plan, nil
+			}
+			fmt.Fprintln(d.s.Err)
+		case d.askFences(r.Plan):
 			continue
 		}
-		d.prompt(ctx, "Correct these problems on the hosts. Nothing was changed.", "Press Enter to check again, or Ctrl-C to stop")
+		for _, a := range unready {
+			d.askHost(a)
+		}
+		if len(unready) == 0 {
+			d.prompt(d.c.Context(), "Correct these problems on the hosts. Nothing was changed.", "Press Enter to check again, or Ctrl-C to stop")
+		}
 	}
-	return d.err
+	return nil, d.err
 }
 
 // askFences reports whether the operator has confirmed that the old hosts which do not answer are switched off.
 func (d *hostDialog) askFences(p *recovery.Plan) bool {
-	names := slices.DeleteFunc(p.Unfenced(), func(name string) bool { return !slices.Contains(d.same, name) })
-	if len(names) == 0 {
-		return false
+	var names []string
+	for _, a := range d.answers {
+		if a.text == "same" && slices.Contains(p.Unfenced(), a.Name) {
+			names = append(names, a.Name)
+		}
 	}
-	question := "Will " + sanitize.Text(words.List(names)) + " stay switched off until the run waits for dockerd there?"
-	if !strings.EqualFold(d.prompt(d.c.Context(), question, "yes or no [no]"), "yes") {
+	if len(names) == 0 || !d.agrees("Will "+sanitize.Text(words.List(names))+" stay switched off until the run waits for dockerd there?") {
 		return false
 	}
 	d.set("fenced", strings.Join(names, ","))
 	return true
 }
 
+// agrees repeats the question after an unclear answer, because a refusal may discard all earlier answers.
+func (d *hostDialog) agrees(question string) bool {
+	for text := question; ; text = question + ` Type "yes" or "no" in full.` {
+		switch strings.ToLower(unquote(d.prompt(d.c.Context(), text, "yes or no [no]"))) {
+		case "yes":
+			return true
+		case "no", "n", "":
+			return false
+		}
+	}
+}
+
 func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
 	ctx := d.c.Context()
 	fmt.Fprintln(d.s.Err)
-	if !strings.EqualFold(d.prompt(ctx, "Run this plan now?", "yes or no [no]"), "yes") {
-		fmt.Fprint(d.s.Out, "Nothing was changed. "+formatRunCommand(p, runFlags(d.c, d.s, o)))
+	if !d.agrees("Run this plan now?") {
+		fmt.Fprint(d.s.Out, "Nothing was changed. "+formatRunCommand(p, runFlags(d.c, d.s)))
 		return d.err
 	}
 	run := restore.RunOptions{Token: p.Token, Wait: defaultRecoverWait}
 	err := runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
 	if err != nil {
-		fmt.Fprintf(d.s.Err, "\nThe command to repeat is:\n%s", terminal.Command(0, runCommand(p, runFlags(d.c, d.s, o))))
+		fmt.Fprintf(d.s.Err, "\nThe command to repeat is:\n%s", terminal.Command(0, runCommand(p, runFlags(d.c, d.s))))
 	}
 	return err
 }

@@ -39,3 +39,60 @@ func TestAnswersBecomeFlags(t *testing.T) {
 		}
 	}
 }
+
+// Each row answers for m2 and w1, and then for the nodes that are asked for again.
+func TestFailedHostIsAskedAgain(t *testing.T) {
+	t.Setenv("SUDO_USER", "admin")
+	const m2, w1 = " --manager m2=ssh://admin@", " --worker w1=ssh://admin@"
+	for name, test := range map[string]struct {
+		refusal error
+		// The first plans, as many as failures, find that m2 is not ready.
+		failures             int
+		answers, want, shows string
+	}{
+		"corrected":   {restore.ErrHostsNotReady, 1, "typo\nb\na\n", m2 + "a" + w1 + "b", "Host [typo]"},
+		"repaired":    {recovery.ErrManagerUnreachable, 2, "a\nb\n\n\n", m2 + "a" + w1 + "b", "Host [a]"},
+		"given up":    {restore.ErrHostsNotReady, 1, "a\nb\n\"skip\"\n", w1 + "b", ""},
+		"shared":      {restore.ErrHostsNotReady, 1, "typo\ntypo\na\na\n", m2 + "a" + w1 + "a", ""},
+		"other swarm": {recovery.ErrOtherSwarm, 1, "a\ntypo\n\nb\n", m2 + "a" + w1 + "b", ""},
+		"late":        {nil, 9, "typo\nb\na\n\n", m2 + "a" + w1 + "b", ""},
+		"malformed":   {nil, 0, "ssh a\na\nb\n", m2 + "a" + w1 + "b", "cannot be used for m2"},
+		"only Enter":  {nil, 0, "\nskip\n", m2 + "10.0.0.1", "Host [none, its data moves to this host]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var screen strings.Builder
+			s := &terminal.Streams{In: strings.NewReader(test.answers), Out: io.Discard, Err: &screen}
+			c := newRecoverPlanCommand(s)
+			c.SetContext(t.Context())
+			d := newHostDialog(c, s)
+			nodes := []recovery.OldNode{{NodeID: "id-m2", Name: "m2", Manager: true}, {NodeID: "id-w1", Name: "w1"}}
+			require.NoError(t, d.askHosts(&restore.Question{HasSurvivor: true, HasQuorum: true, OwnAddress: "10.0.0.1", Nodes: nodes}))
+			_, err := d.planUntilReady(func() (restore.Report, error) {
+				r := restore.Report{Plan: &recovery.Plan{Token: "token"}}
+				if test.failures == 0 {
+					return r, nil
+				}
+				test.failures--
+				r.Unready = []string{"m2"}
+				return r, test.refusal
+			})
+			require.NoError(t, err)
+			if got := repeatFlags(c, c); got != test.want || d.in.Buffered() > 0 || !strings.Contains(screen.String(), test.shows) {
+				t.Errorf("the flags are %q, want %q, after:\n%s", got, test.want, &screen)
+			}
+		})
+	}
+}
+
+func TestRunEndsWithCleanup(t *testing.T) {
+	j := readRecovery(t, "run-complete").Journal
+	j.Plan.SudoRules = []string{"ssh://admin@m2"}
+	j.Problems = []recovery.Problem{{Service: "db"}}
+	var screen strings.Builder
+	require.NoError(t, printJournal(&terminal.Streams{Out: &screen}, j, "", journalFormat{}))
+	for _, want := range []string{"left to do, remove the recovery kit /root/kit.txt", "On ssh://admin@m2,", "sudo rm /etc/sudoers.d/swarmdr"} {
+		if !strings.Contains(screen.String(), want) {
+			t.Errorf("%q is missing in:\n%s", want, &screen)
+		}
+	}
+}

@@ -85,6 +85,8 @@ type Plan struct {
 	Mapping []MappedHost `json:"mapping"`
 	// Warnings are for the operator to consider.
 	Warnings []string `json:"warnings,omitempty"`
+	// SudoRules names the hosts with a sudo rule that only the recovery needs. RunOptions.CheckHosts may set it.
+	SudoRules []string `json:"sudo_rules,omitempty"`
 	// Services is nil if the swarm has none, or without GatherOptions.ProtectServices.
 	Services *ServicePlan `json:"services,omitempty"`
 	Evidence Evidence     `json:"evidence"`

@@ -73,6 +73,8 @@ type RemoteHost struct {
 	User      string
 	HasRestic bool
 	HasDocker bool
+	// HasSudoRule means that SudoRuleFile exists.
+	HasSudoRule bool
 	// Firewall is UFW or UFWWithDenials if ufw is active, and otherwise empty.
 	Firewall string
 	// Distributions are ID and ID_LIKE from /etc/os-release.
@@ -85,10 +87,14 @@ const (
 	UFWWithDenials = "ufw-deny"
 )
 
+// SudoRuleFile is where the operator is advised to allow sudo for the duration of a recovery.
+const SudoRuleFile = "/etc/sudoers.d/swarmdr"
+
 const inspectScript = `test -r /etc/os-release && . /etc/os-release; has() { command -v "$1" >/dev/null; echo $?; }; firewall=-; ` +
 	`grep -qs ^ENABLED=yes /etc/ufw/ufw.conf && firewall=` + UFW + ` && ` +
 	`grep -Eqs "^### tuple ### (deny|reject)" /etc/ufw/user.rules /etc/ufw/user6.rules && firewall=` + UFWWithDenials + `; ` +
-	`echo "$(has restic) $(has docker) $firewall $(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`
+	`test -e ` + SudoRuleFile + `; rule=$?; ` +
+	`echo "$(has restic) $(has docker) $firewall $(id -u) ${SUDO_USER:-$(id -un)} $rule $ID $ID_LIKE"`
 
 // LoginError means that a login will not work until the operator corrects something. A host that is switched off
 // gives another error.
@@ -129,12 +135,12 @@ func InspectLocal(ctx context.Context) RemoteHost {
 
 func parseInspection(out []byte) (h RemoteHost, ok bool) {
 	fields := strings.Fields(string(out))
-	if len(fields) < 5 {
+	if len(fields) < 6 {
 		return h, false
 	}
 	return RemoteHost{
 		HasRestic: fields[0] == "0", HasDocker: fields[1] == "0", Firewall: strings.TrimPrefix(fields[2], "-"),
-		IsRoot: fields[3] == "0", User: fields[4], Distributions: fields[5:],
+		IsRoot: fields[3] == "0", User: fields[4], HasSudoRule: fields[5] == "0", Distributions: fields[6:],
 	}, true
 }
 

@@ -21,6 +21,14 @@ import (
 // ErrHostsNotReady is returned by Plan and Run, with a line for each problem, unless Options.SkipChecks is set.
 var ErrHostsNotReady = errors.New("the hosts are not ready")
 
+// hostsError is ErrHostsNotReady, with the names of the nodes on the refused hosts.
+type hostsError struct {
+	error
+	nodes []string
+}
+
+func (e hostsError) Unwrap() error { return e.error }
+
 // hostCheck finds what would make the recovery fail on one host.
 type hostCheck struct {
 	recovery.MappedHost
@@ -76,20 +84,25 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []v
 	}
 	wg.Wait()
 	checks = t.checkPorts(ctx, p, checks)
-	return checks, cmp.Or(refusalOf(checks), ctx.Err())
+	return checks, cmp.Or(refusalOf(p, checks), ctx.Err())
 }
 
 // refusalOf returns nil if all hosts are ready.
-func refusalOf(checks []*hostCheck) error {
-	var lines, lesser []string
+func refusalOf(p *recovery.Plan, checks []*hostCheck) error {
+	var lines, lesser, nodes []string
 	for _, c := range checks {
 		lines = append(lines, c.labeled(c.refusals)...)
 		lesser = append(lesser, c.labeled(c.warnings)...)
+		for _, h := range p.Mapping {
+			if len(c.refusals) > 0 && slices.Contains(p.NodesOn(c.MappedHost), h.NodeID) {
+				nodes = append(nodes, h.Option)
+			}
+		}
 	}
 	if len(lines) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(append(lines, lesser...), "\n"))
+	return hostsError{fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(append(lines, lesser...), "\n")), nodes}
 }
 
 func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
@@ -170,8 +183,8 @@ func (c *hostCheck) run(ctx context.Context) {
 	isDenied := strings.Contains(c.dockerd.Error, "permission denied")
 	if !c.login.IsRoot {
 		c.reportf(c.isEssential() || isDenied,
-			"the user %s is not root, and cannot use sudo without a password. As root there, run `%s` if sudo is missing, and `echo '%[1]s ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/swarmdr`.",
-			c.login.User, installCommand(c.login, "sudo"))
+			"the user %s is not root, and cannot use sudo without a password. As root there, run `%s` if sudo is missing, and `echo '%[1]s ALL=(ALL) NOPASSWD: ALL' >%[3]s`.",
+			c.login.User, installCommand(c.login, "sudo"), engine.SudoRuleFile)
 	}
 	switch {
 	case isDown && !c.login.HasDocker:

@@ -17,6 +17,8 @@ import (
 type Report struct {
 	// Question is nil unless a host, an address or the kit is missing. It also accompanies a refusal that an answer may resolve.
 	Question *Question
+	// Unready has the names, as in the options, of the nodes whose hosts do not answer or fail their checks.
+	Unready []string
 
 	// Plan and the fields below are empty after an error.
 	Plan *recovery.Plan
@@ -56,11 +58,11 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (Report, error) {
 	p, err := t.newPlan(ctx, e, o)
 	if err != nil {
-		return Report{}, err
+		return Report{Unready: unreadyNodes(e, err)}, err
 	}
-	r := Report{Plan: p, Forecasts: t.data.Forecasts(p), Restarts: restartedServices(p)}
+	r := Report{Plan: p, Unready: unreadyNodes(e, nil), Forecasts: t.data.Forecasts(p), Restarts: restartedServices(p)}
 	if err := errors.Join(p.Preflight(ctx, t.outage), t.completePlan(ctx, p, r.Forecasts, o)); err != nil {
-		return Report{}, err
+		return Report{Unready: unreadyNodes(e, err)}, err
 	}
 	if t.snapshot != nil {
 		r.Source = t.snapshot.Candidate
@@ -74,6 +76,17 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (R
 		return Report{}, err
 	}
 	return r, nil
+}
+
+func unreadyNodes(e *recovery.Evidence, err error) []string {
+	refusal, _ := errors.AsType[hostsError](err)
+	names := refusal.nodes
+	for _, m := range slices.Concat(e.Managers, e.NewWorkers) {
+		if m.Error != "" && m.Shares == nil {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 func (t *Target) newPlan(ctx context.Context, e *recovery.Evidence, o Options) (*recovery.Plan, error) {
@@ -100,6 +113,9 @@ func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts [
 	}
 	for _, c := range checks {
 		p.Warnings = slices.Concat(p.Warnings, c.labeled(c.notes), c.labeled(c.warnings))
+		if c.login.HasSudoRule {
+			p.SudoRules = append(p.SudoRules, c.label())
+		}
 	}
 	return nil
 }

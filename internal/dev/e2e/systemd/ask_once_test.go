@@ -128,7 +128,7 @@ func (a *application) recoverOnOneHost(t *testing.T) {
 	}
 	first := a.hosts[0]
 	a.timeUntilAnswer(t, "one host", answerTimeout, func() {
-		wantContains(t, o.run(t, first, "sudo swarmdr recover plan --kit "+kitPath), "Run this plan now?", "node.role==worker")
+		wantContains(t, o.run(t, first, "sudo swarmdr recover plan --kit "+kitPath), "Run this plan now?", "node.role==worker", "Remove the recovery kit")
 	})
 	a.wantAnswers(t)
 	a.logSteps(t)

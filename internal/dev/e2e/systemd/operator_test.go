@@ -71,17 +71,27 @@ func (o *operator) answer(t *testing.T, label, question string) string {
 	case "yes or no", "Are you sure":
 		return "yes"
 	case "Host":
+		if strings.Contains(strings.Join(strings.Fields(question), " "), "check the same host again") {
+			if !strings.HasPrefix(strings.TrimSpace(question), "Which host") { // only the first of these questions follows the problems
+				o.correctFault(t, question)
+			}
+			return ""
+		}
 		lost := lostPattern.FindStringSubmatch(question)
 		if lost == nil || o.hosts[lost[1]] == "" {
 			t.Fatal("the last question is about no lost node")
 		}
 		return o.hosts[lost[1]]
 	case "Press Enter":
-		if o.correct == nil {
-			t.Fatal("the plan is refused")
-		}
-		o.correct(strings.Join(strings.Fields(question), " "))
-		o.correct = nil
+		o.correctFault(t, question)
 	}
 	return ""
+}
+
+func (o *operator) correctFault(t *testing.T, screen string) {
+	if o.correct == nil {
+		t.Fatal("the plan is refused")
+	}
+	o.correct(strings.Join(strings.Fields(screen), " "))
+	o.correct = nil
 }
