@@ -100,6 +100,8 @@ func (a *Agent) checkMayUnlock() error {
 	return nil
 }
 
+// checkNoRecovery returns an error while this host is involved in forming a new cluster. The repair of a swarm with
+// a quorum forms none, and needs the managers that restart meanwhile.
 func checkNoRecovery(stateDir string) error {
 	if hold, err := dockerd.ReadHold(stateDir); err != nil || hold != nil {
 		return cmp.Or(err, errors.New("it is kept stopped for the recovery of another manager"))
@@ -110,6 +112,8 @@ func checkNoRecovery(stateDir string) error {
 		return nil
 	case err != nil:
 		return err
+	case j.Plan.Situation == recovery.ManagerBroken, j.Plan.Situation == recovery.StaleNodes:
+		return nil
 	case j.Undo == nil && j.Recovered().IsZero(), j.Undo != nil && j.Undo.Finished.IsZero():
 		return errors.New("its recovery is not finished: see `swarmdr recover status`")
 	}

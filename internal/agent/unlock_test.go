@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func TestCheckBallots(t *testing.T) {
@@ -43,6 +44,7 @@ func TestCheckBallots(t *testing.T) {
 
 func TestCheckNoRecovery(t *testing.T) {
 	const finished = `"finished":"2026-01-01T00:00:00Z"`
+	unfinished := func(s recovery.Situation) string { return `{"plan":{"situation":"` + string(s) + `"}}` }
 	for _, c := range []struct {
 		file, text string
 		blocks     bool
@@ -51,6 +53,11 @@ func TestCheckNoRecovery(t *testing.T) {
 		{"held.json", `{"token":"a"}`, true},
 		{"held.json", `{`, true},
 		{"recover.json", `{}`, true},
+		{"recover.json", unfinished(recovery.QuorumLost), true},
+		{"recover.json", unfinished(recovery.AllLost), true},
+		{"recover.json", unfinished(recovery.Rewound), true},
+		{"recover.json", unfinished(recovery.ManagerBroken), false},
+		{"recover.json", unfinished(recovery.StaleNodes), false},
 		{"recover.json", `{` + finished + `}`, false},
 		{"recover.json", `{` + finished + `,"undo":{}}`, true},
 		{"recover.json", `{"undo":{` + finished + `}}`, false},
