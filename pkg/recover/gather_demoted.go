@@ -2,6 +2,7 @@ package recover
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/moby/swarmkit/v2/api"
@@ -44,6 +45,13 @@ func (e *Evidence) recentlyDemoted(entries iter.Seq2[raftlog.Entry, error]) ([]W
 		}
 	}
 	return all, nil
+}
+
+// awaitsDemoted reports whether a demoted node may reconnect. That is not expected if a host takes its place, or if
+// its own host joins as another node.
+func (e *Evidence) awaitsDemoted(id string) bool {
+	takesPlace := func(m Manager) bool { return m.NodeID == "" && (m.Name == e.demoted(id) || m.Status.NodeID == id) }
+	return !e.Replaces(id) && !slices.ContainsFunc(e.Managers, takesPlace)
 }
 
 // demotion is what the log shows about a node that is meant to be a worker.

@@ -1,9 +1,11 @@
 package recover
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/moby/swarmkit/v2/api"
 
@@ -52,4 +54,48 @@ func TestDemotedAtEachEntry(t *testing.T) {
 	if !seen[api.IssuanceStateRenew] || !seen[api.IssuanceStateIssued] {
 		t.Errorf("the recording lacks the request for a worker's certificate, or its answer: %v", seen)
 	}
+}
+
+// The recovered log lists a recently demoted node as a manager. m3 is the host that takes its place.
+func TestDemotedAndLostIsReplaced(t *testing.T) {
+	lose := func(t *testing.T) (*fakeManagers, *run, NamedDaemon) {
+		f := newFakeManagers(t)
+		f.rejoined("m3", StateActive)
+		f.nodes[2].Ready = false
+		r := f.run("m1")
+		r.plan().Situation = QuorumLost
+		r.plan().Evidence.Demoted = []Worker{{NodeID: "id-m3", Hostname: "m3"}}
+		r.plan().Evidence.NewWorkers = []Manager{{Name: "m3", NodeID: "id-m3"}}
+		return f, r, NamedDaemon{Name: "m3", Daemon: fakeManager{f: f, name: "m3"}}
+	}
+	wantNoWait := func(t *testing.T, r *run) {
+		began := time.Now()
+		require.NoError(t, r.demoteAgain(t.Context(), "id-m3"))
+		if took := time.Since(began); took >= r.o.Wait {
+			t.Errorf("waited %s for the lost node", took)
+		}
+	}
+	bubble(t, "by a worker", func(t *testing.T) {
+		f, r, host := lose(t)
+		wantNoWait(t, r)
+		_, err := r.members().replaceWorker(t.Context(), "id-m3", host)
+		require.NoError(t, err)
+		f.wantCalls(t, "remove id-m3")
+	})
+	bubble(t, "by a manager", func(t *testing.T) {
+		_, r, _ := lose(t)
+		r.plan().Evidence.NewWorkers = nil
+		r.plan().Evidence.Managers = []Manager{{Name: "m3"}}
+		wantNoWait(t, r)
+	})
+	bubble(t, "unless it has reconnected", func(t *testing.T) {
+		f, r, host := lose(t)
+		f.nodes[2] = Node{ID: "id-m3", Hostname: "old", Manager: true, Voter: true, Ready: true}
+		f.state["old"] = StateActive
+		wantNoWait(t, r)
+		if _, err := r.members().replaceWorker(t.Context(), "id-m3", host); !errors.Is(err, ErrAlive) {
+			t.Errorf("got %v, want ErrAlive", err)
+		}
+		f.wantCalls(t, "demote id-m3")
+	})
 }

@@ -204,7 +204,18 @@ func (p *Plan) promoted() []string {
 // then demotes it. A node that does not reconnect stays a manager. As a worker it would
 // endanger the quorum when it returns.
 func (r *run) demoteAgain(ctx context.Context, id string) error {
-	name := r.plan().Evidence.demoted(id)
+	e := &r.plan().Evidence
+	name := e.demoted(id)
+	if !e.awaitsDemoted(id) {
+		_, nodes, err := r.listNodes(ctx)
+		n, _ := nodeByID(nodes, id)
+		if n.Manager && !n.Voter && !e.Replaces(id) {
+			r.o.Progress(fmt.Sprintf("the swarm still lists the old node of %s. Remove it with `docker node rm --force %s`", name, id))
+		}
+		if err != nil || !n.Voter {
+			return err
+		}
+	}
 	began := time.Now()
 	warned := false
 	isManager := false

@@ -22,10 +22,12 @@ type members struct {
 	mayRewrite func(workload.Service) bool
 	// emptyHosts are the URLs of new workers that were in no swarm before they were joined.
 	emptyHosts []string
+	// demoted are workers that the recovery lists as managers until they reconnect.
+	demoted []Worker
 }
 
 func (r *run) members() members {
-	m := members{list: r.servingManager, wait: r.o.Wait, progress: r.o.Progress}
+	m := members{list: r.servingManager, wait: r.o.Wait, progress: r.o.Progress, demoted: r.plan().Evidence.Demoted}
 	if !r.plan().serves() {
 		m.list = r.survivorSwarm
 	}

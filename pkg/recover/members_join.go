@@ -92,8 +92,9 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 		return Node{}, err
 	}
 	old, _ := s.node(oldID)
+	isWorker := !old.Manager || slices.ContainsFunc(m.demoted, func(d Worker) bool { return d.NodeID == oldID })
 	switch {
-	case old.Ready || old.Manager || old.Voter || st.NodeID == oldID:
+	case old.Ready || !isWorker || old.Voter || st.NodeID == oldID:
 		return Node{}, fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
 	case st.NodeID != "" && !s.hasNode(st.NodeID):
 		return Node{}, fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)

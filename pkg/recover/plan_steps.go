@@ -52,7 +52,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has reconnected, and wait until it is reachable", name)})
 	}
 	for _, w := range e.Demoted {
-		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("wait for %s and demote it again (it was just demoted, and may still have a manager certificate)", w.Hostname)})
+		all = append(all, Step{StepSettle, w.NodeID, describeSettle(e, w)})
 	}
 	all = append(all, Step{Kind: StepVerify, Text: "verify that all managers are reachable, the unlock key and autolock are unchanged, and writes work"})
 	if o.ProveFailover {
@@ -70,6 +70,14 @@ func (p *Plan) describeRemoval(dead []Peer) string {
 		return "keep the nodes of the managers that rejoin: " + strings.Join(p.Evidence.namesOf(dead), ", ")
 	}
 	return "remove the unreachable managers: " + strings.Join(p.Evidence.namesOf(removed), ", ")
+}
+
+func describeSettle(e *Evidence, w Worker) string {
+	const why = " (it was just demoted, and may still have a manager certificate)"
+	if e.awaitsDemoted(w.NodeID) {
+		return "wait for " + w.Hostname + " and demote it again" + why
+	}
+	return "demote the old " + w.Hostname + " again if it has reconnected" + why
 }
 
 func describeRejoin(m Manager) string {
