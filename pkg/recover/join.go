@@ -122,7 +122,7 @@ func (r *run) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status)
 // managerToken returns errLeaderless if the dockerd that has just left was needed for the quorum: it
 // may have rejoined by itself just before.
 func (r *run) managerToken(ctx context.Context) (string, error) {
-	if err := r.pollNodes(ctx, "the survivor lists its nodes", func([]Node) (bool, error) { return true, nil }); err != nil {
+	if err := r.pollNodes(ctx, r.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
 	}
 	return r.o.Gather.Survivor.ManagerToken(ctx)

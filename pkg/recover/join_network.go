@@ -16,7 +16,7 @@ var ErrJoinBlocked = errors.New("a firewall is the likely cause")
 // explainJoin adds the connection that has probably failed to the error of a join. dockerd passes the errors of
 // gRPC on as text, which often names neither a host nor a port.
 func explainJoin(err error, name string, j Join) error {
-	if err == nil || errors.Is(err, ErrPortHeld) || errors.Is(err, ErrCAUnavailable) || errors.Is(err, errLeaderless) {
+	if err == nil || errors.Is(err, ErrPortHeld) || errors.Is(err, ErrCAUnavailable) || errors.Is(err, errLeaderless) || errors.Is(err, errManagerStopped) {
 		return err
 	}
 	mentions := func(texts ...string) bool {

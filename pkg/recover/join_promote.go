@@ -43,7 +43,7 @@ func (r *run) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
 			return r.o.Gather.Survivor, &Serving{Nodes: nodes}, nil
 		}
 		if time.Since(lastLeader) > timeout {
-			return nil, nil, fmt.Errorf("%w: %w", errLeaderless, err)
+			return nil, nil, fmt.Errorf("%w: ask %s: %w", errLeaderless, r.here(), err)
 		}
 		return r.o.Gather.Survivor, nil, nil
 	}

@@ -47,7 +47,7 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 		return err
 	}
 	began := time.Now()
-	err = poll(ctx, leaderTimeout, "every new node has a host name", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, "every node that joined with "+self.Hostname+" has a host name", func() (bool, error) {
 		now, err := r.staleNodes(ctx, self)
 		if err != nil {
 			return false, err

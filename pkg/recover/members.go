@@ -44,7 +44,7 @@ func (r *run) members() members {
 
 func (r *run) survivorSwarm(ctx context.Context) (Survivor, *Serving, error) {
 	s := &Serving{}
-	err := poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, r.here()+" has a leader", func() (bool, error) {
 		var listErr error
 		s.Nodes, listErr = r.nodes(ctx)
 		return listErr == nil, nil
@@ -72,7 +72,7 @@ func (m members) demoteLost(ctx context.Context, id string) error {
 		return !ok || !n.Reachable, nil
 	})
 	if errors.Is(err, ErrTimeout) && s != nil {
-		return fmt.Errorf("node %s is reachable: %w", id, ErrEvidenceChanged)
+		return fmt.Errorf("%s is reachable: %w", describeNode(s, id), ErrEvidenceChanged)
 	}
 	if err != nil {
 		return err
@@ -137,11 +137,11 @@ func (m members) removeGone(ctx context.Context, id string) error {
 	})
 	switch {
 	case err != nil && manager != nil && errors.Is(err, ErrTimeout):
-		return fmt.Errorf("node %s is not down: %w", id, ErrEvidenceChanged)
+		return fmt.Errorf("%s is not down: %w", describeNode(s, id), ErrEvidenceChanged)
 	case err != nil:
 		return err
 	case node.Voter:
-		return fmt.Errorf("node %s is a voter: %w", id, ErrEvidenceChanged)
+		return fmt.Errorf("%s is a voter: %w", describeNode(s, id), ErrEvidenceChanged)
 	case node.ID == "":
 		return nil
 	}
@@ -152,4 +152,12 @@ func (m members) removeGone(ctx context.Context, id string) error {
 		}
 	}
 	return manager.RemoveNode(ctx, id)
+}
+
+// describeNode gives the ID too, because an old node and its replacement often have the same host name.
+func describeNode(s *Serving, id string) string {
+	if n, _ := s.node(id); n.Hostname != "" {
+		return fmt.Sprintf("%s (node %s)", n.Hostname, id)
+	}
+	return "node " + id
 }

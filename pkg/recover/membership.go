@@ -74,7 +74,7 @@ func (m Membership) Promote(ctx context.Context, id string) error {
 		return fmt.Errorf("promote %s: %w if the new manager fails to start (%s)", n.Hostname, ErrCostsQuorum, after)
 	}
 	p := promotion{name: id, found: time.Now(), manager: m.Manager}
-	return poll(ctx, m.Wait, id+" is Reachable", func() (bool, error) {
+	return poll(ctx, m.Wait, describeNode(s, id)+" is Reachable", func() (bool, error) {
 		nodes, err := m.Manager.Nodes(ctx)
 		if err != nil || len(nodes) == 0 {
 			return false, nil //nolint:nilerr // an election may be under way

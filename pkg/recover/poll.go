@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// poll calls ask until it returns true or an error, or until timeout has passed.
+// poll calls ask until it returns true or an error, or until timeout has passed. If the timeout reaches the
+// operator, what must name the host.
 func poll(ctx context.Context, timeout time.Duration, what string, ask func() (bool, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, ErrTimeout)
 	defer cancel()
@@ -22,6 +24,12 @@ func poll(ctx context.Context, timeout time.Duration, what string, ask func() (b
 		return fmt.Errorf("wait until %s: %w", what, err)
 	}
 	return err
+}
+
+// here returns the name of the host that runs the recovery.
+func (r *run) here() string {
+	e := &r.plan().Evidence
+	return cmp.Or(e.Engine.Hostname, e.Hostname, "this host")
 }
 
 // ignoreTimeout is for a wait after which the caller continues anyway.

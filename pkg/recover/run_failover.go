@@ -74,7 +74,7 @@ func (r *run) switchLeader(ctx context.Context, self string) error {
 		return err
 	}
 	leader := ""
-	err := poll(ctx, leaderTimeout, "another manager is the leader", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, "another manager takes over from "+r.here(), func() (bool, error) {
 		leader = r.otherLeader(ctx, self)
 		return leader != "", nil
 	})
@@ -104,7 +104,7 @@ func (r *run) awaitSurvivorReady(ctx context.Context) error {
 		return err
 	}
 	d := r.o.Gather.Survivor
-	return poll(ctx, leaderTimeout+r.loadTimeout(), "the survivor is Reachable and Ready", func() (bool, error) {
+	return poll(ctx, leaderTimeout+r.loadTimeout(), r.here()+" is Reachable and Ready", func() (bool, error) {
 		st, err := d.Status(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // it may not be up yet

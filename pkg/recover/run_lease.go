@@ -29,5 +29,5 @@ func (r *run) runPlan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.withLease(ctx, manager, r.runSteps)
+	return r.nameStopped(ctx, r.withLease(ctx, manager, r.runSteps))
 }

@@ -47,7 +47,7 @@ func startIfDown(ctx context.Context, s Survivor, c Control) error {
 }
 
 func (r *run) awaitLeader(ctx context.Context, timeout time.Duration) error {
-	return poll(ctx, timeout, "the survivor has a leader", func() (bool, error) {
+	return poll(ctx, timeout, r.here()+" has a leader", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader }), nil
 	})

@@ -46,22 +46,22 @@ func (r *run) revive(ctx context.Context) error {
 		return err
 	}
 	v := &revival{run: r, timeout: leaderTimeout + r.loadTimeout()}
-	err := poll(ctx, v.timeout, survivorLeads, func() (bool, error) { return v.advance(ctx) })
+	err := poll(ctx, v.timeout, r.here()+survivorLeads, func() (bool, error) { return v.advance(ctx) })
 	switch {
 	case errors.Is(err, ErrTimeout):
 		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // a single call timed out
-		return fmt.Errorf("wait until %s: %w after %v: %w", survivorLeads, ErrTimeout, v.timeout, err)
+		return fmt.Errorf("wait until %s: %w after %v: %w", r.here()+survivorLeads, ErrTimeout, v.timeout, err)
 	}
 	return err
 }
 
 var errNoSwarm = errors.New("dockerd started without a swarm")
 
-// The conditions that a timeout error names.
+// The conditions that a timeout error names after the host.
 const (
-	survivorLeads = "the survivor is the leader"
-	nodeKeyLocked = "the node key is locked again"
+	survivorLeads = " is the leader"
+	nodeKeyLocked = " has locked its node key again"
 )
 
 type revival struct {
@@ -138,7 +138,7 @@ func (r *run) leads(ctx context.Context, st Status) bool {
 // awaitLocked waits until the node key is locked again. Other managers may join
 // meanwhile.
 func (r *run) awaitLocked(ctx context.Context) error {
-	return poll(ctx, leaderTimeout+r.loadTimeout(), nodeKeyLocked, r.keyLocked)
+	return poll(ctx, leaderTimeout+r.loadTimeout(), r.here()+nodeKeyLocked, r.keyLocked)
 }
 
 // keyLocked reports whether dockerd has encrypted the node key again. After a force-new-cluster that

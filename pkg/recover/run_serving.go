@@ -1,14 +1,17 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // goneTimeout bounds how long the managers may take to notice that a node is gone. The heartbeat of a
@@ -54,7 +57,11 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	var found Survivor
 	var seen *Serving
 	var unlockErr error
-	err := poll(ctx, leaderTimeout, "a manager reports a leader", func() (bool, error) {
+	var asked []string
+	for _, d := range r.servingManagers() {
+		asked = append(asked, d.Name)
+	}
+	err := poll(ctx, leaderTimeout, strings.Join(asked, " or ")+" has a leader", func() (bool, error) {
 		for _, d := range r.servingManagers() {
 			if s := readStableServing(ctx, d, r.plan().Evidence.Serving.ClusterID); s != nil {
 				seen = s
@@ -67,9 +74,30 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 		return false, nil
 	})
 	if err != nil {
-		return nil, nil, errors.Join(err, unlockErr)
+		return nil, nil, errors.Join(r.nameStopped(ctx, err), unlockErr)
 	}
 	return found, seen, nil
+}
+
+var errManagerStopped = errors.New("no manager answers")
+
+// nameStopped adds to the error of a repair the managers that worked for the plan and no longer answer. Without a
+// quorum the swarm cannot list them, so their ports are probed.
+func (r *run) nameStopped(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, errManagerStopped) {
+		return err
+	}
+	var names []string
+	for _, n := range r.plan().Evidence.Serving.Nodes {
+		isNeeded := n.Voter && n.Reachable && !r.plan().joins(n.ID) && !r.plan().hasStep(StepDemote, n.ID)
+		if isNeeded && r.answersAs(ctx, n.ID, n.Addr).NodeID == "" {
+			names = append(names, cmp.Or(n.Hostname, n.ID))
+		}
+	}
+	if len(names) == 0 || ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("%w, and %w on %s. Start dockerd there, and unlock it if it is locked", err, errManagerStopped, words.List(names))
 }
 
 // unlockHere unlocks this host's manager if its dockerd was restarted since the plan. It leaves a

@@ -132,6 +132,23 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 	})
 }
 
+// While m3 joins, m2 restarts and stays locked.
+func TestRepairNamesTheStoppedManager(t *testing.T) {
+	bubble(t, "and blames no firewall", func(t *testing.T) {
+		f := newFakeManagers(t)
+		f.state["m3"] = StateInactive
+		broken := Broken{Hostname: "m3", NodeID: "id-m3"}
+		r := f.run("m1", broken)
+		r.plan().Evidence.Serving.Nodes, _ = f.list()
+		r.o.Gather.Prober = answersAt{"m1:2377", Answer{NodeID: "id-m1"}}
+		f.state["m2"] = StateLocked
+		err := r.awaitVoter(t.Context(), broken.manager(), fakeManager{f: f, name: "m3"})
+		if !errors.Is(err, ErrTimeout) || errors.Is(err, ErrJoinBlocked) || !strings.Contains(err.Error(), "no manager answers on m2. ") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // sameAddress lists m3 twice at one address. The old node is reported as down at a given time
 // or never.
 type sameAddress struct {

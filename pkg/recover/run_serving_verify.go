@@ -53,7 +53,7 @@ func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 		return err
 	}
 	why := error(nil)
-	err = poll(ctx, r.o.Wait, "the new directory passes verification", func() (bool, error) {
+	err = poll(ctx, r.o.Wait, "the new directory of "+b.Hostname+" passes verification", func() (bool, error) {
 		why = verifyAs(r.plan().Evidence.Dir, key)
 		return why == nil, nil
 	})

@@ -50,7 +50,7 @@ func (r *run) awaitManagers(ctx context.Context) error {
 		promotions = append(promotions, promotion{name: name, found: time.Now()})
 	}
 	var nodes []Node
-	err := r.pollNodes(ctx, fmt.Sprintf("%d managers are Reachable", want), func(now []Node) (bool, error) {
+	err := r.pollNodes(ctx, r.here()+" lists "+words.Count(want, "reachable manager", "reachable managers"), func(now []Node) (bool, error) {
 		nodes = now
 		if tallyOf(nodes).reachable >= want {
 			return true, nil
@@ -86,7 +86,7 @@ func (r *run) absentManagers(nodes []Node) []string {
 // it, and so everything before it, in its own log.
 func (r *run) verifyWrite(ctx context.Context) error {
 	survivor := r.o.Gather.Survivor
-	if err := awaitWriteWithin(ctx, r.o.Wait, "the survivor", survivor, survivor); err != nil {
+	if err := awaitWriteWithin(ctx, r.o.Wait, r.here(), survivor, survivor); err != nil {
 		return err
 	}
 	for _, m := range r.plan().Evidence.Managers {
