@@ -32,7 +32,7 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 	}
 	if st.NodeID == m.NodeID && slices.Contains(r.plan().NewIDs, m.NodeID) {
 		r.o.Progress(name + " has rejoined by itself under its old node ID: removing that node")
-		if err := r.expel(ctx, d, st.NodeID); err != nil {
+		if err := r.expel(ctx, name, d, st.NodeID); err != nil {
 			return err
 		}
 		return r.rejoin(ctx, name)

@@ -26,7 +26,7 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 		return fmt.Errorf("%s follows another leader: %w", m.Name, ErrQuorumAlive)
 	}
 	r.o.Progress(m.Name + " is leaving the lost swarm")
-	err := leaveSwarm(ctx, d, st)
+	err := r.leaveSwarm(ctx, m.Name, d, st)
 	if errors.Is(err, context.DeadlineExceeded) { // dockerd holds a lock while it is unlocked without a leader
 		err = fmt.Errorf("dockerd is not responding (restart it on that host, then retry): %w", err)
 	}
@@ -66,12 +66,24 @@ func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 
 // leaveSwarm makes a dockerd leave its swarm. It fails if dockerd's port is in use: such a dockerd
 // could not join, and would leave a node object behind when it tries.
-func leaveSwarm(ctx context.Context, d Daemon, st Status) error {
-	if err := d.Leave(ctx); err != nil {
+func (r *run) leaveSwarm(ctx context.Context, name string, d Daemon, st Status) error {
+	if err := r.leave(ctx, name, d); err != nil {
 		return err
 	}
 	if st.PortHeld {
 		return st.failure()
 	}
 	return nil
+}
+
+// leave notes a manager's containers first, because leaving disconnects them from all attachable networks
+// for good (moby, clearAttachableNetworks).
+func (r *run) leave(ctx context.Context, name string, d Daemon) error {
+	isNamed := slices.ContainsFunc(r.o.Gather.Managers, func(m NamedDaemon) bool { return m.Name == name })
+	if starter, ok := r.o.Overlay.(ContainerStarter); ok && isNamed {
+		if err := starter.NoteContainers(ctx, name); err != nil {
+			return err
+		}
+	}
+	return d.Leave(ctx)
 }

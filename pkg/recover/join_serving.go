@@ -35,7 +35,7 @@ func (r *run) leaveBroken(ctx context.Context, hostname string) error {
 	if err != nil || joined {
 		return err
 	}
-	if err := leaveSwarm(ctx, d, st); err != nil {
+	if err := r.leaveSwarm(ctx, b.Hostname, d, st); err != nil {
 		return fmt.Errorf("make %s leave the swarm: %w", hostname, err)
 	}
 	return nil
@@ -69,7 +69,7 @@ func (r *run) prepareBroken(ctx context.Context, m Manager, d Daemon, st Status)
 		return Join{}, err
 	}
 	if st.State == StateError || (st.NodeID == b.NodeID && r.isCertified(b.NodeID)) { // left by a join that failed
-		if err := leaveSwarm(ctx, d, st); err != nil {
+		if err := r.leaveSwarm(ctx, b.Hostname, d, st); err != nil {
 			return Join{}, fmt.Errorf("make %s leave the swarm after a failed join: %w", b.Hostname, err)
 		}
 	}

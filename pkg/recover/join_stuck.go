@@ -90,14 +90,14 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("%s joined while the leader was lost and cannot participate in raft. Removing its vote and rejoining it", name))
-	if err := r.expel(ctx, d, st.NodeID); err != nil {
+	if err := r.expel(ctx, name, d, st.NodeID); err != nil {
 		return fmt.Errorf("remove the vote of %s: %w", name, err)
 	}
 	return nil
 }
 
 // expel removes the vote of a dockerd and makes it leave. It removes its node unless the ID is kept.
-func (r *run) expel(ctx context.Context, d Daemon, id string) error {
+func (r *run) expel(ctx context.Context, name string, d Daemon, id string) error {
 	remove := r.members().evict
 	if r.keepsID(id) {
 		remove = r.members().removeVote
@@ -105,5 +105,5 @@ func (r *run) expel(ctx context.Context, d Daemon, id string) error {
 	if err := remove(ctx, id); err != nil {
 		return err
 	}
-	return d.Leave(ctx)
+	return r.leave(ctx, name, d)
 }

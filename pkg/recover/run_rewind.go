@@ -70,7 +70,7 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 		if st.State == StateInactive {
 			return r.isUnreachable(ctx, m.NodeID), nil
 		}
-		if err := d.Leave(ctx); err != nil {
+		if err := r.leave(ctx, name, d); err != nil {
 			return false, fmt.Errorf("make %s leave the swarm: %w", name, err)
 		}
 		return false, nil

@@ -27,6 +27,7 @@ const (
 
 // Containers brings the containers outside the swarm through a restart of dockerd. Docker tries only once to
 // start a container on an overlay network, which fails while the node is locked, has no leader or is in no swarm.
+// A host that leaves its swarm also disconnects them from the attachable networks.
 // They are noted on disk, so that another process can start them after a kill.
 type Containers struct {
 	Client   *engine.Client
@@ -41,9 +42,11 @@ func (o *Outage) Containers() Containers {
 	return Containers{Client: o.Client, StateDir: o.StateDir, Notice: o.Notice}
 }
 
-// StoppedContainer is a container that did not start.
-type StoppedContainer struct {
+// FailedContainer is a container that did not start, or was not connected.
+type FailedContainer struct {
 	Name string
+	// Lost is the network that it lacks, or nil if its start failed.
+	Lost *engine.Attachment
 	Err  error
 }
 
@@ -53,7 +56,8 @@ func (c Containers) Note(ctx context.Context) error { return c.add(c.running(ctx
 func (c Containers) running(ctx context.Context) []engine.Standalone {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	all, err := c.Client.Restartable(ctx)
+	mayLeave := c.Host != "" // this host changes its swarm only while dockerd is stopped
+	all, err := c.Client.Standalones(ctx, mayLeave)
 	if err != nil && !errors.Is(err, engine.ErrUnavailable) {
 		c.Notice.printf("warning: check `docker ps --all` afterwards, because the containers of %s cannot be listed: %v", c.Client.Host(), err)
 	}
@@ -68,44 +72,77 @@ func (c Containers) add(running []engine.Standalone) error {
 	if err != nil {
 		return err
 	}
-	earlier := slices.DeleteFunc(notes[c.Host], func(old engine.Standalone) bool {
-		return slices.ContainsFunc(running, func(s engine.Standalone) bool { return s.ID == old.ID })
-	})
-	return c.save(append(earlier, running...))
+	for _, old := range notes[c.Host] {
+		i := slices.IndexFunc(running, func(s engine.Standalone) bool { return s.ID == old.ID })
+		if i < 0 {
+			running = append(running, old)
+			continue
+		}
+		for _, a := range old.Networks { // an earlier attempt may have disconnected the container
+			if !slices.ContainsFunc(running[i].Networks, func(now engine.Attachment) bool { return now.Network == a.Network }) {
+				running[i].Networks = append(running[i].Networks, a)
+			}
+		}
+	}
+	return c.save(running)
 }
 
-// Start starts the noted containers that Docker has not restarted. Those that fail stay in the note.
-func (c Containers) Start(ctx context.Context) (stopped []StoppedContainer, err error) {
+// Start connects the noted containers to the networks that they have lost, and starts those that Docker has not
+// restarted. Those that fail stay in the note.
+func (c Containers) Start(ctx context.Context) (failed []FailedContainer, err error) {
 	notes, err := c.read()
 	noted := notes[c.Host]
 	if len(noted) == 0 {
 		return nil, err
 	}
-	started := make([]bool, len(noted))
-	errs := make([]error, len(noted))
+	notices := make([][]string, len(noted))
+	failures := make([][]FailedContainer, len(noted))
 	var wg sync.WaitGroup
 	for i, s := range noted { // one may need the network namespace of another
-		wg.Go(func() { started[i], errs[i] = c.startOne(ctx, s) })
+		wg.Go(func() { notices[i], failures[i] = c.startOne(ctx, s) })
 	}
 	wg.Wait()
 	var left []engine.Standalone
 	for i, s := range noted {
-		if started[i] {
-			c.Notice.printf("started container %s, which the restart of dockerd had stopped", s.Name)
+		for _, text := range notices[i] {
+			c.Notice.printf("%s", text)
 		}
-		if errs[i] != nil {
+		if len(failures[i]) > 0 {
 			left = append(left, s)
-			stopped = append(stopped, StoppedContainer{s.Name, errs[i]})
 		}
 	}
-	return stopped, errors.Join(c.save(left), ctx.Err())
+	return slices.Concat(failures...), errors.Join(c.save(left), ctx.Err())
 }
 
-func (c Containers) startOne(ctx context.Context, s engine.Standalone) (started bool, err error) {
-	for begin := time.Now(); ; {
-		started, err = c.Client.StartAgain(ctx, s)
-		if err == nil || time.Since(begin) > startPatience || await.Sleep(ctx, 2*time.Second) != nil {
-			return started, err
+func (c Containers) startOne(ctx context.Context, s engine.Standalone) (notices []string, failed []FailedContainer) {
+	deadline := time.Now().Add(startPatience)
+	for _, a := range s.Networks {
+		connected, err := retryUntil(ctx, deadline, func() (bool, error) { return c.Client.ConnectAgain(ctx, s.ID, a) })
+		if err != nil {
+			failed = append(failed, FailedContainer{Name: s.Name, Lost: &a, Err: err})
+		}
+		if connected {
+			notices = append(notices, fmt.Sprintf("connected container %s on %s to network %s again", s.Name, c.Host, a.Network))
+		}
+	}
+	if len(failed) > 0 {
+		return notices, failed
+	}
+	started, err := retryUntil(ctx, deadline, func() (bool, error) { return c.Client.StartAgain(ctx, s) })
+	if err != nil {
+		failed = append(failed, FailedContainer{Name: s.Name, Err: err})
+	}
+	if started {
+		notices = append(notices, fmt.Sprintf("started container %s, which the restart of dockerd had stopped", s.Name))
+	}
+	return notices, failed
+}
+
+func retryUntil(ctx context.Context, deadline time.Time, change func() (bool, error)) (changed bool, err error) {
+	for {
+		changed, err = change()
+		if err == nil || time.Now().After(deadline) || await.Sleep(ctx, 2*time.Second) != nil {
+			return changed, err
 		}
 	}
 }

@@ -10,14 +10,15 @@ import (
 
 // Standalone is one run of a container outside the swarm.
 type Standalone struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	StartedAt string `json:"started_at"`
+	ID        string       `json:"id"`
+	Name      string       `json:"name"`
+	StartedAt string       `json:"started_at"`
+	Networks  []Attachment `json:"networks,omitempty"`
 }
 
-// Restartable returns the running containers outside the swarm that have a restart policy. After an error, it
-// returns those that it has found so far.
-func (c *Client) Restartable(ctx context.Context) (all []Standalone, err error) {
+// Standalones returns the running containers outside the swarm that have a restart policy. With withNetworks it
+// adds their networks, and the other containers that have any. After an error, it returns those that it has found so far.
+func (c *Client) Standalones(ctx context.Context, withNetworks bool) (all []Standalone, err error) {
 	running, err := c.Containers(ctx)
 	if err != nil {
 		return nil, err
@@ -26,25 +27,32 @@ func (c *Client) Restartable(ctx context.Context) (all []Standalone, err error) 
 		if one.ServiceID != "" {
 			continue
 		}
-		found, err := c.inspectRestartable(ctx, one.ID)
+		found, err := c.inspectStandalone(ctx, one.ID)
 		if err != nil {
 			return all, err
 		}
-		if found != nil {
-			all = append(all, Standalone{one.ID, one.Name, found.State.StartedAt})
+		if found == nil {
+			continue
+		}
+		s := Standalone{ID: one.ID, Name: one.Name, StartedAt: found.State.StartedAt}
+		if withNetworks {
+			s.Networks = attachmentsOf(found)
+		}
+		if len(s.Networks) > 0 || !found.HostConfig.RestartPolicy.IsNone() {
+			all = append(all, s)
 		}
 	}
 	return all, nil
 }
 
-// inspectRestartable returns nil if the container is gone or has no restart policy.
-func (c *Client) inspectRestartable(ctx context.Context, id string) (found *container.InspectResponse, err error) {
+// inspectStandalone returns nil if the container is gone.
+func (c *Client) inspectStandalone(ctx context.Context, id string) (found *container.InspectResponse, err error) {
 	err = c.call(ctx, "inspect the container", callTimeout, func(ctx context.Context) error {
 		r, err := c.api.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
 		if errdefs.IsNotFound(err) {
 			return nil
 		}
-		if host := r.Container.HostConfig; host != nil && r.Container.State != nil && !host.RestartPolicy.IsNone() {
+		if r.Container.HostConfig != nil && r.Container.State != nil {
 			found = &r.Container
 		}
 		return err
@@ -55,8 +63,8 @@ func (c *Client) inspectRestartable(ctx context.Context, id string) (found *cont
 // StartAgain starts a container that a restart of dockerd has left stopped against its restart policy, and
 // reports whether it did.
 func (c *Client) StartAgain(ctx context.Context, s Standalone) (started bool, err error) {
-	found, err := c.inspectRestartable(ctx, s.ID)
-	if err != nil || found == nil {
+	found, err := c.inspectStandalone(ctx, s.ID)
+	if err != nil || found == nil || found.HostConfig.RestartPolicy.IsNone() {
 		return false, err
 	}
 	state := found.State

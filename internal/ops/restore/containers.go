@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -37,18 +39,37 @@ func (o overlay) StartContainers(ctx context.Context, here string) (problems []r
 		hosts = append(hosts, c)
 	}
 	for _, c := range hosts {
-		stopped, err := c.Start(ctx)
+		failed, err := c.Start(ctx)
 		if err != nil {
 			return nil, err
 		}
-		name := cmp.Or(c.Host, here)
-		for _, s := range stopped {
-			problems = append(problems, recovery.Problem{
-				Node:   name,
-				Reason: fmt.Sprintf("Container %s, which is outside the swarm, has been stopped since the restart of dockerd: %v.", s.Name, s.Err),
-				Remedy: fmt.Sprintf("Correct the cause, and repeat this command. To leave it stopped, run `docker update --restart no %s` on %s.", s.Name, name),
-			})
+		for _, f := range failed {
+			problems = append(problems, containerProblem(cmp.Or(c.Host, here), f))
 		}
 	}
 	return problems, nil
+}
+
+func containerProblem(host string, f dockerd.FailedContainer) recovery.Problem {
+	if f.Lost == nil {
+		return recovery.Problem{
+			Node:   host,
+			Reason: fmt.Sprintf("Container %s, which is outside the swarm, has been stopped since the restart of dockerd: %v.", f.Name, f.Err),
+			Remedy: fmt.Sprintf("Correct the cause, and repeat this command. To leave it stopped, run `docker update --restart no %s` on %s.", f.Name, host),
+		}
+	}
+	network := f.Lost.Network
+	if a := f.Lost.Addresses; a != nil && a.IPv4Address.IsValid() {
+		network += " at " + a.IPv4Address.String()
+	}
+	connect := []string{"docker", "network", "connect"}
+	for _, alias := range f.Lost.Aliases {
+		connect = append(connect, "--alias", sanitize.ShellWord(alias))
+	}
+	connect = append(connect, sanitize.ShellWord(f.Lost.Network), f.Name)
+	return recovery.Problem{
+		Node:   host,
+		Reason: fmt.Sprintf("Container %s, which is outside the swarm, could not be connected to network %s again: %v.", f.Name, network, f.Err),
+		Remedy: fmt.Sprintf("Correct the cause or remove the container, and repeat this command. To connect it at any free address, run `%s` on %s.", strings.Join(connect, " "), host),
+	}
 }
