@@ -21,10 +21,14 @@ func (p *Plan) Preflight(ctx context.Context, c Control) error {
 	return nil
 }
 
+type stopChecker interface {
+	CheckStop(ctx context.Context) error
+}
+
 // checkStop returns the error with which c would refuse to stop dockerd, if c supports that check.
 // Call it before the journal records a stop.
 func checkStop(ctx context.Context, c Control) error {
-	if checker, ok := c.(interface{ CheckStop(context.Context) error }); ok {
+	if checker, ok := c.(stopChecker); ok {
 		return checker.CheckStop(ctx)
 	}
 	return nil

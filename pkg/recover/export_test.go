@@ -1,0 +1,7 @@
+package recover
+
+type (
+	AddressLister = addressLister
+	BindReader    = bindReader
+	StopChecker   = stopChecker
+)
