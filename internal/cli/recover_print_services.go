@@ -12,8 +12,6 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-func (v planScreen) restores(service, nodeID string) bool { return v.supplies(service, nodeID, false) }
-
 func (v planScreen) supplies(service, nodeID string, image bool) bool {
 	return slices.ContainsFunc(v.Volumes, func(f volume.Forecast) bool {
 		return f.Restores && f.Service == service && f.NodeID == nodeID && (f.Backup.Method == workload.Save) == image
@@ -56,61 +54,45 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	if v.Services == nil {
 		return nil
 	}
-	var restored, lacking, moved []string
-	for _, r := range v.Services.Restores {
-		restored = appendOnce(restored, r.Service)
+	var restored, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
+	for _, f := range v.Fates() {
+		name := f.Service + " on " + f.Home.Hostname
+		switch f.Action {
+		case workload.Restore:
+			restored = appendOnce(restored, f.Service)
+		case workload.StayHeld:
+			lacking = append(lacking, name)
+		case workload.CheckOnReturn:
+			if len(f.Unchecked) > 0 {
+				unchecked = append(unchecked, name)
+			}
+		case workload.LeaveInBackup:
+			unplaced = append(unplaced, name)
+		case workload.ReportMove:
+			if f.Backup == "" {
+				movedWithoutBackup = appendOnce(movedWithoutBackup, f.Service+" on "+f.MovedFrom)
+			} else {
+				moved = appendOnce(moved, f.Service)
+			}
+		case workload.Keep:
+		}
 	}
 	if len(restored) > 0 {
 		oldest := slices.MinFunc(v.Services.Restores, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
 		backups := words.Plural(len(restored), "its backup of ", "their backups. The oldest, of "+oldest.Service+", is from ")
 		lines = append(lines, "What "+b.list(restored)+" wrote after "+backups+timeAndAge(oldest.Started)+".")
 	}
-	unplaced := v.notRestored()
-	for _, g := range v.Services.Guards {
-		for _, home := range g.Missing {
-			name := g.Service + " on " + home.Hostname
-			if !v.restores(g.Service, home.NodeID) && !v.ChecksOnReturn(home) && !slices.Contains(unplaced, name) {
-				lacking = append(lacking, name)
-			}
+	add := func(format string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, fmt.Sprintf(format, b.list(names)))
 		}
 	}
-	if len(lacking) > 0 {
-		lines = append(lines, "The data of "+b.list(lacking)+". This plan does not restore it, so each of these services stays down. "+
-			"Keep the old disks, which may have the only copy.")
-	}
-	if len(unplaced) > 0 {
-		lines = append(lines, "The plan does not restore the data of "+b.list(unplaced)+". If such a host is lost, name a new one for it.")
-	}
-	for _, m := range v.Services.Moved {
-		moved = appendOnce(moved, m.Service)
-	}
-	if len(moved) > 0 {
-		lines = append(lines, "Swarm has started "+b.list(moved)+" elsewhere, without the data. A warning above has the command that restores it.")
-	}
+	add("The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.", lacking)
+	add("The data of %s, unless the host returns with it. This plan has no usable backup of that data.", unchecked)
+	add("The plan does not restore the data of %s. If such a host is lost, name a new one for it.", unplaced)
+	add("Swarm has started %s elsewhere, without the data. A warning above has the command that restores it.", moved)
+	add("The data of %s. Swarm has started each of these services elsewhere without it, and this plan has no usable backup. Keep the old disks.", movedWithoutBackup)
 	return lines
-}
-
-// notRestored names the services whose data stays on nodes that get no host, or stays in its backup for another reason.
-func (v planScreen) notRestored() (names []string) {
-	p := v.Plan
-	if p.Evidence.Snapshot != nil && p.Services.Model != nil {
-		for _, s := range p.Services.Model.DataServices() {
-			for _, home := range s.Homes {
-				if _, hasHost := p.HostOf(home.NodeID); !hasHost {
-					names = append(names, s.Name+" on "+home.Hostname)
-				}
-			}
-		}
-	}
-	for _, f := range v.Volumes {
-		_, hasHost := p.HostOf(f.NodeID)
-		staysInBackup := !f.Restores && len(f.Kept) == 0 && f.Backup.Method != workload.Save
-		if staysInBackup && !hasMoved(p, f) && (hasHost || p.Evidence.Snapshot != nil) {
-			names = append(names, f.Service+" on "+f.Backup.Hostname)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // flagFor returns the flag that names the new host of a node.
@@ -119,11 +101,6 @@ func flagFor(p *recovery.Plan, nodeID string) string {
 		return "--worker"
 	}
 	return "--manager"
-}
-
-// hasMoved reports whether Swarm has started the service elsewhere, without the data of a lost node.
-func hasMoved(p *recovery.Plan, f volume.Forecast) bool {
-	return p.Services != nil && slices.ContainsFunc(p.Services.Moved, func(b recovery.DataBackup) bool { return b.Service == f.Service && b.NodeID == f.NodeID })
 }
 
 // printServices lists what to copy to each host, and the services that need attention.
@@ -180,18 +157,17 @@ func (v planScreen) printHostNeeds(b *sheet) {
 func (v planScreen) printGuards(b *sheet) {
 	var waiting, held []remark
 	for _, g := range v.Services.Guards {
-		service := "service " + g.Service
 		if len(g.Missing) == 0 && b.verbose {
-			waiting = append(waiting, remark{text: service + " may start only where its data is"})
+			waiting = append(waiting, remark{text: "service " + g.Service + " may start only where its data is"})
 		}
-		for _, home := range g.Missing {
-			switch {
-			case v.restores(g.Service, home.NodeID):
-			case v.ChecksOnReturn(home):
-				waiting = append(waiting, remark{service + " starts when the run has found " + home.String(), "", g.Service, " start when the run has found their data"})
-			default:
-				held = append(held, remark{service + " does not start without " + home.String() + ".", "", g.Service, " do not start without their data."})
-			}
+	}
+	for _, f := range v.Fates() {
+		service := "service " + f.Service
+		switch {
+		case f.Action == workload.CheckOnReturn:
+			waiting = append(waiting, remark{service + " starts when the run has found " + f.Home.String(), "", f.Service, " start when the run has found their data"})
+		case f.Held && f.Action != workload.Restore:
+			held = append(held, remark{service + " does not start without " + f.Home.String() + ".", "", f.Service, " do not start without their data."})
 		}
 	}
 	b.remarks("Waits", waiting)
@@ -204,6 +180,7 @@ func (v planScreen) printGuards(b *sheet) {
 func (v planScreen) printBackups(b *sheet) {
 	var paths []string
 	var cautions, unused []remark
+	fates := v.Fates()
 	for _, f := range v.Volumes {
 		service := "service " + f.Service + " on " + f.Hostname
 		switch {
@@ -222,7 +199,7 @@ func (v planScreen) printBackups(b *sheet) {
 			for _, kept := range f.Kept {
 				cautions = append(cautions, remarkOn(f.Service, fmt.Sprintf("%s has files in %s already, which stay in place of the backup", f.Hostname, kept)))
 			}
-		case hasMoved(v.Plan, f): // a warning has its command
+		case fates.Of(f.Service, f.NodeID).Action == workload.ReportMove: // a warning has its command
 		case len(f.Kept) > 0:
 			text := fmt.Sprintf("%s keeps the files that are there, and does not get %s", service, f.Backup)
 			unused = append(unused, remark{text, "", f.Service, " keep the files that are on " + f.Hostname + ", and do not get their backups"})

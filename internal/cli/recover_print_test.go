@@ -100,7 +100,7 @@ func TestPlanScreenOf300Services(t *testing.T) {
 		h.Missing = append(h.Missing, workload.Requirement{Service: f.Service, Data: data})
 		if i%10 != 0 {
 			v.Volumes = append(v.Volumes, f)
-			v.Services.Restores = append(v.Services.Restores, recovery.DataBackup{Service: f.Service, Started: f.Backup.Started})
+			v.Services.Restores = append(v.Services.Restores, recovery.DataBackup{Service: f.Service, NodeID: f.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started})
 		}
 	}
 	checkRecoveryScreen(t, "plan-300-services", r.Time, v.print)

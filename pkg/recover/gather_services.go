@@ -28,9 +28,19 @@ type HostNeeds struct {
 // hasData reports whether a task may start on the host. A path that could not be checked counts
 // as present, because Docker creates a missing volume but rejects a missing path.
 func (h HostNeeds) hasData(needed []workload.Data) bool {
-	missing := func(r workload.Requirement) bool { return slices.Contains(needed, r.Data) }
-	unchecked := func(r workload.Requirement) bool { return missing(r) && r.Kind != workload.Bind }
-	return !slices.ContainsFunc(h.Missing, missing) && !slices.ContainsFunc(h.Unchecked, unchecked)
+	isUnchecked := func(r workload.Requirement) bool { return r.Kind != workload.Bind && slices.Contains(needed, r.Data) }
+	return !includesAny(h.Missing, needed) && !slices.ContainsFunc(h.Unchecked, isUnchecked)
+}
+
+func includesAny(needs []workload.Requirement, data []workload.Data) bool {
+	return slices.ContainsFunc(needs, func(r workload.Requirement) bool { return slices.Contains(data, r.Data) })
+}
+
+func requirementsOf(service string, data []workload.Data) (needs []workload.Requirement) {
+	for _, d := range data {
+		needs = append(needs, workload.Requirement{Service: service, Data: d})
+	}
+	return needs
 }
 
 // gatherServices reads the services from state, or from a swarm with a quorum, and looks for what
@@ -45,19 +55,29 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 		return nil //nolint:nilerr // an object that this version cannot decode must not prevent the recovery
 	}
 	e.services = workload.New(swarm)
+	if o.Data != nil {
+		e.backups, e.backupsErr = o.Data.Choose(ctx, e, e.services)
+	}
 	needs := e.services.Requirements()
 	hosts := e.hosts(o)
 	needs[hosts[0].nodeID] = e.addOrphanedImages(needs[hosts[0].nodeID], needs)
 	e.Hosts = make([]HostNeeds, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
-		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, needs[h.nodeID]) })
+		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, slices.Concat(needs[h.nodeID], e.idleData(h))) })
 	}
 	wg.Wait()
-	if o.Data != nil {
-		e.backups, e.backupsErr = o.Data.Choose(ctx, e, e.services)
-	}
 	return ctx.Err()
+}
+
+// idleData returns what the backups of services without tasks have for a host, unless it has that node's disk.
+func (e *Evidence) idleData(h inspector) (needs []workload.Requirement) {
+	for _, b := range e.backups {
+		if b.Stopped && b.NodeID == h.nodeID && (h.newDisk || h.isMember) {
+			needs = append(needs, requirementsOf(b.Service, b.localData())...)
+		}
+	}
+	return needs
 }
 
 // addOrphanedImages adds the images of managers that do not return. This host is the only host that is

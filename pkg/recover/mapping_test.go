@@ -19,6 +19,8 @@ type fakeData struct {
 	restores int
 	// movedFrom is a host name.
 	movedFrom string
+	// err fails the restore as a whole.
+	err error
 }
 
 func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]DataBackup, error) {
@@ -29,10 +31,20 @@ func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]
 
 func (d *fakeData) Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error) {
 	d.restores++
+	if d.err != nil {
+		return nil, d.err
+	}
 	if d.failure != "" {
 		return []Problem{{Service: "db", Reason: d.failure}}, nil
 	}
+	if p.Services.Restores[0].Kept != "" {
+		return nil, nil
+	}
+	if d.s.f.volumes["m1/pg"] {
+		return []Problem{{Service: "db", Reason: "The volume is not empty."}}, nil
+	}
 	d.s.f.volumes["m1/pg"] = true
+	p.Services.Restores[0].Restored = true
 	return nil, d.s.EditNodeLabels(ctx, nodeIDs[p.Services.Restores[0].NodeID], func(labels map[string]string) {
 		labels[p.Services.Guards[0].NodeLabel] = workload.DataLabelValue
 	})

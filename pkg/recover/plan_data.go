@@ -16,7 +16,8 @@ type DataRestorer interface {
 	// Choose returns a backup for each service and node that has one. It changes nothing.
 	Choose(ctx context.Context, e *Evidence, services *workload.Model) ([]DataBackup, error)
 	// Restore carries out Services.Restores of the plan, and can be repeated. nodeIDs maps the old nodes to
-	// those that have their places now. The services are held, and a service whose restore fails stays so.
+	// those that have their places now. The services are held, and a service whose restore fails stays so. It sets
+	// Restored or Kept in each element that needs nothing more.
 	Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error)
 }
 
@@ -24,7 +25,7 @@ type DataRestorer interface {
 type DataBackup struct {
 	Service string `json:"service"`
 	NodeID  string `json:"node_id"`
-	// Name identifies the backup, and Started is the time of its data.
+	// Name identifies the backup, and Started is the time of its data. Name is empty if no backup is usable.
 	Name    string    `json:"name"`
 	Started time.Time `json:"started"`
 	// Stopped means that the service has no task.
@@ -33,8 +34,22 @@ type DataBackup struct {
 	Image string `json:"image,omitempty"`
 	// MovedFrom is the ID of the node that had the data, if the service runs on NodeID without it.
 	MovedFrom string `json:"moved_from,omitempty"`
+	// Restored means that the run has restored the backup. Kept is a sentence on why that was not needed.
+	Restored bool   `json:"restored,omitempty"`
+	Kept     string `json:"kept,omitempty"`
 	// Local may be nil. A journal omits it.
 	Local *LocalData `json:"-"`
+}
+
+func (b DataBackup) placed() workload.Placed {
+	return workload.Placed{Service: b.Service, NodeID: b.NodeID}
+}
+
+func (b DataBackup) localData() []workload.Data {
+	if b.Local == nil {
+		return nil
+	}
+	return *b.Local
 }
 
 // LocalData is what a backup has of its node's own disks.
@@ -50,28 +65,22 @@ func (p *Plan) planData() {
 	if err := p.Evidence.backupsErr; err != nil {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("the backups of the volumes cannot be read, so their services may stay held: %v", err))
 	}
-	p.Services.Restores = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
-		h, isMapped := p.HostOf(b.NodeID)
-		if b.Image != "" || p.Services.Sharing.Omits(b.Service, b.NodeID) {
-			return true
+	s := p.Services
+	fates := p.Fates()
+	for _, b := range p.Evidence.backups {
+		switch action := fates.Of(b.Service, b.NodeID).Action; {
+		case b.Image != "":
+			if p.mayNeedImage(b) {
+				s.Images = append(s.Images, b)
+			}
+		case action == workload.Restore:
+			s.Restores = append(s.Restores, b)
+		case action == workload.ReportMove:
+			s.Moved = append(s.Moved, b)
 		}
-		if b.Stopped { // only its host can tell whether it has the data
-			return !p.removes(b.NodeID) && (!isMapped || (h.IsHere() && p.Evidence.Snapshot == nil))
-		}
-		return !isMapped || !slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == b.Service && g.IsMissing(b.NodeID) })
-	})
-	p.Services.Images = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
-		h, isMapped := p.HostOf(b.NodeID)
-		needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
-		isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
-		isUnchecked := strings.Contains(b.Image, "@") && p.disturbs(b.NodeID) // no host is asked for a digest
-		mayNeedImage := isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil
-		return b.Image == "" || !isMapped || !mayNeedImage
-	})
-	p.Services.Moved = slices.DeleteFunc(slices.Clone(p.Evidence.backups), func(b DataBackup) bool {
-		return !p.isLost(b.MovedFrom) || p.removes(b.NodeID) || slices.Contains(p.Services.Restores, b)
-	})
-	if len(p.Services.Restores)+len(p.Services.Images)+len(p.Services.Moved) > 0 {
+	}
+	s.Moved = append(s.Moved, p.unrecordedMoves(fates)...)
+	if slices.ContainsFunc(slices.Concat(s.Restores, s.Images, s.Moved), func(b DataBackup) bool { return b.Name != "" }) {
 		p.Steps = append(p.Steps, restoreDataStep)
 	}
 	if outside := p.Evidence.services.Policy().Runs.Outside; len(outside) > 0 && p.Evidence.Snapshot != nil {
@@ -79,21 +88,44 @@ func (p *Plan) planData() {
 	}
 }
 
-// isLost reports whether the recovery removes a node, replaces it or brings it back.
-func (p *Plan) isLost(nodeID string) bool {
-	h, isMapped := p.HostOf(nodeID)
-	isSurvivor := h.IsHere() && p.Evidence.Snapshot == nil
-	return p.removes(nodeID) || (isMapped && !isSurvivor)
+func (p *Plan) mayNeedImage(b DataBackup) bool {
+	h, isMapped := p.HostOf(b.NodeID)
+	needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
+	isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
+	isUnchecked := strings.Contains(b.Image, "@") && p.disturbs(b.NodeID) // no host is asked for a digest
+	return isMapped && (isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil)
 }
 
-// awaitsRestore reports whether the plan restores data of a home that its host was seen to lack. Files that have
-// appeared there since are not that data: Swarm starts a global service as soon as the host joins.
-func (p *Plan) awaitsRestore(home workload.Home) bool {
-	needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID })
-	return slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool {
-		restores := func(b DataBackup) bool { return b.Service == r.Service && b.NodeID == home.NodeID }
-		return slices.Contains(home.Data, r.Data) && slices.ContainsFunc(p.Services.Restores, restores)
-	})
+// unrecordedMoves returns the moves from lost nodes that only the tasks show. A good backup from after a move has
+// settled that move.
+func (p *Plan) unrecordedMoves(fates workload.Fates) (moved []DataBackup) {
+	for _, m := range p.Services.Model.Moves() {
+		hasData := slices.Contains([]workload.DataAction{workload.Keep, workload.CheckOnReturn}, fates.Of(m.Service, m.NodeID).Action)
+		isSettled := slices.ContainsFunc(p.Evidence.backups, func(b DataBackup) bool {
+			return b.Image == "" && b.placed() == m.Placed && b.Started.After(m.Since)
+		})
+		if hasData && !isSettled && !m.From.Ready && p.isLost(m.From.ID) {
+			moved = append(moved, DataBackup{Service: m.Service, NodeID: m.NodeID, MovedFrom: m.From.ID, Started: m.Since})
+		}
+	}
+	return moved
+}
+
+// openRestores returns the restores that were neither done nor found needless.
+func (p *Plan) openRestores() []DataBackup {
+	if p.Services == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Services.Restores), func(b DataBackup) bool { return b.Restored || b.Kept != "" })
+}
+
+// noteKept records why a restore is not needed, if the plan has one for this data.
+func (p *Plan) noteKept(at workload.Placed, reason string) {
+	for i, b := range p.Services.Restores {
+		if b.placed() == at && !b.Restored {
+			p.Services.Restores[i].Kept = reason
+		}
+	}
 }
 
 // appendMapping makes a token cover the hosts that replace workers, and the backups that the hosts would get.
@@ -104,7 +136,7 @@ func (p *Plan) appendMapping(facts []any) []any {
 		facts = append(facts, w.NodeID, w.Host)
 	}
 	for _, b := range p.Evidence.backups {
-		if _, isMapped := p.HostOf(b.NodeID); isMapped {
+		if _, isMapped := p.HostOf(b.NodeID); isMapped && b.Name != "" {
 			facts = append(facts, b.NodeID, b.Name)
 		}
 	}

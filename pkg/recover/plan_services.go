@@ -86,7 +86,9 @@ func (p *Plan) hasData(home workload.Home) bool {
 		return false
 	}
 	if h, ok := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
-		return h.hasData(home.Data)
+		host, isMapped := p.HostOf(home.NodeID)
+		mayBeNew := isMapped && !p.Evidence.hasOldDisk(host)
+		return h.hasData(home.Data) && !(mayBeNew && includesAny(h.Unchecked, home.Data))
 	}
 	return !home.Awaited && !p.removes(home.NodeID)
 }
@@ -169,13 +171,4 @@ func (p *Plan) guards() []workload.Guard {
 		return nil
 	}
 	return p.Services.Guards
-}
-
-// ChecksOnReturn reports whether the run looks for the data of a home again, when its host has
-// joined. The volumes of a host that is down cannot be seen before.
-func (p *Plan) ChecksOnReturn(home workload.Home) bool {
-	return slices.ContainsFunc(p.Evidence.Hosts, func(h HostNeeds) bool {
-		return (h.NodeID == home.NodeID && !slices.ContainsFunc(h.Missing, func(r workload.Requirement) bool { return slices.Contains(home.Data, r.Data) })) ||
-			(h.NodeID == "" && h.Name == home.Hostname)
-	})
 }

@@ -48,7 +48,7 @@ func (p *Plan) planSharing(model *workload.Model) {
 	stored := map[workload.Placed][]workload.Data{}
 	for _, b := range p.Evidence.backups {
 		if b.Local != nil {
-			stored[workload.Placed{Service: b.Service, NodeID: b.NodeID}] = *b.Local
+			stored[b.placed()] = *b.Local
 		}
 	}
 	p.Services.Sharing = model.Share(hosts, stored)

@@ -3,7 +3,6 @@ package recover
 import (
 	"cmp"
 	"context"
-	"slices"
 )
 
 // ContainerStarter is an optional interface of an Overlay. It starts the containers outside the swarm that Docker
@@ -34,10 +33,8 @@ func (r *run) startContainers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Kind == problemContainer })
-	for _, p := range stopped {
-		p.Kind = problemContainer
-		problems = append(problems, p)
+	for i := range stopped {
+		stopped[i].Kind = problemContainer
 	}
-	return r.saveProblems(ctx, problems)
+	return r.replaceProblems(ctx, hasKind(problemContainer), stopped...)
 }

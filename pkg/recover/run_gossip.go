@@ -55,8 +55,7 @@ func (r *run) verifyGossip(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.kind() == problemOutsideGossip })
-	return r.saveProblems(ctx, append(others, split...))
+	return r.replaceProblems(ctx, hasKind(problemOutsideGossip), split...)
 }
 
 // merge introduces the nodes outside the gossip to this manager, and returns a Problem for each

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // joinedHost is a host of the mapping that is in the swarm now.
@@ -106,9 +108,20 @@ func (r *run) restoreData(ctx context.Context) error {
 	}
 	problems, err := data.Restore(ctx, p, nodeIDs)
 	if err != nil {
-		problems = append(problems, Problem{Node: p.Evidence.Hostname, Reason: fmt.Sprintf("The data was not restored: %v.", err)})
+		problems = append(problems, Problem{Node: p.Evidence.Hostname, Reason: p.describeFailedRestore(err)})
 	}
-	return r.replaceProblems(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
+	return r.replaceFailures(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
+}
+
+func (p *Plan) describeFailedRestore(err error) string {
+	var names []string
+	for _, b := range p.openRestores() {
+		names = append(names, b.Service)
+	}
+	if names = slices.Compact(names); len(names) == 0 {
+		return fmt.Sprintf("The restore has not finished: %v.", err)
+	}
+	return fmt.Sprintf("The data of %s was not restored: %v.", words.ListSome(names, 5), err)
 }
 
 // setUp sets up the backups on a host. A failure is an error only on this host, from which the others get their
@@ -172,15 +185,14 @@ func (r *run) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what
 	if err != nil {
 		problems = []Problem{{Node: h.subject(), Reason: fmt.Sprintf("%s: %v.", what, err)}}
 	}
-	return r.replaceProblems(ctx, kind, func(p Problem) bool { return p.Node == h.subject() }, problems...)
+	return r.replaceFailures(ctx, kind, func(p Problem) bool { return p.Node == h.subject() }, problems...)
 }
 
-func (r *run) replaceProblems(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
+func (r *run) replaceFailures(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
 	for i := range problems {
 		problems[i].Step, problems[i].Remedy = kind, cmp.Or(problems[i].Remedy, "Correct the cause, and repeat this command.")
 	}
-	others := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Step == kind && isOld(p) })
-	return r.saveProblems(ctx, append(others, problems...))
+	return r.replaceProblems(ctx, func(p Problem) bool { return p.Step == kind && isOld(p) }, problems...)
 }
 
 func (j *Journal) hasFailedToReplace(h MappedHost) bool {
@@ -188,9 +200,13 @@ func (j *Journal) hasFailedToReplace(h MappedHost) bool {
 }
 
 // reopenFailed makes a repeated run do the first step that has left a Problem again, and the later steps for
-// hosts and services.
+// hosts and services. A restore without a result counts too, because earlier releases recorded none.
 func (j *Journal) reopenFailed() {
+	awaitsVerdict := j.Recovered().IsZero() || len(j.Problems) > 0
 	first := slices.IndexFunc(j.Plan.Steps, func(s Step) bool {
+		if s.Kind == StepRestoreData && awaitsVerdict && len(j.Plan.openRestores()) > 0 {
+			return true
+		}
 		return slices.ContainsFunc(j.Problems, func(p Problem) bool { return p.Step == s.Kind })
 	})
 	j.Done = slices.DeleteFunc(j.Done, func(d Done) bool {

@@ -54,14 +54,14 @@ func (r *run) verifyNotDown(ctx context.Context) error {
 			return restartErr
 		}
 	}
-	problems := r.uncheckedProblems(problemNodeDown, nodes)
+	var problems []Problem
 	for _, n := range nodes {
 		if r.staysDown(n) {
 			problems = append(problems, Problem{Kind: problemNodeDown, Node: n.Hostname, Reason: nodeDown, Remedy: fmt.Sprintf(
 				"Check that %s can reach port 2377 of the leader. %s", n.Hostname, restartAdvice(n.Hostname))})
 		}
 	}
-	return r.saveProblems(ctx, problems)
+	return r.replaceProblems(ctx, r.isRechecked(problemNodeDown, nodes), problems...)
 }
 
 func (r *run) staysDown(n Node) bool { return n.Reachable && n.Down && r.plan().recovers(n) }
@@ -101,21 +101,12 @@ func (r *run) withRestartLease(ctx context.Context, manager Daemon, restart func
 	return r.withLease(ctx, manager, restart)
 }
 
-// uncheckedProblems returns the journal's problems without the problems of one kind. The problem
-// of an unreachable manager stays, because it cannot be checked.
-func (r *run) uncheckedProblems(kind string, nodes []Node) []Problem {
-	return slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
+// isRechecked selects the problems of one kind, except for an unreachable manager, which cannot be checked.
+func (r *run) isRechecked(kind string, nodes []Node) func(Problem) bool {
+	return func(p Problem) bool {
 		return p.kind() == kind &&
 			!slices.ContainsFunc(nodes, func(n Node) bool { return n.Hostname == p.Node && r.plan().recovers(n) && !n.Reachable })
-	})
-}
-
-func (r *run) saveProblems(ctx context.Context, problems []Problem) error {
-	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {
-		return err
 	}
-	r.journal.Problems = problems
-	return r.journal.save()
 }
 
 func restartAdvice(host string) string {

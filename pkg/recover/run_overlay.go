@@ -50,7 +50,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		return err
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) })
-	problems := r.uncheckedProblems(problemNoOverlay, nodes)
+	var problems []Problem
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr)
@@ -68,7 +68,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 				"Check that no firewall or other program blocks port 7946 on %s. %s", name, restartAdvice(name))})
 		}
 	}
-	return r.saveProblems(ctx, problems)
+	return r.replaceProblems(ctx, r.isRechecked(problemNoOverlay, nodes), problems...)
 }
 
 // recovers reports whether a node is a manager that the recovery has started, joined or promoted.

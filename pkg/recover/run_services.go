@@ -11,46 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
-// Problem is something that a finished recovery leaves to the operator. It is about a service or a
-// node.
-type Problem struct {
-	Service string `json:"service,omitempty"`
-	Node    string `json:"node,omitempty"`
-	Reason  string `json:"reason"`
-	Remedy  string `json:"remedy"`
-	// Step is set if a step has failed. A repeated run tries it again.
-	Step StepKind `json:"step,omitempty"`
-	// Kind identifies the check that has found a problem of a node, so that a repeated check can
-	// replace it. It is empty for other problems, and in the journals of earlier releases.
-	Kind string `json:"kind,omitempty"`
-}
-
-// The values of Problem.Kind. They are stored in journals and never change.
-const (
-	problemNodeDown      = "node-down"
-	problemNoOverlay     = "no-overlay"
-	problemOldAddresses  = "old-addresses"
-	problemOutsideGossip = "outside-gossip"
-	problemContainer     = "container-stopped"
-)
-
-// kind returns Kind. Earlier releases stored none, so it falls back to the text that they wrote.
-func (p Problem) kind() string {
-	switch {
-	case p.Kind != "":
-		return p.Kind
-	case strings.HasPrefix(p.Reason, nodeDown):
-		return problemNodeDown
-	case strings.HasPrefix(p.Reason, noOverlay):
-		return problemNoOverlay
-	case p.Reason == oldAddresses:
-		return problemOldAddresses
-	case strings.HasPrefix(p.Reason, outsideGossip):
-		return problemOutsideGossip
-	}
-	return ""
-}
-
 // holdServices holds services in a swarm with a quorum.
 func (r *run) holdServices(ctx context.Context) error {
 	d, err := r.members().editor(ctx)
@@ -109,6 +69,7 @@ func (r *run) findData(ctx context.Context) error {
 
 func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) error {
 	e := &r.plan().Evidence
+	fates := r.plan().Fates()
 	host := e.inspectorOf(h.MappedHost, h.named)
 	host.editor, _ = h.named.Daemon.(ServiceEditor)
 	if host.isRemote {
@@ -132,18 +93,20 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 				}
 				renamed = renamed || waits
 			}
-			var needs []workload.Requirement
-			for _, one := range home.Data {
-				needs = append(needs, workload.Requirement{Service: g.Service, Data: one})
+			fate := fates.Of(g.Service, home.NodeID)
+			// Files that have appeared since the plan are not the data: Swarm starts a global service as soon as the host joins.
+			isPromised := includesAny(requirementsOf(g.Service, home.Data), fates.Promised(home.NodeID))
+			if renamed || g.IsRestoring(home.NodeID) || isPromised {
+				continue
 			}
-			isPromised := slices.ContainsFunc(r.plan().Services.Restores, func(b DataBackup) bool { return b.Service == g.Service && b.NodeID == home.NodeID })
-			host.newDisk = isPromised || !e.hasOldDisk(h.MappedHost)
-			if renamed || g.IsRestoring(home.NodeID) || r.plan().awaitsRestore(home) || !host.inspect(ctx, needs).hasData(home.Data) {
+			host.newDisk = fate.Action == workload.Restore || !e.hasOldDisk(h.MappedHost)
+			if !host.inspect(ctx, requirementsOf(g.Service, home.Data)).hasData(home.Data) {
 				continue
 			}
 			if err := data.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {
 				return err
 			}
+			r.plan().noteKept(fate.Placed, workload.DescribeKept(h.now.Hostname, home.Data))
 			if h.now.NodeID == home.NodeID || e.swapsID(home.NodeID) {
 				continue
 			}
@@ -210,11 +173,6 @@ func (p *Plan) workerProblems(swarm workload.Swarm, excused []string) (problems 
 	return problems
 }
 
-func (p *Plan) hasDataOn(serviceID string, nodeIDs []string) bool {
-	g, _ := find(p.guards(), func(g workload.Guard) bool { return g.ServiceID == serviceID })
-	return slices.ContainsFunc(g.Homes(), func(h workload.Home) bool { return slices.Contains(nodeIDs, h.NodeID) })
-}
-
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
 func (r *run) checkServices(ctx context.Context) error {
@@ -226,9 +184,7 @@ func (r *run) checkServices(ctx context.Context) error {
 		return err
 	}
 	before := maps.Collect(maps.All(r.plan().Services.Running))
-	guarded := map[string]bool{}
 	for _, g := range r.plan().guards() {
-		guarded[g.ServiceID] = true
 		if !g.Finished { // a task that is still pending at the release could start anywhere
 			before[g.ServiceID] = allTasks
 		}
@@ -263,38 +219,11 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	excused = append(excused, restarting...) // their services must not move if their dockerd restarts
-	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return (p.Service != "" && p.Step == "") || p.kind() == problemOldAddresses || p.kind() == problemOutsideGossip
-	})
-	problems = slices.Concat(problems, workers, split)
-	hasFailed := func(service string) bool {
-		return slices.ContainsFunc(r.journal.Problems, func(p Problem) bool { return p.Service == service && p.Step != "" })
-	}
-	for _, f := range short {
-		if hasFailed(f.Service) {
-			continue
-		}
-		problems = append(problems, Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy})
-	}
-	for _, held := range model.Held() {
-		switch {
-		case hasFailed(held.Name):
-		case slices.ContainsFunc(short, func(f workload.Shortfall) bool { return f.ServiceID == held.ID }):
-			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
-				problems[i].Remedy += " The service is held, so that it cannot start without its data. " + held.Remedy
-			}
-		case len(held.Awaited) > 0 || !guarded[held.ID] || r.plan().hasDataOn(held.ID, excused):
-			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
-		default:
-			if err := unhold(ctx, d, held.ID); err != nil {
-				return err
-			}
-		}
-	}
-	for _, ended := range model.EndedHolds() {
-		if guarded[ended.ID] {
-			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Remedy})
+	end := outcome{plan: r.plan(), model: model, short: short, failed: r.journal.failedSteps(), unsettled: append(excused, restarting...)}
+	problems, release := end.verdict()
+	for _, id := range release {
+		if err := unhold(ctx, d, id); err != nil {
+			return err
 		}
 	}
 	if len(r.plan().guards()) > 0 {
@@ -302,12 +231,20 @@ func (r *run) checkServices(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(workers) == 0 {
-		r.o.Progress(fmt.Sprintf("services that run as before: %d of %d", len(before)-len(short), len(before)))
+	isOld := func(p Problem) bool {
+		return (p.Service != "" && p.Step == "") || p.kind() == problemOldAddresses || p.kind() == problemOutsideGossip
 	}
-	r.journal.Problems = problems
-	if err := r.journal.save(); err != nil || r.plan().serves() {
+	if err := r.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
 		return err
+	}
+	switch {
+	case len(r.journal.Problems) == 0:
+		r.o.Progress(fmt.Sprintf("The services are back: %d of %[1]d run as before.", len(before)))
+	case len(workers) == 0:
+		r.o.Progress(fmt.Sprintf("%d of %d services run their tasks.", len(before)-len(short), len(before)))
+	}
+	if r.plan().serves() {
+		return nil
 	}
 	return r.reportPiles(ctx)
 }

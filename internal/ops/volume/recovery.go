@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -106,6 +105,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			if isHome && s.Requested() {
 				f.movedFrom = inv.MovedFrom(s, it)
 			}
+			b := recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Started: f.Backup.Started, Stopped: !isHome, MovedFrom: f.movedFrom}
 			switch {
 			case !isStopped && !isHome:
 				f.isUnused = true
@@ -113,11 +113,10 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
 			default:
-				chosen = append(chosen, recovery.DataBackup{
-					Service: s.Name, NodeID: it.NodeID, Name: f.Backup.Name(), Started: f.Backup.Started,
-					Stopped: isStopped, MovedFrom: f.movedFrom, Local: new(localData(f.Backup)),
-				})
+				b.Name = f.Backup.Name()
+				b.Local = new(localData(f.Backup))
 			}
+			chosen = append(chosen, b)
 			r.forecasts = append(r.forecasts, f)
 		}
 	}
@@ -133,61 +132,50 @@ func localData(b *volumes.Backup) (all recovery.LocalData) {
 	return all
 }
 
-// Forecasts returns what the plan from the last call of Choose restores, and the backups that it leaves alone. It
-// adds the warnings about the stores and the moved services to the plan.
-func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
+// Warnings returns the warnings about the stores and the moved services, for the plan from the last call of Choose.
+func (r *Recovery) Warnings(p *recovery.Plan) []string {
 	if r.index == nil || p.Services == nil {
 		return nil
 	}
-	p.Warnings = slices.Concat(p.Warnings, r.index.Warnings, r.index.Notes, r.movedWarnings(p))
+	return slices.Concat(r.index.Warnings, r.index.Notes, r.movedWarnings(p))
+}
+
+// Forecasts attaches the backups from the last call of Choose to the fates of its plan. It omits the data that the
+// recovery does not concern.
+func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
+	if p.Services == nil {
+		return nil
+	}
+	fates := p.Fates()
 	for _, f := range r.forecasts {
 		h, isMapped := p.HostOf(f.NodeID)
-		f.Restores = slices.ContainsFunc(slices.Concat(p.Services.Restores, p.Services.Images), func(b recovery.DataBackup) bool {
-			return b.Name == f.Backup.Name() && b.NodeID == f.NodeID
-		})
-		if f.Backup.Method == workload.Save {
+		if isMapped {
 			f.Hostname = h.String()
-			if f.Restores || (isMapped && f.Problem != "" && p.Evidence.Snapshot != nil) {
-				all = append(all, f)
-			}
-			continue
 		}
-		if !isMapped {
-			f.Restores = false
-			if !f.isUnused && p.Evidence.Serving == nil {
-				f.Problem = ""
-				all = append(all, f)
-			}
-			continue
-		}
-		if p.Services.Sharing.Omits(f.Service, f.NodeID) {
+		isConcerned := true
+		switch fate := fates.Of(f.Service, f.NodeID); {
+		case f.Backup.Method == workload.Save:
+			f.Restores = slices.ContainsFunc(p.Services.Images, func(b recovery.DataBackup) bool { return b.Name == f.Backup.Name() && b.NodeID == f.NodeID })
+			isConcerned = f.Restores || (isMapped && f.Problem != "" && p.Evidence.Snapshot != nil)
+		case !isMapped:
+			f.Problem = ""
+			isConcerned = !f.isUnused && p.Evidence.Serving == nil
+		case p.Services.Sharing.Omits(f.Service, f.NodeID):
 			f.Problem = "it cannot share the host " + h.String()
-			all = append(all, f)
-			continue
+		default:
+			f.Restores = fate.Action == workload.Restore
+			for _, part := range f.Backup.Parts {
+				if f.Problem == "" && fate.IsPresent(part.Data) {
+					f.Kept = append(f.Kept, part.Data)
+				}
+			}
+			isConcerned = p.Evidence.Snapshot != nil || h.Worker || f.Restores || fate.Held
 		}
-		guard, _ := find(p.Services.Guards, func(g workload.Guard) bool { return g.Service == f.Service })
-		f.Hostname = h.String()
-		if home, found := find(guard.Homes(), func(h workload.Home) bool { return h.NodeID == f.NodeID }); found || !f.Restores {
-			f.Kept = keptData(p, f, home)
-		}
-		if isNew := p.Evidence.Snapshot != nil || h.Worker; isNew || f.Restores || guard.IsMissing(f.NodeID) {
+		if isConcerned {
 			all = append(all, f)
 		}
 	}
 	return all
-}
-
-// keptData returns the parts of a backup that a host was not seen to lack. home has the data that was looked for,
-// unless the service needs no hold.
-func keptData(p *recovery.Plan, f Forecast, home workload.Home) (kept []workload.Data) {
-	needs, _ := find(p.Evidence.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == f.NodeID })
-	for _, part := range f.Backup.Parts {
-		isPart := func(r workload.Requirement) bool { return r.Data == part.Data }
-		if f.Problem == "" && (home.Data == nil || slices.Contains(home.Data, part.Data)) && !slices.ContainsFunc(slices.Concat(needs.Missing, needs.Unchecked), isPart) {
-			kept = append(kept, part.Data)
-		}
-	}
-	return kept
 }
 
 // Restore implements recovery.DataRestorer.
@@ -205,7 +193,7 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 // to the caller.
 func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
-	if len(r.inventory.Services)+len(p.Services.Images) == 0 {
+	if len(r.inventory.Services)+len(p.Services.Images)+len(p.Services.Restores) == 0 {
 		return nil, nil
 	}
 	if err := r.readBackups(ctx, r.At); err != nil {
@@ -218,42 +206,62 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		chosen = r.chooseNow(nodeIDs)
 	}
 	var steps []*Step
-	for _, b := range chosen {
+	promises := map[*Step]*recovery.DataBackup{}
+	for i, b := range chosen {
 		if step := r.recoveryStep(ctx, p, b, nodeIDs[b.NodeID]); step != nil {
 			steps = append(steps, step)
+			promises[step] = &chosen[i]
+		} else {
+			r.settle(&chosen[i], nodeIDs[b.NodeID])
 		}
 	}
 	r.prepare(ctx, steps)
+	fates := p.Fates()
 	steps = slices.DeleteFunc(steps, func(s *Step) bool {
-		return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
+		return r.keepsPresent(s, promises[s], r.stillMissing(p, fates, nodeIDs, s.node.ID))
 	})
-	r.refuseOccupied(p, nodeIDs, steps)
 	r.switchImagesForDumps(ctx, p, steps)
 	r.carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
 	for _, step := range steps {
+		step.fulfill(promises[step])
 		if step.err == nil {
 			r.Progress(step.String())
-			continue
+		} else {
+			problems = append(problems, r.holdFailed(ctx, step))
 		}
-		consequence := ", so it is held"
-		if needsTask := step.Backup != nil && step.isDump(); isNeverHeld(step.service) && !needsTask {
-			consequence = ""
-		} else if len(step.service.Homes) == 0 { // it must not start on an empty volume when it is scaled up
-			step.home.Tasks = 1
-			_, err := r.hold(ctx, step.service, step.home, func(*workload.Service) {})
-			step.err = errors.Join(step.err, err)
-		}
-		problems = append(problems, recovery.Problem{
-			Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s%s: %s.", step.Hostname, consequence, strings.ReplaceAll(step.err.Error(), "\n", "; ")),
-			Remedy: r.remedyFor(step),
-		})
 	}
 	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
 	}
 	r.releasesStopped = true
-	return problems, r.releaseRestored(ctx, isGuarded)
+	if err := r.releaseRestored(ctx, isGuarded); err != nil {
+		return problems, err
+	}
+	if len(problems) > 1 { // a store that has gone away is their common cause
+		if err := r.readBackups(ctx, r.At); err != nil {
+			return nil, err
+		}
+	}
+	return problems, nil
+}
+
+// holdFailed keeps the service of a failed step from starting on an empty volume when it is scaled up, and returns its problem.
+func (r *restorer) holdFailed(ctx context.Context, step *Step) recovery.Problem {
+	needsTask := step.Backup != nil && step.isDump()
+	consequence := ", so it is held"
+	switch {
+	case isNeverHeld(step.service) && !needsTask, step.isIdleWithData():
+		consequence = ""
+	case len(step.service.Homes) == 0:
+		step.home.Tasks = 1
+		_, err := r.hold(ctx, step.service, step.home, func(*workload.Service) {})
+		step.err = errors.Join(step.err, err)
+	}
+	cause := strings.ReplaceAll(step.err.Error(), "\n", "; ")
+	return recovery.Problem{
+		Service: step.Service, Reason: fmt.Sprintf("Its data was not restored on %s%s: %s.", step.Hostname, consequence, cause), Remedy: r.remedyFor(step),
+	}
 }
 
 func (r *restorer) recoverImages(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (problems []recovery.Problem) {
@@ -267,7 +275,7 @@ func (r *restorer) recoverImages(ctx context.Context, chosen []recovery.DataBack
 	r.loadImages(ctx, steps)
 	for _, step := range steps {
 		if step.err != nil {
-			problems = append(problems, recovery.Problem{Node: step.Hostname, Reason: fmt.Sprintf("The image of service %s was not loaded: %v.", step.Service, step.err)})
+			problems = append(problems, recovery.Problem{Service: step.Service, Node: step.Hostname, Reason: fmt.Sprintf("Its image was not loaded on %s: %v.", step.Hostname, step.err)})
 		}
 	}
 	return problems
@@ -314,7 +322,7 @@ func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recover
 	step := r.newStep(s, home, n, r.index.Find(ctx, b.Name))
 	step.Hostname = cmp.Or(step.Hostname, home.Hostname)
 	switch {
-	case !found:
+	case !found, len(s.Homes) == 0 && b.Restored:
 		return nil
 	case len(s.Homes) > 0 && !home.Awaited:
 		if !h.Member || !hold.IsMissing(nodeID) || hold.Restored[nodeID] != "" {

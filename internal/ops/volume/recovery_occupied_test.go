@@ -1,6 +1,8 @@
 package volume
 
 import (
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,25 +17,6 @@ func (w *world) wantRemedy(problems []recovery.Problem, command string) {
 	if len(problems) != 1 || !strings.Contains(problems[0].Remedy, command) {
 		w.Fatalf("got the problems %+v, want one with %q", problems, command)
 	}
-}
-
-func TestOccupiedVolumeIsAProblem(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, "n1", "n2")
-	w.deploy("app", labels("=true"), volumeAt("uploads", "/data"), volumeAt("other", "/other"))
-	w.write(w.nodes["n1"].VolumeDir("uploads"), photos)
-	w.write(w.nodes["n1"].VolumeDir("other"), photos)
-	w.backUp("")
-	restore := w.loseAll(renamed)
-	dir := w.nodes["a"].VolumeDir("uploads")
-	w.write(dir, files{"settings": "new"})
-	for range 2 {
-		w.wantRemedy(restore(), "restore app --on a --keep-old")
-	}
-	w.want(dir, files{"settings": "new"})
-	w.mustRestore("app", RestoreOptions{On: "a", KeepOld: true})
-	w.mustRecover(restore)
-	w.want(dir, photos)
 }
 
 func TestMovedServiceIsAProblem(t *testing.T) {
@@ -67,12 +50,14 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			p := &recovery.Plan{}
 			p.Evidence.Contents.ClusterID = w.cluster
 			chosen, err := r.Choose(t.Context(), &p.Evidence, w.inventory().Model)
+			chosen = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Name == "" })
 			if err != nil || len(chosen) != 1 || chosen[0].MovedFrom != "n1" || !r.HasBackupsFor("n1") {
 				t.Fatalf("got %+v, %v", chosen, err)
 			}
 			p.Services = &recovery.ServicePlan{Moved: chosen}
-			if r.Forecasts(p); !strings.Contains(strings.Join(p.Warnings, " "), command) {
-				t.Errorf("got the warnings %q", p.Warnings)
+			p.Evidence.Peers = []recovery.Peer{{NodeID: "n1"}}
+			if warnings := r.Warnings(p); !strings.Contains(strings.Join(warnings, " "), command) {
+				t.Errorf("got the warnings %q", warnings)
 			}
 			w.editNode("n1", func(n *workload.Node) { n.Ready = true })
 			c.takePlace(w)
@@ -91,6 +76,54 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 				w.want(dir, photos)
 			}
 			w.mustRecover(restore)
+		}
+	}
+	concurrently(t, tests)
+}
+
+// The plan could not check these hosts. The volume "other" is always empty there.
+func TestLateHosts(t *testing.T) {
+	t.Parallel()
+	present := files{"photo": "present"}
+	tests := map[string]func(*testing.T){}
+	for name, c := range map[string]struct {
+		state                string
+		isStopped, isProblem bool
+		has, want            files
+	}{
+		"new and empty":           {state: recovery.StateInactive, want: photos},
+		"new with files":          {state: recovery.StateInactive, has: present, want: present, isProblem: true},
+		"new with files, stopped": {state: recovery.StateInactive, has: present, want: present, isProblem: true, isStopped: true},
+		"old with files":          {state: recovery.StateLocked, has: present, want: present},
+	} {
+		tests[name] = func(t *testing.T) {
+			w := newWorld(t, "n1", "n2")
+			w.deploy("app", labels("=true"), volumeAt("uploads", "/data"), volumeAt("other", "/other"))
+			w.write(w.nodes["n1"].VolumeDir("uploads"), photos)
+			w.write(w.nodes["n1"].VolumeDir("other"), photos)
+			if c.isStopped {
+				w.scale("app", 0)
+			}
+			w.backUp("")
+			restore := w.loseAll(renamed, func(p *recovery.Plan) {
+				h := &p.Evidence.Hosts[0]
+				h.Missing, h.Unchecked = nil, h.Missing
+				p.Evidence.Managers = []recovery.Manager{{Name: "a", Error: "stopped", Status: recovery.Status{State: c.state}}}
+			})
+			dir := w.nodes["a"].VolumeDir("uploads")
+			require.NoError(t, os.MkdirAll(dir, 0o755))
+			w.write(dir, c.has)
+			if c.isProblem {
+				for range 2 {
+					w.wantRemedy(restore(), "restore app --on a --keep-old")
+				}
+				w.want(dir, c.want)
+				w.mustRestore("app", RestoreOptions{On: "a", KeepOld: true})
+				c.want = photos
+			}
+			w.mustRecover(restore)
+			w.want(dir, c.want)
+			w.want(w.nodes["a"].VolumeDir("other"), photos)
 		}
 	}
 	concurrently(t, tests)

@@ -34,18 +34,29 @@ func TestRestores(t *testing.T) {
 
 // loseAll does what a recovery does before it restores data: it holds the services, and gives the place of each
 // node to an empty host. The function that it returns is the step that restores the data.
-func (w *world) loseAll(mapping map[string]string) func() []recovery.Problem {
+func (w *world) loseAll(mapping map[string]string, edits ...func(*recovery.Plan)) func() []recovery.Problem {
 	model := w.inventory().Model
 	r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
 	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.cluster
-	for id, needs := range model.Requirements() {
-		p.Evidence.Hosts = append(p.Evidence.Hosts, recovery.HostNeeds{NodeID: id, Missing: needs})
-	}
 	chosen, err := r.Choose(w.Context(), &p.Evidence, model)
 	require.NoError(w, err)
 	p.Services.Images = slices.DeleteFunc(slices.Clone(chosen), func(b recovery.DataBackup) bool { return b.Image == "" })
-	p.Services.Restores = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Image != "" })
+	p.Services.Restores = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Image != "" || b.Name == "" })
+	needs := model.Requirements()
+	for _, b := range p.Services.Restores {
+		for _, d := range *b.Local {
+			if b.Stopped {
+				needs[b.NodeID] = append(needs[b.NodeID], workload.Requirement{Service: b.Service, Data: d})
+			}
+		}
+	}
+	for id, missing := range needs {
+		p.Evidence.Hosts = append(p.Evidence.Hosts, recovery.HostNeeds{NodeID: id, Missing: missing})
+	}
+	for _, edit := range edits {
+		edit(p)
+	}
 	w.beginTimeline()
 	for old, now := range mapping {
 		w.editNode(old, func(n *workload.Node) { n.Labels = map[string]string{} })
@@ -65,6 +76,11 @@ func (w *world) loseAll(mapping map[string]string) func() []recovery.Problem {
 		}
 		problems, err := restorer.recover(w.Context(), p, mapping)
 		require.NoError(w, err)
+		for _, b := range p.Services.Restores {
+			if len(problems) == 0 && mapping[b.NodeID] != "" && !b.Restored && b.Kept == "" {
+				w.Errorf("the restore of %s on %s has no result", b.Service, b.NodeID)
+			}
+		}
 		return problems
 	}
 }

@@ -3,7 +3,6 @@ package workload
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -95,9 +94,6 @@ func (m *Model) need(s *service, matching []*node) Need {
 		}
 		reason = cmp.Or(reason, t.Error)
 		homes[t.home] = true
-		for _, id := range t.earlier {
-			earlier[id] = true
-		}
 	}
 	n.Nodes = m.nodeNames(running)
 	if _, held := s.Hold(); held {
@@ -110,9 +106,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	if len(s.data) > 0 {
 		n.DataNodes = m.nodeNames(homes)
-		maps.DeleteFunc(earlier, func(id string, _ bool) bool {
-			return homes[id] || homes[m.successor(id)] || m.wasRestoredSince(s, id, homes)
-		})
+		for _, move := range m.movesOf(s) {
+			earlier[move.From.ID] = true
+		}
 		n.addDataRisks(s, m.nodeNames(earlier))
 	}
 	if !n.Has(IsHeld) {

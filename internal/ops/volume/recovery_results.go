@@ -1,0 +1,108 @@
+package volume
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// fulfill records the result of a step in the restore that the plan has promised.
+func (s *Step) fulfill(promise *recovery.DataBackup) {
+	isKept := len(s.Present) > 0 && len(s.placed) == 0
+	promise.Restored = s.Done && !isKept
+	promise.Kept = ""
+	if s.Done && isKept {
+		promise.Kept = workload.DescribeKept(s.Hostname, s.Present)
+	}
+}
+
+// settle records what an earlier run or the operator has done about a promised restore. Without evidence, it records nothing.
+func (r *restorer) settle(promise *recovery.DataBackup, nodeID string) {
+	if promise.Restored || promise.Kept != "" {
+		return
+	}
+	s := r.inventory.Service(promise.Service)
+	if s == nil {
+		promise.Kept = "The backup was not restored, because the service no longer exists or has no local data."
+		return
+	}
+	if nodeID == "" && len(s.Homes) == 1 { // the operator has chosen another node
+		nodeID = s.Homes[0].NodeID
+	}
+	switch hold, isHeld := s.Hold(); {
+	case isHeld:
+		promise.Restored = hold.Restored[nodeID] != ""
+	case r.wasRestored(*promise, nodeID):
+		promise.Restored = true
+	case wasAccepted(s, *promise, nodeID):
+		promise.Kept = "The backup was not restored, because the present data has a newer good backup."
+	case !promise.Stopped && s.EndedHold == nil:
+		promise.Kept = "The backup was not restored, because the service was released with its present data."
+	}
+}
+
+// wasRestored reports whether the service of b has had a restore on a node since b was made.
+func (r *restorer) wasRestored(b recovery.DataBackup, nodeID string) bool {
+	return r.inventory.Model.Policy().Runs.RestoredAt(b.Service, nodeID).After(b.Started)
+}
+
+// wasAccepted reports whether a node has made a good backup of a service since b was made.
+func wasAccepted(s *inventory.Service, b recovery.DataBackup, nodeID string) bool {
+	it := itemOf(s, workload.Home{NodeID: nodeID})
+	return it != nil && it.Good != nil && it.Good.NodeID == nodeID && it.Good.Started.After(b.Started)
+}
+
+// isIdleWithData reports whether files are in the way of the restore of a service without tasks.
+func (s *Step) isIdleWithData() bool {
+	return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
+}
+
+// keepsPresent reports whether the files that a prepared step has found make it needless, and then settles its promise.
+// It fails a step that would keep other files in place of missing data.
+func (r *restorer) keepsPresent(step *Step, promise *recovery.DataBackup, missing []workload.Data) bool {
+	occupied, isOccupied := step.findOccupied(missing)
+	if isOccupied && step.err == nil {
+		step.err = fmt.Errorf("%s is not empty, and %w", occupied, node.ErrHasData)
+	}
+	if !step.isIdleWithData() {
+		return false
+	}
+	r.settle(promise, step.node.ID)
+	if !isOccupied && !promise.Restored {
+		promise.Kept = workload.DescribeKept(step.Hostname, step.Present)
+	}
+	return promise.Restored || promise.Kept != ""
+}
+
+func (s *Step) findOccupied(missing []workload.Data) (workload.Data, bool) {
+	for _, f := range s.fills {
+		for _, m := range f.request.Mounts {
+			hasOwnDisk := m.Shared || slices.Contains(s.attached, m.Data) || (!m.ByHand && len(m.Options) > 0)
+			if !hasOwnDisk && slices.Contains(s.Present, m.Data) && slices.Contains(missing, m.Data) {
+				return m.Data, true
+			}
+		}
+	}
+	return workload.Data{}, false
+}
+
+// stillMissing returns the data that the plan has promised for a node, and that no restore has supplied since.
+func (r *restorer) stillMissing(p *recovery.Plan, fates workload.Fates, nodeIDs map[string]string, nodeID string) (missing []workload.Data) {
+	for old, now := range nodeIDs {
+		if now == nodeID {
+			missing = append(missing, fates.Promised(old)...)
+		}
+	}
+	for _, b := range p.Services.Restores {
+		if s := r.inventory.Service(b.Service); s != nil && b.Restored && nodeIDs[b.NodeID] == nodeID {
+			home, _ := homeOn(s, nodeID)
+			missing = slices.DeleteFunc(missing, func(d workload.Data) bool { return anyContains(home.Data, d) })
+		}
+	}
+	return missing
+}

@@ -1,0 +1,66 @@
+package recover
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+// Problem is something that a finished recovery leaves to the operator. It is about a service or a
+// node.
+type Problem struct {
+	Service string `json:"service,omitempty"`
+	Node    string `json:"node,omitempty"`
+	Reason  string `json:"reason"`
+	Remedy  string `json:"remedy"`
+	// Step is set if a step has failed. A repeated run tries it again.
+	Step StepKind `json:"step,omitempty"`
+	// Kind identifies the check that has found a problem of a node, so that a repeated check can
+	// replace it. It is empty for other problems, and in the journals of earlier releases.
+	Kind string `json:"kind,omitempty"`
+}
+
+// The values of Problem.Kind. They are stored in journals and never change.
+const (
+	problemNodeDown      = "node-down"
+	problemNoOverlay     = "no-overlay"
+	problemOldAddresses  = "old-addresses"
+	problemOutsideGossip = "outside-gossip"
+	problemContainer     = "container-stopped"
+)
+
+// kind returns Kind. Earlier releases stored none, so it falls back to the text that they wrote.
+func (p Problem) kind() string {
+	switch {
+	case p.Kind != "":
+		return p.Kind
+	case strings.HasPrefix(p.Reason, nodeDown):
+		return problemNodeDown
+	case strings.HasPrefix(p.Reason, noOverlay):
+		return problemNoOverlay
+	case p.Reason == oldAddresses:
+		return problemOldAddresses
+	case strings.HasPrefix(p.Reason, outsideGossip):
+		return problemOutsideGossip
+	}
+	return ""
+}
+
+// replaceProblems stores the result of a check in place of its earlier result, which isOld selects.
+func (r *run) replaceProblems(ctx context.Context, isOld func(Problem) bool, found ...Problem) error {
+	problems := append(slices.DeleteFunc(slices.Clone(r.journal.Problems), isOld), found...)
+	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {
+		return err
+	}
+	r.journal.Problems = problems
+	return r.journal.save()
+}
+
+func hasKind(kind string) func(Problem) bool {
+	return func(p Problem) bool { return p.kind() == kind }
+}
+
+// failedSteps returns the problems that a repeated run tries to solve.
+func (j *Journal) failedSteps() []Problem {
+	return slices.DeleteFunc(slices.Clone(j.Problems), func(p Problem) bool { return p.Step == "" })
+}

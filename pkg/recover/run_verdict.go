@@ -1,0 +1,130 @@
+package recover
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// outcome is the state of the services at the end of a run.
+type outcome struct {
+	plan  *Plan
+	model *workload.Model
+	short []workload.Shortfall
+	// failed are the problems that earlier steps have left.
+	failed []Problem
+	// unsettled are the IDs of the nodes whose tasks may still move.
+	unsettled []string
+}
+
+// verdict compares the outcome with the plan, and does no I/O. It returns at most one problem for each service, and none
+// for the consequences of a failed step. release has the IDs of the held services that run with all their data.
+func (o outcome) verdict() (problems []Problem, release []string) {
+	fates := o.plan.Fates()
+	held := o.model.Held()
+	found := slices.Concat(o.endedHolds(), o.shortfalls(held), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
+	for _, p := range found {
+		if !o.isExplained(p.Service, fates) && !hasProblem(problems, p.Service) {
+			problems = append(problems, p)
+		}
+	}
+	keepsHold := slices.Concat(o.failed, o.shortfalls(held), o.remainingHolds(held), o.brokenPromises())
+	for _, h := range held {
+		if !hasProblem(keepsHold, h.Name) {
+			release = append(release, h.ID)
+		}
+	}
+	return problems, release
+}
+
+func hasProblem(all []Problem, service string) bool {
+	return slices.ContainsFunc(all, func(p Problem) bool { return p.Service == service })
+}
+
+// isExplained reports whether a failed step accounts for the state of a service. If the restore has failed as a whole,
+// any service may be waiting for another one.
+func (o outcome) isExplained(service string, fates workload.Fates) bool {
+	return slices.ContainsFunc(o.failed, func(p Problem) bool {
+		switch {
+		case p.Service != "":
+			return p.Service == service
+		case p.Step == StepReplaceWorker:
+			host, _ := find(o.plan.Mapping, func(h MappedHost) bool { return h.Worker && h.subject() == p.Node })
+			return fates.Of(service, host.NodeID).Action == workload.Restore
+		}
+		return p.Step == StepRestoreData
+	})
+}
+
+func (o outcome) guardOf(serviceID string) (workload.Guard, bool) {
+	return find(o.plan.guards(), func(g workload.Guard) bool { return g.ServiceID == serviceID })
+}
+
+func (o outcome) endedHolds() (problems []Problem) {
+	for _, ended := range o.model.EndedHolds() {
+		if _, isGuarded := o.guardOf(ended.ID); isGuarded {
+			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Remedy})
+		}
+	}
+	return problems
+}
+
+func (o outcome) shortfalls(held []workload.Held) (problems []Problem) {
+	for _, f := range o.short {
+		p := Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy}
+		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Remedy != p.Remedy {
+			p.Remedy += " The service is held, so that it cannot start without its data. " + h.Remedy
+		}
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+func (o outcome) remainingHolds(held []workload.Held) (problems []Problem) {
+	for _, h := range held {
+		g, isGuarded := o.guardOf(h.ID)
+		mayMove := slices.ContainsFunc(g.Homes(), func(home workload.Home) bool { return slices.Contains(o.unsettled, home.NodeID) })
+		if len(h.Awaited) > 0 || !isGuarded || mayMove {
+			problems = append(problems, Problem{Service: h.Name, Reason: h.Text, Remedy: h.Remedy})
+		}
+	}
+	return problems
+}
+
+// brokenPromises reports each restore of the plan that was neither done nor kept for a reason.
+func (o outcome) brokenPromises() (problems []Problem) {
+	for _, b := range o.plan.openRestores() {
+		name := sanitize.ShellWord(b.Service)
+		accept := "swarmdr services release " + name
+		if b.Stopped {
+			accept = "swarmdr volume backup " + name + " --accept"
+		}
+		problems = append(problems, Problem{
+			Service: b.Service,
+			Reason:  fmt.Sprintf("The plan promised to restore its data from %s, but that has not happened.", o.plan.nodeName(b.NodeID)),
+			Remedy: fmt.Sprintf("Run `swarmdr volume restore %s --keep-old --kit FILE`. Only if the present data is right, run `%s`. Then repeat this command.",
+				name, accept),
+		})
+	}
+	return problems
+}
+
+// moves reports the moved services without a usable backup. The DataRestorer reports the others.
+func (o outcome) moves(fates workload.Fates) (problems []Problem) {
+	for _, b := range o.plan.Services.Moved {
+		isRestored := o.model.Policy().Runs.RestoredAt(b.Service, b.NodeID).After(b.Started)
+		if b.Name != "" || isRestored || !o.model.HasService(b.Service) {
+			continue
+		}
+		f := fates.Of(b.Service, b.NodeID)
+		problems = append(problems, Problem{
+			Service: b.Service,
+			Reason:  workload.DescribeMove(f.Home.Hostname, f.MovedFrom),
+			Remedy: fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run `swarmdr volume restore %s --keep-old --kit FILE`.",
+				f.MovedFrom, sanitize.ShellWord(b.Service)),
+		})
+	}
+	return problems
+}
