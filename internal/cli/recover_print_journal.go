@@ -41,6 +41,7 @@ func printJournal(s *terminal.Streams, j *recovery.Journal, flags string, format
 	}
 	isRecovered := j.Undo == nil && !j.Recovered().IsZero()
 	if isRecovered {
+		printKeptData(b, &j.Plan)
 		printKeyAdvice(b, &j.Plan)
 	}
 	printRollback(b, j, flags)

@@ -250,3 +250,17 @@ func printConstraints(b *sheet, p *recovery.Plan) {
 	}
 	b.remarks("Later", all)
 }
+
+// printKeptData lists the restores of the plan that the run has found needless.
+func printKeptData(b *sheet, p *recovery.Plan) {
+	if p.Services == nil {
+		return
+	}
+	var kept []remark
+	for _, r := range p.Services.Restores {
+		if r.Kept != "" {
+			kept = append(kept, remarkOn(r.Service, r.Kept))
+		}
+	}
+	b.remarks("Kept", kept)
+}

@@ -38,7 +38,6 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 	if err := t.configure(ctx, &o, ""); err != nil {
 		return r, err
 	}
-	t.data.Describe = true
 	e, err := t.gatherEvidence(ctx)
 	q := t.newQuestion(ctx, e, o)
 	mayHideRefusals := err != nil
@@ -107,6 +106,7 @@ func (t *Target) newPlan(ctx context.Context, e *recovery.Evidence, o Options) (
 
 // completePlan adds what the backups and the checks of the hosts show. It refuses a plan whose hosts are not ready.
 func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) error {
+	p.Warnings = append(p.Warnings, t.data.Warnings(p)...)
 	checks, err := t.checkHosts(ctx, p, forecasts, o)
 	if err != nil {
 		return err

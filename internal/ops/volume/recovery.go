@@ -24,8 +24,6 @@ type Recovery struct {
 	RestoreOptions
 	// Point returns the time by which the backups must have finished, or the zero time.
 	Point func(*recovery.Evidence) time.Time
-	// Describe makes Choose read the stores even if it cannot decrypt a backup.
-	Describe bool
 
 	index     *volumes.Index
 	forecasts []Forecast
@@ -62,7 +60,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	coversAll := model.Policy().Volumes == workload.AllData
 	mayHaveBackups := e.Snapshot != nil || coversAll || slices.ContainsFunc(services, workload.DataService.Requested)
 	mayHaveData := len(services) > 0 || coversAll || e.Snapshot != nil // a removed policy may have left images and included data
-	readsStores := identities != nil || (r.Describe && mayHaveBackups)
+	readsStores := identities != nil || mayHaveBackups
 	if err != nil || !mayHaveData || !readsStores {
 		return nil, err
 	}
