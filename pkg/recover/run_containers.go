@@ -6,12 +6,14 @@ import (
 )
 
 // ContainerStarter is an optional interface of an Overlay. It starts the containers outside the swarm that Docker
-// could not restart, usually because their overlay networks were missing then.
+// could not restart, usually because their overlay networks were missing then. It also connects them again to the
+// networks that they lost when their host left the swarm.
 type ContainerStarter interface {
-	// NoteContainers is called with the name of one of GatherOptions.Managers before its agent stops dockerd.
+	// NoteContainers is called with the name of one of GatherOptions.Managers before its agent stops dockerd,
+	// and before it leaves the swarm.
 	NoteContainers(ctx context.Context, manager string) error
 	// StartContainers starts those containers, and the ones that Control has stopped on this host, whose name is
-	// here. It returns a Problem for each that stays stopped, and can be repeated.
+	// here. It returns a Problem for each that stays stopped or disconnected, and can be repeated.
 	StartContainers(ctx context.Context, here string) ([]Problem, error)
 }
 
