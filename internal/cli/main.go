@@ -44,7 +44,7 @@ func Main(args []string, streams *terminal.Streams) int {
 }
 
 // exitSignals returns the signals that stop a command. They include SIGHUP, except under
-// nohup and in the agent, which reloads its configuration instead.
+// nohup and in the agent, which reloads its configuration instead. A run ignores it once it is confirmed.
 func exitSignals(root *cobra.Command, args []string) []os.Signal {
 	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	c, _, err := root.Find(args)
@@ -84,6 +84,9 @@ Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {
+			if token, _ := c.Flags().GetString("confirm"); token != "" {
+				s.SurviveHangup()
+			}
 			slog.SetDefault(s.Logger())
 			printTimes(s.Err, c.Flags())
 		},

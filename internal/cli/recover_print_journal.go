@@ -63,6 +63,8 @@ func printOutcome(b *sheet, j *recovery.Journal) {
 	b.gap()
 	finished := "The recovery finished after " + units.Seconds(j.Finished.Sub(j.Begun))
 	switch {
+	case j.IsUnfinished() && j.IsRunning():
+		b.styled("warning", terminal.Warning, "The recovery is still running.")
 	case j.Finished.IsZero():
 		b.styled("warning", terminal.Warning, "The recovery is unfinished. If it has stopped, repeat its command to continue.")
 	case len(j.Problems) > 0:

@@ -34,6 +34,8 @@ interruption, the same command resumes. Before it stops or removes a manager of 
 working swarm, it waits for the swarm's lease, so that no backup stops another
 manager at the same time.
 
+The run goes on if its terminal is closed or the login is lost. Ctrl-C interrupts it.
+
 A resumed run takes a corrected --manager, --worker or --manager-addr for a node that
 has not joined yet, and other keys or credentials. It refuses a flag that would change
 the plan. "swarmdr status" shows the command that continues an unfinished recovery.
@@ -65,6 +67,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 	if !o.rewindTo.Time.IsZero() { // the swarm keeps writing
 		return usagef("--rewind-to %s: a time may select a different entry by now; use the index that `swarmdr recover plan` printed", o.rewindTo.text)
 	}
+	s.SurviveHangup() // a dialogue confirms without the flag
 	run.Begun = time.Now()
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
 		run.Progress = func(text string) {
@@ -78,6 +81,9 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		}
 		run.Args = o.journalArgs(s)
 		j, err := t.Run(ctx, how, run)
+		if j != nil || s.HasHungUp() { // otherwise nothing has begun, and the operator reads why
+			recordEnding(s, t.Config().StateDir, run.Token, cmp.Or(setupErr, err))
+		}
 		if err != nil && o.command.Name() == "run" { // the dialogue prints its own command
 			defer printContinueHint(s, t.Config().StateDir)
 		}

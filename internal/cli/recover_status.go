@@ -21,9 +21,15 @@ func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
 		Args:    cobra.NoArgs,
 	}
 	c.RunE = o.hostRun(s, out.Validate, func(_ context.Context, h *host.Host, _ []string) error {
+		if e := readEnding(h.Config.StateDir); e != nil && e.Error != "" && !out.json() {
+			e.print(s.Err, s.ErrScreen)
+		}
 		j, err := recovery.OpenJournal(h.Config.StateDir)
 		if err != nil {
 			return err
+		}
+		if j.Undo == nil && !out.json() {
+			defer printContinueHint(s, h.Config.StateDir)
 		}
 		return printJournal(s, j, repeatFlags(c, newRecoverRollbackCommand(s)), journalFormat{json: out.json()})
 	})

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -98,16 +99,19 @@ func offerToContinue(c *cobra.Command, s *terminal.Streams, o *recoverOptions) (
 	}
 	defer h.Close()
 	u := findUnfinished(s, h.Config.StateDir)
-	if u == nil {
+	printLatestRecovery(s.Err, s.ErrScreen, h.Config.StateDir, u)
+	if u == nil || u.journal == nil || !s.IsInteractive() || o.json() {
 		return false, nil
 	}
-	u.print(s.Err, s.Screen)
 	j := u.journal
-	if !s.IsInteractive() || o.json() || u.Command == "" || j.Args == nil || j.Undo != nil {
+	if u.Command == "" {
+		return false, exitStatus{exitRefused} // the dialogue would ask for the hosts that the run is replacing
+	}
+	if j.Args == nil || j.Undo != nil {
 		return false, nil
 	}
 	p := &prompter{s: s, in: bufio.NewReader(s.In)}
-	if !strings.EqualFold(p.prompt(c.Context(), "Continue this recovery now? Otherwise a new plan is made.", "yes or no [no]"), "yes") {
+	if !p.askToContinue(c.Context()) {
 		return false, p.err
 	}
 	if err := o.restoreArgs(j.Args); err != nil {
@@ -116,6 +120,17 @@ func offerToContinue(c *cobra.Command, s *terminal.Streams, o *recoverOptions) (
 	defer printContinueHint(s, h.Config.StateDir)
 	run := restore.RunOptions{Token: j.Plan.Token, Wait: defaultRecoverWait}
 	return true, runRecoverRun(c.Context(), s, o, run, repeatFlags(c, newRecoverRollbackCommand(s)))
+}
+
+func (p *prompter) askToContinue(ctx context.Context) bool {
+	for {
+		switch strings.ToLower(p.prompt(ctx, "Continue this recovery now? Otherwise a new plan is made.", "yes or no [yes]")) {
+		case "", "y", "yes":
+			return p.err == nil
+		case "n", "no":
+			return false
+		}
+	}
 }
 
 // restoreArgs sets the stored flags that the operator has not given again.

@@ -83,8 +83,8 @@ Exit codes, the same as for quorum:
 
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
 	unfinished := findUnfinished(s, h.Config.StateDir)
-	if unfinished != nil && !o.json() {
-		unfinished.print(s.Out, s.Screen)
+	if !o.json() {
+		printLatestRecovery(s.Out, s.Screen, h.Config.StateDir, unfinished)
 	}
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)

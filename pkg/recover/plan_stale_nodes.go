@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
 	// ErrVotersNeedAttention accompanies ErrNothingToDo if a voter is unreachable or the number
 	// of voters is even. Only the operator can decide what to do about either.
 	ErrVotersNeedAttention = errors.New("a voter is unreachable, or the number of voters is even")
+	// ErrServicesHeld accompanies ErrNothingToDo while a service is held, for example by a recovery on another manager.
+	ErrServicesHeld = errors.New("a service is held")
 	// ErrRebalanceWithQuorum is returned by NewPlan for PlanOptions.Rebalance in a swarm that has a
 	// quorum.
 	ErrRebalanceWithQuorum = errors.New("tasks are rebalanced only after a recovery, and this swarm has a quorum")
@@ -45,7 +49,7 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 		return err
 	}
 	if len(c.steps)+len(e.NewWorkers) == 0 {
-		return c.nothingToDo()
+		return e.explainHeld(c.nothingToDo())
 	}
 	if err := errors.Join(refuseFinal(o), p.placeBroken(o)); err != nil {
 		return err
@@ -107,6 +111,22 @@ func (c *cleanup) nothingToDo() error {
 		err.kinds = append(err.kinds, ErrVotersNeedAttention)
 	}
 	return err
+}
+
+// explainHeld adds the held services to a refusal that calls the swarm healthy.
+func (e *Evidence) explainHeld(err error) error {
+	if e.services == nil {
+		return err
+	}
+	var names []string
+	for _, held := range e.services.Held() {
+		names = append(names, held.Name)
+	}
+	if len(names) == 0 {
+		return err
+	}
+	subject := words.Plural(len(names), "the service ", "the services ") + withVerb(names, "is", "are")
+	return &multiError{fmt.Sprintf("%s held, although %v", subject, err), []error{ErrServicesHeld, err}}
 }
 
 // goneNodes returns the nodes to remove: stale nodes, old nodes of reinstalled hosts, and

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
@@ -186,6 +187,7 @@ func runRemote(ctx context.Context, host string, run func(*exec.Cmd) error, comm
 	errs := capped{maxBytes: maxRemoteOutput}
 	cmd.Stderr = &errs
 	cmd.WaitDelay = time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // on a shared connection, ssh exits even on an ignored SIGHUP
 	err = run(cmd)
 	return afterMarker(errs.text), err
 }
