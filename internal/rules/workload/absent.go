@@ -56,7 +56,7 @@ func (m *Model) GlobalData(c Change) (names []string) {
 	c.apply(&n)
 	after := newNode(n)
 	for _, s := range m.services {
-		if s.Global && len(s.data) > 0 && !s.matches(&m.nodes[i]) && s.matches(&after) {
+		if s.Global && len(m.tied(s)) > 0 && !s.matches(&m.nodes[i]) && s.matches(&after) {
 			names = append(names, s.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -43,7 +44,13 @@ type Network struct{ Driver, ConfigFrom string }
 // which is not part of the swarm's state. networks are by ID.
 func (m *Model) HostSettings(nodeID string, networks map[string]Network) (all []string) {
 	for _, s := range m.services {
-		if needs := s.hostSettings(networks); len(needs) > 0 && m.MayRun(s.Service, nodeID) {
+		needs := s.hostSettings(networks)
+		for _, d := range s.data {
+			if share := m.ShareOf(s.Service, d); path.IsAbs(share) {
+				needs = withRule(needs, "the share that was mounted at "+share)
+			}
+		}
+		if len(needs) > 0 && m.MayRun(s.Service, nodeID) {
 			all = append(all, "service "+s.Name+" needs "+strings.Join(needs, ", and "))
 		}
 	}

@@ -128,7 +128,7 @@ func (s *service) stays(before, after *node) bool {
 // that is down counts, unless the changes stop it: it may return at any time. A task that is
 // pending already counts only if the changes let it start.
 func (m *Model) separated(s *service, moving []*slot, after *cluster, changed map[int]bool) (homes []string) {
-	if s.Global || len(s.data) == 0 {
+	if s.Global || len(moving) == 0 || len(m.tied(s)) == 0 {
 		return nil
 	}
 	for _, t := range moving {
@@ -157,5 +157,5 @@ func (m *Model) appendAffected(all []Affected, s *service, nodeIDs []string) []A
 	for _, id := range nodeIDs {
 		ids[id] = true
 	}
-	return append(all, Affected{s.Name, len(nodeIDs), m.nodeNames(ids), s.data})
+	return append(all, Affected{s.Name, len(nodeIDs), m.nodeNames(ids), m.tied(s)})
 }

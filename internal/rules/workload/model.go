@@ -95,7 +95,7 @@ func New(s Swarm) *Model {
 		tasks[t.ServiceID] = append(tasks[t.ServiceID], t)
 	}
 	for _, spec := range s.Services {
-		m.services = append(m.services, newService(spec, tasks[spec.ID]))
+		m.services = append(m.services, newService(s.Policy.withChosenShares(spec), tasks[spec.ID]))
 	}
 	m.included = includedServices(s.Policy.Include)
 	slices.SortFunc(m.services, func(a, b *service) int { return cmp.Compare(a.Name, b.Name) })

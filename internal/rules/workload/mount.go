@@ -19,6 +19,8 @@ type Mount struct {
 	// password, so no result of the model includes them.
 	Driver  string
 	Options map[string]string
+	// IsChosenShare means that the volume is on a share, and that the policy backs it up. Only a Model sets it.
+	IsChosenShare bool
 }
 
 // The kinds of Data.
@@ -27,7 +29,7 @@ const (
 	Bind   = "bind"
 )
 
-// Data is a volume or a path whose contents exist only on the node that runs a task.
+// Data is a volume or a path on the node that runs a task.
 type Data struct {
 	Kind string `json:"kind"`
 	// Source is the name of the volume, or the path on the host. It may be a template.
@@ -41,10 +43,8 @@ func (d Data) String() string {
 	return d.Kind + " " + d.Source
 }
 
-// LocalData returns the mounts that tie a task to its node.
-//
-// The spec cannot show that a bound path or an existing volume leads to shared storage, so
-// both count as local.
+// LocalData returns the mounts whose files a node can back up. The spec cannot show that a bound path or an existing
+// volume leads to a share, so see [Model.TiedData] for those that tie a task to its node.
 func (s Service) LocalData() []Data {
 	var all []Data
 	for _, m := range s.Mounts {
@@ -69,7 +69,7 @@ func (m Mount) isLocalData() bool {
 		return !IsSystemPath(m.Source)
 	case Volume:
 		// Each new task gets a new anonymous volume, even on the same node.
-		return m.Source != "" && (m.Driver == "" || m.Driver == "local") && isLocalDevice(m.Options)
+		return m.Source != "" && (m.Driver == "" || m.Driver == "local") && (m.IsChosenShare || isLocalDevice(m.Options))
 	}
 	return false
 }

@@ -22,10 +22,12 @@ func DescribeMove(to, from string) string {
 }
 
 // Moves returns the moves that the remaining tasks show, and that no restore has followed. It omits excluded data,
-// and services that only read.
+// shared data, and services that only read.
 func (m *Model) Moves() (all []Move) {
 	for _, s := range m.services {
-		writes := slices.ContainsFunc(s.Mounts, func(one Mount) bool { return one.isLocalData() && !one.ReadOnly })
+		writes := slices.ContainsFunc(m.tied(s), func(d Data) bool {
+			return slices.ContainsFunc(s.MountsOf(d), func(one Mount) bool { return !one.ReadOnly })
+		})
 		if writes && !s.Job && m.Exclusion(s.Service) == "" {
 			all = append(all, m.movesOf(s)...)
 		}

@@ -104,12 +104,13 @@ func (m *Model) need(s *service, matching []*node) Need {
 		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
 			"See `docker service ps --no-trunc "+s.Name+"`.")
 	}
-	if len(s.data) > 0 {
+	tied := m.tied(s)
+	if len(tied) > 0 {
 		n.DataNodes = m.nodeNames(homes)
 		for _, move := range m.movesOf(s) {
 			earlier[move.From.ID] = true
 		}
-		n.addDataRisks(s, m.nodeNames(earlier))
+		n.addDataRisks(s, tied, m.nodeNames(earlier))
 	}
 	if !n.Has(IsHeld) {
 		n.addPlacementRisks(s, matching, len(m.nodes))
@@ -121,10 +122,10 @@ func (m *Model) need(s *service, matching []*node) Need {
 	return n
 }
 
-func (n *Need) addDataRisks(s *service, earlier []string) {
+func (n *Need) addDataRisks(s *service, tied []Data, earlier []string) {
 	if len(earlier) > 0 {
 		n.addRisk(DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", list(earlier)),
-			fmt.Sprintf("Compare the %s on both nodes, and pin the service to the one with the right data.", listData(s.data)))
+			fmt.Sprintf("Compare the %s on both nodes, and pin the service to the one with the right data.", listData(tied)))
 	}
 	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
 		return
@@ -133,7 +134,7 @@ func (n *Need) addDataRisks(s *service, earlier []string) {
 	if len(n.DataNodes) > 1 {
 		remedy = "Use one pinned service for each node, a global service, or shared storage."
 	}
-	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(s.data)), remedy)
+	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(tied)), remedy)
 }
 
 // isOnEachMatchingNode reports whether no task can move, because each node is full.

@@ -37,6 +37,8 @@ type Policy struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Include has the volumes and the absolute paths that are backed up although no service mounts them.
 	Include []string `json:"include,omitempty"`
+	// Shares has the absolute paths and the volumes on shares in which the data of services is backed up.
+	Shares []string `json:"shares,omitempty"`
 	// Set has rules of the form SERVICE:NAME=VALUE, which stand for the label swarmdr.backup.NAME, or for a drill
 	// label. They may contain passwords.
 	Set []string `json:"set,omitempty"`
@@ -74,6 +76,8 @@ type Runs struct {
 	// Counts has the records that each store must have. Losses stay until the records are back, or an operator accepts them.
 	Counts []RecordCount `json:"counts,omitempty"`
 	Losses []RecordLoss  `json:"losses,omitempty"`
+	// Shared has the data that is on shares, whether or not it is backed up.
+	Shared []SharedData `json:"shared,omitempty"`
 	// Restored has the oldest note first.
 	Restored []Restored `json:"restored,omitempty"`
 }

@@ -204,6 +204,9 @@ func (p *sharingPlan) usesOn(nodeID string) (all []use) {
 			}
 		}
 		for _, d := range data {
+			if !s.Global && p.m.ShareOf(s.Service, d) != "" { // the nodes had the same files
+				continue
+			}
 			isWritten := slices.ContainsFunc(s.MountsOf(d), func(m Mount) bool { return !m.ReadOnly })
 			all = append(all, use{placed, d, isWritten, slices.Contains(p.stored[placed], d)})
 		}

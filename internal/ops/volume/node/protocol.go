@@ -143,6 +143,8 @@ type Request struct {
 // Mount is a volume or a bind mount. A backup needs only its Data.
 type Mount struct {
 	volumes.Part
+	// ChosenShare means that the policy backs up the share that has this data.
+	ChosenShare bool `json:"chosen_share,omitempty"`
 	// Databases comes from the managers of commit ad237dbe, and is ignored.
 	Databases []string `json:"databases,omitempty"`
 	// Options are those with which a missing volume is created.

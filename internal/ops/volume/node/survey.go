@@ -26,6 +26,8 @@ type Found struct {
 	// and is the same on each node that has that directory.
 	OnHost bool   `json:"on_host,omitempty"`
 	Shared string `json:"shared,omitempty"`
+	// Share is workload.SharedData.Share. Earlier releases set only Shared.
+	Share string `json:"share,omitempty"`
 	// Size is in bytes. SearchTruncated means that the search has stopped before it had seen all files.
 	Size            int64      `json:"size,omitempty"`
 	SearchTruncated bool       `json:"larger,omitempty"`
