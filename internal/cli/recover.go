@@ -61,6 +61,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice on a new host or if the swarm moves)")
 	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
+	f.BoolVar(&o.plan.KeepOld, "keep-old", false, "restore the services that run elsewhere without the data of a lost node, and keep their present data under another name")
 	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end")
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
@@ -68,7 +69,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	must(f.MarkHidden("prove-failover"))
 	groupFlagsBy(c, `
 		The hosts: manager worker as advertise-addr manager-addr fenced promote
-		The backup to recover from: kit snapshot at timeline cluster any-signer other-swarm
+		The backup to recover from: kit snapshot at timeline cluster any-signer other-swarm keep-old
 		The log of a survivor: survivor behind accept-loss discard-tail rewind-to dir method
 		Repairs in a working swarm: replace remove new-id
 		After the recovery: no-setup share-credentials rebalance verify-failover

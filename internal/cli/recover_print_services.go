@@ -54,12 +54,15 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	if v.Services == nil {
 		return nil
 	}
-	var restored, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
+	var restored, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
 	for _, f := range v.Fates() {
 		name := f.Service + " on " + f.Home.Hostname
 		switch f.Action {
 		case workload.Restore:
 			restored = appendOnce(restored, f.Service)
+			if f.Replaces {
+				replaced = append(replaced, describeMoved(f))
+			}
 		case workload.StayHeld:
 			lacking = append(lacking, name)
 		case workload.CheckOnReturn:
@@ -72,7 +75,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 			if f.Backup == "" {
 				movedWithoutBackup = appendOnce(movedWithoutBackup, f.Service+" on "+f.MovedFrom)
 			} else {
-				moved = appendOnce(moved, f.Service)
+				moved = append(moved, describeMoved(f))
 			}
 		case workload.Keep:
 		}
@@ -90,9 +93,17 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	add("The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.", lacking)
 	add("The data of %s, unless the host returns with it. This plan has no usable backup of that data.", unchecked)
 	add("The plan does not restore the data of %s. If such a host is lost, name a new one for it.", unplaced)
-	add("Swarm has started %s elsewhere, without the data. A warning above has the command that restores it.", moved)
+	add("The run stops %s, and keeps the present data beside the restored data.", replaced)
+	add("Swarm runs %s without the earlier data. Only --keep-old restores it.", moved)
 	add("The data of %s. Swarm has started each of these services elsewhere without it, and this plan has no usable backup. Keep the old disks.", movedWithoutBackup)
 	return lines
+}
+
+func describeMoved(f workload.Fate) string {
+	if f.MovedAt.IsZero() {
+		return f.Service + " (on " + f.Home.Hostname + ")"
+	}
+	return f.Service + " (on " + f.Home.Hostname + " since " + units.Time(f.MovedAt) + ")"
 }
 
 // flagFor returns the flag that names the new host of a node.
@@ -150,7 +161,7 @@ func (v planScreen) printHostNeeds(b *sheet) {
 	b.remarks("Unchecked", unchecked)
 	b.remarks("Prepare", settings)
 	if len(settings) > 0 {
-		b.field("Prepare", "No backup has these settings of Docker. Check them before the run.")
+		b.field("Prepare", "No backup has these settings of the host. Check them before the run.")
 	}
 }
 
@@ -166,7 +177,7 @@ func (v planScreen) printGuards(b *sheet) {
 		switch {
 		case f.Action == workload.CheckOnReturn:
 			waiting = append(waiting, remark{service + " starts when the run has found " + f.Home.String(), "", f.Service, " start when the run has found their data"})
-		case f.Held && f.Action != workload.Restore:
+		case f.Held && f.Action != workload.Restore && f.Action != workload.Keep:
 			held = append(held, remark{service + " does not start without " + f.Home.String() + ".", "", f.Service, " do not start without their data."})
 		}
 	}
@@ -189,6 +200,9 @@ func (v planScreen) printBackups(b *sheet) {
 				b.fieldf("Restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
 			}
 			for _, part := range f.Backup.Parts {
+				if part.Shared && !slices.Contains(f.Kept, part.Data) {
+					cautions = append(cautions, remarkOn(f.Service, "The "+part.Data.String()+" is on a share, and is restored only if it has no files."))
+				}
 				if part.Kind == workload.Bind { // a forged backup could name any path, so all are shown
 					paths = appendOnce(paths, part.Source+" on "+f.Hostname)
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -233,8 +234,11 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 			return nil, err
 		case r.Plan.Token != "": // the run would wait for these hosts, even at a mistyped address
 			unready = slices.DeleteFunc(unready, func(a *hostAnswer) bool { return a.isRepeated || a.text == "same" })
+			if len(unready) == 0 && d.askKeepOld(r.Plan) {
+				continue
+			}
 			if len(unready) == 0 {
-				return r.Plan, nil
+				return r.Plan, d.err
 			}
 			fmt.Fprintln(d.s.Err)
 		case d.askFences(r.Plan):
@@ -248,6 +252,25 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 		}
 	}
 	return nil, d.err
+}
+
+// askKeepOld reports whether the operator wants the backups of the services that run without the data of a lost node.
+func (d *hostDialog) askKeepOld(p *recovery.Plan) bool {
+	var moved []string
+	for _, f := range p.Fates() {
+		if f.Action == workload.ReportMove && f.Backup != "" {
+			moved = append(moved, describeMoved(f))
+		}
+	}
+	if len(moved) == 0 {
+		return false
+	}
+	fmt.Fprintln(d.s.Err)
+	if !d.agrees("Swarm runs " + sanitize.Text(words.List(moved)) + " without the earlier data. Restore the backup, and keep the present data beside it?") {
+		return false
+	}
+	d.set("keep-old", "true")
+	return true
 }
 
 // askFences reports whether the operator has confirmed that the old hosts which do not answer are switched off.

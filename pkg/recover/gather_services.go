@@ -64,7 +64,8 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	e.Hosts = make([]HostNeeds, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
-		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, slices.Concat(needs[h.nodeID], e.idleData(h))) })
+		own := withoutShareVolumes(e.services, slices.Concat(needs[h.nodeID], e.idleData(h)), e.mayHaveLostShare)
+		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, own) })
 	}
 	wg.Wait()
 	return ctx.Err()
@@ -135,6 +136,8 @@ type inspector struct {
 	newDisk bool
 	// isMember means that the host is another node, which does not have the volumes of the node that it replaces.
 	isMember bool
+	// model knows which data is on a share. It may be nil.
+	model *workload.Model
 }
 
 // hosts returns an inspector for each host of the mapping.
@@ -162,7 +165,7 @@ func (e *Evidence) hasOldDisk(h MappedHost) bool {
 
 func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
 	isHere := h.IsHere() || h.sharesThisHost()
-	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member}
+	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member, model: e.services}
 	m := e.managerOf(h)
 	i.dataRoot = m.Status.DataRoot
 	i.newDisk = !e.hasOldDisk(h)
@@ -193,7 +196,7 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 	results := map[workload.Data]presence{}
 	for _, r := range needs {
 		if _, ok := results[r.Data]; !ok {
-			results[r.Data] = h.check(ctx, r.Data)
+			results[r.Data] = h.forData(r).check(ctx, r.Data)
 		}
 		switch results[r.Data] {
 		case absent:
@@ -210,6 +213,15 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 		}
 	}
 	return found
+}
+
+// forData lets another node look for the data of a lost one if that is on a share.
+func (h inspector) forData(r workload.Requirement) inspector {
+	if h.isMember && h.model != nil && h.model.IsShared(r.Service, r.Data) {
+		h.isMember = false
+		h.newDisk = true // an empty directory may be a bare mount point
+	}
+	return h
 }
 
 // inspectTimeout is short, because a manager without a leader looks for an unknown volume in the

@@ -56,6 +56,9 @@ type PlanOptions struct {
 	// Addresses are those that managers will advertise, by name; the default is the address in the
 	// log, or dockerd's choice if the swarm moves or the host is a new one without that address.
 	Addresses map[string]string
+	// KeepOld restores the services that Swarm has started elsewhere, without the data of a lost node. Their present
+	// data is renamed and kept.
+	KeepOld bool
 	// SetUp, if set, selects the hosts for which the run ends with RunOptions.SetUp. The token does not depend on it.
 	SetUp func(MappedHost) bool
 }
@@ -68,6 +71,7 @@ type Plan struct {
 	Why         string    `json:"why"`
 	Address     string    `json:"address"`
 	DiscardTail bool      `json:"discard_tail"`
+	KeepOld     bool      `json:"keep_old,omitempty"`
 	// Fences describe the unreachable managers. A plan in which one is not fenced has
 	// no token.
 	Fences []Fence `json:"fences"`
@@ -104,7 +108,7 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken(), e.refuseWorkers(o)); err != nil {
 		return nil, err
 	}
-	p := &Plan{Situation: situationOf(e, o), Method: o.Method, Address: e.Contents.Address, DiscardTail: o.DiscardTail, Evidence: *e}
+	p := &Plan{Situation: situationOf(e, o), Method: o.Method, Address: e.Contents.Address, DiscardTail: o.DiscardTail, KeepOld: o.KeepOld, Evidence: *e}
 	if err := planners[p.Situation](p, e, o); err != nil {
 		return nil, e.explainAddressGone(err)
 	}

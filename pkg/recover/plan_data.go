@@ -139,6 +139,9 @@ func (p *Plan) appendMapping(facts []any) []any {
 		if _, isMapped := p.HostOf(b.NodeID); isMapped && b.Name != "" {
 			facts = append(facts, b.NodeID, b.Name)
 		}
+		if p.KeepOld && b.MovedFrom != "" {
+			facts = append(facts, b.MovedFrom, b.NodeID, b.Name)
+		}
 	}
 	return facts
 }

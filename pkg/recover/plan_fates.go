@@ -3,6 +3,7 @@ package recover
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -26,7 +27,13 @@ func (p *Plan) Fates() (all workload.Fates) {
 			homes[workload.Placed{Service: service, NodeID: home.NodeID}] = home
 		}
 	}
+	movedAt := map[workload.Placed]time.Time{}
 	if model := p.Services.Model; model != nil {
+		for _, m := range model.Moves() {
+			if m.From.ID == backups[m.Placed].MovedFrom {
+				movedAt[m.Placed] = m.Since
+			}
+		}
 		for _, s := range model.DataServices() {
 			addHomes(s.Name, s.Homes)
 		}
@@ -35,7 +42,9 @@ func (p *Plan) Fates() (all workload.Fates) {
 		addHomes(g.Service, g.Homes())
 	}
 	for at, home := range homes {
-		all = append(all, p.fateOf(at, home, backups[at]))
+		f := p.fateOf(at, home, backups[at])
+		f.MovedAt = movedAt[at]
+		all = append(all, f)
 	}
 	slices.SortFunc(all, func(a, b workload.Fate) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Home.Hostname, b.Home.Hostname), cmp.Compare(a.NodeID, b.NodeID))
@@ -59,10 +68,16 @@ func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) work
 	isOmitted := p.Services.Sharing.Omits(at.Service, at.NodeID)
 	isIdleOnLostNode := b.Stopped && p.isLost(at.NodeID) // no hold covers a service without tasks
 	needsBackup := (f.Held && hasHost) || isIdleOnLostNode
+	hasMoved := p.isLost(b.MovedFrom) && !p.removes(at.NodeID)
 	switch {
+	case p.isOnIntactShare(f, hasHost):
+		f.Action = workload.Keep
 	case needsBackup && f.Backup != "" && !isOmitted:
 		f.Action = workload.Restore
-	case p.isLost(b.MovedFrom) && !p.removes(at.NodeID):
+	case hasMoved && f.Backup != "" && p.KeepOld:
+		f.Action = workload.Restore
+		f.Replaces = true
+	case hasMoved:
 		f.Action = workload.ReportMove
 	case isOmitted, isIdleOnLostNode && !isOldHost, !isInspected && p.Evidence.Snapshot != nil:
 		f.Action = workload.LeaveInBackup

@@ -64,7 +64,7 @@ func (s *scheduledSwarm) startLate(o *RunOptions) {
 // The plan alone decides a fate, so each row is a hand-made Evidence. TestPromises runs the hosts that answer late.
 func TestFates(t *testing.T) {
 	for _, row := range []string{
-		// host, volume, service, backup: action, and whether the service is held
+		// host, volume, service, backup, more: action, and whether the service is held
 		"survivor filled running usable: keep",
 		"survivor empty running usable: keep",
 		"survivor missing running usable: restore, held",
@@ -90,10 +90,17 @@ func TestFates(t *testing.T) {
 		"none missing running usable: stay held, held",
 		"none missing stopped locked: leave in backup",
 		"none missing moved none: report move",
+		"new missing moved usable keep-old: restore",
+		"new missing moved locked keep-old: report move",
+		"new missing moved none share: keep",
+		"new filled running usable share: keep",
+		"new empty running usable share: restore, held",
+		"shared filled running usable share: keep, held",
+		"none filled running usable share: keep",
 	} {
 		given, want, _ := strings.Cut(row, ": ")
 		words := strings.Fields(given)
-		p := planFor(t, words[0], words[1], words[2], words[3])
+		p := planFor(t, words[0], words[1], words[2], words[3], words[4:]...)
 		if got := describeFates(p); got != want {
 			t.Errorf("%s: got %q, want %q", given, got, want)
 		}
@@ -101,7 +108,7 @@ func TestFates(t *testing.T) {
 		require.NoError(t, err)
 		var stored Plan
 		require.NoError(t, json.Unmarshal(text, &stored))
-		needsRun := want != "keep" && want != "leave in backup"
+		needsRun := !strings.HasPrefix(want, "keep") && want != "leave in backup"
 		if got := describeFates(&stored); needsRun && got != want {
 			t.Errorf("%s: the journal has %q, want %q", given, got, want)
 		}
@@ -120,7 +127,7 @@ func describeFates(p *Plan) string {
 }
 
 // planFor plans the services after the loss of m2. The service db had its data there, or else on the survivor m1.
-func planFor(t *testing.T, host, volume, service, backup string) *Plan {
+func planFor(t *testing.T, host, volume, service, backup string, more ...string) *Plan {
 	home := "m2"
 	if host == "survivor" {
 		home = "m1"
@@ -139,6 +146,10 @@ func planFor(t *testing.T, host, volume, service, backup string) *Plan {
 		b.NodeID, b.MovedFrom = "id-m1", "id-m2"
 	}
 	p := &Plan{Situation: QuorumLost, Steps: []Step{{Kind: StepVerify}}}
+	p.KeepOld = slices.Contains(more, "keep-old")
+	if slices.Contains(more, "share") {
+		f.Policy.Runs.Shared = []workload.SharedData{{Data: workload.Data{Kind: workload.Volume, Source: "pg"}, Share: "/mnt"}}
+	}
 	e := &p.Evidence
 	e.Contents.NodeID, e.Hostname = "id-m1", "m1"
 	e.Peers = []Peer{{NodeID: "id-m2", Hostname: "m2"}}

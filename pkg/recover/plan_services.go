@@ -54,7 +54,9 @@ func (p *Plan) planServices() {
 	promotions := p.promotions()
 	grows := len(promotions)+len(p.Evidence.NewWorkers) > 0 || slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool { return m.NodeID == "" })
 	disturbed := func(h workload.Home) bool { return p.disturbs(h.NodeID) }
-	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool { return !slices.ContainsFunc(g.Homes(), disturbed) })
+	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool {
+		return !slices.ContainsFunc(g.Homes(), disturbed) || p.mayFailOver(g)
+	})
 	p.Services = &ServicePlan{
 		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),

@@ -190,8 +190,15 @@ func (e *Evidence) servicesWithData(nodeID string, needs []workload.Requirement)
 		}
 	}
 	for _, b := range e.backups {
-		if b.NodeID == nodeID && b.Image == "" {
+		if cmp.Or(b.MovedFrom, b.NodeID) == nodeID && b.Image == "" {
 			names = append(names, b.Service)
+		}
+	}
+	if e.services != nil {
+		for _, m := range e.services.Moves() {
+			if m.From.ID == nodeID && !m.From.Ready {
+				names = append(names, m.Service)
+			}
 		}
 	}
 	slices.Sort(names)

@@ -70,7 +70,12 @@ func (r *run) findData(ctx context.Context) error {
 func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) error {
 	e := &r.plan().Evidence
 	fates := r.plan().Fates()
+	swarm, err := d.Workloads(ctx)
+	if err != nil {
+		return err
+	}
 	host := e.inspectorOf(h.MappedHost, h.named)
+	host.model = workload.New(swarm)
 	host.editor, _ = h.named.Daemon.(ServiceEditor)
 	if host.isRemote {
 		host.dataRoot = h.now.DataRoot
@@ -99,14 +104,18 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 			if renamed || g.IsRestoring(home.NodeID) || isPromised {
 				continue
 			}
-			host.newDisk = fate.Action == workload.Restore || !e.hasOldDisk(h.MappedHost)
-			if !host.inspect(ctx, requirementsOf(g.Service, home.Data)).hasData(home.Data) {
+			expectsBackup := fate.Action == workload.Restore && !fate.Replaces
+			host.newDisk = expectsBackup || !e.hasOldDisk(h.MappedHost)
+			needs := withoutShareVolumes(host.model, requirementsOf(g.Service, home.Data), func(string) bool { return false })
+			if !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
 			if err := data.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {
 				return err
 			}
-			r.plan().noteKept(fate.Placed, workload.DescribeKept(h.now.Hostname, home.Data))
+			if expectsBackup {
+				r.plan().noteKept(fate.Placed, workload.DescribeKept(h.now.Hostname, home.Data))
+			}
 			if h.now.NodeID == home.NodeID || e.swapsID(home.NodeID) {
 				continue
 			}

@@ -155,6 +155,8 @@ func (r *Recovery) Forecasts(p *recovery.Plan) (all []Forecast) {
 		case f.Backup.Method == workload.Save:
 			f.Restores = slices.ContainsFunc(p.Services.Images, func(b recovery.DataBackup) bool { return b.Name == f.Backup.Name() && b.NodeID == f.NodeID })
 			isConcerned = f.Restores || (isMapped && f.Problem != "" && p.Evidence.Snapshot != nil)
+		case fate.Replaces:
+			f.Restores = true
 		case !isMapped:
 			f.Problem = ""
 			isConcerned = !f.isUnused && p.Evidence.Serving == nil
@@ -205,8 +207,12 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	}
 	var steps []*Step
 	promises := map[*Step]*recovery.DataBackup{}
+	fates := p.Fates()
+	var moved []*recovery.DataBackup
 	for i, b := range chosen {
-		if step := r.recoveryStep(ctx, p, b, nodeIDs[b.NodeID]); step != nil {
+		if fates.Of(b.Service, b.NodeID).Replaces {
+			moved = append(moved, &chosen[i])
+		} else if step := r.recoveryStep(ctx, p, b, nodeIDs[b.NodeID]); step != nil {
 			steps = append(steps, step)
 			promises[step] = &chosen[i]
 		} else {
@@ -214,23 +220,19 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		}
 	}
 	r.prepare(ctx, steps)
-	fates := p.Fates()
 	steps = slices.DeleteFunc(steps, func(s *Step) bool {
 		return r.keepsPresent(s, promises[s], r.stillMissing(p, fates, nodeIDs, s.node.ID))
 	})
 	r.switchImagesForDumps(ctx, p, steps)
-	r.carryOut(ctx, steps)
-	r.noteRestored(ctx, steps)
-	for _, step := range steps {
-		step.fulfill(promises[step])
-		if step.err == nil {
-			r.Progress(step.String())
-		} else {
-			problems = append(problems, r.holdFailed(ctx, step))
-		}
-	}
+	problems = append(problems, r.keepPromises(ctx, steps, promises)...)
 	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
+	}
+	if len(moved) > 0 {
+		failed, err := r.replaceMoved(ctx, moved, nodeIDs, isGuarded)
+		if problems = append(problems, failed...); err != nil {
+			return problems, err
+		}
 	}
 	r.releasesStopped = true
 	if err := r.releaseRestored(ctx, isGuarded); err != nil {
@@ -244,12 +246,30 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	return problems, nil
 }
 
+// keepPromises carries out prepared steps, and records their results.
+func (r *restorer) keepPromises(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup) (problems []recovery.Problem) {
+	r.carryOut(ctx, steps)
+	r.noteRestored(ctx, steps)
+	for _, step := range steps {
+		step.fulfill(promises[step])
+		if step.err != nil {
+			problems = append(problems, r.holdFailed(ctx, step))
+			continue
+		}
+		r.Progress(step.String())
+		for _, old := range step.OldPaths {
+			r.Progress(fmt.Sprintf("The earlier data of service %s is kept in %s on %s.", step.Service, old, step.Hostname))
+		}
+	}
+	return problems
+}
+
 // holdFailed keeps the service of a failed step from starting on an empty volume when it is scaled up, and returns its problem.
 func (r *restorer) holdFailed(ctx context.Context, step *Step) recovery.Problem {
 	needsTask := step.Backup != nil && step.isDump()
 	consequence := ", so it is held"
 	switch {
-	case isNeverHeld(step.service) && !needsTask, step.isIdleWithData():
+	case isNeverHeld(step.service) && !needsTask, step.isIdleWithData(), step.Stops:
 		consequence = ""
 	case len(step.service.Homes) == 0:
 		step.home.Tasks = 1

@@ -8,13 +8,13 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// replaceAdvice returns the sentence with the command that puts a backup in the place of other files. A recovery
-// never does that by itself.
+// replaceAdvice returns the sentence with the command that puts a backup in the place of other files.
 func replaceAdvice(service, hostname string, at time.Time) string {
 	command := "swarmdr volume restore " + sanitize.ShellWord(service) + " --on " + sanitize.ShellWord(hostname)
 	if !at.IsZero() {
@@ -38,14 +38,74 @@ func acceptAdvice(service string) string {
 	return fmt.Sprintf(" Only if the new data is right, run `swarmdr volume backup %s --accept`.", sanitize.ShellWord(service))
 }
 
+// replaceMoved restores the services that run without the data of a lost node, and keeps what they have written since.
+// It releases the running services that the recovery itself has not held.
+func (r *restorer) replaceMoved(ctx context.Context, moved []*recovery.DataBackup, nodeIDs map[string]string,
+	isGuarded func(*inventory.Service) bool,
+) ([]recovery.Problem, error) {
+	if err := r.refresh(ctx); err != nil {
+		return nil, err
+	}
+	r.KeepOld = true
+	defer func() { r.KeepOld = false }()
+	var steps []*Step
+	promises := map[*Step]*recovery.DataBackup{}
+	for _, b := range moved {
+		if step := r.movedStep(ctx, b, nodeIDs[b.NodeID]); step != nil {
+			steps = append(steps, step)
+			promises[step] = b
+		}
+	}
+	r.prepare(ctx, steps)
+	if err := r.prefetch(ctx, steps); err != nil {
+		return nil, err
+	}
+	problems := r.keepPromises(ctx, steps, promises)
+	return problems, r.releaseRestored(ctx, func(s *inventory.Service) bool {
+		return isGuarded(s) || len(r.inventory.Model.NodesOf(s.Name))+s.Replicas == 0
+	})
+}
+
+// movedStep returns nil if the restore is no longer needed, or if its node is unknown.
+func (r *restorer) movedStep(ctx context.Context, b *recovery.DataBackup, nodeID string) *Step {
+	s := r.inventory.Service(b.Service)
+	if s == nil || b.Restored {
+		r.settle(b, nodeID)
+		return nil
+	}
+	home, found := homeOn(s, nodeID, b.NodeID)
+	if !found && len(s.Homes) == 1 { // it has moved once more
+		home = s.Homes[0]
+	}
+	n, isMember := r.node(home.NodeID)
+	if !isMember {
+		return nil
+	}
+	hold, _ := s.Hold()
+	if !home.Awaited && (hold.Restored[n.ID] != "" || r.wasRestored(*b, n.ID) || wasAccepted(s, *b, n.ID)) {
+		r.settle(b, n.ID)
+		return nil
+	}
+	step := r.newStep(s, home, n, r.index.Find(ctx, b.Name))
+	if step.Backup == nil {
+		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, b.Name)
+	}
+	return step
+}
+
 // movedWarnings announces the problems of movedProblems. It also names the services whose backups cannot be decrypted.
 func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings []string) {
 	fates := p.Fates()
 	for _, f := range r.forecasts {
-		if f.movedFrom != "" && fates.Of(f.Service, f.NodeID).Action == workload.ReportMove {
-			warnings = append(warnings, fmt.Sprintf("service %s: %s The run keeps what it has written since. %s",
-				f.Service, workload.DescribeMove(f.Hostname, f.Backup.Hostname), replaceAdvice(f.Service, f.Hostname, r.Point(&p.Evidence))))
+		if f.movedFrom == "" || fates.Of(f.Service, f.NodeID).Action != workload.ReportMove {
+			continue
 		}
+		flags := "--keep-old"
+		if f.Problem != "" {
+			flags += " and --kit FILE"
+		}
+		warnings = append(warnings, fmt.Sprintf("service %s: %s To restore its backup, and keep the present files under another name, plan again with %s.",
+			f.Service, workload.DescribeMove(f.Hostname, f.Backup.Hostname), flags))
 	}
 	return warnings
 }

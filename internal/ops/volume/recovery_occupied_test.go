@@ -2,6 +2,7 @@ package volume
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -28,12 +29,13 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 	}
 	tests := map[string]func(*testing.T){}
 	for name, c := range map[string]struct {
-		takePlace          func(*world)
-		isSuspect, accepts bool
+		takePlace                   func(*world)
+		isSuspect, accepts, keepOld bool
 	}{
 		"new host":       {takePlace: replace},
 		"survivor":       {takePlace: share},
 		"suspect backup": {takePlace: replace, isSuspect: true},
+		"keep old":       {takePlace: replace, isSuspect: true, keepOld: true},
 		"accepted":       {takePlace: share, isSuspect: true, accepts: true},
 	} {
 		tests[name] = func(t *testing.T) {
@@ -56,7 +58,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			}
 			p.Services = &recovery.ServicePlan{Moved: chosen}
 			p.Evidence.Peers = []recovery.Peer{{NodeID: "n1"}}
-			if warnings := r.Warnings(p); !strings.Contains(strings.Join(warnings, " "), command) {
+			if warnings := r.Warnings(p); !strings.Contains(strings.Join(warnings, " "), "plan again with --keep-old") {
 				t.Errorf("got the warnings %q", warnings)
 			}
 			w.editNode("n1", func(n *workload.Node) { n.Ready = true })
@@ -65,6 +67,20 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 				problems, err := w.open().newRestorer(t.Context(), r.RestoreOptions).recover(t.Context(), p, nil)
 				require.NoError(t, err)
 				return problems
+			}
+			if c.keepOld {
+				p.KeepOld = true
+				p.Services = &recovery.ServicePlan{Restores: chosen}
+				w.mustRecover(restore)
+				w.want(dir, photos)
+				chosen[0].Restored = false // the run was killed before it saved its journal
+				w.mustRecover(restore)
+				kept, _ := filepath.Glob(dir + ".swarmdr-old-*")
+				if len(kept) != 1 || !chosen[0].Restored || len(w.inventory().Model.Held()) > 0 {
+					t.Fatalf("kept %v, got %+v", kept, chosen)
+				}
+				w.want(kept[0], files{"photo": "new"})
+				return
 			}
 			w.wantRemedy(restore(), command)
 			w.want(dir, files{"photo": "new"})

@@ -13,7 +13,7 @@ import (
 
 // fulfill records the result of a step in the restore that the plan has promised.
 func (s *Step) fulfill(promise *recovery.DataBackup) {
-	isKept := len(s.Present) > 0 && len(s.placed) == 0
+	isKept := len(s.Present) > 0 && len(s.placed)+len(s.OldPaths) == 0
 	promise.Restored = s.Done && !isKept
 	promise.Kept = ""
 	if s.Done && isKept {

@@ -1,6 +1,9 @@
 package workload
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // DataAction is what a recovery does with data.
 type DataAction string
@@ -33,9 +36,12 @@ type Fate struct {
 	Held bool
 	// Backup is empty if none is usable.
 	Backup string
-	// MovedFrom is the name of the node that the service has left.
+	// MovedFrom is the name of the node that the service has left. MovedAt is zero unless the tasks show the move.
 	MovedFrom string
-	Action    DataAction
+	MovedAt   time.Time
+	// Replaces means that the restore renames and keeps what a moved service has written.
+	Replaces bool
+	Action   DataAction
 }
 
 // IsPresent reports whether the host was seen to have d, or is left alone.

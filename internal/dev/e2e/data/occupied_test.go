@@ -42,8 +42,8 @@ func TestOtherFilesInPlaceOfTheBackup(t *testing.T) {
 	const command = "swarmdr volume restore unpinned --on m1 --keep-old"
 	flags := []string{"--identity", v.Identity(), "--no-setup", "--worker", "w1=" + worker}
 	plan := v.Plan("m1", flags)
-	if text := v.Must(append([]string{"recover", "plan"}, flags...)...); !strings.Contains(text, command) {
-		t.Errorf("the plan lacks the command:\n%s", text)
+	if text := v.Must(append([]string{"recover", "plan"}, flags...)...); !strings.Contains(text, "plan again with --keep-old") || !strings.Contains(text, "(on m1 since ") {
+		t.Errorf("the plan lacks the move or the flag:\n%s", text)
 	}
 	run := e2e.RecoverRun(plan.Token, flags)
 	out, stderr, code := v.Try("m1", run...)
