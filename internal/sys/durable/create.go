@@ -56,7 +56,7 @@ func createNamed(path string, perm fs.FileMode, fill func(io.Writer) error) (err
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	err = os.Link(f.Name(), path)
-	if errors.Is(err, unix.EPERM) || errors.Is(err, unix.EOPNOTSUPP) {
+	if errors.Is(err, unix.EPERM) || errors.Is(err, errors.ErrUnsupported) {
 		err = renameNoReplace(f.Name(), path)
 	}
 	if err != nil {

@@ -51,8 +51,19 @@ func ignoreMissing(err error) error {
 	return err
 }
 
+// renameNoReplace takes two steps on NFS, GlusterFS and CephFS, which refuse all flags of renameat2(2). There it would
+// replace a file that is created between these steps.
 func renameNoReplace(from, to string) error {
-	return unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+	if !errors.Is(err, unix.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	if _, err := os.Lstat(to); err == nil {
+		return unix.EEXIST
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return unix.Rename(from, to)
 }
 
 // Exchange swaps two paths of one directory in one step, so that neither is ever
