@@ -178,8 +178,28 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 	if r.Program.RestoresSparse() {
 		args = append(args, "--sparse")
 	}
-	return r.runReading(ctx, call{args: append(args, "--", id), reportsWritten: true})
+	harmless := 0
+	allAreHarmless := false
+	errs := &lineWriter{handle: func(line []byte) {
+		if m := ownerError.FindSubmatch(line); m != nil && r.MayLoseOwner != nil && r.MayLoseOwner(string(m[1])) {
+			harmless++
+		}
+		if total := errorTotal.FindSubmatch(line); total != nil {
+			allAreHarmless = string(total[1]) == fmt.Sprint(harmless)
+		}
+	}}
+	err := r.runReading(ctx, call{args: append(args, "--", id), errs: errs, reportsWritten: true})
+	if allAreHarmless && !verify { // restic verifies nothing after an error
+		return context.Cause(ctx)
+	}
+	return err
 }
+
+// restic goes on after an error with one file, and prints the number of these errors at its end.
+var (
+	ownerError = regexp.MustCompile(`^ignoring error for (/.*?): (?:Lchown: )?lchown /`)
+	errorTotal = regexp.MustCompile(`^Fatal: There were (\d+) errors`)
+)
 
 // Entry is a file or a directory in a snapshot.
 type Entry struct {

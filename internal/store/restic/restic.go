@@ -105,6 +105,8 @@ type Repository struct {
 	Progress func(bytes, total int64)
 	// Retrying, if set, receives restic's message for each request that it repeats.
 	Retrying func(message string)
+	// MayLoseOwner, if set, reports whether Restore succeeds although it cannot set the owner of this path of a snapshot.
+	MayLoseOwner func(path string) bool
 	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
 	// A process in the background gets a low priority for the processors and the disks.
 	Admit func(context.Context) (inBackground bool, release func(), err error)
@@ -144,7 +146,8 @@ var missingIndexFile = regexp.MustCompile(`Load\(<index/.*(does not exist|no suc
 // restic listed it. restic needs the whole index before it writes anything.
 func (r *Repository) runReading(ctx context.Context, c call) error {
 	wasReplaced := false
-	c.errs = &lineWriter{handle: func(line []byte) { wasReplaced = wasReplaced || missingIndexFile.Match(line) }}
+	watcher := &lineWriter{handle: func(line []byte) { wasReplaced = wasReplaced || missingIndexFile.Match(line) }}
+	c.errs = io.MultiWriter(watcher, cmp.Or(c.errs, io.Discard))
 	out := &usedWriter{Writer: cmp.Or(c.out, io.Discard)}
 	c.out = out
 	err := r.run(ctx, c)
