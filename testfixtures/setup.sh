@@ -174,6 +174,7 @@ for what in "$@"; do
 		need openssl openssl
 		need mkfs.ext4 e2fsprogs
 		need strace strace
+		need bindfs bindfs
 		need zstd zstd
 		need aiosmtpd python3-aiosmtpd
 		need mandoc mandoc

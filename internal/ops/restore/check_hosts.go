@@ -211,6 +211,10 @@ func (c *hostCheck) checkPrograms(ctx context.Context) {
 		result.Obstacles = []node.Failure{node.NoRestic}
 	}
 	for _, f := range result.Obstacles {
+		if errors.Is(f.Err(), node.ErrNotMounted) {
+			c.problemf("%s.", f.Error) // it has its remedy
+			continue
+		}
 		remedy := "Make that file system larger."
 		if errors.Is(f.Err(), restic.ErrUnusable) {
 			remedy = resticRemedy(login)

@@ -115,7 +115,7 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 	}
 	var skipped []error
 	for _, m := range w.Mounts {
-		s, err := w.findSource(ctx, m.Data, containers)
+		s, err := w.findSource(ctx, m, containers)
 		if err == nil && s.isFile && w.Method == workload.Dump {
 			err = errors.New("a dump cannot replace a single file")
 		}
@@ -138,8 +138,12 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 	return sources, nil
 }
 
-func (w *worker) findSource(ctx context.Context, d workload.Data, containers []engine.Container) (s source, err error) {
-	if s.location, err = w.locate(ctx, Mount{Part: volumes.Part{Data: d}}); err != nil {
+func (w *worker) findSource(ctx context.Context, m Mount, containers []engine.Container) (s source, err error) {
+	d := m.Data
+	if s.location, err = w.locate(ctx, m); err != nil {
+		if s.isMissing && len(s.options) == 0 { // no task has used the volume on this node
+			return s, ErrAbsent
+		}
 		return s, err
 	}
 	isMounted := slices.ContainsFunc(containers, func(c engine.Container) bool {
@@ -154,14 +158,14 @@ func (w *worker) findSource(ctx context.Context, d workload.Data, containers []e
 	if errors.Is(err, os.ErrNotExist) {
 		return s, ErrAbsent
 	}
-	if err := w.checkAllowed(ctx, d, s.location); err != nil {
+	if err := w.checkAllowed(ctx, m, s.location); err != nil {
 		return s, err
 	}
 	if err != nil {
 		return s, err
 	}
 	s.Data, s.isFile = d, !info.IsDir()
-	s.own, err = w.ownInside(s.path)
+	s.own, err = w.ownInside(s.location)
 	return s, err
 }
 
@@ -203,9 +207,12 @@ func (b *backup) run(ctx context.Context) (err error) {
 	return fmt.Errorf("unknown method %q", b.Method)
 }
 
-// checkPaths notices a symbolic link that has replaced a directory since its path was allowed.
+// checkPaths notices a symbolic link that has replaced a directory since its path was allowed, and a share that has gone.
 func (b *backup) checkPaths() error {
 	for _, s := range b.sources {
+		if err := s.checkStillMounted(s.Data); err != nil {
+			return fmt.Errorf("%s: %w", s.Data, err)
+		}
 		if s.onHost && len(linksOn(s.path)) > 0 {
 			return fmt.Errorf("%s has become a symbolic link during the backup. Check who has made it", s.Data)
 		}

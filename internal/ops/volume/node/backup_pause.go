@@ -144,6 +144,9 @@ func startGuard(h *host.Host) error {
 	}
 	guard := exec.Command(self, Arguments(h, "--guard")...)
 	guard.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if inOwnNamespace() {
+		guard.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS
+	}
 	ready, err := guard.StdoutPipe()
 	if err == nil {
 		err = guard.Start()
@@ -165,6 +168,9 @@ const (
 // Guard reports on ready that it runs, and waits for the end of a pause. It then does what the backup
 // has left undone, and watches the health checks. The cancellation of ctx ends only that watch.
 func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
+	if inOwnNamespace() { // the guard outlives the request, but its copies of the mounts must not
+		_ = syscall.Unmount(sharesDir, syscall.MNT_DETACH)
+	}
 	fmt.Fprintln(ready)
 	always := context.WithoutCancel(ctx)
 	if lock, err := durable.LockFile(always, statePath(n.Host, pauseLock)); err == nil {

@@ -10,7 +10,12 @@ import (
 )
 
 // mountEntry shows the directory root of a file system at point.
-type mountEntry struct{ device, root, point string }
+type mountEntry struct{ device, root, point, kind, source string }
+
+// inner returns the path in the file system for a path at or below the mount point.
+func (m mountEntry) inner(path string) string { return filepath.Join(m.root, path[len(m.point):]) }
+
+var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 
 // mountTable has the mounts of this process, the later ones last.
 type mountTable []mountEntry
@@ -18,26 +23,29 @@ type mountTable []mountEntry
 // readMounts returns an empty table if the kernel's cannot be read.
 func readMounts() (table mountTable) {
 	text, _ := os.ReadFile("/proc/self/mountinfo")
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 	for line := range strings.Lines(string(text)) {
-		if fields := strings.Split(line, " "); len(fields) > 4 {
-			table = append(table, mountEntry{fields[2], unescape(fields[3]), unescape(fields[4])})
+		first, rest, _ := strings.Cut(line, " - ")
+		if a, b := strings.Split(first, " "), strings.Split(rest, " "); len(a) > 4 && len(b) > 1 {
+			table = append(table, mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], unescape(b[1])})
 		}
 	}
 	return table
 }
 
-// locate returns the file system of a path, and its path in that file system.
-func (table mountTable) locate(path string) (device, inner string) {
-	longest := ""
+// at returns the mount that has a path.
+func (table mountTable) at(path string) (found mountEntry) {
 	for _, m := range table {
-		if volumes.IsWithin(path, m.point) && len(m.point) >= len(longest) {
-			longest = m.point
-			device = m.device
-			inner = filepath.Join(m.root, path[len(m.point):])
+		if volumes.IsWithin(path, m.point) && len(m.point) >= len(found.point) {
+			found = m
 		}
 	}
-	return device, inner
+	return found
+}
+
+// locate returns the file system of a path, and its path in that file system.
+func (table mountTable) locate(path string) (device, inner string) {
+	m := table.at(path)
+	return m.device, m.inner(path)
 }
 
 // namesOf returns a path, and the other names that bind mounts give it. Its directory must have no symbolic links.

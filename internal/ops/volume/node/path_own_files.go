@@ -44,9 +44,13 @@ func directoryOf(store config.Store) string {
 
 var errOwnDir = errors.New("it is a store or a directory of swarmdr itself")
 
-// ownInside returns the places inside path that have swarmdr's own files, even if they are configured under another
+// ownInside returns the places inside l that have swarmdr's own files, even if they are configured under another
 // name. A backup would grow by its own size with each run, and a restore would move its own source.
-func (w *worker) ownInside(path string) (inside []string, err error) {
+func (w *worker) ownInside(l location) (inside []string, err error) {
+	path := l.path
+	if l.isOnShare() {
+		inside = oldInside(path)
+	}
 	table := readMounts()
 	for _, dir := range w.ownDirs() {
 		resolved, err := resolve(dir)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -34,7 +33,7 @@ func (l location) marker() string {
 }
 
 // checkAllowed applies the section volumes of the configuration to a path of the host.
-func (w *worker) checkAllowed(ctx context.Context, m workload.Data, l location) error {
+func (w *worker) checkAllowed(ctx context.Context, m Mount, l location) error {
 	if !l.onHost {
 		return nil
 	}
@@ -53,7 +52,7 @@ func (w *worker) checkAllowed(ctx context.Context, m workload.Data, l location) 
 		isListed = isListed || volumes.IsWithin(l.named, filepath.Clean(dir))
 	}
 	if !isListed {
-		if err := w.checkTaskBind(ctx, l.path); err != nil {
+		if err := w.checkTaskBind(ctx, m, l.path); err != nil {
 			return explainLink(l, err)
 		}
 	}
@@ -61,13 +60,13 @@ func (w *worker) checkAllowed(ctx context.Context, m workload.Data, l location) 
 	if pathExists(marker) {
 		return nil
 	}
-	isNamed, isMounted, err := w.findMount(ctx, m, l, containers)
+	isNamed, isMounted, err := w.findMount(ctx, m.Data, l, containers)
 	switch {
 	case err != nil:
 		return err
 	case w.proposes && !isNamed:
 		return nil
-	case !isMounted:
+	case !isMounted && !w.isChosen(m, l, containers):
 		return explainLink(l, ErrNotAllowed)
 	case w.Op != Backup:
 		return nil
@@ -130,7 +129,7 @@ func (w *worker) mayBeRedirected(entry string, containers []engine.Container) bo
 }
 
 // checkTaskBind refuses the paths that only the operator can allow.
-func (w *worker) checkTaskBind(ctx context.Context, path string) error {
+func (w *worker) checkTaskBind(ctx context.Context, m Mount, path string) error {
 	if !w.Host.Config.Volumes.TaskBinds {
 		return ErrNotAllowed
 	}
@@ -145,31 +144,16 @@ func (w *worker) checkTaskBind(ctx context.Context, path string) error {
 	switch {
 	case isSystem || workload.IsHostPath(path):
 		return fmt.Errorf("it has files of the system, of Docker or of swarmdr, and %w", ErrNotAllowed)
-	case sharedAs(path) != "":
+	case !m.ChosenShare && isOnMountedShare(path):
 		return fmt.Errorf("it is on a shared file system, and %w", ErrNotAllowed)
 	}
 	return nil
 }
 
-// sharedAs returns a text that is the same on all nodes for the same directory of a shared file system. It returns ""
-// for a local one.
-func sharedAs(path string) (name string) {
-	table, _ := os.ReadFile("/proc/self/mounts") // without it, everything counts as local
-	longest := ""
-	for line := range strings.Lines(string(table)) {
-		fields := strings.Fields(line)
-		if len(fields) < 3 {
-			continue
-		}
-		if dir := strings.ReplaceAll(fields[1], `\040`, " "); volumes.IsWithin(path, dir) && len(dir) >= len(longest) {
-			longest = dir
-			name = ""
-			if workload.IsSharedFileSystem(fields[2]) {
-				name = digest(fields[0] + filepath.Join("/", path[len(dir):]))
-			}
-		}
-	}
-	return name
+// isChosen reports whether the policy allows a path that no container on this host needs to have mounted. A container
+// on any node may have made a symbolic link on a share.
+func (w *worker) isChosen(m Mount, l location, containers []engine.Container) bool {
+	return m.ChosenShare && l.isOnShare() && !slices.ContainsFunc(linksOn(l.named), isOnMountedShare) && !w.mayBeRedirected(l.named, containers)
 }
 
 func mayHaveReflinks(path string) bool {

@@ -13,6 +13,7 @@
 //	restore      downloads files, moves them into place, and loads dumps
 //	repository   opens, checks, repairs and prunes the restic repositories
 //	path         resolves host paths, and decides which of them may be read or written
+//	share        recognizes network and cluster file systems, mounts their volumes, and checks what they refuse
 package node
 
 import (
@@ -140,14 +141,14 @@ type Request struct {
 	Dial   []probe.Endpoint     `json:"dial,omitempty"`
 }
 
-// Mount is a volume or a bind mount. A backup needs only its Data.
+// Mount is a volume or a bind mount. Of its Part, a backup needs only Data and Shared.
 type Mount struct {
 	volumes.Part
 	// ChosenShare means that the policy backs up the share that has this data.
 	ChosenShare bool `json:"chosen_share,omitempty"`
 	// Databases comes from the managers of commit ad237dbe, and is ignored.
 	Databases []string `json:"databases,omitempty"`
-	// Options are those with which a missing volume is created.
+	// Options are those with which a missing volume is created, or mounted from its share.
 	Options map[string]string `json:"options,omitempty"`
 	// ByHand means that the options come from the backup, because the service's spec has none.
 	ByHand bool `json:"by_hand,omitempty"`
@@ -252,6 +253,8 @@ var (
 	ErrUnreadable = errors.New("restic cannot restore the backup")
 	// ErrAbsent means that a volume or a path does not exist.
 	ErrAbsent = errors.New("it does not exist")
+	// ErrNotMounted means that a mount has Shared set, but is not on a share on this host.
+	ErrNotMounted = errors.New("its share is not mounted")
 	// ErrNoSpace means that a restore would fill a file system.
 	ErrNoSpace = errors.New("not enough disk space")
 	// ErrPauseTooLong means that a pause has ended at its limit, before the copy was complete.
@@ -263,6 +266,7 @@ var (
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
 	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong, "link-not-allowed": ErrLinkNotAllowed,
+	"not-mounted": ErrNotMounted,
 }
 
 type remoteError struct {

@@ -94,12 +94,12 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 		return t, errors.New("Docker mounts its device only for a container, so it must be restored by hand") //nolint:staticcheck // a name
 	}
 	if w.Restricted && !m.Uncovered {
-		if err := w.checkAllowed(ctx, m.Data, t.location); err != nil {
+		if err := w.checkAllowed(ctx, m, t.location); err != nil {
 			return t, err
 		}
 	}
 	if t.path != "" && !m.Uncovered {
-		if t.own, err = w.ownInside(t.path); err != nil {
+		if t.own, err = w.ownInside(t.location); err != nil {
 			return t, err
 		}
 		t.own = append(t.own, w.linksToOwn(t.path)...)
@@ -121,6 +121,12 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	} else if t.present && w.KeepOld && !m.Uncovered {
 		err = cmp.Or(err, t.checkMovable())
 	}
+	if errors.Is(err, fs.ErrPermission) && t.isOnShare() {
+		return t, fmt.Errorf("%w. %s", err, squashAdvice)
+	}
+	if err == nil && len(w.Snapshots) > 0 && !w.skips(t) {
+		err = t.checkShareAccess()
+	}
 	return t, err
 }
 
@@ -129,7 +135,7 @@ func (t target) lacksFiles() bool {
 	if !t.HasFiles() || t.Files == 0 || t.Dumped != "" || pathExists(t.stagingDir()) {
 		return false
 	}
-	has, err := hasData(t.path)
+	has, err := hasData(t.path, t.own...)
 	return !has && err == nil
 }
 
@@ -214,6 +220,11 @@ func (w *worker) restore(ctx context.Context) error {
 		placed = append(placed, t.Data)
 	}
 	targets = nest(targets)
+	for _, t := range targets {
+		if err := w.tryShare(ctx, t); err != nil {
+			return err
+		}
+	}
 	// The manager has stopped the tasks, but their containers may take a while to exit.
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
 		return err
@@ -308,6 +319,9 @@ func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Con
 
 // restoreTo changes the existing data only after the new data is complete and durable.
 func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
+	if err := t.checkStillMounted(t.Data); err != nil {
+		return err
+	}
 	if t.path == "" {
 		v, err := w.Engine.CreateVolume(ctx, t.Source, t.Options)
 		if err != nil {
@@ -318,7 +332,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		}
 	}
 	if old := j[w.oldKey(t)]; old != "" {
-		w.result.OldPaths = append(w.result.OldPaths, old)
+		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if t.resumed && !t.repeats {
 		return t.moveIntoPlace()
@@ -367,8 +381,8 @@ func (w *worker) keepOld(t target, j journal) error {
 	old := j[w.oldKey(t)]
 	w.result.Untouched = false
 	if old == "" || t.resumed {
-		old = t.path + ".swarmdr-old-" + time.Now().UTC().Format("20060102T150405.000Z")
-		w.result.OldPaths = append(w.result.OldPaths, old)
+		old = t.newOldPath()
+		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if !t.resumed {
 		j[w.oldKey(t)] = old
@@ -376,6 +390,6 @@ func (w *worker) keepOld(t target, j journal) error {
 			return err
 		}
 	}
-	w.step("moving the old data to %s", old)
-	return moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir()}))
+	w.step("moving the old data to %s", t.shown(old))
+	return moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir(), old}))
 }

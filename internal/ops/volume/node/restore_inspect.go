@@ -27,6 +27,12 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	}
 	var targets []target
 	for _, m := range w.Mounts {
+		if m.Shared {
+			empty, err := w.inspectShare(ctx, m)
+			note(err)
+			targets = append(targets, empty...)
+			continue
+		}
 		t := target{Mount: m, location: location{path: m.Source}}
 		if m.Kind == workload.Volume {
 			t.path = filepath.Join(cmp.Or(w.DataRoot, "/var/lib/docker"), "volumes", m.Source)
@@ -50,6 +56,27 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	}
 	note(err)
 	return nil
+}
+
+// inspectShare returns no target for a share that has files, because a recovery keeps them.
+func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
+	if m.Kind == workload.Volume && len(m.Options) == 0 { // only dockerd knows where it is
+		return nil, nil
+	}
+	l, err := w.locate(ctx, m)
+	if errors.Is(err, ErrNotMounted) && l.onHost { // without a swarm, the policy cannot be changed
+		return nil, fmt.Errorf("%s: %w. Mount the share on that host, or an empty one if it is lost", m.Data, ErrNotMounted)
+	} else if errors.Is(err, ErrNotMounted) {
+		return nil, fmt.Errorf("%s: %w", m.Data, err)
+	}
+	has, readErr := hasData(l.path, oldInside(l.path)...)
+	if has {
+		w.result.Present = append(w.result.Present, m.Data)
+	}
+	if isEmpty := !has && err == nil && readErr == nil; !isEmpty { // the restore reports what root may not read
+		return nil, nil
+	}
+	return []target{{Mount: m, location: l}}, nil
 }
 
 // outermostTargets returns the targets that are not inside another target. It omits volumes that do not exist yet.

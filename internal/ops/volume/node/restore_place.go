@@ -36,6 +36,16 @@ func (t target) stagingDir() string {
 	return filepath.Join(t.path, data.StagingName)
 }
 
+const oldInfix = ".swarmdr-old-"
+
+func (t target) newOldPath() string {
+	name := oldInfix + time.Now().UTC().Format("20060102T150405.000Z")
+	if t.keepsOldInside() {
+		return filepath.Join(t.path, name)
+	}
+	return t.path + name
+}
+
 func pathExists(paths ...string) bool {
 	return slices.ContainsFunc(paths, func(path string) bool {
 		_, err := os.Lstat(path)
@@ -71,8 +81,8 @@ func dataEntries(path string) ([]string, error) {
 
 // checkMovable refuses old data that a rename cannot take out of the target.
 func (t target) checkMovable() error {
-	if isMountPoint(t.path) {
-		return mountPointError(t.path)
+	if isMountPoint(t.path) && !t.keepsOldInside() {
+		return mountPointError(t.shown(t.path))
 	}
 	for _, point := range readMounts().inside(t.path) {
 		if has, err := hasData(point, t.own...); !isWithinAny(point, t.own) && (has || err != nil) {
@@ -97,7 +107,7 @@ func moveAside(path, old string, kept []string) error {
 		err = durable.MkdirAll(old)
 	}
 	if err == nil {
-		err = copyAttributes(path, old)
+		err = unlessSquashed(old, copyAttributes(path, old))
 	}
 	var whole []string
 	for _, name := range names {
@@ -167,7 +177,7 @@ func (t target) moveIntoPlace() error {
 	if err != nil {
 		return err
 	}
-	return os.Chtimes(t.path, time.Time{}, info.ModTime())
+	return unlessSquashed(t.path, os.Chtimes(t.path, time.Time{}, info.ModTime()))
 }
 
 // merge moves the contents of a directory into another one. The directories that are there already stay, because
@@ -177,7 +187,7 @@ func merge(from, to string) error {
 	if err != nil {
 		return err
 	}
-	if err := copyAttributes(from, to); err != nil {
+	if err := unlessSquashed(to, copyAttributes(from, to)); err != nil {
 		return err
 	}
 	var rest []string
@@ -213,7 +223,7 @@ func mergeWithTime(from, to, reference string) error {
 	if err := merge(from, to); err != nil {
 		return err
 	}
-	return os.Chtimes(to, time.Time{}, info.ModTime())
+	return unlessSquashed(to, os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
 func isDir(path string) bool {
@@ -226,10 +236,10 @@ func (t target) setOwner() error {
 	if t.Owner == (volumes.Owner{}) { // an earlier version has written the record
 		return nil
 	}
-	if err := os.Chown(t.path, int(t.Owner.UID), int(t.Owner.GID)); err != nil {
+	if err := os.Chown(t.path, int(t.Owner.UID), int(t.Owner.GID)); unlessSquashed(t.path, err) != nil {
 		return err
 	}
-	return unix.Chmod(t.path, t.Owner.Mode)
+	return unlessSquashed(t.path, unix.Chmod(t.path, t.Owner.Mode))
 }
 
 // copyAttributes copies the owner, the extended attributes and the mode of a directory.
@@ -249,7 +259,9 @@ func copyAttributes(from, to string) error {
 		if getErr == nil {
 			getErr = unix.Setxattr(to, string(name), value[:size], 0)
 		}
-		err = errors.Join(err, getErr)
+		if !errors.Is(getErr, unix.ENOTSUP) && !errors.Is(getErr, unix.ENODATA) { // shares list attributes that they do not keep
+			err = errors.Join(err, getErr)
+		}
 	}
 	if err == nil {
 		err = unix.Chown(to, int(st.Uid), int(st.Gid))

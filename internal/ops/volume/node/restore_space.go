@@ -39,10 +39,7 @@ func (w *worker) checkSpace(targets []target) (failed error) {
 	}
 	var disks []*disk
 	for _, t := range outermostTargets(targets) {
-		dir := t.path
-		for !pathExists(dir) {
-			dir = filepath.Dir(dir)
-		}
+		dir := nearestExisting(t.path)
 		i := slices.IndexFunc(disks, func(d *disk) bool { return device(d.dir) == device(dir) })
 		if i < 0 {
 			i = len(disks)

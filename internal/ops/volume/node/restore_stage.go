@@ -28,7 +28,7 @@ func (t target) canPrefetch(containers []engine.Container) bool {
 		})
 	})
 	isFreshDirRestore := t.HasFiles() && t.path != "" && !t.resumed && !t.File
-	isExposed := t.onHost && isReachable
+	isExposed := (t.onHost && isReachable) || t.isOnShare() // the containers of other nodes are unknown
 	return isFreshDirRestore && !isMountPoint(t.path) && pathExists(parent) && !isExposed
 }
 
@@ -45,6 +45,11 @@ func (w *worker) fetch(ctx context.Context) error {
 	targets = slices.DeleteFunc(targets, func(t target) bool { return w.skips(t) || t.prefetched })
 	if err := w.checkSpaceFor(ctx, targets); err != nil {
 		return err
+	}
+	for _, t := range targets {
+		if err := w.tryShare(ctx, t); err != nil {
+			return err
+		}
 	}
 	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
 		if !t.canPrefetch(containers) {
@@ -193,6 +198,9 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore removes it
 	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
+	}
+	if t.isOnShare() {
+		r.MayLoseOwner = func(path string) bool { return !t.isContent(path) }
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
 	return syncDuring(dir, func() error {

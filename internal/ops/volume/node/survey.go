@@ -94,12 +94,16 @@ func (w *worker) survey(ctx context.Context) error {
 	}
 	w.result.Machine = w.identifyMachine(ctx)
 	for _, m := range w.Mounts {
-		for _, d := range expandSlots(m.Data, names) {
-			s, err := w.findSource(ctx, d, containers)
-			f := Found{Data: d, Failure: newFailure(err), OnHost: s.onHost}
-			if s.onHost {
-				f.Shared = sharedAs(s.path)
+		all := expandSlots(m.Data, names)
+		if len(all) == 0 && m.Shared && m.Kind == workload.Bind { // a bare mount point has no slots either
+			if _, err := w.locate(ctx, m); errors.Is(err, ErrNotMounted) {
+				all = append(all, m.Data)
 			}
+		}
+		for _, d := range all {
+			m.Data = d
+			s, err := w.findSource(ctx, m, containers)
+			f := Found{Data: d, Failure: newFailure(err), OnHost: s.onHost, Share: s.share.name, Shared: s.share.identity}
 			if err == nil {
 				has, _ := hasData(s.path, s.own...) // the copy reports an error
 				f.Path = s.path

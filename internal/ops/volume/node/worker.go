@@ -51,12 +51,14 @@ type Node struct {
 	// Restricted means that the caller has not logged in as root, so that volumes.bind_paths limits
 	// restores as well as backups.
 	Restricted bool
+	// executable serves a request in another process. Without it, no volume is mounted from a share.
+	executable string
 }
 
 // New returns the node with the dockerd of h.
 func New(h *host.Host) (Node, error) {
 	client, err := h.Engine()
-	return Node{Host: h, Engine: client, StartGuard: func() error { return startGuard(h) }}, err
+	return Node{Host: h, Engine: client, StartGuard: func() error { return startGuard(h) }, executable: "/proc/self/exe"}, err
 }
 
 // worker carries out one request.
@@ -76,6 +78,9 @@ type worker struct {
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
+	if w.needsOwnNamespace(ctx) {
+		return w.runInOwnNamespace(ctx)
+	}
 	switch w.Op {
 	case Survey:
 		return w.survey(ctx)
@@ -245,36 +250,57 @@ type location struct {
 	// options are those that a volume has, or will get if isMissing is set. They may contain a password.
 	options   map[string]string
 	isMissing bool
+	share     share
+}
+
+// volume returns nil for a volume that does not exist, and for Inspect, which has no dockerd.
+func (w *worker) volume(ctx context.Context, name string) (*engine.Volume, error) {
+	if w.Op == Inspect {
+		return nil, nil
+	}
+	return w.Engine.Volume(ctx, name)
 }
 
 func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
-	l = location{path: m.Source, onHost: true}
-	options := m.Options
-	if m.Kind == workload.Volume {
-		v, err := w.Engine.Volume(ctx, m.Source)
-		l = (location{})
-		if err != nil {
-			return l, err
-		}
-		if v != nil && v.Driver != "local" {
-			return l, fmt.Errorf("it has the driver %s, and only local volumes are supported", v.Driver)
-		}
-		if v != nil {
-			l.path, l.volumeDir, options = v.Mountpoint, filepath.Dir(v.Mountpoint), v.Options
-		}
-		if l.onDevice = options["device"] != ""; workload.BoundDirectory(options) != "" {
-			l = location{path: options["device"], onHost: true}
-		}
-		l.options = options
-		l.isMissing = v == nil
+	if m.Kind != workload.Volume {
+		err = l.locateOnHost(m, m.Source)
+		return l, err
 	}
-	if l.onHost {
-		l.named = filepath.Clean(l.path)
+	v, err := w.volume(ctx, m.Source)
+	if err != nil {
+		return l, err
 	}
-	if l.path != "" {
-		l.path, err = resolve(l.path)
+	if v != nil && v.Driver != "local" {
+		return l, fmt.Errorf("it has the driver %s, and only local volumes are supported", v.Driver)
+	}
+	l = location{options: m.Options, isMissing: v == nil}
+	if v != nil {
+		l.options = v.Options
+	}
+	switch {
+	case workload.BoundDirectory(l.options) != "":
+		err = l.locateOnHost(m, l.options["device"])
+	case m.Shared && workload.IsShareVolume(l.options):
+		err = l.mountVolume(ctx, m.Source)
+	case m.Shared:
+		err = notMounted(m)
+	default:
+		err = l.locateInDataRoot(m, v)
 	}
 	return l, err
+}
+
+func (l *location) locateInDataRoot(m Mount, v *engine.Volume) (err error) {
+	l.onDevice = l.options["device"] != ""
+	if v == nil {
+		return nil
+	}
+	l.volumeDir = filepath.Dir(v.Mountpoint)
+	l.path, err = resolve(v.Mountpoint)
+	if workload.IsShareVolume(l.options) {
+		l.share = share{m.Source, mountedShare(l.path).identity}
+	}
+	return err
 }
 
 // resolve follows the symbolic links in the part of a path that exists.
