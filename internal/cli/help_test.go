@@ -148,6 +148,7 @@ var flagVariants = map[string][][]string{
 	"every":               {{"quorum"}},
 	"from":                {{"volume files", "volume restore"}},
 	"include":             {{"volume policy"}},
+	"keep-old":            {{"volume restore"}},
 	"kit":                 {{"setup"}},
 	"kit-passphrase-file": {{"setup"}},
 	"managers":            {{"lab up"}},
