@@ -60,6 +60,7 @@ db:check=COMMAND and db:drill=false stand for swarmdr.drill.check and swarmdr.dr
 	f := c.Flags()
 	f.StringArrayVar(&change.Exclude, "exclude", nil, "add an exclusion of the form `KIND:NAME` (repeatable)")
 	f.StringArrayVar(&change.Include, "include", nil, "also back up the volume or the absolute path `NAME`, on each node that has it (repeatable)")
+	f.StringArrayVar(&change.Share, "share", nil, "back up what services have on the shared path or the NFS or CIFS volume `NAME` (repeatable)")
 	f.StringArrayVar(&change.Set, "set", nil, "add a setting of the form `SERVICE:NAME=VALUE` (repeatable)")
 	f.StringArrayVar(&change.Remove, "remove", nil, "remove this `RULE`, as the command prints it (repeatable)")
 	return c
@@ -72,9 +73,9 @@ func describePolicy(screen terminal.Screen, p volume.PolicyResult) string {
 		workload.LabelledData: "only services with labels are backed up",
 		workload.ExternalData: "only services with labels are backed up, and you back up the rest in another way",
 	}[p.Volumes]))
-	for i, rules := range [][]string{p.Exclude, p.Include, p.Set} {
+	for i, rules := range [][]string{p.Exclude, p.Include, p.Shares, p.Set} {
 		for _, rule := range rules {
-			b.WriteString(screen.Field([]string{"exclude", "include", "set"}[i], setupIndent, terminal.Plain, rule))
+			b.WriteString(screen.Field([]string{"exclude", "include", "share", "set"}[i], setupIndent, terminal.Plain, rule))
 		}
 	}
 	for _, text := range p.Stops {

@@ -124,13 +124,18 @@ func (r *run) showData(ctx context.Context, x *inventory.Inventory) (paths []str
 		for _, it := range s.Items {
 			for _, d := range s.Wanted(it) {
 				if i := slices.IndexFunc(found.Found, func(f node.Found) bool { return f.Data == d }); i >= 0 && it.NodeID == r.node.NodeID && s.Policy != nil {
-					r.showFound(s.Name, found.Found[i], s.Policy)
+					f := found.Found[i]
+					r.showFound(s.Name, f, s.Policy, x.Model.IsChosen(s.Service, d))
+					if f.Share != "" && !s.MountOf(d).IsShareVolume() && !isUsedElsewhere(x, d, it.NodeID) {
+						r.shared = append(r.shared, workload.SharedData{Data: d, Share: f.Share})
+					}
 				} else {
 					r.progressf(DataLabel, "%s: %s on %s, which its own setup measures", s.Name, d, it.Hostname)
 				}
 			}
 		}
 	}
+	r.showShareVolumes(x.Model)
 	for _, it := range x.Images(map[string][]volumes.FoundImage{r.node.NodeID: found.Images}) {
 		if it.Found != nil && !x.Model.Policy().ExcludesImage(it.Service.Image) {
 			r.progressf(ImageLabel, "%s: %s, %s, saved once, because no outside registry is known to have it", it.Service.Name, it.Service.Image, units.Size(it.Found.Size))
@@ -139,11 +144,33 @@ func (r *run) showData(ctx context.Context, x *inventory.Inventory) (paths []str
 	return r.showRest(found), nil
 }
 
-func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolicy) {
+// isUsedElsewhere reports whether another node has data under this name. Only a backup can ask whether it is the same.
+func isUsedElsewhere(x *inventory.Inventory, d workload.Data, nodeID string) bool {
+	return slices.ContainsFunc(x.Services, func(s *inventory.Service) bool {
+		return slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID != nodeID && slices.Contains(h.Data, d) })
+	})
+}
+
+// showShareVolumes lists the volumes on shares that the operator has neither chosen nor excluded.
+func (r *run) showShareVolumes(model *workload.Model) {
+	policy := model.Policy()
+	for _, s := range model.Services() {
+		for _, m := range s.Remote() {
+			isExcluded := model.Exclusion(s) != "" || policy.ExcludesTarget(s.Name, m.Target) || policy.Excludes("mount", m.Source)
+			if m.IsShareVolume() && !isExcluded {
+				r.progressf(DataLabel, "%s: volume %s is on a share. To back it up, run %s", s.Name, m.Source, inventory.ShareCommand(m.Source))
+			}
+		}
+	}
+}
+
+func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolicy, isChosen bool) {
 	err := f.Err()
 	switch {
-	case errors.Is(err, node.ErrNotAllowed) && f.Shared != "":
-		r.warnf("%s: %s is on a shared file system. To back it up once, add --bind-path for it on one node", owner, f.Data)
+	case err != nil && isChosen && (f.Share != "" || f.Kind == workload.Volume):
+		r.progressf(DataLabel, "%s: %s, on a share that the policy covers", owner, f.Data)
+	case errors.Is(err, node.ErrNotAllowed) && f.Share != "":
+		r.warnf("%s: %s is on a share. To back it up, run %s once on a manager", owner, f.Data, inventory.ShareCommand(f.Share))
 	case err != nil:
 		r.warnf("%s: %s is left out: %v", owner, f.Data, err)
 	case f.SearchTruncated:
@@ -194,7 +221,7 @@ func (r *run) findWorkerData(ctx context.Context) error {
 	}
 	found, err := r.data.Propose(ctx, data, nil)
 	for _, f := range found.Found {
-		r.showFound(owners[f.Data], f, &workload.BackupPolicy{Method: workload.Live, Automatic: true, ShortPause: workload.DefaultShortPause})
+		r.showFound(owners[f.Data], f, &workload.BackupPolicy{Method: workload.Live, Automatic: true, ShortPause: workload.DefaultShortPause}, false)
 	}
 	r.manager.TaskBinds, r.manager.ProposedPaths, r.result.Volumes = true, r.showRest(found), workload.AllData
 	return err
@@ -202,6 +229,15 @@ func (r *run) findWorkerData(ctx context.Context) error {
 
 // setPolicy precedes the first backup, so that the snapshot has the policy.
 func (r *run) setPolicy(ctx context.Context) error {
+	if len(r.shared) > 0 {
+		_, err := r.data.EditPolicy(ctx, func(p *workload.Policy) error {
+			p.Runs.NoteShared(r.shared...)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
 	if r.Answers.Volumes == "" {
 		return nil
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -109,7 +110,8 @@ type run struct {
 	others   []rpc.Peer
 	kit      *newKit // nil unless this run creates a kit
 	plan     *Plan
-	reviewed bool // the configuration's warnings were reported
+	shared   []workload.SharedData // what the tasks on this node have on shares
+	reviewed bool                  // the configuration's warnings were reported
 	result   Result
 }
 

@@ -73,6 +73,8 @@ type backupRun struct {
 	// withoutData are the stopped services of which no node has data. unsearched are the services without a backup
 	// whose data may be on a node that could not be asked.
 	withoutData, unsearched []string
+	// copiedElsewhere is the result of assignShares.
+	copiedElsewhere map[shareUse]bool
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool
 	// indexMutex protects the index while the nodes work.
@@ -113,7 +115,11 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		return nil, err
 	}
 	r.noteLosses(ctx)
-	surveys := r.surveyNodes(ctx, slices.DeleteFunc(slices.Clone(services), func(s *inventory.Service) bool { return s.Policy == nil }))
+	surveys := r.surveyNodes(ctx, services)
+	if r.noteShares(ctx, surveys) { // the nodes treat a known share differently
+		services = r.requestedServices()
+		surveys = r.surveyNodes(ctx, services)
+	}
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
 	r.noteMachines(surveys)
 	if len(jobs) > 0 {
@@ -224,7 +230,11 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*inventory.Service, e
 			return nil, host.Usagef("service %s requests no backup: run `swarmdr setup --volumes all`, or give it the label %s=true", s.Name, workload.BackupLabel)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *inventory.Service) bool { return !s.Requested() || !r.isNamed(s.Service) }), nil
+	return r.requestedServices(), nil
+}
+
+func (r *backupRun) requestedServices() []*inventory.Service {
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *inventory.Service) bool { return !s.Requested() || !r.isNamed(s.Service) })
 }
 
 func (r *backupRun) open(ctx context.Context) error {

@@ -174,7 +174,7 @@ func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
 		return false
 	}
 	return b.Method == workload.Save || b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository ||
-		r.inventory.IsPredecessor(b, j.item.Home)
+		r.inventory.IsPredecessor(b, j.item.Home) || r.continuesShare(j, b)
 }
 
 // chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A

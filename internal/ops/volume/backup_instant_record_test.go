@@ -7,9 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // The names that differ only in a byte that is not UTF-8 are kept, changed and removed during the upload.
@@ -49,14 +47,5 @@ func TestChangingLiveMountIsNoInstant(t *testing.T) {
 	w.keepWriting(w.nodes["n1"].VolumeDir("feed") + "/head")
 	if b := w.backUp("")[0].Backup; b.Instant || len(b.Parts) != 2 {
 		t.Errorf("got the backup %+v", b)
-	}
-}
-
-// The test sets the part itself, because it can mount no shared file system.
-func TestSharedFileSystemIsNoInstant(t *testing.T) {
-	b := volumes.Backup{Contents: volumes.Contents{Instant: true}}
-	new(job).noteLive(&b, &volumes.Part{Shared: true}, node.Found{}, true)
-	if b.Instant {
-		t.Error("the backup is an instant, although tasks on other nodes can write to its files")
 	}
 }

@@ -81,15 +81,15 @@ func (r *backupRun) findDatabases(j *job) {
 // belongsToOther reports whether the backups of another service have a consistent copy of the database. That service
 // writes to it, and has mounted it more closely, or is the only writer, or has a method in its labels.
 func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
-	writes := func(s *inventory.Service, data workload.Data) bool {
-		return slices.ContainsFunc(s.MountsOf(data), func(m workload.Mount) bool { return !m.ReadOnly })
-	}
 	database := f.Data
 	if f.Kind == workload.Bind {
 		database.Source = path.Join(f.Source, d.Path)
 	}
 	return slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool {
 		it := itemOf(s, j.item.Home)
+		if it == nil && shareName(f) != "" && len(s.Items) > 0 {
+			it = s.Items[0]
+		}
 		if s == j.service || it == nil || s.Policy == nil {
 			return false
 		}
@@ -97,12 +97,12 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 			return false
 		}
 		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {
-			writesDatabase := contains(f.Data, other) && contains(other, database) && writes(s, other)
-			if !writesDatabase {
+			writesDatabase := contains(f.Data, other) && contains(other, database) && mountsWritable(s.Service, other)
+			if !writesDatabase || r.copiedElsewhere[shareUse{s, it, other}] {
 				return false
 			}
 			isCloser := !contains(other, f.Data)
-			return isCloser || !writes(j.service, f.Data) || !s.Policy.Automatic
+			return isCloser || !mountsWritable(j.service.Service, f.Data) || !s.Policy.Automatic
 		})
 	})
 }

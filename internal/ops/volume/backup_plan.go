@@ -29,6 +29,10 @@ type job struct {
 	// has the values of volumes.Part.Dumped.
 	found, files []node.Found
 	dumped       map[workload.Data]string
+	// mounts has what a request says about the found data.
+	mounts map[workload.Data]node.Mount
+	// otherWriters describes a task on another node that can write to the data.
+	otherWriters map[workload.Data]string
 	// databases are those in found that no other service backs up.
 	databases map[workload.Data][]node.Database
 	pause     pauseKind
@@ -57,11 +61,16 @@ func (j *job) omit(d workload.Data, cause error) {
 // plan completes the inventory, and returns the jobs. Those that cannot begin have an error.
 func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*survey) (jobs []*job) {
 	for _, s := range services {
+		if s.Policy != nil {
+			r.addFound(s, surveys)
+		}
+	}
+	r.copiedElsewhere = r.assignShares(services, surveys)
+	for _, s := range services {
 		if s.Policy == nil {
 			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: s.Err})
 			continue
 		}
-		r.addFound(s, surveys)
 		if len(s.Items) == 0 {
 			isInsistedOn := s.IsIncluded() || (!s.ByPolicy && len(r.Services) > 0)
 			switch err := r.notFound(surveys); {
@@ -81,7 +90,7 @@ func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*surv
 				continue
 			}
 			j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
-			if j.err = r.planJob(j, v, surveys); !errors.Is(j.err, errOnlyShared) {
+			if j.err = r.planJob(j, v); !errors.Is(j.err, errOnlyShared) {
 				jobs = append(jobs, j)
 			}
 		}
@@ -94,33 +103,20 @@ var (
 	errOnlyShared = errors.New("another node backs up the same shared files")
 )
 
-// isSharedWithOther reports whether another node backs up the same directory of a shared file system. The first
-// node that uses the directory does. If that node may not supply the data of the service, the first node on which
-// the service itself uses the directory does.
-func (r *backupRun) isSharedWithOther(s *inventory.Service, nodeID string, f node.Found, surveys map[string]*survey) bool {
-	if f.Shared == "" {
-		return false
-	}
-	hasSame := func(n workload.Node) bool {
-		return slices.ContainsFunc(surveys[n.ID].Found, func(other node.Found) bool {
-			return other.Shared == f.Shared && other.Data == f.Data && other.Err() == nil
-		})
-	}
-	first, found := find(r.nodes, func(n workload.Node) bool { return hasSame(n) && r.isInUse(n.ID, f.Data) })
-	if found && !r.inventory.MaySupply(s, first) {
-		first, found = find(r.nodes, func(n workload.Node) bool {
-			it := itemOf(s, workload.Home{NodeID: n.ID})
-			return hasSame(n) && it != nil && slices.Contains(it.InUse, f.Data)
-		})
-	}
-	return found && first.ID != nodeID
+func isAwaited(s *inventory.Service, it *inventory.Item) bool {
+	hold, _ := s.Hold()
+	return (it.Awaited && len(s.Homes) > 0) || hold.IsRestoring(it.NodeID)
 }
 
-func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error {
+func (r *backupRun) planJob(j *job, v *survey) error {
 	s := j.service
 	it := j.item
-	if hold, _ := s.Hold(); (it.Awaited && len(s.Homes) > 0) || hold.IsRestoring(it.NodeID) {
+	if isAwaited(s, it) {
 		return errAwaited
+	}
+	wanted := slices.DeleteFunc(s.Wanted(it), func(d workload.Data) bool { return r.copiedElsewhere[shareUse{s, it, d}] })
+	if len(wanted) == 0 && len(s.Wanted(it)) > 0 {
+		return errOnlyShared
 	}
 	if v.err != nil {
 		return v.err
@@ -133,30 +129,27 @@ func (r *backupRun) planJob(j *job, v *survey, surveys map[string]*survey) error
 	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
 	}
-	wanted := s.Wanted(it)
-	isShared := false
+	j.mounts = map[workload.Data]node.Mount{}
 	for _, d := range it.Data {
 		switch f := v.find(d); {
 		case !slices.Contains(wanted, d):
 			j.template.Excluded = append(j.template.Excluded, d)
-		case s.ByPolicy && r.isSharedWithOther(s, it.NodeID, f, surveys):
-			j.template.Excluded = append(j.template.Excluded, d)
-			isShared = true
-		case f.Err() != nil:
-			j.omit(d, j.explainRefusal(f))
+		case r.refusal(s, f) != nil:
+			j.omit(d, r.explainRefusal(j, f))
 		default:
 			j.found = append(j.found, f)
+			j.mounts[d] = sourceMount(r.inventory.Model, s.Service, d)
 		}
 	}
-	if len(j.found) == 0 && isShared && j.gaps == nil {
-		return errOnlyShared
-	} else if len(j.found) == 0 {
+	if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)
 	}
 	if err := j.checkSearch(); err != nil {
 		return err
 	}
 	r.findDatabases(j)
+	j.otherWriters = map[workload.Data]string{}
+	j.findOtherWriters(r.inventory.Model)
 	j.dump = r.dumpSettings(s)
 	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
 	switch {
@@ -207,7 +200,7 @@ func (j *job) noteManual() {
 	for _, f := range j.found {
 		m := j.service.MountOf(f.Data)
 		switch {
-		case m.Options["device"] != "" && !strings.Contains(m.Options["o"], "bind"):
+		case m.Options["device"] != "" && !m.IsShareVolume() && !strings.Contains(m.Options["o"], "bind"):
 			j.warnf("The files of %s must be restored by hand, because it is on a block device.", f.Data)
 		case strings.Contains(m.Source, ".Node.ID"), strings.Contains(m.Source, ".Node.Hostname"), j.service.Global && strings.Contains(m.Source, ".Task.Slot"):
 			j.warnf("The name of %s depends on its node. If that name changes, the files must be restored by hand.", f.Data)
@@ -218,9 +211,15 @@ func (j *job) noteManual() {
 // ErrNothingLeft means that a node has none of the data that a service requests a backup of.
 var ErrNothingLeft = errors.New("nothing is left to back up")
 
-func (j *job) explainRefusal(f node.Found) error {
-	if !errors.Is(f.Err(), node.ErrNotAllowed) || f.Kind != workload.Bind {
-		return f.Err()
+func (r *backupRun) explainRefusal(j *job, f node.Found) error {
+	switch err := r.refusal(j.service, f); {
+	case !errors.Is(err, node.ErrNotAllowed):
+		return err
+	case f.Share != "" && !r.inventory.Model.IsChosen(j.service.Service, f.Data):
+		return fmt.Errorf("it is on the share %s, which the policy does not cover. Run %s, or %s",
+			f.Share, inventory.ShareCommand(f.Share), inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
+	case f.Kind != workload.Bind:
+		return err
 	}
 	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or %s",
 		f.Err(), sanitize.ShellWord(f.Source), j.Hostname, inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -24,6 +25,9 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 	var failed error
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(problems))) {
 		failed = errors.Join(failed, errors.New(text))
+	}
+	if err := r.recheckWriters(ctx, j); err != nil {
+		return errors.Join(j.gaps, failed, err)
 	}
 	oldestDamaged, err := r.findOldestDamaged(ctx, j, wasDamaged)
 	if err != nil {
@@ -84,13 +88,14 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			b.Omitted = append(b.Omitted, volumes.Omission{Data: f.Data, Reason: "the node could not copy it"})
 			continue
 		}
-		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Shared != ""
+		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), shareName(f) != ""
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
 		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.postgresMounts()), isOuter) {
 			b.Bytes += p.Size
 		}
 		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
-			j.noteLive(&b, &p, f, t.isConsistentIn(location))
+			reachesAllWriters := j.otherWriters[f.Data] == "" || t.request.Method == volumes.BaseBackup
+			j.noteLive(&b, &p, f, reachesAllWriters && t.isConsistentIn(location))
 		}
 		b.Parts = append(b.Parts, p)
 	}
@@ -106,8 +111,14 @@ func (t *transfer) isConsistentIn(location node.Location) bool {
 
 // noteLive records what was copied of a part while it could be written to.
 func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsistent bool) {
-	if p.Changed > 0 || p.Shared { // no pause reaches the writers on other nodes
+	writer := j.otherWriters[p.Data]
+	if p.Changed > 0 || writer != "" {
 		b.Instant = false
+	}
+	if writer != "" && !isConsistent && len(j.databases[f.Data]) > 0 && p.Dumped == "" {
+		b.NotInstant = fmt.Sprintf("%s%s, which can write to %s", inventory.OtherWriter, writer, p.Data)
+	} else if writer != "" && j.pause == pauseByLabel {
+		b.Warnings = append(b.Warnings, fmt.Sprintf("The pause has not reached %s, which can write to %s.", writer, p.Data))
 	}
 	if p.Changed > 0 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",

@@ -41,6 +41,7 @@ func (v *survey) find(d workload.Data) node.Found {
 // surveyNodes asks every node for the data that the services could have there, and which patterns match
 // files in it. The result is by node ID.
 func (r *backupRun) surveyNodes(ctx context.Context, services []*inventory.Service, patterns ...string) map[string]*survey {
+	services = slices.DeleteFunc(slices.Clone(services), func(s *inventory.Service) bool { return s.Policy == nil })
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
 	surveys := map[string]*survey{}
@@ -58,8 +59,12 @@ func (r *backupRun) surveyNodes(ctx context.Context, services []*inventory.Servi
 				timeout = surveyTimeout
 			}
 			for _, d := range s.Policy.Choose(data) {
+				isUsedElsewhere := len(s.Homes) > 0 && itemOf(s, workload.Home{NodeID: n.ID}) == nil
+				if isUsedElsewhere && r.inventory.BelongsToShare(s, d) {
+					continue
+				}
 				if !slices.ContainsFunc(request.Mounts, func(m node.Mount) bool { return m.Data == d }) {
-					request.Mounts = append(request.Mounts, node.Mount{Part: volumes.Part{Data: d}})
+					request.Mounts = append(request.Mounts, sourceMount(r.inventory.Model, s.Service, d))
 				}
 			}
 		}
@@ -95,7 +100,10 @@ func (r *backupRun) addFound(s *inventory.Service, surveys map[string]*survey) {
 			patterns, allowed := r.inventory.Model.DataOn(s.Name, n.ID)
 			for _, pattern := range s.Policy.Choose(patterns) {
 				for _, f := range surveys[n.ID].Found {
-					if pattern.Matches(f.Data) && !errors.Is(f.Err(), node.ErrAbsent) && counts(n, f, pattern != f.Data, allowed) {
+					if !pattern.Matches(f.Data) || errors.Is(f.Err(), node.ErrAbsent) || errors.Is(r.refusal(s, f), node.ErrNotMounted) {
+						continue
+					}
+					if counts(n, f, pattern != f.Data, allowed) {
 						r.inventory.Add(s, n, f.Data)
 					}
 				}
@@ -121,8 +129,8 @@ func (r *backupRun) addFound(s *inventory.Service, surveys map[string]*survey) {
 		add(func(_ workload.Node, f node.Found, _, allowed bool) bool { return allowed && !f.Empty })
 	}
 	if len(s.Homes) == 0 {
-		add(func(n workload.Node, _ node.Found, _, _ bool) bool {
-			return itemOf(s, workload.Home{NodeID: n.ID}) != nil
+		add(func(n workload.Node, f node.Found, _, _ bool) bool {
+			return itemOf(s, workload.Home{NodeID: n.ID}) != nil || (f.Err() == nil && r.inventory.BelongsToShare(s, f.Data))
 		})
 	}
 }

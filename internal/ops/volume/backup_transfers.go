@@ -27,7 +27,9 @@ func newTransfer(j *job, method workload.Method, timeout time.Duration, found ..
 	t := &transfer{service: j.Service, request: node.Request{Op: node.Backup, Method: method, Timeout: timeout}, done: make(chan struct{})}
 	t.request.ExcludeFiles = j.template.ExcludedFiles
 	for _, f := range found {
-		t.add(node.Mount{Part: volumes.Part{Data: f.Data}}, f.Path)
+		m := j.mounts[f.Data]
+		m.Data = f.Data
+		t.add(m, f.Path)
 	}
 	return t
 }
@@ -86,7 +88,7 @@ func (j *job) instantMounts(jobs []*job) []node.Found {
 		if len(j.databases[f.Data]) > 0 || j.pause == pauseByLabel {
 			return false
 		}
-		return j.dumped[f.Data] != "" || !slices.ContainsFunc(jobs, func(other *job) bool { return other.writesTo(f.Path) })
+		return j.dumped[f.Data] != "" || j.otherWriters[f.Data] != "" || !slices.ContainsFunc(jobs, func(other *job) bool { return other.writesTo(f.Path) })
 	})
 }
 

@@ -12,10 +12,10 @@ import (
 )
 
 // PolicyChange has rules as the operator has typed them.
-type PolicyChange struct{ Exclude, Include, Set, Remove []string }
+type PolicyChange struct{ Exclude, Include, Share, Set, Remove []string }
 
 func (c PolicyChange) isEmpty() bool {
-	return len(c.Exclude)+len(c.Include)+len(c.Set)+len(c.Remove) == 0
+	return len(c.Exclude)+len(c.Include)+len(c.Share)+len(c.Set)+len(c.Remove) == 0
 }
 
 // PolicyResult is the policy after a change, without its commands.
@@ -52,12 +52,12 @@ func (s *swarm) changePolicy(ctx context.Context, c PolicyChange) (PolicyResult,
 	after.Created = before.Created
 	result := PolicyResult{Policy: after}
 	result.Set = redactSettings(after.Set)
-	if c.isEmpty() && len(after.Exclude)+len(after.Set) == 0 {
+	if c.isEmpty() && len(after.Exclude)+len(after.Shares)+len(after.Set) == 0 {
 		return result, nil
 	}
 	review := s.newPolicyReview(ctx, !c.isEmpty())
 	result.Stops = review.stopped(before, after)
-	for _, rule := range slices.Concat(review.idleRules(after), review.idleOnNodes(ctx, before, after)) {
+	for _, rule := range slices.Concat(review.idleRules(after), review.idleShares(after), review.idleOnNodes(ctx, before, after)) {
 		s.host.Noticef("warning: %s", rule)
 	}
 	return result, nil
@@ -100,6 +100,9 @@ func (c PolicyChange) apply(p *workload.Policy) (failed error) {
 	}
 	for _, rule := range c.Include {
 		failed = errors.Join(failed, p.AddInclusion(rule))
+	}
+	for _, rule := range c.Share {
+		failed = errors.Join(failed, p.AddShare(rule))
 	}
 	for _, rule := range c.Set {
 		failed = errors.Join(failed, p.AddSetting(rule))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -69,6 +70,11 @@ func isImageExcluded(x *inventory.Inventory, image workload.Subject) bool {
 func (r *policyReview) stopped(before, after workload.Policy) []string {
 	kept := r.backedUp(after)
 	all := slices.DeleteFunc(r.backedUp(before), func(text string) bool { return slices.Contains(kept, text) })
+	for _, share := range before.Shares {
+		if path.IsAbs(share) && !after.ChoosesShare(share) {
+			all = append(all, "the data on the share "+share+", unless volumes.bind_paths allows it")
+		}
+	}
 	earlier := r.withPolicy(before).inventory
 	var patterns []string
 	losers := map[string][]string{}
@@ -111,7 +117,7 @@ func (r *policyReview) effect(p workload.Policy) string {
 // idleRules describes the exclusions that would change nothing if all data were backed up, and the settings that no
 // service gets.
 func (r *policyReview) idleRules(p workload.Policy) (warnings []string) {
-	all := workload.Policy{Volumes: workload.AllData, Include: p.Include, Created: p.Created}
+	all := workload.Policy{Volumes: workload.AllData, Include: p.Include, Shares: p.Shares, Created: p.Created}
 	without := r.effect(all)
 	for _, rule := range p.Exclude {
 		all.Exclude = []string{rule}
@@ -129,6 +135,21 @@ func (r *policyReview) idleRules(p workload.Policy) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("the rule %s matches nothing, because the swarm has no service %s now", key, name))
 		case s != nil && s.BackupLabels()[workload.BackupLabel+"."+setting] != "":
 			warnings = append(warnings, fmt.Sprintf("the rule %s has no effect, because a label of service %s overrides it", key, name))
+		}
+	}
+	return warnings
+}
+
+// idleShares describes the chosen shares on which no service has data.
+func (r *policyReview) idleShares(p workload.Policy) (warnings []string) {
+	for _, share := range p.Shares {
+		p.Shares = []string{share}
+		model := r.inventory.Model.WithPolicy(p)
+		hasData := func(s workload.DataService) bool {
+			return slices.ContainsFunc(s.LocalData(), func(d workload.Data) bool { return model.IsChosen(s.Service, d) })
+		}
+		if !slices.ContainsFunc(model.DataServices(), hasData) {
+			warnings = append(warnings, fmt.Sprintf("the rule %s matches nothing, because no service is known to have data there", share))
 		}
 	}
 	return warnings

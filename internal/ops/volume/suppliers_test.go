@@ -105,24 +105,3 @@ func TestFormerNodeSuppliesData(t *testing.T) {
 		t.Error("the node on which the service has run has no backup")
 	}
 }
-
-func TestSharedDataComesFromAnAllowedNode(t *testing.T) {
-	w := newWorld(t, "n1", "n2")
-	path := w.TempDir()
-	w.deploy("other", nil, bindAt(path, "/data"))
-	w.preferred = "n2"
-	w.deploy("vault", nil, bindAt(path, "/data"))
-	found := node.Found{Data: workload.Data{Kind: workload.Bind, Source: path}, Shared: "export"}
-	both := &survey{Result: node.Result{Found: []node.Found{found}}}
-	isLeftToOther := func() bool {
-		r := &backupRun{swarm: w.open()}
-		return r.isSharedWithOther(r.inventory.Service("vault"), "n2", found, map[string]*survey{"n1": both, "n2": both})
-	}
-	if !isLeftToOther() {
-		t.Error("the directory is copied twice")
-	}
-	w.confine("vault", "n2")
-	if isLeftToOther() {
-		t.Error("the copy is left to a node on which the service may not run")
-	}
-}

@@ -49,6 +49,12 @@ func (m *Model) WithRecorded(newest map[string]*Recorded) *Model {
 func (m *Model) WithPolicy(p Policy) *Model {
 	with := *m
 	with.policy = p
+	if !slices.Equal(p.Shares, m.policy.Shares) {
+		with.services = nil
+		for _, s := range m.services {
+			with.services = append(with.services, newService(p.withChosenShares(s.Service), slices.Clone(s.tasks)))
+		}
+	}
 	return with.WithRecorded(nil)
 }
 

@@ -166,13 +166,20 @@ func (p *Policy) AddExclusion(rule string) error {
 // AddInclusion checks and adds a volume or a path.
 func (p *Policy) AddInclusion(name string) error {
 	name = path.Clean(strings.TrimSpace(name))
+	if err := checkSource(name); err != nil {
+		return err
+	}
+	p.Include = withRule(p.Include, name)
+	return nil
+}
+
+func checkSource(name string) error {
 	switch {
 	case IsHostPath(name):
 		return fmt.Errorf("%s belongs to the host's system: name a directory with data", name)
 	case strings.Contains(name, "{{") || (!path.IsAbs(name) && !regexp.MustCompile(`^\w[\w.-]+$`).MatchString(name)):
 		return fmt.Errorf("%q is neither the name of a volume nor an absolute path", name)
 	}
-	p.Include = withRule(p.Include, name)
 	return nil
 }
 
@@ -204,9 +211,10 @@ func labelOf(setting string) string { return cmp.Or(drillLabels[setting], Backup
 // AnyService stands for all services in Policy.Set.
 const AnyService = "*"
 
-// RemoveRule removes an exclusion, an inclusion or a setting, and reports whether there was one. A setting needs no value.
+// RemoveRule removes an exclusion, an inclusion, a share or a setting, and reports whether there was one. A setting needs no value.
 func (p *Policy) RemoveRule(rule string) (found bool) {
-	for _, list := range []*[]string{&p.Exclude, &p.Include, &p.Set} {
+	found = p.Runs.forgetShare(path.Clean(rule))
+	for _, list := range []*[]string{&p.Exclude, &p.Include, &p.Shares, &p.Set} {
 		before := len(*list)
 		*list = slices.DeleteFunc(slices.Clone(*list), func(old string) bool {
 			return old == rule || old == path.Clean(rule) || (list == &p.Set && strings.HasPrefix(old, rule+"="))

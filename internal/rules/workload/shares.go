@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -10,8 +12,46 @@ import (
 // to the share: a task finds it on each node that has the share mounted.
 type SharedData struct {
 	Data
-	// Share is the mount point of the file system, or the name of a volume that Docker mounts from a server.
+	// Share is the mount point of the file system, or the name of a volume that Docker mounts from a server. It is
+	// empty for data that is local, although its backups may show it as shared.
 	Share string `json:"share"`
+}
+
+// NoteShared adds notes. Each replaces an earlier one for the same data.
+func (r *Runs) NoteShared(notes ...SharedData) {
+	r.Shared = slices.Clone(r.Shared)
+	for _, note := range notes {
+		if i := slices.IndexFunc(r.Shared, func(old SharedData) bool { return old.Data == note.Data }); i >= 0 {
+			r.Shared[i] = note
+		} else {
+			r.Shared = append(r.Shared, note)
+		}
+	}
+}
+
+// forgetShare makes the data on a share count as local, until a node finds it on a share again.
+func (r *Runs) forgetShare(name string) (found bool) {
+	for _, note := range r.Shared {
+		if note.Share != "" && (note.Share == name || path.Clean(note.Source) == name) {
+			r.NoteShared(SharedData{Data: note.Data})
+			found = true
+		}
+	}
+	return found
+}
+
+// AddShare checks and adds a volume or a path.
+func (p *Policy) AddShare(name string) error {
+	name = strings.TrimSpace(name)
+	plain := name
+	if !path.IsAbs(name) {
+		plain = placeholder.ReplaceAllString(name, "any")
+	}
+	if err := checkSource(path.Clean(plain)); err != nil {
+		return fmt.Errorf("choose a share: %w", err)
+	}
+	p.Shares = withRule(p.Shares, path.Clean(name))
+	return nil
 }
 
 // IsShareVolume reports whether the local driver mounts a volume with these options from a share.
@@ -61,6 +101,41 @@ func (m *Model) ShareOf(s Service, d Data) string {
 func (m *Model) IsShared(service string, d Data) bool {
 	s := m.service(service)
 	return s != nil && m.ShareOf(s.Service, d) != ""
+}
+
+// IsChosen reports whether the policy allows backups of data of a service in case it is on a share.
+func (m *Model) IsChosen(s Service, d Data) bool {
+	return slices.ContainsFunc([]string{d.Source, m.ShareOf(s, d), BoundDirectory(s.MountOf(d).Options)}, m.policy.ChoosesShare)
+}
+
+// OtherWriter names a service and a host whose task can write to shared data of s, and is not on the given node. It
+// returns empty names if there is none.
+func (m *Model) OtherWriter(s Service, d Data, nodeID string) (service, hostname string) {
+	own := s.MountOf(d).place(d.Source)
+	for _, other := range m.services {
+		expand := m.expander(other)
+		for _, t := range other.tasks {
+			i, exists := m.byID[t.NodeID]
+			mayRun := exists && (t.wanted() || (t.State == "running" && m.nodes[i].Ready))
+			writes := func(mount Mount) bool {
+				place := mount.place(expand(mount.Source, t.Slot, t.NodeID))
+				overlaps := strings.HasPrefix(own, place) || strings.HasPrefix(place, own)
+				return overlaps && !mount.ReadOnly && (mount.isLocalData() || mount.IsShareVolume())
+			}
+			if mayRun && t.NodeID != nodeID && slices.ContainsFunc(other.Mounts, writes) {
+				return other.Name, m.nodeName(t.NodeID)
+			}
+		}
+	}
+	return "", ""
+}
+
+// place returns a name that begins with the place of each mount that contains this one.
+func (m Mount) place(source string) string {
+	if strings.Contains(m.Options["device"], "{{") {
+		return source + "/"
+	}
+	return path.Clean(cmp.Or(m.Options["device"], source)) + "/"
 }
 
 // TiedData returns the data of the service with this name that a task finds on one node only.

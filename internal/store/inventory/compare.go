@@ -55,21 +55,57 @@ func (s *Service) accepts(b *volumes.Backup) bool {
 // stays suspect until a restore, because data that was emptied may grow again. find returns the backup
 // with a name, or nil.
 func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *volumes.Backup) {
+	s.compareWithItem(it, b, find)
+	for _, p := range b.Parts {
+		if s.shares[p.Data] == nil {
+			continue
+		}
+		for _, reason := range s.compareShared(b, p, find) {
+			if slices.Contains(b.Suspect, reason) {
+				continue
+			}
+			old, _ := s.SharedBackup(p.Data).Part(p.Data)
+			if len(b.Shrunk) == len(b.Suspect) && old.Database == "" && old.Dumped == "" {
+				b.Shrunk = append(slices.Clip(b.Shrunk), p.Target)
+			} else {
+				b.Shrunk = nil
+			}
+			b.Suspect = append(slices.Clip(b.Suspect), reason)
+			b.ComparedWith = cmp.Or(b.ComparedWith, cmp.Or(it.Good, it.Left, b).NodeID)
+		}
+	}
+}
+
+// staysSuspect reports whether the next backup of an item inherits the doubts about its newest one.
+func (s *Service) staysSuspect(it *Item) bool {
+	b := it.Backup
+	if b == nil || len(b.Suspect) == 0 || b.Service != s.Name || it.hasOnlyFailedOver() {
+		return false
+	}
+	return !s.accepts(b) && !LacksOnlyPause(b)
+}
+
+// compareWithItem compares all but the sizes of the shared parts.
+func (s *Service) compareWithItem(it *Item, b *volumes.Backup, find func(name string) *volumes.Backup) {
 	restored := map[workload.Data]*volumes.Backup{}
 	for _, p := range b.Parts {
-		if old, _ := it.Backup.Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
+		if h := s.shares[p.Data]; h != nil {
+			if h.wasRestored(b, p) && (it.isOnShare || (it.Backup != nil && it.Left == nil && isOnlyAbout(it.Backup, p.Data))) {
+				restored[p.Data] = nil
+			}
+		} else if old, _ := it.Backup.Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
 			_, name, _ := strings.Cut(p.Restore, "@")
 			restored[p.Data] = find(name)
 		}
 	}
 	switch {
-	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0 && !s.accepts(it.Backup) && !LacksOnlyPause(it.Backup):
+	case len(restored) == 0 && s.staysSuspect(it):
 		b.Suspect = it.Backup.Suspect
 		b.ComparedWith = it.Backup.ComparedWith
 		b.Shrunk = it.Backup.Shrunk
 		return
 	case len(restored) == 0 && s.hasLeftData(it):
-		b.Suspect = []string{fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", it.Left.Hostname, b.Hostname)}
+		b.Suspect = []string{fmt.Sprintf("%s from %s to %s, and Swarm does not move data", serviceMoved, it.Left.Hostname, b.Hostname)}
 		b.ComparedWith = it.Left.NodeID
 		return
 	}
@@ -77,7 +113,7 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 	if good == nil {
 		return
 	}
-	if it.Backup != nil && it.Backup.NodeID == good.NodeID {
+	if it.isOnShare || (it.Backup != nil && it.Backup.NodeID == good.NodeID) {
 		b.Suspect = s.lostParts(it, good, b)
 	}
 	var shrunkFiles []string
@@ -85,7 +121,7 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 		source, isRestored := restored[p.Data]
 		base := cmp.Or(source, good)
 		old, found := base.Part(p.Data)
-		if !found || (!s.compares(p) && !s.compares(old)) {
+		if !found || s.shares[p.Data] != nil || (!s.compares(p) && !s.compares(old)) {
 			continue
 		}
 		if isRestored {
@@ -99,7 +135,8 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 			shrunkFiles = append(shrunkFiles, p.Target)
 		}
 	}
-	if good.Method != workload.Live && b.Method == workload.Live {
+	hasHandedOver := slices.ContainsFunc(good.Parts, func(p volumes.Part) bool { return p.Database != "" && s.isCopiedElsewhere(it, b, p.Data) })
+	if good.Method != workload.Live && b.Method == workload.Live && good.Service == b.Service && !hasHandedOver {
 		b.Suspect = append(b.Suspect, fmt.Sprintf("%s from %s to live", methodChanged, good.Method))
 	}
 	b.Suspect = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(b.Suspect))), func(reason string) bool { return reason == "" })
@@ -111,7 +148,10 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 	}
 }
 
-const methodChanged = "the method has changed"
+const (
+	methodChanged = "the method has changed"
+	serviceMoved  = "the service has moved"
+)
 
 // LacksOnlyPause reports whether a backup is suspect only because its database did not fit into the pause. Its
 // data is not lost, so no message may advise a restore.
@@ -132,7 +172,7 @@ func withoutChanged(b *volumes.Backup) *volumes.Backup {
 
 // hasLeftData reports whether the service has left data that matters on another node.
 func (s *Service) hasLeftData(it *Item) bool {
-	return it.Left != nil && slices.ContainsFunc(it.Left.Parts, s.compares)
+	return it.Left != nil && slices.ContainsFunc(it.Left.Parts, func(p volumes.Part) bool { return s.shares[p.Data] == nil && s.compares(p) })
 }
 
 // CompareReturned continues Compare for the data that the last good backup lacks, such as a mount that was excluded for
@@ -143,7 +183,7 @@ func (s *Service) CompareReturned(it *Item, b *volumes.Backup, list func() ([]*v
 		return
 	}
 	for _, p := range b.Parts {
-		if good.Covers(p.Data) || !s.compares(p) {
+		if good.Covers(p.Data) || s.SharedBackup(p.Data) != nil || !s.compares(p) {
 			continue
 		}
 		all, err := list()
@@ -154,7 +194,7 @@ func (s *Service) CompareReturned(it *Item, b *volumes.Backup, list func() ([]*v
 		all = volumes.NewestFirst(all)
 		i := slices.IndexFunc(all, func(old *volumes.Backup) bool {
 			isSameHost := old.NodeID == good.NodeID || old.Hostname == b.Hostname
-			return isSameHost && len(old.Suspect) == 0 && old.Covers(p.Data)
+			return (isSameHost || p.Shared) && len(old.Suspect) == 0 && old.Covers(p.Data)
 		})
 		if i < 0 {
 			continue
@@ -177,6 +217,7 @@ func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (reasons []string
 		i := slices.IndexFunc(b.Parts, func(p volumes.Part) bool { return p.Target == old.Target && !good.Covers(p.Data) })
 		switch {
 		case b.Covers(old.Data), slices.Contains(b.Excluded, old.Data), slices.Contains(it.superseded, old.Data), !s.compares(old):
+		case s.isCopiedElsewhere(it, b, old.Data):
 		case i >= 0:
 			reasons = append(reasons, fmt.Sprintf("the service has %s at %s in place of %s", b.Parts[i].Data, old.Target, old.Data))
 		default:

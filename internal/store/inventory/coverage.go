@@ -122,6 +122,10 @@ func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
 	isRestored := !at.IsZero() && (it.Backup == nil || !it.Backup.Started.After(at))
 	isAccepted := it.Backup != nil && len(it.Backup.Suspect) > 0 && s.accepts(it.Backup)
+	if it.isOnShare {
+		isRestored = slices.ContainsFunc(it.Data, func(d workload.Data) bool { return s.shares[d] != nil && s.shares[d].isRestored })
+		isAccepted = isAccepted || it.hasOnlyFailedOver()
+	}
 	if !isRestored && !isAccepted && (it.Left == nil || s.hasLeftData(it)) {
 		return it
 	}
@@ -135,7 +139,7 @@ func (x *Inventory) MovedFrom(s *Service, it *Item) string {
 	switch it = x.asSettled(s, it); {
 	case it.Left != nil:
 		return it.Left.NodeID
-	case it.Good != nil && it.Good.NodeID != it.Backup.NodeID:
+	case !it.isOnShare && it.Good != nil && it.Good.NodeID != it.Backup.NodeID:
 		return it.Good.NodeID
 	}
 	return ""
@@ -164,14 +168,14 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
 		}
-		if other, isShared := x.backupFor(s, it.NodeID, d); slices.Contains(wanted, d) && !(isShared && s.ByPolicy) {
+		if other, isShared := x.backupFor(s, it.NodeID, d); slices.Contains(wanted, d) && !isShared {
 			c.Missing = append(c.Missing, d)
 		} else if other == nil {
 			c.Excluded = append(c.Excluded, d)
-		} else if !slices.Contains(c.SharedWith, other.Service) {
-			c.SharedWith = append(c.SharedWith, other.Service)
-			if c.SharedAt.IsZero() || other.Started.Before(c.SharedAt) {
-				c.SharedAt = other.Started
+		} else {
+			c.SharedAt = earliest(c.SharedAt, other.Started)
+			if !slices.Contains(c.SharedWith, other.Service) {
+				c.SharedWith = append(c.SharedWith, other.Service)
 			}
 		}
 	}
@@ -183,6 +187,10 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
 	if LacksOnlyPause(b) {
 		c.Suspect = nil
+	}
+	if b.Service != c.Service {
+		c.SharedWith = []string{b.Service}
+		c.SharedAt = b.Started
 	}
 	c.MethodName = b.DescribeMethod()
 	c.Unsafe = b.Unsafe
@@ -204,7 +212,19 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 // backupFor returns a good backup that has the data of a service, or nil. It ignores the backup of a node that may not
 // supply that data.
 func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *volumes.Backup, isShared bool) {
+	if h := s.shares[d]; h != nil && s.Policy != nil && len(s.Policy.Choose([]workload.Data{d})) > 0 {
+		if p, _ := h.good.Part(d); h.good == h.backups[0] && !h.good.Damaged && h.good.HasWhole(p, d) {
+			return h.good, true
+		}
+		return nil, false
+	}
 	b, isShared := x.BackupContaining(nodeID, d)
+	if isShared && s.Policy != nil && (s.Policy.Method == workload.Dump || !x.BelongsToShare(s, d)) {
+		if b.NodeID != nodeID {
+			return nil, false
+		}
+		return b, false
+	}
 	if b != nil && b.NodeID != nodeID && isShared {
 		home := x.homeOf(b)
 		if home.NodeID != nodeID && !x.MaySupply(s, workload.Node{ID: home.NodeID, Hostname: home.Hostname}) {

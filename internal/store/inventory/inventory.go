@@ -2,6 +2,7 @@
 // the swarm's services and tasks, the records of package volumes, and the reports of the nodes.
 //
 //	inventory.go, suppliers.go   which nodes have the data of a service, and which may supply it
+//	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
 //	compare.go                   whether a new backup is suspect
 //	image_*.go                   which images need a backup, and which backup a node gets
@@ -35,6 +36,8 @@ type Service struct {
 	workload.DataService
 	// Items are its Homes, followed by the other nodes that have its data.
 	Items []*Item
+
+	shares map[workload.Data]*shareHistory
 }
 
 // Item is the data of one service on one node.
@@ -43,7 +46,7 @@ type Item struct {
 	workload.Home
 	InUse []workload.Data
 	// Backup is the newest backup. Good is the same, or the last good one if Backup is suspect. Both
-	// may be nil.
+	// may be nil. If all data is on shares, they may be from any node, and from another service.
 	Backup, Good *volumes.Backup
 	// Left is the last good backup of another node that had this data in use before it came into use here.
 	Left *volumes.Backup
@@ -51,26 +54,34 @@ type Item struct {
 	superseded []workload.Data
 	// isSettled means that a restore or a setting has resolved a move or a suspect backup, so that a new backup is due.
 	isSettled bool
+	// isOnShare means that Backup and Good were chosen among those of all nodes.
+	isOnShare bool
 }
 
 // New builds the inventory of a swarm. newest is the result of volumes.Index.Newest, for one or more indexes.
 func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
 	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes()}
 	recorded := map[string]*workload.Recorded{}
-	for _, b := range volumes.NewestFirst(newest) {
+	newest = volumes.NewestFirst(newest)
+	for _, b := range newest {
 		x.newest[b.Service] = append(x.newest[b.Service], b)
 		if recorded[b.Service] == nil {
 			recorded[b.Service] = recordedSettings(b)
 		}
 	}
-	x.Model = model.WithRecorded(recorded)
+	x.Model = withRecordedShares(model, newest).WithRecorded(recorded)
 	for _, d := range x.Model.DataServices() {
-		s := &Service{DataService: d}
-		x.Services = append(x.Services, s)
+		x.Services = append(x.Services, &Service{DataService: d, shares: map[workload.Data]*shareHistory{}})
+	}
+	x.addShares(newest)
+	for _, s := range x.Services {
 		for _, home := range s.Homes {
 			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: x.forHome(s, home)})
 		}
 		x.addRecorded(s)
+		for _, it := range s.Items {
+			x.followShare(s, it)
+		}
 	}
 	return x
 }
@@ -189,7 +200,11 @@ func (x *Inventory) addRecorded(s *Service) {
 			}
 		}
 		for _, p := range b.Parts {
-			if x.isSuperseded(s, b, p.Data) {
+			if p.Shared && s.shares[p.Data] != nil {
+				if !slices.ContainsFunc(s.Items, func(other *Item) bool { return slices.Contains(other.Data, p.Data) }) {
+					it.add(p.Data)
+				}
+			} else if x.isSuperseded(s, b, p.Data) {
 				it.superseded = append(it.superseded, p.Data)
 			} else if s.MountOf(p.Data).Source != "" {
 				it.add(p.Data)
@@ -253,7 +268,7 @@ func (x *Inventory) isSuperseded(s *Service, b *volumes.Backup, d workload.Data)
 func (x *Inventory) findLeft(s *Service, it *Item) (left *volumes.Backup) {
 	for _, d := range it.InUse {
 		own, found := it.Backup.Usage(d)
-		if s.Global || (found && !own.Idle) {
+		if s.Global || s.shares[d] != nil || (found && !own.Idle) {
 			continue
 		}
 		for _, b := range x.Newest(s.Name) {
@@ -279,13 +294,18 @@ func (x *Inventory) Add(s *Service, n workload.Node, d workload.Data) {
 	i := slices.IndexFunc(s.Items, func(it *Item) bool { return it.NodeID == n.ID })
 	home := workload.Home{NodeID: n.ID, Hostname: n.Name()}
 	b := x.forHome(s, home)
-	if b != nil && x.isSuperseded(s, b, d) {
+	if x.BelongsToShare(s, d) {
+		if slices.ContainsFunc(s.Items, func(it *Item) bool { return slices.Contains(it.InUse, d) }) {
+			return
+		}
+	} else if b != nil && x.isSuperseded(s, b, d) {
 		return
 	}
 	if i < 0 {
 		i, s.Items = len(s.Items), append(s.Items, &Item{Home: home, Backup: b, Good: x.LastGood(b)})
 	}
 	s.Items[i].add(d)
+	x.followShare(s, s.Items[i])
 }
 
 // Service finds a service by name or ID, or returns nil.
@@ -302,6 +322,9 @@ func (x *Inventory) Service(name string) *Service {
 func (x *Inventory) Needs(b *volumes.Backup) bool {
 	if subject := b.Subject(); subject.Kind == workload.ImageSubject {
 		return slices.ContainsFunc(x.Model.Services(), func(s workload.Service) bool { return s.Name == subject.Name && x.ImageBackup(s, "") != nil })
+	}
+	if x.needsForShare(b) {
+		return true
 	}
 	s := x.Service(b.Service)
 	isSame := func(other *volumes.Backup) bool { return other != nil && other.NodeID == b.NodeID }

@@ -146,6 +146,15 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 	if mounts := slices.DeleteFunc(s.Remote(), isExcluded); len(mounts) > 0 && policy.Volumes != workload.ExternalData {
 		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
 			s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
+		var shares []string
+		for _, m := range mounts {
+			if m.IsShareVolume() {
+				shares = append(shares, m.Source)
+			}
+		}
+		if len(shares) > 0 {
+			text += ". To back it up instead, run " + ShareCommand(shares...)
+		}
 		reason := "no backup contains its remote volume at " + listTargets(mounts)
 		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, IsAdvice: true}})
 	}

@@ -1,0 +1,210 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// sourceMount returns the mount with which a node surveys or backs up data of a service.
+func sourceMount(model *workload.Model, s workload.Service, d workload.Data) node.Mount {
+	m := node.Mount{Part: volumes.Part{Data: d, Shared: model.ShareOf(s, d) != ""}, ChosenShare: model.IsChosen(s, d)}
+	if spec := s.MountOf(d); spec.IsShareVolume() {
+		m.Options = spec.Options
+	}
+	return m
+}
+
+// shareName returns "" for data that is on no share. Releases up to 123fe1a0 report no name.
+func shareName(f node.Found) string {
+	if f.Share == "" && f.Shared != "" {
+		return path.Clean(f.Source)
+	}
+	return f.Share
+}
+
+// noteShares stores in the swarm which data is on shares. It reports whether that has changed the inventory.
+func (r *backupRun) noteShares(ctx context.Context, surveys map[string]*survey) bool {
+	policy := r.inventory.Model.Policy()
+	known := policy.Runs.Shared
+	found := r.findShares(ctx, surveys)
+	if len(known)+len(found) == 0 {
+		return false
+	}
+	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		p.Runs.NoteShared(slices.Concat(known, p.Runs.Shared, found)...)
+		p.Runs.Shared = slices.DeleteFunc(p.Runs.Shared, func(note workload.SharedData) bool {
+			return !slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool { return s.MountOf(note.Data).Source != "" })
+		})
+		return nil
+	})
+	if err != nil {
+		r.host.Noticef("warning: the swarm has not recorded which data is on shared storage: %v", err)
+	}
+	policy.Runs.NoteShared(found...)
+	if slices.Equal(known, policy.Runs.Shared) {
+		return false
+	}
+	r.inventory = inventory.New(r.inventory.Model.WithPolicy(policy), r.newest)
+	return true
+}
+
+// findShares believes only the nodes on which a task uses the data. Data does not become shared while another such node
+// has files of its own under that name.
+func (r *backupRun) findShares(ctx context.Context, surveys map[string]*survey) (all []workload.SharedData) {
+	localOn := map[workload.Data][]string{}
+	for _, s := range r.inventory.Services {
+		for _, it := range s.Items {
+			for _, d := range it.InUse {
+				f := cmp.Or(surveys[it.NodeID], &survey{}).find(d)
+				known := r.inventory.Model.ShareOf(s.Service, d)
+				switch {
+				case s.MountOf(d).IsShareVolume():
+				case shareName(f) != "":
+					all = append(all, workload.SharedData{Data: d, Share: cmp.Or(f.Share, known, shareName(f))})
+				case known == "" && f.Err() == nil && !f.Empty:
+					localOn[d] = append(localOn[d], it.NodeID)
+				}
+			}
+		}
+	}
+	for i, note := range all {
+		if slices.ContainsFunc(localOn[note.Data], func(id string) bool { return !r.exports(ctx, id, note.Data) }) {
+			all[i].Share = ""
+		}
+	}
+	return all
+}
+
+// exports reports whether a node with local files is their server. It says so only if it is asked for shared data.
+func (r *backupRun) exports(ctx context.Context, nodeID string, d workload.Data) bool {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	n, _ := r.node(nodeID)
+	request := node.Request{Op: node.Survey, Mounts: []node.Mount{{Part: volumes.Part{Data: d, Shared: true}}}}
+	result, err := r.call(ctx, n, request, func(string) {})
+	return err == nil && len(result.Found) == 1 && result.Found[0].Share != ""
+}
+
+// refusal returns why a node cannot back up data. Releases up to 123fe1a0 would copy a bare mount point.
+func (r *backupRun) refusal(s *inventory.Service, f node.Found) error {
+	if f.Err() == nil && shareName(f) == "" && r.inventory.Model.IsShared(s.Name, f.Data) {
+		return node.ErrNotMounted
+	}
+	return f.Err()
+}
+
+// shareUse is shared data of which a service wants a backup on one node.
+type shareUse struct {
+	service *inventory.Service
+	item    *inventory.Item
+	data    workload.Data
+}
+
+// assignShares chooses the node that copies each volume or path on a share. It returns the uses that need no copy.
+func (r *backupRun) assignShares(services []*inventory.Service, surveys map[string]*survey) map[shareUse]bool {
+	surveyOf := func(u shareUse) *survey { return cmp.Or(surveys[u.item.NodeID], &survey{err: ErrNodeDown}) }
+	var able, unable []shareUse
+	for _, u := range r.shareUses(services, surveys) {
+		v := surveyOf(u)
+		switch err := r.refusal(u.service, v.find(u.data)); {
+		case isAwaited(u.service, u.item):
+		case v.err == nil && err == nil:
+			able = append(able, u)
+		case v.err != nil, errors.Is(err, node.ErrNotAllowed), !slices.Contains(u.item.InUse, u.data):
+			unable = append(unable, u) // unlike a task on a bare mount point, this is no problem if another node copies it
+		}
+	}
+	isLeft := map[shareUse]bool{}
+	for i, u := range slices.Concat(able, unable) {
+		source := surveyOf(u).find(u.data).Shared
+		earlier := slices.DeleteFunc(slices.Clone(able[:min(i, len(able))]), func(other shareUse) bool {
+			return other.data != u.data || (source != "" && surveyOf(other).find(u.data).Shared != source)
+		})
+		isDecided := slices.ContainsFunc(earlier, func(other shareUse) bool { return other.service == u.service })
+		copiers := slices.DeleteFunc(earlier, func(other shareUse) bool { return isLeft[other] || !r.mayCopyFor(other, u.service) })
+		sharesTransfer := slices.ContainsFunc(copiers, func(other shareUse) bool { return other.item.NodeID == u.item.NodeID })
+		isLeft[u] = isDecided || (len(copiers) > 0 && !sharesTransfer)
+	}
+	return isLeft
+}
+
+func (r *backupRun) mayCopyFor(u shareUse, s *inventory.Service) bool {
+	n, _ := r.node(u.item.NodeID)
+	dumps := u.item.Backup != nil && u.item.Backup.Dump != ""
+	return !dumps && s.CopiesLike(u.service) && r.inventory.MaySupply(s, n)
+}
+
+// shareUses returns the writers first, because only their node can pause them. Among equals, the node of the last
+// backup comes first, because its repository has most of the files.
+func (r *backupRun) shareUses(services []*inventory.Service, surveys map[string]*survey) []shareUse {
+	var ranks [4][]shareUse
+	for _, s := range services {
+		for _, it := range s.Items {
+			for _, d := range s.Wanted(it) {
+				isUnusedShare := len(s.Homes) == 0 && cmp.Or(surveys[it.NodeID], &survey{}).find(d).Shared != "" // it gets no note
+				if s.Policy == nil || (!r.inventory.BelongsToShare(s, d) && !isUnusedShare) {
+					continue
+				}
+				rank := 0
+				if !slices.Contains(it.InUse, d) || !mountsWritable(s.Service, d) {
+					rank += 2
+				}
+				if last := s.SharedBackup(d); last == nil || last.NodeID != it.NodeID {
+					rank++
+				}
+				ranks[rank] = append(ranks[rank], shareUse{s, it, d})
+			}
+		}
+	}
+	return slices.Concat(ranks[:]...)
+}
+
+func mountsWritable(s workload.Service, d workload.Data) bool {
+	return slices.ContainsFunc(s.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly })
+}
+
+// findOtherWriters notes the tasks on other nodes that can write to the job's shared data. No pause reaches them.
+func (j *job) findOtherWriters(model *workload.Model) {
+	for _, f := range j.found {
+		if shareName(f) == "" {
+			continue
+		}
+		if service, hostname := model.OtherWriter(j.service.Service, f.Data, j.item.NodeID); service != "" {
+			j.otherWriters[f.Data] = describe(service, hostname)
+		}
+	}
+}
+
+// recheckWriters adds the tasks that Swarm has started during the copy.
+func (r *backupRun) recheckWriters(ctx context.Context, j *job) error {
+	if j.pause == noPause || !slices.ContainsFunc(j.found, func(f node.Found) bool { return shareName(f) != "" }) {
+		return nil
+	}
+	now, err := r.editor.Workloads(ctx)
+	if err != nil {
+		return fmt.Errorf("list the tasks that write to the share: %w", err)
+	}
+	j.findOtherWriters(workload.New(now))
+	return nil
+}
+
+// continuesShare reports whether b has only shared data that the job has taken over from the node of b.
+func (r *backupRun) continuesShare(j *job, b *volumes.Backup) bool {
+	if n, isListed := r.node(b.NodeID); isListed && !n.Ready { // only that node can remove its backups
+		return false
+	}
+	there := itemOf(j.service, workload.Home{NodeID: b.NodeID})
+	return len(b.Parts) > 0 && !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
+		staysThere := there != nil && slices.Contains(there.Data, p.Data) && !r.copiedElsewhere[shareUse{j.service, there, p.Data}]
+		return staysThere || !p.Shared || !j.Backup.Covers(p.Data) || !r.inventory.BelongsToShare(j.service, p.Data)
+	})
+}

@@ -1,0 +1,287 @@
+package inventory
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// shareHistory describes the backups of one volume or path on a share, whichever node has made them.
+type shareHistory struct {
+	// backups has the newest first, and is not empty.
+	backups []*volumes.Backup
+	// good is the newest one in which this data is not in doubt, or nil.
+	good *volumes.Backup
+	// isRestored means that a service with this data has been restored since the newest one.
+	isRestored bool
+}
+
+// withRecordedShares adds the shares that only the records show, as after an upgrade. all has the newest first.
+func withRecordedShares(model *workload.Model, all []*volumes.Backup) *workload.Model {
+	policy := model.Policy()
+	isDecided := map[workload.Data]bool{}
+	for _, note := range policy.Runs.Shared {
+		isDecided[note.Data] = true
+	}
+	for _, b := range all {
+		for _, p := range b.Parts {
+			if isDecided[p.Data] || !model.HasService(b.Service) || !b.WasUsed() {
+				continue
+			}
+			isDecided[p.Data] = true
+			if p.Shared && !model.IsShared(b.Service, p.Data) {
+				policy.Runs.NoteShared(workload.SharedData{Data: p.Data, Share: path.Clean(p.Source)})
+			}
+		}
+	}
+	return model.WithPolicy(policy)
+}
+
+// BelongsToShare reports whether a task of the service finds the same data on each node.
+func (x *Inventory) BelongsToShare(s *Service, d workload.Data) bool {
+	m := s.MountOf(d)
+	if m.Source == "" || x.Model.ShareOf(s.Service, d) == "" {
+		return false
+	}
+	return !slices.Contains(x.Model.TiedData(s.Name), workload.Data{Kind: m.Type, Source: m.Source})
+}
+
+// SharedBackup returns the newest backup with a good copy of data on a share, or nil. It may be that of another
+// service, and its other parts may be suspect.
+func (s *Service) SharedBackup(d workload.Data) *volumes.Backup {
+	if h := s.shares[d]; h != nil {
+		return h.good
+	}
+	return nil
+}
+
+// addShares finds the backups of the shared data of each service. all has the newest first.
+func (x *Inventory) addShares(all []*volumes.Backup) {
+	byData := map[workload.Data][]*volumes.Backup{}
+	for _, b := range all {
+		for _, p := range b.Parts {
+			if p.Shared {
+				byData[p.Data] = append(byData[p.Data], b)
+			}
+		}
+	}
+	for d, backups := range byData {
+		users := slices.DeleteFunc(slices.Clone(x.Services), func(s *Service) bool { return !x.BelongsToShare(s, d) })
+		for _, s := range users {
+			if usable := x.usableBackups(s, d, backups); len(usable) > 0 {
+				s.shares[d] = &shareHistory{usable, lastGoodCopy(usable, d), x.isRestoredSince(users, usable[0].Started)}
+			}
+		}
+	}
+}
+
+func (x *Inventory) isRestoredSince(users []*Service, since time.Time) bool {
+	return slices.ContainsFunc(x.Model.Policy().Runs.Restored, func(note workload.Restored) bool {
+		return note.At.After(since) && slices.ContainsFunc(users, func(s *Service) bool { return s.Name == note.Service })
+	})
+}
+
+// usableBackups returns those backups of shared data that count for a service. Within a run, its own ones win.
+func (x *Inventory) usableBackups(s *Service, d workload.Data, all []*volumes.Backup) []*volumes.Backup {
+	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return b.Service != s.Name || x.isForeign(s, b) })
+	if s.Policy == nil || s.Policy.Method == workload.Dump || len(s.Policy.Choose([]workload.Data{d})) == 0 {
+		return own
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool {
+		other := x.Service(b.Service)
+		switch {
+		case other == s:
+			return !slices.Contains(own, b)
+		case b.Dump != "", slices.ContainsFunc(own, func(o *volumes.Backup) bool { return isSameRun(o, b) }):
+			return true
+		case len(own) > 0 && !s.CopiesLike(other):
+			return true
+		}
+		if home := x.homeOf(b); !home.Awaited {
+			return !x.MaySupply(s, workload.Node{ID: home.NodeID, Hostname: home.Hostname})
+		}
+		return len(own) > 0 && s.isStricterThan(other) // the labels of a lost node are unknown
+	})
+}
+
+func isSameRun(a, b *volumes.Backup) bool { return a.Run != "" && a.Run == b.Run }
+
+// CopiesLike reports whether the backups of two services treat the same files alike. other may be nil.
+func (s *Service) CopiesLike(other *Service) bool {
+	if other == nil || other.Policy == nil || s.Policy == nil || s.Policy.Method == workload.Dump {
+		return false
+	}
+	a, b := s.Policy, other.Policy
+	return a.Method == b.Method && a.Automatic == b.Automatic && a.Varies == b.Varies && slices.Equal(a.ExcludeFiles, b.ExcludeFiles)
+}
+
+// isStricterThan reports whether s has a constraint that the other service lacks, apart from its hold.
+func (s *Service) isStricterThan(other *Service) bool {
+	spec := s.Service
+	spec.Unpin()
+	return slices.ContainsFunc(spec.Constraints, func(c string) bool { return !slices.Contains(other.Constraints, c) })
+}
+
+// lastGoodCopy accepts a backup that only a move has made suspect. It compares that backup itself, because releases up
+// to 123fe1a0 have not.
+func lastGoodCopy(backups []*volumes.Backup, d workload.Data) (good *volumes.Backup) {
+	for _, b := range slices.Backward(backups) {
+		p, _ := b.Part(d)
+		isIntact := slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return !p.Shared }) // the move is about those
+		if good != nil {
+			isIntact = shrunk(good, b, p) == ""
+		}
+		if len(b.Suspect) == 0 || (hasOnlyMoved(b) && isIntact) {
+			good = b
+		}
+	}
+	return good
+}
+
+func hasOnlyMoved(b *volumes.Backup) bool {
+	return len(b.Suspect) == 1 && strings.HasPrefix(b.Suspect[0], serviceMoved)
+}
+
+// hasOnlyFailedOver reports whether an earlier release has taken a failover on a share for a move.
+func (it *Item) hasOnlyFailedOver() bool {
+	if !it.isOnShare || it.Good == nil || !hasOnlyMoved(it.Backup) {
+		return false
+	}
+	return !slices.ContainsFunc(it.Good.Parts, func(p volumes.Part) bool { return !p.Shared })
+}
+
+// doubtsAbout returns the reasons of a suspect backup that are about d.
+func doubtsAbout(b *volumes.Backup, d workload.Data) []string {
+	return slices.DeleteFunc(slices.Clone(b.Suspect), func(reason string) bool { return !strings.HasPrefix(reason, d.String()+" ") })
+}
+
+func isOnlyAbout(b *volumes.Backup, d workload.Data) bool {
+	return len(doubtsAbout(b, d)) == len(b.Suspect)
+}
+
+// isCopiedElsewhere reports whether a new backup of an item leaves shared data to another node.
+func (s *Service) isCopiedElsewhere(it *Item, b *volumes.Backup, d workload.Data) bool {
+	return s.shares[d] != nil && (!slices.Contains(it.Data, d) || slices.Contains(b.Excluded, d))
+}
+
+// followShare gives an item that has only shared data the newest backups of any node.
+func (x *Inventory) followShare(s *Service, it *Item) {
+	data := it.Data
+	if s.Requested() {
+		data = s.Wanted(it)
+	}
+	if slices.ContainsFunc(data, func(d workload.Data) bool { return !x.BelongsToShare(s, d) }) {
+		return
+	}
+	newest := s.chooseShared(it, data, func(*volumes.Backup) bool { return true })
+	if newest == nil {
+		return
+	}
+	it.isOnShare = true
+	it.Backup = s.viewOf(newest)
+	it.Good = it.Backup
+	if len(it.Backup.Suspect) > 0 {
+		good := s.chooseShared(it, data, func(b *volumes.Backup) bool { return len(s.viewOf(b).Suspect) == 0 })
+		it.Good = s.viewOf(cmp.Or(good, x.LastGood(newest)))
+	}
+}
+
+// chooseShared returns one of the newest fitting backups of the data, or nil. It prefers one of the service itself.
+func (s *Service) chooseShared(it *Item, data []workload.Data, fits func(*volumes.Backup) bool) *volumes.Backup {
+	var candidates []*volumes.Backup
+	for _, d := range data {
+		h := cmp.Or(s.shares[d], &shareHistory{})
+		first := slices.IndexFunc(h.backups, fits)
+		if first < 0 {
+			continue
+		}
+		// Two nodes copy it in one run only if they have mounted it from different sources.
+		here := slices.IndexFunc(h.backups, func(b *volumes.Backup) bool {
+			return b.NodeID == it.NodeID && isSameRun(b, h.backups[first]) && fits(b)
+		})
+		candidates = append(candidates, h.backups[max(first, here)])
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
+	candidates = volumes.NewestFirst(candidates)
+	own := slices.IndexFunc(candidates, func(b *volumes.Backup) bool { return b.Service == s.Name })
+	return candidates[max(own, 0)]
+}
+
+// viewOf reduces the backup of another service to the shared data of s. b may be nil.
+func (s *Service) viewOf(b *volumes.Backup) *volumes.Backup {
+	if b == nil || b.Service == s.Name {
+		return b
+	}
+	view := *b
+	view.Parts = nil
+	view.Bytes = 0
+	view.Image = nil
+	isGood := true
+	for _, p := range b.Parts {
+		if h := s.shares[p.Data]; h != nil {
+			p.Target = path.Clean(s.MountOf(p.Data).Target)
+			view.Parts = append(view.Parts, p)
+			view.Bytes += p.Size
+			isGood = isGood && h.good == b
+		}
+	}
+	if isGood {
+		view.Suspect = nil
+	}
+	if !slices.ContainsFunc(view.Parts, func(p volumes.Part) bool { return p.LiveDatabase }) {
+		view.Unsafe = nil
+		view.NotInstant = ""
+	}
+	return &view
+}
+
+// compareShared returns the doubts about a shared part of a new backup. They last until a restore.
+func (s *Service) compareShared(b *volumes.Backup, p volumes.Part, find func(name string) *volumes.Backup) []string {
+	h := s.shares[p.Data]
+	last := h.backups[0]
+	base := h.good
+	if old, _ := base.Part(p.Data); !s.compares(p) && (old.Database == "" || !s.Compares(p.Data, p.Target)) {
+		return nil
+	}
+	if !h.wasRestored(b, p) {
+		if doubts := doubtsAbout(last, p.Data); len(doubts) > 0 {
+			return doubts
+		}
+	} else if _, name, found := strings.Cut(p.Restore, "@"); found {
+		if source := find(name); source != nil {
+			base = withoutChanged(source)
+		}
+	}
+	if reason := shrunk(cmp.Or(base, b), b, p); reason != "" {
+		return []string{reason}
+	}
+	return nil
+}
+
+// wasRestored reports whether a restore has preceded a new backup. Each node knows only the restores that it has made.
+func (h *shareHistory) wasRestored(b *volumes.Backup, p volumes.Part) bool {
+	old, _ := h.backups[0].Part(p.Data)
+	return h.isRestored || (h.backups[0].NodeID == b.NodeID && p.Restore != "" && p.Restore != old.Restore)
+}
+
+// needsForShare reports whether the backups of b's service on b's node have the newest copy of shared data.
+func (x *Inventory) needsForShare(b *volumes.Backup) bool {
+	isSame := func(other *volumes.Backup) bool {
+		return other != nil && other.Service == b.Service && other.NodeID == b.NodeID
+	}
+	for _, s := range x.Services {
+		for _, h := range s.shares {
+			if s.Requested() && (isSame(h.backups[0]) || isSame(h.good)) {
+				return true
+			}
+		}
+	}
+	return false
+}
