@@ -70,7 +70,7 @@ func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past b
 		options.Period = delta.AllTime
 	}
 	read := func(ctx context.Context, c *Candidate, o snapshot.FindOptions) (err error) {
-		if c.Store, err = h.openMounted(c.config); err != nil {
+		if c.Store, err = h.OpenMounted(c.config); err != nil {
 			return err
 		}
 		found, err := snapshot.Find(ctx, c.Store, snapshot.Latest, o)

@@ -17,14 +17,14 @@ import (
 
 // Store opens the first store. See Candidates for the store that a recovery reads.
 func (h *Host) Store() (snapshot.Store, error) {
-	return h.openMounted(h.StoreConfigs()[0])
+	return h.OpenMounted(h.StoreConfigs()[0])
 }
 
 // Stores opens every store, to write to them.
 func (h *Host) Stores() ([]snapshot.Store, error) {
 	var stores []snapshot.Store
 	for _, c := range h.StoreConfigs() {
-		store, err := h.openMounted(c)
+		store, err := h.OpenMounted(c)
 		if err != nil {
 			return nil, err
 		}
@@ -111,9 +111,9 @@ func (h *Host) WithStores(urls ...string) *Host {
 	return &other
 }
 
-// openMounted opens a store that refuses to write to the directory below a mount point whose disk is
+// OpenMounted opens a store that refuses to use the directory below a mount point whose disk is
 // missing. For a bucket, the server's features are cached.
-func (h *Host) openMounted(c config.Store) (snapshot.Store, error) {
+func (h *Host) OpenMounted(c config.Store) (snapshot.Store, error) {
 	s, err := OpenStore(c)
 	if r, ok := s.(interface{ RememberIn(dir string) }); ok {
 		r.RememberIn(h.Config.StateDir)

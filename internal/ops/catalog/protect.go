@@ -57,7 +57,7 @@ func markEverywhere(ctx context.Context, h *host.Host, ref string, of host.Lates
 	var skipped, failed error
 	marked := false
 	for _, c := range h.StoreConfigs() {
-		store, err := host.OpenStore(c)
+		store, err := h.OpenMounted(c)
 		if err == nil {
 			err = mark(ctx, store, found.Name)
 		}

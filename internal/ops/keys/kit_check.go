@@ -203,7 +203,7 @@ func loadSnapshots(ctx context.Context, h *host.Host, signers []string) (all map
 	all, k := map[snapshot.Name]snapshot.Loaded{}, h.Kit()
 	for _, c := range h.StoreConfigs() {
 		var names []snapshot.Name
-		store, err := host.OpenStore(c)
+		store, err := h.OpenMounted(c)
 		if err == nil {
 			names, err = snapshot.List(ctx, store, k.Cluster+"/")
 		}

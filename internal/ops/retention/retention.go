@@ -61,7 +61,7 @@ func Expire(ctx context.Context, h *host.Host, o Options) (results []*Result, er
 	}
 	for _, c := range h.StoreConfigs() {
 		r := &Result{}
-		store, failed := host.OpenStore(c)
+		store, failed := h.OpenMounted(c)
 		if failed == nil {
 			r, failed = x.expire(ctx, store, time.Duration(c.LockFor))
 		}

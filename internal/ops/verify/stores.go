@@ -58,7 +58,7 @@ func Stores(ctx context.Context, h *host.Host, o Options, sample *snapshot.Sampl
 }
 
 func (v *verifier) verifyStore(ctx context.Context, c config.Store, sample *snapshot.Sample, r *StoreResult) (err error) {
-	if v.store, err = host.OpenStore(c); err != nil {
+	if v.store, err = v.host.OpenMounted(c); err != nil {
 		return err
 	}
 	r.Store = v.store.URL()

@@ -2,6 +2,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -80,7 +81,7 @@ func (s *Store) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	}
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, notExist(name)
+		return nil, cmp.Or(s.checkNotBare(), notExist(name))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", name, err)
@@ -99,7 +100,7 @@ func (s *Store) Delete(_ context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.checkHostMount(); err != nil {
+	if err := cmp.Or(s.checkHostMount(), s.checkNotBare()); err != nil {
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
 	if info, err := os.Lstat(path); err == nil && info.IsDir() {

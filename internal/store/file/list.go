@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Obje
 // can hold such names, and skips objects that are deleted meanwhile.
 func (s *Store) ListAfter(_ context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
-		err := s.checkHostMount()
+		err := cmp.Or(s.checkHostMount(), s.checkNotBare())
 		if err == nil {
 			err = listing{s.dir, prefix, after, yield}.walk("")
 		}

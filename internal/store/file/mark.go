@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +22,7 @@ import (
 // one another.
 const markerPrefix = ".swarmdr-store-"
 
-// ErrMissing is returned by Ready and Put if the directory is not the one used before.
+// ErrMissing is returned if the directory is not the one used before.
 // Usually its disk is not mounted.
 var ErrMissing = errors.New("a previously used store is missing")
 
@@ -48,9 +49,29 @@ func (s *Store) checkMounted() error {
 	case err != nil:
 		return fmt.Errorf("read the store's location: %w", err)
 	}
-	_, err = os.Lstat(string(mark))
+	return s.checkMarker(string(mark))
+}
+
+// checkNotBare returns ErrMissing if a store that this host has used has none of its directories. It writes
+// nothing. A copy of the store stays readable without its mount marker.
+func (s *Store) checkNotBare() error {
+	mark, err := textfile.Read(s.record)
+	if err != nil {
+		return nil //nolint:nilerr // nothing is known about the store
+	}
+	if err = s.checkMarker(string(mark)); !errors.Is(err, ErrMissing) {
+		return nil
+	}
+	if entries, _ := os.ReadDir(s.dir); slices.ContainsFunc(entries, fs.DirEntry.IsDir) {
+		return nil
+	}
+	return err
+}
+
+func (s *Store) checkMarker(mark string) error {
+	_, err := os.Lstat(mark)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s refers to %s, which does not exist", ErrMissing, s.record, mark)
+		return fmt.Errorf("%w: %s refers to %s, which does not exist. Its disk or share is probably not mounted", ErrMissing, s.record, mark)
 	}
 	return err
 }

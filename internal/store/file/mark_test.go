@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"golang.org/x/sys/unix"
@@ -106,5 +107,24 @@ func TestNoStateDirectory(t *testing.T) {
 		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 			t.Errorf("left %v, %v", left, err)
 		}
+	}
+}
+
+func TestUnmountedIsNotEmpty(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "store")
+	s := remembered(dir, t.TempDir())
+	require.NoError(t, put(t, s, "c/n/1"))
+	require.NoError(t, os.Rename(dir, dir+".away"))
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	_, listErr := snapshot.List(t.Context(), s, "")
+	_, getErr := s.Get(t.Context(), "c/n/1")
+	for _, err := range []error{listErr, getErr, s.Delete(t.Context(), "c/n/1")} {
+		if !errors.Is(err, file.ErrMissing) || errors.Is(err, snapshot.ErrNotExist) {
+			t.Errorf("got %v, want only ErrMissing", err)
+		}
+	}
+	require.NoError(t, os.Rename(dir+".away/c", dir+"/c"))
+	if _, err := snapshot.List(t.Context(), s, ""); err != nil {
+		t.Errorf("a copy without the mount marker: %v", err)
 	}
 }

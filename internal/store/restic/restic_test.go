@@ -191,3 +191,22 @@ func TestCAFileAddsToSystemRoots(t *testing.T) {
 		t.Errorf("restic gets the certificates %q", got)
 	}
 }
+
+// Without CAP_CHOWN, root fails as it does under root_squash.
+func TestRestoreMayLoseOwner(t *testing.T) {
+	tier.NeedRoot(t)
+	tier.NeedCommands(t, "setpriv")
+	r := newRepository(t)
+	dir := t.TempDir()
+	require.WriteFile(t, dir+"/rows", "1")
+	require.NoError(t, errors.Join(os.Chown(dir, 7, 7), os.Chown(dir+"/rows", 7, 7)))
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{dir}}, "swarmdr")
+	require.NoError(t, err)
+	r.Program.Path = script(t, `exec setpriv --bounding-set -chown --inh-caps -chown `+r.Program.Path+` "$@"`)
+	r.MayLoseOwner = func(path string) bool { return path != dir+"/rows" }
+	if r.Restore(t.Context(), s.ID, nil, t.TempDir(), false) == nil {
+		t.Error("the file has lost its owner without an error")
+	}
+	r.MayLoseOwner = func(string) bool { return true }
+	require.NoError(t, r.Restore(t.Context(), s.ID, nil, t.TempDir(), false))
+}
