@@ -148,11 +148,14 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 		if step.Stops {
 			field("Stops", "Its tasks on "+step.Hostname+" are stopped until the data is restored.")
 		}
+		for _, user := range step.Holds {
+			field("Stops", "Service "+user.Service+" on "+user.Hostname+" uses the same data, so it is stopped during the restore.")
+		}
 		if step.Isolates {
 			field("Isolates", "While the dump is loaded, the service has no networks and no published ports.")
 		}
 		for _, d := range step.Present {
-			if o.restore.KeepOld {
+			if o.restore.KeepOld && !slices.Contains(step.KeptShares, d) {
 				field("Keeps", "The current data in "+d.String()+" is renamed and kept.")
 			} else {
 				field("Keeps", "The current data in "+d.String()+" stays in place of the backup.")

@@ -36,6 +36,7 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 		return in.Send(ctx, request, onStep)
 	}
 	t := &Trial{restorer: s.newRestorer(ctx, o)}
+	t.isTrial = true
 	var err error
 	if s.self, err = in.Client.Status(ctx); err != nil {
 		return nil, err

@@ -193,6 +193,7 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 // to the caller.
 func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
+	r.keepsShares = true
 	if len(r.inventory.Services)+len(p.Services.Images)+len(p.Services.Restores) == 0 {
 		return nil, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -80,10 +81,18 @@ type restorer struct {
 	// restored has the result of findRestored by node ID, and steps are those that carryOut has begun.
 	restored map[string][]*volumes.Backup
 	steps    []*Step
+	// sharers wait for those steps.
+	sharers []sharer
+	// keepsShares means that data on a share is restored only if it has no files, even with KeepOld.
+	keepsShares bool
+	// isTrial means that the swarm is the sandbox of a drill.
+	isTrial bool
 	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
 	releasesStopped bool
 	// mutex guards the index while the nodes work.
 	mutex sync.Mutex
+	// shareMutex lets one node at a time write to shares, because one path may be inside another.
+	shareMutex sync.Mutex
 }
 
 func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
@@ -96,8 +105,8 @@ func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
 	return r
 }
 
-// Restore restores the data of a service and starts its tasks there. The service is held meanwhile. After
-// an error, it runs again if its data is unchanged. Otherwise it stays held, and the same call continues. It
+// Restore restores the data of a service and starts its tasks there. All services that use the data are held meanwhile.
+// After an error, they run again if the data is unchanged. Otherwise they stay held, and the same call continues. It
 // returns the steps even with an error.
 func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions) ([]*Step, error) {
 	s, err := openSwarm(ctx, h)
@@ -131,12 +140,19 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return nil, err
 	}
 	if steps, err = r.plan(ctx, s); err != nil {
+		if images := r.restorePrunedImage(ctx, s, steps, err); len(images) > 0 {
+			return images, errorOf(images)
+		}
 		return nil, fmt.Errorf("restore %s: %w", describeTarget(s), err)
 	}
-	if len(r.Workers) == 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
+	if len(r.Workers) == 0 && len(pending(steps)) > 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
 		var actions []string
 		for _, step := range steps {
 			actions = append(actions, step.Backup.Name(), step.node.ID)
+			actions = append(actions, r.usersOf(step)...)
+			if step.hasShares() && step.keepsShares {
+				actions = append(actions, "keep shares")
+			}
 			if r.isForeign() {
 				actions = append(actions, s.ID)
 			}
@@ -163,19 +179,22 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		}
 		return steps, failed
 	}
-	if err := r.releaseUnlessWaiting(ctx, s); err != nil {
-		return steps, err
-	}
-	return steps, r.releaseRestored(ctx, func(other *inventory.Service) bool { // another restore may be running
+	failed := r.releaseRestored(ctx, func(other *inventory.Service) bool { // another restore may be running
 		hold, _ := other.Hold()
-		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return hold.Restored[s.node.ID] == s.Backup.Name() })
+		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return s.isRecordedIn(hold) })
 	})
+	// The service itself comes last, because its hold lets an interrupted call continue.
+	return steps, errors.Join(failed, r.releaseUnlessWaiting(ctx, s))
+}
+
+func (s *Step) isRecordedIn(hold workload.Hold) bool {
+	return hold.Restored[s.node.ID] == s.Backup.Name() || slices.Contains(slices.Collect(maps.Values(hold.Restored)), sharesOnly+s.Backup.Name())
 }
 
 func (r *restorer) needsConfirmation(s *Step) bool {
 	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
-	interrupts := s.Stops || (s.replacesTask() && len(s.service.Homes) > 1)
-	movesData := r.KeepOld && len(s.Present) > 0
+	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
+	movesData := r.KeepOld && len(s.Present) > len(s.KeptShares)
 	return isForeign || interrupts || movesData || s.Skipped != nil
 }
 
@@ -196,6 +215,7 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 	}
 }
 
+// plan also returns the steps if a node has refused one of them.
 func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
 	homes, err := r.homesToRestore(s)
 	if err != nil {
@@ -212,16 +232,12 @@ func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Ste
 	if len(homes) == 0 {
 		return nil, ErrNoBackup
 	}
-	for _, home := range homes {
-		step, err := r.planStep(s, home)
-		if err != nil {
-			return nil, err
-		}
-		steps = append(steps, step)
+	if steps, err = r.planSteps(s, homes); err != nil {
+		return nil, err
 	}
 	r.prepare(ctx, steps)
 	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
-		return nil, fmt.Errorf("on %s: %w", step.Hostname, step.err)
+		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
 	}
 	return steps, nil
 }
@@ -261,8 +277,9 @@ func (r *restorer) releaseRestored(ctx context.Context, skip func(*inventory.Ser
 	}
 	var failed error
 	for _, s := range r.inventory.Services {
-		hold, _ := s.Hold()
-		if len(hold.Restored) > 0 && len(hold.Restoring) == 0 && !skip(s) && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
+		hold, held := s.Hold()
+		hasEnded := len(hold.Restored) > 0 || (held && slices.ContainsFunc(r.steps, func(step *Step) bool { return step.canceled && step.Service == s.Name }))
+		if hasEnded && len(hold.Restoring) == 0 && !skip(s) && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
 			failed = errors.Join(failed, r.release(ctx, s))
 		}
 	}

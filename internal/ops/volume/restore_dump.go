@@ -24,6 +24,7 @@ func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
 	replacesTasks := slices.ContainsFunc(steps, (*Step).replacesTask)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		step := onNode[0]
+		step.untouched = false
 		step.err = r.loadFromAnyStore(ctx, step)
 		switch {
 		case lacksRootPassword(step.Backup, step.err):
@@ -61,7 +62,6 @@ func (r *restorer) loadFromAnyStore(ctx context.Context, step *Step) error {
 		if err = errors.Join(r.switchTo(ctx, step, f, b, err), data.Forbid(ctx, r.editor, step.node.ID, step.label)); err == nil {
 			err = r.fillMounts(ctx, step)
 		}
-		step.untouched = false
 		if err == nil {
 			err = r.load(ctx, step)
 		}

@@ -96,6 +96,28 @@ func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, er
 	return nil, errors.New("the service has no data, and each node on which it may run has its image")
 }
 
+// restorePrunedImage loads the image of a service whose data needs no restore. It takes the results of a plan that has
+// failed, and returns the steps of the nodes that lacked the image. A node without the data does not get the
+// image, because Swarm could then start the service there.
+func (r *restorer) restorePrunedImage(ctx context.Context, s *inventory.Service, planned []*Step, refusal error) []*Step {
+	wantsData := r.KeepOld || r.Suspect || r.From != "" || !r.At.IsZero() || r.isForeign()
+	needsData := slices.ContainsFunc(planned, func(step *Step) bool { return !step.isIntact || step.home.Awaited })
+	isExcluded := errors.Is(refusal, ErrNoBackup) && !s.Requested()
+	if wantsData || needsData || (!isExcluded && !errors.Is(refusal, node.ErrHasData)) {
+		return nil
+	}
+	images := slices.DeleteFunc(r.imageSteps(s.Name), func(image *Step) bool {
+		home, isHome := homeOn(s, image.node.ID)
+		isChecked := slices.ContainsFunc(planned, func(step *Step) bool { return step.node.ID == home.NodeID || step.standsFor(home) })
+		return !isHome || (!isChecked && !isExcluded)
+	})
+	r.loadImages(ctx, images)
+	for _, image := range images {
+		image.Warnings = append(image.Warnings, "Only the image was restored, and the data of the service was left as it is.")
+	}
+	return slices.DeleteFunc(images, func(image *Step) bool { return !image.Done && image.err == nil })
+}
+
 // imageCautions returns the sentences about the image that a service starts on the data of b. fingerprint is set if
 // the node has an image with that name.
 func imageCautions(inv *inventory.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {

@@ -27,16 +27,16 @@ func (s *Step) notePlaced(f *fill, result node.Result) error {
 
 // checkDelegated fails unless the mounts that a step has left to others are in place.
 func (r *restorer) checkDelegated(step *Step, all []*Step) error {
-	onNode := slices.DeleteFunc(slices.Clone(all), func(other *Step) bool { return other.node.ID != step.node.ID })
 	for _, f := range step.fills {
 		for _, m := range f.delegated {
-			if r.isPlaced(step.node.ID, m.Data, onNode) {
+			owners := step.neighbors(m, all)
+			if r.isPlaced(step.node.ID, m.Data, owners) {
 				continue
 			}
 			hasFailed := func(other *Step) bool {
 				return other.err != nil && other.Backup != nil && hasInBackup(other.Backup, m.Data)
 			}
-			if other, found := find(onNode, hasFailed); found {
+			if other, found := find(owners, hasFailed); found {
 				return sharerError(other)
 			}
 			return step.unplacedError(m.Data)
@@ -45,10 +45,15 @@ func (r *restorer) checkDelegated(step *Step, all []*Step) error {
 	return nil
 }
 
+// neighbors returns the steps that could fill a mount of s.
+func (s *Step) neighbors(m node.Mount, all []*Step) []*Step {
+	return slices.DeleteFunc(slices.Clone(all), func(other *Step) bool { return other.node.ID != s.node.ID && !m.Shared })
+}
+
 // isPlaced reports whether a node has confirmed d, in an earlier run or to one of its steps.
 func (r *restorer) isPlaced(nodeID string, d workload.Data, steps []*Step) bool {
 	return slices.ContainsFunc(r.restored[nodeID], func(b *volumes.Backup) bool { return hasInBackup(b, d) }) ||
-		slices.ContainsFunc(steps, func(s *Step) bool { return anyContains(s.placed, d) })
+		slices.ContainsFunc(steps, func(s *Step) bool { return s.reaches(nodeID, d) && anyContains(s.placed, d) })
 }
 
 // hasFound reports whether the node had existing data in d, or in a path above it.
@@ -59,12 +64,14 @@ func anyContains(all []workload.Data, d workload.Data) bool {
 }
 
 // reclaimKept takes back the delegated mounts that no other step will fill, because existing data is in its way.
-func (s *Step) reclaimKept(onNode []*Step) (found bool) {
+func (s *Step) reclaimKept(all []*Step, keepOld bool) (found bool) {
 	isKept := func(m node.Mount) bool {
-		willFill := func(other *Step) bool {
-			return !slices.Contains(other.Present, m.Data) && slices.ContainsFunc(other.fills, func(f *fill) bool { return f.fills(m.Data) })
+		willFill := func(other *Step) bool { return slices.Contains(other.writes(), m.Data) }
+		keeps := func(other *Step) bool {
+			return anyContains(other.KeptShares, m.Data) || (!keepOld && other.hasFound(m.Data))
 		}
-		return !slices.ContainsFunc(onNode, willFill) && slices.ContainsFunc(onNode, func(other *Step) bool { return other.hasFound(m.Data) })
+		others := s.neighbors(m, all)
+		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)
 	}
 	for _, f := range s.fills {
 		var kept []node.Mount

@@ -32,9 +32,13 @@ type Step struct {
 	Skipped *volumes.Backup `json:"skipped,omitempty"`
 	// Stops means that the service's tasks on that node are stopped first.
 	Stops bool `json:"stops,omitempty"`
+	// Holds are the other tasks that are stopped, because they use the same data.
+	Holds []HeldUser `json:"holds,omitempty"`
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
 	// otherwise left as it is.
 	Present []workload.Data `json:"present,omitempty"`
+	// KeptShares is the part of Present that is on a share, and is left as it is even with RestoreOptions.KeepOld.
+	KeptShares []workload.Data `json:"kept_shares,omitempty"`
 	// Isolates means that the service has no networks and no published ports while its dump is loaded.
 	Isolates bool `json:"isolates,omitempty"`
 	// Copies means that the node also gets the data of replicas that ran on other nodes.
@@ -61,6 +65,11 @@ type Step struct {
 	placed []workload.Data
 	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
 	attached []workload.Data
+	// shared is the data that is on a share. keepsShares means that it is restored only where it has no files.
+	shared      []workload.Data
+	keepsShares bool
+	// isIntact means that no mount is empty for which the backup has data.
+	isIntact bool
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)
@@ -72,11 +81,17 @@ type Step struct {
 	startsSlowly bool
 	// skipsDump means that the database has survived on the disk of its volume.
 	skipsDump bool
-	// untouched means that the step has failed before it changed the data of a running service. canceled means that
-	// the service may run on that data again.
+	// untouched means that the step has begun, but has not changed any data. canceled means that
+	// the service may run on its old data again.
 	untouched, canceled bool
 	// labels are set if the service gets back the labels of its dump.
 	labels map[string]string
+}
+
+// HeldUser names the tasks of a service on one node.
+type HeldUser struct {
+	Service  string `json:"service"`
+	Hostname string `json:"hostname"`
 }
 
 // String describes which data the node gets.
@@ -99,6 +114,8 @@ func (s *Step) String() string {
 	}
 	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
+	} else if s.Done && len(s.KeptShares) > 0 {
+		text += fmt.Sprintf(" The existing data in %s was kept, because it is on a share.", listData(s.KeptShares))
 	}
 	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions, s.Warnings), " ")
 }
@@ -151,7 +168,7 @@ func (r *restorer) finishedStep(s *inventory.Service, home workload.Home) *Step 
 		return nil
 	}
 	n, _ := r.node(home.NodeID)
-	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s}
+	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, placed: home.Data}
 }
 
 // homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
@@ -241,6 +258,27 @@ func (r *restorer) chooseBackup(s *inventory.Service, home workload.Home) (b, sk
 		return nil, nil, r.noBackup(cmp.Or(r.From, home.Hostname))
 	}
 	return b, skipped, nil
+}
+
+// planSteps leaves out the homes whose data another step restores on a share.
+func (r *restorer) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
+	isCovered := func(home workload.Home) bool {
+		return slices.ContainsFunc(steps, func(step *Step) bool { return step.standsFor(home) })
+	}
+	failures := make([]error, len(homes))
+	for i, home := range homes {
+		var step *Step
+		if step, failures[i] = r.planStep(s, home); failures[i] == nil && !isCovered(home) {
+			step.shared = r.findShared(step, nil)
+			steps = append(steps, step)
+		}
+	}
+	for i, err := range failures {
+		if err != nil && !isCovered(homes[i]) {
+			return nil, err
+		}
+	}
+	return steps, nil
 }
 
 // planStep chooses the backup and the node for a home.

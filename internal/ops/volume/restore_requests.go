@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // fill is the part of a step that comes from one backup.
@@ -32,22 +33,63 @@ func (f *fill) fills(d workload.Data) bool {
 // succeed gets an error.
 func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	r.findRestored(ctx)
-	steps = pending(steps)
+	var restoredShares []workload.Data
 	for _, step := range steps {
+		if step.err == nil {
+			step.shared = r.findShared(step, step.data(steps))
+		}
+		if step.Done {
+			restoredShares = append(restoredShares, step.shared...)
+		}
+	}
+	steps = pending(steps)
+	keepsShares := r.keepsShares || len(r.Workers) > 0 || slices.ContainsFunc(steps, r.followsMove)
+	for _, step := range steps {
+		step.keepsShares = keepsShares
 		step.err = r.addFills(ctx, step, steps)
 	}
-	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
-		r.divide(onNode)
+	steps = pending(steps)
+	divide(steps, restoredShares, true)
+	eachGroup(steps, nodeOf, func(onNode []*Step) {
+		divide(onNode, r.restoredOn(onNode[0].node.ID), false)
 		for _, step := range onNode {
 			step.err = r.check(ctx, step)
 		}
-		for _, step := range onNode {
-			if !r.KeepOld && step.reclaimKept(onNode) {
-				step.Present = nil
-				step.err = r.check(ctx, step)
-			}
-		}
 	})
+	for _, step := range steps {
+		if step.reclaimKept(steps, r.KeepOld) {
+			step.err = r.check(ctx, step)
+		}
+	}
+	for _, step := range pending(steps) {
+		step.err = r.checkRemoteUsers(ctx, step)
+		step.Done = step.isNeedless()
+		step.Stops = step.Stops && !step.Done
+	}
+	r.noteHolds(pending(steps))
+}
+
+// isNeedless reports whether a service that waits for nothing has all its data on shares that are kept.
+func (s *Step) isNeedless() bool {
+	hasWork := slices.ContainsFunc(s.fills, func(f *fill) bool {
+		return len(f.delegated) > 0 || slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
+	})
+	return len(s.KeptShares) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
+}
+
+func (r *restorer) restoredOn(nodeID string) (all []workload.Data) {
+	for _, b := range r.restored[nodeID] {
+		for _, p := range b.Parts {
+			all = append(all, p.Data)
+		}
+	}
+	return all
+}
+
+func (r *restorer) mountFor(s *inventory.Service, p volumes.Part, isShared bool) node.Mount {
+	p.Shared = isShared
+	isChosen := isShared && r.inventory.Model.IsChosen(s.Service, p.Data)
+	return node.Mount{Part: p, Options: s.MountOf(p.Data).Options, ChosenShare: isChosen}
 }
 
 func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
@@ -70,8 +112,13 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 			f = &fill{backup: from}
 			step.fills = append(step.fills, f)
 		}
-		f.request.Mounts = append(f.request.Mounts, node.Mount{Part: part, Options: s.MountOf(d).Options, Uncovered: !covered})
-		step.Copies = step.Copies || (covered && !slices.Contains(itemOf(s, step.home).Data, d))
+		m := r.mountFor(s, part, slices.Contains(step.shared, d))
+		m.Uncovered = !covered
+		f.request.Mounts = append(f.request.Mounts, m)
+		if m.Shared && from != b {
+			step.Superseded = append(step.Superseded, fmt.Sprintf("The backup of %s is the one that %s made at %s.", d, from.Hostname, units.Time(from.Finished)))
+		}
+		step.Copies = step.Copies || (covered && !m.Shared && !slices.Contains(itemOf(s, step.home).Data, d))
 	}
 	if err := checkService(step); err != nil {
 		return err
@@ -115,6 +162,9 @@ func (s *Step) data(all []*Step) []workload.Data {
 
 // sourceOf returns the backup of the node on which a replica has last used its data.
 func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.Backup {
+	if step.names == nil && slices.Contains(step.shared, d) {
+		return r.sharedSource(step, d)
+	}
 	usedUntil := func(b *volumes.Backup) time.Time {
 		if p, found := b.Part(d); p.Idle || !found || !p.HasFiles() {
 			return p.UsedUntil
@@ -157,15 +207,10 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 	return checkStored(ctx, b)
 }
 
-// divide gives each volume and path of a node to one step: the one that loads a dump into it, or else the one with
+// divide gives each volume and path to one step: the one that loads a dump into it, or else the one with
 // the newest backup, unless that has only a live copy of a database. A step leaves the paths of other steps alone, also inside its own.
-func (r *restorer) divide(steps []*Step) {
-	var taken []workload.Data
-	for _, b := range r.restored[steps[0].node.ID] {
-		for _, p := range b.Parts {
-			taken = append(taken, p.Data)
-		}
-	}
+// It divides either the shared mounts of all nodes, or the other mounts of one node. Earlier runs have restored taken.
+func divide(steps []*Step, taken []workload.Data, shared bool) {
 	owners := map[workload.Data]*Step{}
 	replaces := func(step, old *Step, m node.Mount) bool {
 		if step.service.Finished != old.service.Finished { // only a hold lets an interrupted restore continue
@@ -177,7 +222,7 @@ func (r *restorer) divide(steps []*Step) {
 	for _, step := range slices.SortedStableFunc(slices.Values(steps), func(a, b *Step) int { return a.Backup.Started.Compare(b.Backup.Started) }) {
 		for _, f := range step.fills {
 			for _, m := range f.request.Mounts {
-				if old := owners[m.Data]; !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || replaces(step, old, m)) {
+				if old := owners[m.Data]; m.Shared == shared && !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || replaces(step, old, m)) {
 					owners[m.Data] = step
 				}
 			}
@@ -188,11 +233,14 @@ func (r *restorer) divide(steps []*Step) {
 	for _, step := range steps {
 		isOthers := func(d workload.Data) bool { return owners[d] != step && slices.Contains(taken, d) }
 		for _, f := range step.fills {
-			f.request.Mounts, f.delegated = splitMounts(f.request.Mounts, func(m node.Mount) bool {
-				isInsideTaken := slices.ContainsFunc(taken, func(d workload.Data) bool { return contains(d, m.Data) })
-				return isOthers(m.Data) || slices.Contains(covered, m.Data) || (m.Uncovered && isInsideTaken)
+			own, delegated := splitMounts(f.request.Mounts, func(m node.Mount) bool {
+				isTaken := isOthers(m.Data) || slices.Contains(covered, m.Data) || (m.Uncovered && anyContains(taken, m.Data))
+				return m.Shared == shared && isTaken
 			})
-			f.request.Except = slices.DeleteFunc(slices.Clone(taken), func(d workload.Data) bool { return d.Kind != workload.Bind || !isOthers(d) })
+			f.request.Mounts = own
+			f.delegated = append(f.delegated, delegated...)
+			except := slices.DeleteFunc(slices.Clone(taken), func(d workload.Data) bool { return d.Kind != workload.Bind || !isOthers(d) })
+			f.request.Except = append(f.request.Except, except...)
 			slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
 		}
 	}
@@ -246,8 +294,21 @@ var ErrIncomplete = errors.New("it is neither in the backup nor on the node")
 
 // check refuses a restore that would leave the service without some data, or would do nothing.
 func (r *restorer) check(ctx context.Context, step *Step) error {
-	var covered, blocked, attached []workload.Data
+	var covered, blocked, attached, elsewhere []workload.Data
+	lacksData := false
+	step.Present = nil
 	for _, f := range step.fills {
+		if err := r.keepShares(ctx, step, f); err != nil {
+			return err
+		}
+		if err := r.checkMounted(ctx, step.node, f.delegated); err != nil {
+			return err
+		}
+		for _, m := range f.delegated {
+			if m.Shared {
+				elsewhere = append(elsewhere, m.Data)
+			}
+		}
 		request := f.request
 		request.Op = node.Check
 		request.Password = ""
@@ -256,6 +317,9 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 			request.Images = map[string]string{step.service.ID: step.service.Image}
 		}
 		result, err := r.call(ctx, step.node, request, func(string) {})
+		if request.ToStop = r.usersOf(step); err != nil && len(request.ToStop) > 0 { // an earlier release refuses this field
+			result, err = r.call(ctx, step.node, request, func(string) {})
+		}
 		if err != nil {
 			return err
 		}
@@ -271,18 +335,26 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 			case m.Uncovered:
 			case present:
 				step.Present = append(step.Present, m.Data)
-				fallthrough
+				covered = append(covered, m.Data)
 			default:
+				lacksData = lacksData || m.Files > 0 || step.loads(m.Data)
 				covered = append(covered, m.Data)
 			}
 		}
 	}
 	step.attached = attached
+	step.isIntact = !lacksData
+	surviving := slices.Concat(step.KeptShares, elsewhere)
 	if !r.KeepOld {
 		blocked = step.Present
-		step.keepSurvivingDatabase(attached)
+		surviving = append(surviving, attached...)
 	}
-	doesNothing := len(blocked) == len(covered) && len(attached) == 0
+	step.keepSurvivingDatabase(surviving)
+	step.Present = slices.Concat(step.Present, step.KeptShares)
+	if d, found := find(step.KeptShares, step.loads); found {
+		return fmt.Errorf("the dump would also replace %s, which is on a share and has files: move them elsewhere first", d)
+	}
+	doesNothing := len(blocked) == len(covered) && len(attached)+len(elsewhere) == 0
 	if d, found := find(blocked, func(d workload.Data) bool { return doesNothing || step.loads(d) }); found {
 		return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
 	}

@@ -3,10 +3,12 @@ package volume
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -22,24 +24,185 @@ func hasInBackup(b *volumes.Backup, d workload.Data) bool {
 	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Data == d || (p.HasFiles() && contains(p.Data, d)) })
 }
 
-// overlaps reports whether the step writes to any of this data on its node.
-func (s *Step) overlaps(all []workload.Data) bool {
-	return slices.ContainsFunc(all, func(d workload.Data) bool {
-		return slices.ContainsFunc(s.Backup.Parts, func(p volumes.Part) bool { return contains(p.Data, d) || contains(d, p.Data) })
+func overlap(some, others []workload.Data) bool {
+	return slices.ContainsFunc(some, func(d workload.Data) bool { return anyContains(others, d) }) ||
+		slices.ContainsFunc(others, func(d workload.Data) bool { return anyContains(some, d) })
+}
+
+// parts returns the data that the step has a backup for, or that an earlier run has restored.
+func (s *Step) parts() []workload.Data {
+	if s.fills == nil && s.Done {
+		return slices.Clone(s.placed)
+	}
+	all := slices.Concat(s.sharedWrites(), s.KeptShares)
+	for _, p := range s.Backup.Parts {
+		all = append(all, p.Data)
+	}
+	return all
+}
+
+// writes returns the data that the step fills or replaces.
+func (s *Step) writes() (all []workload.Data) {
+	for _, f := range s.fills {
+		for _, m := range f.request.Mounts {
+			if !m.Uncovered && (f.request.KeepOld || !slices.Contains(s.Present, m.Data)) {
+				all = append(all, m.Data)
+			}
+		}
+	}
+	return all
+}
+
+// overlaps reports whether any of this data on a node belongs to the step.
+func (s *Step) overlaps(nodeID string, all []workload.Data) bool {
+	return overlap(all, slices.DeleteFunc(s.parts(), func(d workload.Data) bool { return !s.reaches(nodeID, d) }))
+}
+
+// affects reports whether this data on a node is incomplete until the step is done.
+func (s *Step) affects(nodeID string, all []workload.Data) bool {
+	if nodeID == s.node.ID {
+		return s.overlaps(nodeID, all)
+	}
+	return overlap(all, s.sharedWrites())
+}
+
+// disturbs returns the data that the step writes and that the tasks of a home use. The node applies the same
+// rule to its containers.
+func (s *Step) disturbs(user *inventory.Service, home workload.Home) (all []workload.Data) {
+	for _, written := range s.writes() {
+		spared := slices.DeleteFunc(slices.Clone(s.fills[0].request.Except), func(d workload.Data) bool { return d == written || !contains(written, d) })
+		for _, d := range home.Data {
+			switch {
+			case !s.reaches(home.NodeID, written), anyContains(spared, d):
+			case contains(written, d):
+				all = append(all, d)
+			case contains(d, written) && slices.ContainsFunc(user.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly }):
+				all = append(all, written)
+			}
+		}
+	}
+	return all
+}
+
+// sharer is a home without a step of its own, whose tasks must wait for the data of other steps.
+type sharer struct {
+	service *inventory.Service
+	// Unless home is Awaited, the restore stops its tasks, and its Data has only what the restore writes.
+	home workload.Home
+}
+
+// nodeFor returns the ID of the node on which the sharer runs after a step. A home that waits follows its data.
+func (s sharer) nodeFor(step *Step) string {
+	if s.home.Awaited && s.home.NodeID == step.home.NodeID {
+		return step.node.ID
+	}
+	return s.home.NodeID
+}
+
+// sharesOnly precedes the name of a backup in a hold if the node gets only the parts that are on shares.
+const sharesOnly = "shares of "
+
+// restoring returns the record of a step for the hold of the sharer.
+func (s sharer) restoring(step *Step) workload.Restoring {
+	record := step.restoring
+	record.From = s.home.NodeID
+	record.To = s.nodeFor(step)
+	if record.To != step.node.ID {
+		record.ID = record.To + record.ID
+		record.Backup = sharesOnly + record.Backup
+	}
+	return record
+}
+
+// mayHold reports whether a service may be stopped for a step. A restore beside the original leaves other services alone.
+func (r *restorer) mayHold(step *Step, s *inventory.Service) bool {
+	isCopy := r.isTrial || r.IntoService != "" || r.IntoVolume != ""
+	return !s.Job && !isNeverHeld(s) && (!isCopy || s.ID == step.service.ID)
+}
+
+// findSharers returns the homes that wait for data, and those that the pending steps must stop.
+func (r *restorer) findSharers(steps []*Step) (all []sharer) {
+	for _, s := range r.inventory.Services {
+		for _, home := range s.Homes {
+			hasStep := slices.ContainsFunc(steps, func(own *Step) bool {
+				return own.Service == s.Name && (own.home.NodeID == home.NodeID || own.node.ID == home.NodeID)
+			})
+			if !home.Awaited {
+				home.Data = r.disturbed(steps, s, home)
+			}
+			if !hasStep && len(home.Data) > 0 {
+				all = append(all, sharer{s, home})
+			}
+		}
+	}
+	return all
+}
+
+func (r *restorer) disturbed(steps []*Step, s *inventory.Service, home workload.Home) (all []workload.Data) {
+	for _, step := range steps {
+		for _, d := range step.disturbs(s, home) {
+			if r.mayHold(step, s) && !slices.Contains(all, d) {
+				all = append(all, d)
+			}
+		}
+	}
+	return all
+}
+
+// sharersOf returns the sharers that must wait for a step.
+func (r *restorer) sharersOf(step *Step) []sharer {
+	return slices.DeleteFunc(slices.Clone(r.sharers), func(s sharer) bool {
+		hasStepThere := slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.service.Name && own.node.ID == s.nodeFor(step) })
+		return hasStepThere || !step.affects(s.nodeFor(step), s.home.Data)
 	})
 }
 
-// awaits returns the home of another held service that waits for data of the step.
-func (s *Step) awaits(other *inventory.Service) (workload.Home, bool) {
-	return find(other.Homes, func(h workload.Home) bool { return h.Awaited && h.NodeID == s.home.NodeID && s.overlaps(h.Data) })
+// usersOf returns the IDs of the other services that a step may stop. The result does not change when they are held.
+func (r *restorer) usersOf(step *Step) (ids []string) {
+	for _, s := range r.inventory.Services {
+		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.overlaps(sharer{s, h}.nodeFor(step), h.Data) })
+		if uses && s.ID != step.service.ID && r.mayHold(step, s) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
-// sharersOf returns the held services that wait for data of a step, and have no step of their own on that node.
-func (r *restorer) sharersOf(step *Step) []*inventory.Service {
-	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *inventory.Service) bool {
-		_, waits := step.awaits(s)
-		return !waits || slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.Name && own.node.ID == step.node.ID })
-	})
+// noteHolds sets Step.Holds.
+func (r *restorer) noteHolds(steps []*Step) {
+	for _, s := range r.findSharers(steps) {
+		for _, step := range steps {
+			if !s.home.Awaited && step.affects(s.home.NodeID, s.home.Data) {
+				step.Holds = append(step.Holds, HeldUser{s.service.Name, s.home.Hostname})
+			}
+		}
+	}
+}
+
+// holdSharers stops the other tasks that use the data of a step.
+func (r *restorer) holdSharers(ctx context.Context, step *Step) error {
+	for _, s := range r.sharersOf(step) {
+		if s.home.Awaited {
+			continue
+		}
+		stepsOf(r.Progress, s.service.Name, s.home.Hostname)("holding the service, because it uses " + listData(s.home.Data))
+		if _, err := r.hold(ctx, s.service, s.home, func(spec *workload.Service) { spec.BeginRestore(s.restoring(step)) }); err != nil {
+			return fmt.Errorf("hold service %s: %w", s.service.Name, err)
+		}
+	}
+	return nil
+}
+
+// beginSharers also takes the node label from the sharers for which an interrupted run has only recorded the restore.
+func (r *restorer) beginSharers(ctx context.Context, step *Step) error {
+	for _, s := range r.sharersOf(step) {
+		if hold, _ := s.service.Hold(); hold.IsRestoring(s.home.NodeID) {
+			if err := data.Forbid(ctx, r.editor, s.home.NodeID, hold.NodeLabel); err != nil {
+				return err
+			}
+		}
+	}
+	return r.editSharers(ctx, step, (*workload.Service).BeginRestore)
 }
 
 // editSharers records a restore in the services that share its data, because a half-restored volume must not
@@ -47,58 +210,99 @@ func (r *restorer) sharersOf(step *Step) []*inventory.Service {
 // that restore.
 func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
 	for _, s := range r.sharersOf(step) {
-		home, _ := step.awaits(s)
-		hasMore := slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !hasInBackup(step.Backup, d) })
-		err = errors.Join(err, r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-			isOwn := func(old workload.Restoring) bool {
-				return old.From == step.home.NodeID && strings.HasPrefix(old.Backup, s.Name+"/")
-			}
-			if hold, _ := s.Hold(); !hasMore || !slices.ContainsFunc(hold.Restoring, isOwn) {
-				edit(s, step.restoring)
+		hasMore := slices.ContainsFunc(s.home.Data, func(d workload.Data) bool { return !hasInBackup(step.Backup, d) || !step.reaches(s.nodeFor(step), d) })
+		isOwn := func(old workload.Restoring) bool {
+			return old.From == s.home.NodeID && strings.HasPrefix(old.Backup, s.service.Name+"/")
+		}
+		err = errors.Join(err, r.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) {
+			if hold, _ := spec.Hold(); !hasMore || !slices.ContainsFunc(hold.Restoring, isOwn) {
+				edit(spec, s.restoring(step))
 			}
 		}))
 	}
 	return err
 }
 
-// allowSharers lets the services that share data with a step start on its node, if their data is complete there.
-func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
-	var done, unfinished []*Step
-	for _, other := range r.steps {
-		if other.node.ID == step.node.ID && other.Done {
-			done = append(done, other)
-		} else if other.node.ID == step.node.ID {
-			unfinished = append(unfinished, other)
+// allowSharers lets the services that share data with a finished step start on each node on which their data is complete.
+func (r *restorer) allowSharers(ctx context.Context, step *Step, done []*Step) error {
+	for _, s := range r.sharers {
+		nodeID := s.nodeFor(step)
+		isMissing := func(d workload.Data) bool {
+			return !r.isPlaced(nodeID, d, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.reaches(nodeID, d) && s.hasFound(d) })
 		}
-	}
-	isMissing := func(d workload.Data) bool {
-		return !r.isPlaced(step.node.ID, d, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.hasFound(d) })
-	}
-	for _, s := range r.sharersOf(step) {
-		home, _ := step.awaits(s)
-		if slices.ContainsFunc(home.Data, isMissing) || slices.ContainsFunc(unfinished, func(other *Step) bool { return other.overlaps(home.Data) }) {
+		isUnfinished := func(other *Step) bool { return !other.Done && other.affects(nodeID, s.home.Data) }
+		if !step.overlaps(nodeID, s.home.Data) || slices.ContainsFunc(s.home.Data, isMissing) || slices.ContainsFunc(r.steps, isUnfinished) {
 			continue
 		}
-		hold, held, err := r.manager.Hold(ctx, s.ID)
-		if err == nil && held && !hold.IsRestoring(step.node.ID) {
-			if err = data.Allow(ctx, r.editor, step.node.ID, hold.NodeLabel); err == nil {
-				err = r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
+		if n, _ := r.node(nodeID); n.Ready && n.ID != step.node.ID && s.home.Awaited { // it may be a new host
+			var mounts []node.Mount
+			for _, d := range s.home.Data {
+				mounts = append(mounts, r.mountFor(s.service, volumes.Part{Data: d}, anyContains(step.shared, d)))
+			}
+			if err := r.checkMounted(ctx, n, mounts); err != nil {
+				step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s stays held on %s: %v.", s.service.Name, n.Name(), err))
+				continue
 			}
 		}
-		if err != nil {
+		if err := r.allow(ctx, s.service, nodeID); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// allow lets a held service start on a node, unless a restore is unfinished there.
+func (r *restorer) allow(ctx context.Context, s *inventory.Service, nodeID string) error {
+	hold, held, err := r.manager.Hold(ctx, s.ID)
+	if err != nil || !held || hold.IsRestoring(nodeID) {
+		return err
+	}
+	if err := data.Allow(ctx, r.editor, nodeID, hold.NodeLabel); err != nil {
+		return err
+	}
+	return r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
+}
+
+// isUntouched reports whether no step has changed any of this data on a node.
+func (r *restorer) isUntouched(nodeID string, all []workload.Data) bool {
+	return !slices.ContainsFunc(r.steps, func(s *Step) bool { return !s.untouched && s.affects(nodeID, all) })
+}
+
+// resumeSharers starts the tasks again that were stopped for a failed step, if their data is unchanged.
+func (r *restorer) resumeSharers(ctx context.Context, step *Step) (failed error) {
+	stopped := slices.DeleteFunc(r.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !r.isUntouched(s.home.NodeID, s.home.Data) })
+	for _, s := range stopped {
+		err := r.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) { spec.CancelRestore(s.restoring(step)) })
+		if err == nil {
+			err = r.allow(ctx, s.service, s.home.NodeID)
+		}
+		failed = errors.Join(failed, err)
+	}
+	for _, s := range stopped {
+		_, wasHeld := s.service.Hold()
+		hasStep := slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.service.Name })
+		hold, held, err := r.manager.Hold(ctx, s.service.ID)
+		if held && !wasHeld && !hasStep && len(hold.Restoring) == 0 {
+			err = r.release(ctx, s.service)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
 // findRestored notes the backups that earlier runs have restored for services that are still held.
 func (r *restorer) findRestored(ctx context.Context) {
 	r.restored = map[string][]*volumes.Backup{}
 	for _, s := range r.inventory.Services {
+		if len(r.inventory.Model.TiedData(s.Name)) == 0 { // it may have taken only the shared parts of a backup
+			continue
+		}
 		hold, _ := s.Hold()
 		for nodeID, name := range hold.Restored {
-			if b := r.index.Find(ctx, name); b != nil && !r.KeepOld && !hold.IsRestoring(nodeID) {
+			if r.KeepOld || hold.IsRestoring(nodeID) || strings.HasPrefix(name, sharesOnly) {
+				continue
+			}
+			if b := r.index.Find(ctx, name); b != nil {
 				r.restored[nodeID] = append(r.restored[nodeID], b)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 // work concurrently. The dumps come last, because their tasks may need another service, such as a registry.
 func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	r.steps = pending(steps)
+	r.sharers = r.findSharers(r.steps)
 	for _, own := range groupBy(r.steps, serviceOf) {
 		if isNeverHeld(own[0].service) {
 			continue
@@ -27,25 +28,46 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 		}
 	}
 	begun := pending(r.steps)
-	eachGroup(begun, nodeOf, func(onNode []*Step) {
-		for _, step := range onNode {
-			step.err = r.fillMounts(ctx, step)
-		}
-		for _, step := range pending(onNode) {
-			step.err = r.checkDelegated(step, steps)
-		}
-		r.finishFiles(ctx, onNode, false)
-	})
+	for _, step := range begun {
+		step.untouched = true
+		step.err = r.holdSharers(ctx, step)
+	}
+	r.restoreFiles(ctx, begun, steps)
 	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
 	r.finishFiles(ctx, r.steps, true)
 	eachGroup(begun, serviceOf, func(own []*Step) { r.holdAgain(ctx, own) })
-	for _, step := range r.steps {
-		if step.Done {
-			step.err = r.allowSharers(ctx, step)
-		} else if step.untouched && ctx.Err() == nil {
+	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done })
+	for _, step := range done {
+		step.err = r.allowSharers(ctx, step, done)
+	}
+	unchanged := slices.DeleteFunc(begun, func(s *Step) bool { return s.Done || !s.untouched || ctx.Err() != nil })
+	for _, step := range unchanged {
+		if step.Stops && r.isUntouched(step.node.ID, step.home.Data) {
 			step.err = errors.Join(step.err, r.cancel(ctx, step))
 		}
 	}
+	for _, step := range unchanged {
+		step.err = errors.Join(step.err, r.resumeSharers(ctx, step))
+	}
+}
+
+// restoreFiles fills the mounts, and finishes the steps that need nothing else. A node with shares waits for the others.
+func (r *restorer) restoreFiles(ctx context.Context, begun, all []*Step) {
+	finish := func(steps []*Step) {
+		for _, step := range pending(steps) {
+			step.err = r.checkDelegated(step, all)
+		}
+		r.finishFiles(ctx, steps, false)
+	}
+	eachGroup(begun, nodeOf, func(onNode []*Step) {
+		for _, step := range pending(onNode) {
+			step.err = r.fillMounts(ctx, step)
+		}
+		if !slices.ContainsFunc(onNode, (*Step).hasShares) {
+			finish(onNode)
+		}
+	})
+	finish(begun)
 }
 
 // isNeverHeld reports whether data is restored without a hold. Included data has no service, and a hold would run a
@@ -130,6 +152,13 @@ func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload
 		return "", err
 	}
 	guard := s.NewGuard()
+	for _, h := range s.Homes {
+		for _, d := range h.Data {
+			if r.inventory.Model.IsShared(s.Name, d) { // a replica finds it on any node
+				delete(guard.Slots, d.String())
+			}
+		}
+	}
 	if old, wasHeld := s.Hold(); wasHeld { // if that hold has ended since, its other homes still lack their data
 		guard.Hold, guard.Present = old, slices.DeleteFunc(guard.Present, func(h workload.Home) bool { return h.Awaited })
 	}
@@ -175,7 +204,7 @@ func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
 
 // prefetch downloads the files for the tasks that a restore will stop. After an error, it removes them again.
 func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
-	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops })
+	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops && len(s.Holds) == 0 })
 	eachGroup(running, nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
 			for _, f := range step.fills {
@@ -201,21 +230,28 @@ func (r *restorer) discard(ctx context.Context, step *Step) {
 }
 
 func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
-	if err := r.editSharers(ctx, step, (*workload.Service).BeginRestore); err != nil {
+	if err := r.beginSharers(ctx, step); err != nil {
 		return err
 	}
-	for i, f := range step.fills {
+	if len(step.sharedWrites()) > 0 {
+		r.shareMutex.Lock()
+		defer r.shareMutex.Unlock()
+		if err := r.awaitRemoteUsers(ctx, step); err != nil {
+			return err
+		}
+	}
+	for _, f := range step.fills {
 		if len(f.request.Mounts) == 0 {
 			continue
 		}
 		result, err := r.ask(ctx, step, f, node.Restore)
+		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
 		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !r.KeepOld && err == nil {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
 		if err != nil {
-			step.untouched = i == 0 && result.Untouched && step.Stops
 			return err
 		}
 		if err := step.notePlaced(f, result); err != nil {
@@ -256,6 +292,7 @@ func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes
 	f.backup = b
 	for i, m := range f.request.Mounts {
 		f.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
+		f.request.Mounts[i].Shared = m.Shared
 	}
 	return r.setSource(ctx, step, f)
 }
@@ -265,8 +302,8 @@ func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes
 func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) {
 	for _, step := range pending(steps) {
 		needs := slices.DeleteFunc(slices.Clone(steps), func(other *Step) bool {
-			isRelated := other.Service == step.Service || other.overlaps(step.home.Data)
-			return other == step || other.node.ID != step.node.ID || !isRelated
+			isOwn := other.Service == step.Service && other.node.ID == step.node.ID
+			return other == step || (!isOwn && !other.affects(step.node.ID, step.home.Data))
 		})
 		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.
@@ -318,7 +355,7 @@ func (r *restorer) finish(ctx context.Context, step *Step) error {
 			*s = s.WithBackupLabels(step.labels)
 		}
 		s.FinishRestore(step.restoring)
-		s.AddReplicaData(step.node.ID, step.placed)
+		s.AddReplicaData(step.node.ID, slices.Concat(step.placed, step.shared))
 		s.Reschedule()
 	})
 	step.Done = err == nil

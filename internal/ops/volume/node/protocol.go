@@ -132,6 +132,8 @@ type Request struct {
 	KeepOld bool `json:"keep_old,omitempty"`
 	// Except are the paths that other requests fill. Inside a mount, they are left as they are.
 	Except []workload.Data `json:"except,omitempty"`
+	// ToStop are the IDs of other services that the manager stops before a restore, so that Check allows their containers.
+	ToStop []string `json:"to_stop,omitempty"`
 	// Isolated makes Load wait for a task that no client can reach.
 	Isolated bool `json:"isolated,omitempty"`
 	// DataRoot is dockerd's directory, for Inspect.

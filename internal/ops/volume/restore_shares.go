@@ -1,0 +1,148 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// findShared returns the data of a step that is on a share. That depends on its destination, and not on its backup.
+func (r *restorer) findShared(step *Step, more []workload.Data) []workload.Data {
+	return slices.DeleteFunc(slices.Concat(step.home.Data, step.parts(), more), func(d workload.Data) bool {
+		return r.isTrial || !r.inventory.Model.IsShared(step.Service, d)
+	})
+}
+
+// reaches reports whether d on a node is the same data as on the node of the step.
+func (s *Step) reaches(nodeID string, d workload.Data) bool {
+	return s.node.ID == nodeID || anyContains(s.shared, d)
+}
+
+// standsFor reports whether the step restores all data of another home, because that data is on shares.
+func (s *Step) standsFor(home workload.Home) bool {
+	return !slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !slices.Contains(s.home.Data, d) || !slices.Contains(s.shared, d) })
+}
+
+func (s *Step) hasShares() bool { return len(s.shared) > 0 }
+
+// sharedWrites returns the part of writes that other nodes see.
+func (s *Step) sharedWrites() []workload.Data {
+	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.shared, d) })
+}
+
+// sharedSource returns the newest good copy of shared data, whichever node has made it. The files beside a dump stay with it.
+func (r *restorer) sharedSource(step *Step, d workload.Data) *volumes.Backup {
+	own := step.Backup
+	newest := step.service.SharedBackup(d)
+	if newest == nil || newest.Dump != "" {
+		return own
+	}
+	if own.Covers(d) && (r.From != "" || step.isDump() || !newest.Started.After(own.Started)) {
+		return own
+	}
+	return newest
+}
+
+// followsMove reports whether a step brings local data to the node to which its service has moved, or will move.
+func (r *restorer) followsMove(step *Step) bool {
+	if step.names != nil || step.standsFor(step.home) {
+		return false
+	}
+	it := itemOf(step.service, step.home)
+	return step.node.ID != step.home.NodeID || (it != nil && r.inventory.MovedFrom(step.service, it) != "")
+}
+
+// keepShares takes the shared mounts that have files out of a fill. The files of an interrupted run of the same
+// restore do not count.
+func (r *restorer) keepShares(ctx context.Context, step *Step, f *fill) error {
+	_, shared := splitMounts(f.request.Mounts, func(m node.Mount) bool { return m.Shared && !m.Uncovered })
+	if !step.keepsShares || len(shared) == 0 {
+		return nil
+	}
+	request := node.Request{Op: node.Check, ServiceID: step.service.ID, Mounts: shared, RestoreID: f.request.RestoreID, Except: f.request.Except}
+	result, err := r.call(ctx, step.node, request, func(string) {})
+	if err != nil {
+		return err
+	}
+	for i, m := range f.request.Mounts {
+		if slices.Contains(result.Present, m.Data) {
+			f.request.Mounts[i].Uncovered = true
+			step.KeptShares = append(step.KeptShares, m.Data)
+		}
+	}
+	return nil
+}
+
+// checkMounted fails if a node lacks the share of one of the mounts, which another node fills.
+func (r *restorer) checkMounted(ctx context.Context, n workload.Node, mounts []node.Mount) error {
+	_, shared := splitMounts(mounts, func(m node.Mount) bool { return m.Shared })
+	if len(shared) == 0 {
+		return nil
+	}
+	for i := range shared {
+		shared[i].Uncovered = true
+	}
+	// With KeepOld, the node does not object to an interrupted restore.
+	_, err := r.call(ctx, n, node.Request{Op: node.Check, Mounts: shared, KeepOld: true}, func(string) {})
+	return err
+}
+
+// remoteUsers returns the homes on other nodes that use what a step writes to a share.
+func (r *restorer) remoteUsers(step *Step) (all []sharer) {
+	for _, s := range r.inventory.Services {
+		for _, home := range s.Homes {
+			if home.NodeID != step.node.ID && len(step.disturbs(s, home)) > 0 {
+				all = append(all, sharer{service: s, home: home})
+			}
+		}
+	}
+	return all
+}
+
+// checkRemoteUsers fails unless the restore can stop the tasks on other nodes, and can see that they have stopped.
+func (r *restorer) checkRemoteUsers(ctx context.Context, step *Step) error {
+	for _, user := range r.remoteUsers(step) {
+		use := fmt.Sprintf("%s on %s", listData(step.disturbs(user.service, user.home)), user.home.Hostname)
+		switch n, _ := r.node(user.home.NodeID); {
+		case !n.Ready && user.home.Awaited:
+		case !n.Ready:
+			step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s has used %s, which is down. Make sure that this host no longer writes to the share.", user.service.Name, use))
+		case !r.mayHold(step, user.service):
+			return fmt.Errorf("service %s still uses %s: stop it first", user.service.Name, use)
+		default:
+			if _, err := r.call(ctx, n, node.Request{Op: node.Inspect}, func(string) {}); err != nil {
+				return fmt.Errorf("service %s uses %s, and that node must confirm that its tasks have stopped: %w", user.service.Name, use, err)
+			}
+		}
+	}
+	return nil
+}
+
+// awaitRemoteUsers asks the nodes, because Swarm shows a task as rejected while its container is still running.
+func (r *restorer) awaitRemoteUsers(ctx context.Context, step *Step) error {
+	now, err := r.editor.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range r.inventory.Services {
+		homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return len(step.disturbs(s, workload.Home{Data: h.Data})) == 0 })
+		for _, n := range now.Nodes {
+			isHome := slices.ContainsFunc(homes, func(h workload.Home) bool { return h.NodeID == n.ID })
+			hasMovedThere := len(homes) > 0 && len(homes) == len(s.Homes) && slices.ContainsFunc(now.Tasks, func(t workload.Task) bool {
+				return t.ServiceID == s.ID && t.NodeID == n.ID && t.Created.After(r.refreshed)
+			})
+			if !n.Ready || n.ID == step.node.ID || (!isHome && !hasMovedThere) {
+				continue
+			}
+			request := node.Request{Op: node.AwaitExit, ServiceID: s.ID, Timeout: r.Wait}
+			if _, err := r.call(ctx, n, request, stepsOf(r.Progress, s.Name, n.Name())); err != nil {
+				return fmt.Errorf("stop service %s on %s: %w", s.Name, n.Name(), err)
+			}
+		}
+	}
+	return nil
+}
