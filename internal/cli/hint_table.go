@@ -94,6 +94,8 @@ func recoveryHints() []hintEntry {
 		{restore.ErrNotOnlyManager, exitRefused, "move one manager at a time. See `swarmdr runbook replace-host`"},
 		{restore.ErrOtherToken, exitRefused, "run `swarmdr recover retire` without --confirm and --undo to see the token"},
 		{restore.ErrMoved, exitRefused, "to go back without a loss, retire the new host and restore here. To discard its changes, run `swarmdr recover rollback` there, or wipe it, and then add --discard-newer here"},
+		{restore.ErrServiceHeld, exitRefused, "release it before the retirement. `swarmdr services` shows how"},
+		{volume.ErrStillWriting, exitRefused, "stop a container outside the swarm with `docker stop` on its host, or let a job finish. Then plan the retirement again"},
 		{dockerd.ErrRetired, exitRefused, "back up on the new host"},
 		{restore.ErrManagerAlive, exitRefused, "recover on that manager, without --snapshot"},
 		{recovery.ErrRevivable, exitRefused, "start and unlock them to restore the quorum. To discard a manager's log instead, add --fenced NAME. To recover the only manager of a swarm anyway, add --method"},

@@ -43,18 +43,19 @@ func newRecoverRetireCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "retire --new-addr ADDRESS",
 		Short: "Stop the only manager permanently, to move it to a new host",
 		Long: `Stop the only manager of a swarm permanently, so that "recover run" can restore it on
-a new host. Without --confirm, the command changes nothing. It lists the volumes,
-paths and images that you must copy, and prints the token.
+a new host. Without --confirm, the command changes nothing. It lists the services
+that stop and the data that no backup covers, and prints the token.
 
-With --confirm, it stops dockerd and its containers, takes a last backup that has
-every write, and renames the swarm directory. Tasks on workers keep running. If
-dockerd starts again, as after a reboot, it is in no swarm. The agent stays idle,
+With --confirm, it stops the services that write to data with backups, on all nodes,
+and backs that data up. Other tasks on workers keep running. Then it stops dockerd
+and its containers, takes a last backup of the swarm, and renames the swarm directory.
+If dockerd starts again, as after a reboot, it is in no swarm. The agent stays idle,
 and backups are refused. Volumes and images stay where they are.
 
-If a step fails, dockerd is started again. If the command is killed, run it again.
-On a retired host, it prints the next steps again.
+If a step fails or a backup is suspect, everything is started again. If the command is
+killed, run it again. On a retired host, it prints the next steps again.
 
---undo puts the directory back, and starts and unlocks dockerd. It refuses if the
+--undo puts the directory back, and starts dockerd and the services. It refuses if the
 swarm answers at the new address, or if a store has a newer backup. A locked manager
 does not answer, so check the new host first.
 ` + exitHelp,
@@ -81,7 +82,7 @@ does not answer, so check the new host first.
 }
 
 func runRetire(ctx context.Context, s *terminal.Streams, h *host.Host, o *retireOptions, flags string) (err error) {
-	how := restore.RetireOptions{To: o.to, Recipients: o.Recipients, Progress: notice(s)}
+	how := restore.RetireOptions{To: o.to, Recipients: o.Recipients, Progress: volumeProgress(s)}
 	var r *dockerd.Retirement
 	if o.token == "" {
 		r, err = restore.PlanRetirement(ctx, h, how)
@@ -105,7 +106,7 @@ func runRetire(ctx context.Context, s *terminal.Streams, h *host.Host, o *retire
 }
 
 func runUnretire(ctx context.Context, s *terminal.Streams, h *host.Host, o *retireOptions) error {
-	r, err := restore.Unretire(ctx, h, restore.UnretireOptions{Token: o.token, Force: o.force})
+	r, err := restore.Unretire(ctx, h, restore.UnretireOptions{Token: o.token, Force: o.force, Progress: volumeProgress(s)})
 	switch {
 	case err != nil:
 		return err
@@ -122,49 +123,83 @@ func runUnretire(ctx context.Context, s *terminal.Streams, h *host.Host, o *reti
 func printRetirePlan(b *strings.Builder, r *dockerd.Retirement, flags string) {
 	name := sanitize.Text(r.Hostname)
 	fmt.Fprintf(b, "SITUATION\n  %s, node %s, is the only manager of the swarm %s. It moves to %s.\n", name, r.NodeID, r.ClusterID, r.To)
-	printLocalData(b, r.Data)
-	fmt.Fprintf(b, `
-PLAN
-  1. Stop the agent and dockerd. The containers on %s stop, and those on workers keep running.
-  2. Take the last backup. The new host must be able to read its store.
-  3. Rename the swarm directory to %s, so that dockerd stays out of the swarm.
-
-`, name, r.Kept)
+	printDataToCopy(b, r)
+	fmt.Fprintf(b, "\nWHAT STOPS\n  All containers on %s.\n", name)
+	if len(r.Stops) > 0 {
+		fmt.Fprintf(b, "  These services on all nodes, until the recovery or --undo: %s.\n", sanitize.Text(strings.Join(r.Stops, ", ")))
+	}
+	if len(r.Workers) > 0 {
+		b.WriteString("  The other tasks on workers keep running.\n")
+	}
+	b.WriteString("\nPLAN\n")
+	details := map[string]string{
+		restore.RetireSnapshot: " of the swarm. The new host must be able to read its store",
+		restore.RetireRename:   " to " + r.Kept + ", so that dockerd stays out of the swarm",
+	}
+	for i, step := range restore.RetireSteps(r) {
+		fmt.Fprintf(b, "  %d. %s%s.\n", i+1, strings.ToUpper(step[:1])+step[1:], details[step])
+	}
+	b.WriteString("\n")
 	if !r.Begun.IsZero() {
 		fmt.Fprintf(b, "This retirement is not finished. To undo it: swarmdr recover retire --undo --confirm %s\n", r.Token)
 	}
 	fmt.Fprintf(b, "To run this plan: swarmdr recover retire --confirm %s%s\n", r.Token, flags)
 }
 
-func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
-	if len(data) == 0 {
-		b.WriteString("  This host has no volumes, and no service keeps data on it.\n")
-		return
+func printDataToCopy(b *strings.Builder, r *dockerd.Retirement) {
+	if r.BacksUpData {
+		b.WriteString("  The recovery restores the data that has backups. Do not copy that data by hand.\n")
+		b.WriteString("  If a new host has an older copy, move it away, because a recovery keeps the files that it finds.\n")
 	}
-	b.WriteString("\nDATA TO COPY: no backup contains it\n")
+	if len(r.Data) == 0 {
+		b.WriteString("  Nothing needs to be copied from this host.\n")
+	} else {
+		b.WriteString("\nDATA TO COPY: no backup contains it\n")
+		printLocalData(b, r.Data)
+		b.WriteString("  Copy volumes and paths once dockerd has stopped. Create each volume on the new host first.\n")
+	}
+	if len(r.WorkerData) > 0 {
+		b.WriteString("\nDATA TO COPY IF ITS WORKER MOVES TOO: no backup contains it\n")
+		printLocalData(b, r.WorkerData)
+		b.WriteString("  After the retirement, stop dockerd on that worker, and then copy its volumes and paths.\n")
+	}
+}
+
+func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
 	for _, d := range data {
 		user := "no known service"
-		where := cmp.Or(d.Path, "has driver options; see `docker volume inspect`")
 		if d.Service != "" {
 			user = "service " + d.Service
 		}
-		if d.Kind == workload.Image {
-			where = "unless a registry has it, use `docker save` and `docker load`"
+		line := fmt.Sprintf("%s %s (%s)", d.Kind, d.Source, user)
+		if d.Hostname != "" {
+			line += " on " + d.Hostname
 		}
-		fmt.Fprintf(b, "  %s\n", sanitize.Text(fmt.Sprintf("%s %s (%s): %s", d.Kind, d.Source, user, where)))
+		switch {
+		case d.Kind == workload.Image:
+			line += ": unless a registry has it, use `docker save` and `docker load`"
+		case d.Shared:
+			line += ": needs no copy if the new host mounts the same share"
+		case d.Hostname == "":
+			line += ": " + cmp.Or(d.Path, "has driver options; see `docker volume inspect`")
+		}
+		fmt.Fprintf(b, "  %s\n", sanitize.Text(line))
 	}
-	b.WriteString("  Copy volumes and paths once dockerd has stopped. Create each volume on the new host first.\n")
 }
 
 func printRetired(b *strings.Builder, r *dockerd.Retirement) {
 	name := sanitize.Text(r.Hostname)
 	fmt.Fprintf(b, "%s was retired at %s. If you start its dockerd, it is in no swarm.\n", name, units.Timestamp(r.Finished))
 	fmt.Fprintf(b, "  last backup      %s\n  swarm directory  %s\n", r.Snapshot, r.Kept)
-	printLocalData(b, r.Data)
+	if len(r.Stops) > 0 {
+		fmt.Fprintf(b, "  stopped services %s\n", sanitize.Text(strings.Join(r.Stops, ", ")))
+	}
+	printDataToCopy(b, r)
 	fmt.Fprintf(b, "\nOn the new host, run this and then the command that it prints:\n  swarmdr recover plan --kit KITFILE --snapshot %s --advertise-addr %s --fenced %s\n", r.Snapshot, r.To, shellQuote(name))
 	b.WriteString("Without a kit, use --store, --identity and, with autolock, --unlock-key-file.\n")
 	if len(r.Workers) > 0 {
-		fmt.Fprintf(b, "Then, on %s:\n  swarmdr recover worker --managers %s\n", sanitize.Text(words.List(r.Workers)), r.To)
+		b.WriteString("For each worker that moves too, add --worker NAME=ssh://USER@NEWHOST.\n")
+		fmt.Fprintf(b, "Then, on each worker that stays (of %s):\n  swarmdr recover worker --managers %s\n", sanitize.Text(words.List(r.Workers)), r.To)
 	}
 	fmt.Fprintf(b, "\nTo undo this, until the new host runs the swarm: swarmdr recover retire --undo --confirm %s\n", r.Token)
 }

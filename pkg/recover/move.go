@@ -147,6 +147,18 @@ func isTokenWithoutOrigin(given string, p Plan, stateDir string) bool {
 	return token(&p) == given || isOldToken(given, p, stateDir)
 }
 
+// Workloads returns the services, the nodes and the policy for backups in this manager's log.
+func (e *Evidence) Workloads() (*workload.Model, error) {
+	if e.services != nil {
+		return e.services, nil
+	}
+	if e.state == nil {
+		return nil, errors.New("the raft log was not read")
+	}
+	swarm, err := decodeWorkloads(e.state)
+	return workload.New(swarm), err
+}
+
 // Requirements returns the volumes, paths and images that the services need on this manager's
 // host. It needs GatherOptions.ProtectServices.
 func (e *Evidence) Requirements() ([]workload.Requirement, error) {

@@ -172,6 +172,11 @@ func (p *Plan) workerProblems(swarm workload.Swarm, excused []string) (problems 
 	for _, t := range swarm.Tasks {
 		busy[t.NodeID] = busy[t.NodeID] || t.Desired == "running"
 	}
+	for _, g := range p.guards() {
+		for _, home := range g.Present { // a retirement has stopped its task
+			busy[home.NodeID] = true
+		}
+	}
 	for _, n := range swarm.Nodes {
 		if slices.Contains(excused, n.ID) && (n.Expected || busy[n.ID]) {
 			problems = append(problems, Problem{Kind: problemOldAddresses, Node: n.Name(), Reason: oldAddresses, Remedy: fmt.Sprintf(

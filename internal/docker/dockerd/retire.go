@@ -15,7 +15,7 @@ import (
 var ErrRetired = errors.New("this manager is retired")
 
 // Retirement is the journal of a sole manager that stops permanently, because its swarm moves to
-// another host. It is written before dockerd stops. Renaming Dir to Kept keeps dockerd out of the
+// another host. It is written before anything stops. Renaming Dir to Kept keeps dockerd out of the
 // swarm, even after a reboot.
 type Retirement struct {
 	Token     string `json:"token"`
@@ -30,20 +30,29 @@ type Retirement struct {
 	Workers []string `json:"workers"`
 	// Data is what the operator must copy to the new host.
 	Data []LocalData `json:"data"`
+	// WorkerData is what the operator must copy if its worker moves too.
+	WorkerData []LocalData `json:"worker_data,omitempty"`
+	// BacksUpData means that the data of the services gets a last backup. Stops names the services that are held for it.
+	BacksUpData bool     `json:"backs_up_data,omitempty"`
+	Stops       []string `json:"stops,omitempty"`
 	// Snapshot is the last backup.
 	Snapshot string    `json:"snapshot,omitempty"`
 	Begun    time.Time `json:"begun,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
 }
 
-// LocalData is a volume, a bound path or an image that exists only on this host.
+// LocalData is a volume, a bound path or an image that no backup covers.
 type LocalData struct {
 	// Service is empty for a volume that no task on this host is known to use.
 	Service string `json:"service,omitempty"`
 	Kind    string `json:"kind"`
 	Source  string `json:"source"`
-	// Path is empty for an image, and for a volume that has driver options.
+	// Path is empty for an image, for a volume that has driver options, and on a worker.
 	Path string `json:"path,omitempty"`
+	// Hostname is set for a worker.
+	Hostname string `json:"hostname,omitempty"`
+	// Shared means that the data is on a network or cluster file system.
+	Shared bool `json:"shared,omitempty"`
 }
 
 func retirementPath(stateDir string) string { return filepath.Join(stateDir, "retired.json") }
@@ -74,11 +83,12 @@ func (r *Retirement) Save(stateDir string) error {
 	return durable.WriteJSON(retirementPath(stateDir), r)
 }
 
-// EndRetirement starts and unlocks dockerd, whose swarm directory must be in place. Then it removes
-// the journal.
-func (o *Outage) EndRetirement(ctx context.Context, r *Retirement) error {
-	if err := o.bringUp(ctx, &record{NodeID: r.NodeID}); err != nil {
-		return err
-	}
+// StartRetired starts and unlocks dockerd, whose swarm directory must be in place.
+func (o *Outage) StartRetired(ctx context.Context, r *Retirement) error {
+	return o.bringUp(ctx, &record{NodeID: r.NodeID})
+}
+
+// EndRetirement removes the journal.
+func (o *Outage) EndRetirement() error {
 	return durable.Remove(retirementPath(o.StateDir))
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
@@ -54,9 +55,9 @@ func lockRecovery(ctx context.Context, h *host.Host) (*dockerd.Outage, *os.File,
 	return outage, lock, err
 }
 
-// Retire stops the only manager permanently. It stops dockerd, backs the swarm directory up, and
-// renames it. After an error it starts dockerd again. If the process is killed, repeating the call
-// resumes the retirement.
+// Retire stops the only manager permanently. It stops the writers and backs their data up. Then it stops
+// dockerd, backs the swarm directory up, and renames it. After an error it starts everything again. If
+// the process is killed, repeating the call resumes the retirement.
 func Retire(ctx context.Context, h *host.Host, token string, o RetireOptions) (*dockerd.Retirement, error) {
 	outage, lock, err := lockRecovery(ctx, h)
 	if err != nil {
@@ -73,17 +74,28 @@ func Retire(ctx context.Context, h *host.Host, token string, o RetireOptions) (*
 	if !r.Finished.IsZero() {
 		return r.Retirement, nil
 	}
+	if r.BacksUpData && r.Begun.IsZero() {
+		if err := r.prepareData(ctx); err != nil {
+			r.progress("The manager is not retired, and nothing was stopped.")
+			return nil, err
+		}
+	}
 	if !exists(r.Kept) {
 		if err := r.begin(ctx); err != nil {
 			return nil, err
 		}
 		if err := r.stopAndRename(ctx, o.Recipients); err != nil {
-			r.progress("The manager is not retired. Starting dockerd again.")
+			r.progress("The manager is not retired. Starting dockerd again if it has stopped.")
 			return nil, errors.Join(err, r.undo(context.WithoutCancel(ctx)))
 		}
 	}
 	r.Finished = time.Now().UTC()
 	return r.Retirement, r.Save(outage.StateDir)
+}
+
+func (r retirer) announce(step string) {
+	steps := RetireSteps(r.Retirement)
+	r.progress(fmt.Sprintf("[%d/%d] %s", slices.Index(steps, step)+1, len(steps), step))
 }
 
 // begin writes the journal while no backup runs. From then on other backups are refused.
@@ -110,12 +122,17 @@ func (r retirer) checkStop(ctx context.Context) error {
 }
 
 func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) error {
-	r.progress("[1/3] stop the agent and dockerd")
 	r.awaitAgentExit(ctx)
+	if r.BacksUpData {
+		if err := r.backUpData(ctx); err != nil {
+			return err
+		}
+	}
+	r.announce(RetireStop)
 	if err := r.outage.Control.Stop(ctx); err != nil {
 		return err
 	}
-	r.progress("[2/3] take the last backup")
+	r.announce(RetireSnapshot)
 	cfg := r.host.Config
 	cfg.SwarmDir = r.Dir // dockerd cannot report it now
 	last, err := backup.Run(ctx, r.host.WithConfig(cfg), backup.Options{
@@ -128,7 +145,7 @@ func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) 
 	if err := r.Save(r.outage.StateDir); err != nil {
 		return err
 	}
-	r.progress("[3/3] rename the swarm directory")
+	r.announce(RetireRename)
 	if err := r.outage.Control.Stop(ctx); err != nil { // dockerd may have been started meanwhile
 		return err
 	}
@@ -167,9 +184,11 @@ type UnretireOptions struct {
 	Token string
 	// Force ignores newer backups in the stores, but not a manager that answers.
 	Force bool
+	// Progress must not be nil.
+	Progress func(text string)
 }
 
-// Unretire puts the swarm directory back and starts dockerd. It returns the retirement that it has
+// Unretire puts the swarm directory back, and starts dockerd and the services. It returns the retirement that it has
 // undone, or nil if there is none.
 func Unretire(ctx context.Context, h *host.Host, o UnretireOptions) (*dockerd.Retirement, error) {
 	outage, lock, err := lockRecovery(ctx, h)
@@ -177,7 +196,7 @@ func Unretire(ctx context.Context, h *host.Host, o UnretireOptions) (*dockerd.Re
 		return nil, err
 	}
 	defer lock.Close()
-	r := retirer{host: h, outage: outage}
+	r := retirer{host: h, outage: outage, progress: o.Progress}
 	if r.Retirement, err = dockerd.ReadRetirement(outage.StateDir); r.Retirement == nil {
 		return nil, err
 	}
@@ -221,7 +240,24 @@ func (r retirer) undo(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.outage.EndRetirement(ctx, r.Retirement); err != nil {
+	if err := r.startEngine(ctx); err != nil {
+		return err
+	}
+	stillHeld, err := r.startServices(ctx)
+	if err != nil {
+		return fmt.Errorf("start the stopped services: %w", err)
+	}
+	if err := r.outage.EndRetirement(); err != nil {
+		return err
+	}
+	if len(stillHeld) > 0 {
+		r.progress("This host is the manager again. When a held service runs, release it with `swarmdr services release SERVICE`.")
+	}
+	return errors.Join(stillHeld...)
+}
+
+func (r retirer) startEngine(ctx context.Context) error {
+	if err := r.outage.StartRetired(ctx, r.Retirement); err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrEngineDown, err)
 	}
 	return nil

@@ -7,18 +7,14 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -30,8 +26,25 @@ type RetireOptions struct {
 	// To is the manager's address on the new host, IP or IP:PORT.
 	To         string
 	Recipients host.Recipients
-	// Progress receives a line for each step. It must not be nil.
+	// Progress receives a line for each step. It must not be nil, and is called concurrently.
 	Progress func(text string)
+}
+
+// The steps of a retirement.
+const (
+	RetirePrepare    = "back up the data of all nodes while the services run"
+	RetireBackUpData = "stop the services that write to that data, and back it up again"
+	RetireStop       = "stop the agent and dockerd"
+	RetireSnapshot   = "take the last backup"
+	RetireRename     = "rename the swarm directory"
+)
+
+// RetireSteps returns the steps of a retirement in their order.
+func RetireSteps(r *dockerd.Retirement) []string {
+	if r.BacksUpData {
+		return []string{RetirePrepare, RetireBackUpData, RetireStop, RetireSnapshot, RetireRename}
+	}
+	return []string{RetireStop, RetireSnapshot, RetireRename}
 }
 
 // PlanRetirement returns what Retire would do, or the retirement that has begun. It changes nothing.
@@ -73,15 +86,18 @@ func PlanRetirement(ctx context.Context, h *host.Host, o RetireOptions) (*docker
 	case e.Fixed != "":
 		return nil, fmt.Errorf("%w: %s", recovery.ErrNoExchange, e.Fixed)
 	}
-	return newRetirement(e, joinAddress(ip, port, e.Contents.Address))
+	return newRetirement(ctx, h, e, joinAddress(ip, port, e.Contents.Address))
 }
 
-func newRetirement(e *recovery.Evidence, to string) (r *dockerd.Retirement, err error) {
-	r = &dockerd.Retirement{
+func newRetirement(ctx context.Context, h *host.Host, e *recovery.Evidence, to string) (*dockerd.Retirement, error) {
+	r := &dockerd.Retirement{
 		Hostname: e.Hostname, NodeID: e.Contents.NodeID, ClusterID: e.Contents.ClusterID, Dir: e.Dir,
 		To: to, Workers: []string{},
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "retire %q", []string{hostID(), r.ClusterID, r.NodeID, r.Dir, r.To}))
+	if err := planRetiredData(ctx, h, e, r); err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "retire %q", append([]string{hostID(), r.ClusterID, r.NodeID, r.Dir, r.To}, r.Stops...)))
 	r.Token = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
 	if r.Kept = r.Dir + ".swarmdr-retired-" + r.Token; exists(r.Kept) { // the swarm has moved back since
 		r.Kept += time.Now().UTC().Format("-20060102T150405Z")
@@ -89,8 +105,7 @@ func newRetirement(e *recovery.Evidence, to string) (r *dockerd.Retirement, err 
 	for _, w := range e.Workers {
 		r.Workers = append(r.Workers, w.Hostname)
 	}
-	r.Data, err = localData(e)
-	return r, err
+	return r, nil
 }
 
 func splitAddress(text string) (ip, port string, err error) {
@@ -110,37 +125,6 @@ func splitAddress(text string) (ip, port string, err error) {
 func joinAddress(ip, port, old string) string {
 	_, oldPort, _ := net.SplitHostPort(old)
 	return net.JoinHostPort(ip, cmp.Or(port, oldPort))
-}
-
-// localData lists the data that the services need on this host, and then the other volumes. Those
-// belong to plain containers, to VOLUME lines of images, or to services without a task.
-func localData(e *recovery.Evidence) ([]dockerd.LocalData, error) {
-	needs, err := e.Requirements()
-	if err != nil {
-		return nil, fmt.Errorf("find the local data of the services: %w", err)
-	}
-	volumes := filepath.Join(filepath.Dir(e.Dir), "volumes")
-	entries, err := os.ReadDir(volumes)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the volumes: %w", err)
-	}
-	for _, entry := range entries {
-		d := workload.Data{Kind: workload.Volume, Source: entry.Name()}
-		if entry.IsDir() && !slices.ContainsFunc(needs, func(r workload.Requirement) bool { return r.Data == d }) {
-			needs = append(needs, workload.Requirement{Data: d})
-		}
-	}
-	all := []dockerd.LocalData{}
-	for _, n := range needs {
-		d := dockerd.LocalData{Service: n.Service, Kind: n.Kind, Source: n.Source}
-		if n.Kind == workload.Bind {
-			d.Path = n.Source
-		} else if n.Kind == workload.Volume && !exists(filepath.Join(volumes, n.Source, "opts.json")) {
-			d.Path = filepath.Join(volumes, n.Source, "_data")
-		}
-		all = append(all, d)
-	}
-	return all, nil
 }
 
 func exists(path string) bool {

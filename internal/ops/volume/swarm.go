@@ -6,6 +6,7 @@
 //	backup     plans a run, sends its jobs to the nodes, signs the records, and applies the retention
 //	restore    plans and runs the restore of a service in a running swarm
 //	recovery   restores data and images as a step of a recovery
+//	move       stops the writers and makes the last backups, before the swarm moves to new hosts
 //	drill      verifies backups, and restores them into a sandbox
 //	policy     changes the policy, and reports the effects of the change
 package volume

@@ -63,6 +63,9 @@ type Home struct {
 	Tasks int `json:"tasks"`
 	// Awaited means that the service already waits for this data, or that the node is gone.
 	Awaited bool `json:"-"`
+	// Stopped is set only in Hold.Missing. It means that the node has the data, and that the hold only keeps the
+	// service from writing to it.
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 func (h Home) String() string { return listData(h.Data) + " on " + h.Hostname }
@@ -167,6 +170,7 @@ func (s *Service) MoveHomeTo(from string, to Node) {
 	}
 	if i := slices.IndexFunc(h.Missing, func(h Home) bool { return h.NodeID == from }); i >= 0 {
 		h.Missing[i].NodeID, h.Missing[i].Hostname = to.ID, cmp.Or(to.Hostname, h.Missing[i].Hostname)
+		h.Missing[i].Stopped = h.Missing[i].Stopped && from == to.ID
 	}
 	for _, ids := range h.Slots {
 		if i := slices.Index(ids, from); i >= 0 {
@@ -307,6 +311,9 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 	}
 	if len(awaited) == 0 {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
+	}
+	if !slices.ContainsFunc(awaited, func(h Home) bool { return !h.Stopped }) {
+		return "It was stopped for the retirement of the manager.", "`swarmdr recover retire` shows how to finish or undo that."
 	}
 	names := map[string]bool{}
 	for i := range m.nodes {

@@ -56,7 +56,9 @@ func (m *Model) homes(s *service) []Home {
 	}
 	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
 	for _, h := range awaited {
-		h.Awaited = true
+		_, exists := m.byID[h.NodeID]
+		h.Awaited = !h.Stopped || !exists
+		h.Stopped = false
 		byID[h.NodeID] = h
 	}
 	return slices.SortedFunc(maps.Values(byID), func(a, b Home) int {

@@ -31,7 +31,9 @@ func (s DataService) NewGuard() Guard {
 
 // AwaitData records in a held service that a home lacks its data.
 func (s *Service) AwaitData(home Home) {
-	if h, held := s.Hold(); held && !h.IsMissing(home.NodeID) {
+	h, held := s.Hold()
+	h.Missing = slices.DeleteFunc(h.Missing, func(old Home) bool { return old.Stopped && old.NodeID == home.NodeID })
+	if held && !h.IsMissing(home.NodeID) {
 		h.Missing = append(h.Missing, home)
 		s.setHold(h)
 	}

@@ -2,16 +2,19 @@ package manual_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // runbookReplaceHost replaces m3, which runs, by w1, and then m2, which has gone,
-// by the machine that was m3. A service with data moves from m3 to w1.
+// by the machine that was m3. A service with data moves from m3 to w1 through a backup.
 func runbookReplaceHost(t *testing.T) {
+	tier.NeedCommands(t, "restic")
 	r := newRunbook(t, "replace-host", "m1", lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	r.Populate("m1")
 	r.Leave("w1")
@@ -24,12 +27,16 @@ func runbookReplaceHost(t *testing.T) {
 
 	app := r.DeployApplication("m1", "m3", "db")
 	r.Words["SERVICE"] = "db"
+	r.Succeed("m1", "docker service update --detach --label-add swarmdr.backup=true db")
+	r.Words["KITFILE"] = filepath.Join(r.Dir, "kit.txt")
+	r.On("m3", "kit", "create", "-i", r.Identity(), "--out", r.Words["KITFILE"])
 	checksAndPins(r, app)
-	r.At("What to do", "docker service update --detach --constraint-rm").Before = func() {
+	r.At("What to do", "docker ps").Before = func() {
 		r.WaitFor("no task is left on m3", func() bool { return r.Tasks("m3") == 0 })
-		r.Succeed("w1", "docker volume create db")
-		r.Succeed("w1", "cp -a "+app.DataFile("m3", "db")+" "+app.DataFile("w1", "db"))
 	}
+	const restore = "swarmdr volume restore SERVICE --on WORKER --kit KITFILE"
+	r.At("What to do", restore+" --confirm").Code = 8
+	r.At("What to do", restore).Code = 3
 	r.At("What to do", "docker node demote").Before = func() { app.WantData("m1") }
 	r.At("What to do", "swarmdr quorum").Code = 1 // the number of managers is even
 	r.At("What to do", "docker swarm leave").Before = func() { awaitWorker(r, "m3") }

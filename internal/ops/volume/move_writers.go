@@ -1,0 +1,103 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+)
+
+// ErrStillWriting means that a Move would lose writes.
+var ErrStillWriting = errors.New("could write to its data after the last backup")
+
+// InventoryOf returns the inventory of the swarm in a log, with its newest backups.
+func InventoryOf(ctx context.Context, h *host.Host, cluster string, model *workload.Model) (*inventory.Inventory, error) {
+	inv, _, err := readSnapshotInventory(ctx, h, cluster, model, time.Time{})
+	return inv, err
+}
+
+// Writers returns the services that a Move must stop, because they can write to data that gets backups. It omits
+// those that an update would run again.
+func Writers(inv *inventory.Inventory) (all []*inventory.Service) {
+	for _, s := range inv.Services {
+		writes := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return writesOn(inv, s, h.NodeID) })
+		if writes && !s.Job && !s.Finished {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func writesOn(inv *inventory.Inventory, s *inventory.Service, nodeID string) bool {
+	it := itemOf(s, workload.Home{NodeID: nodeID})
+	return it != nil && slices.ContainsFunc(it.Data, func(d workload.Data) bool {
+		isWritable := slices.ContainsFunc(s.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly })
+		return isWritable && overlapsBackups(inv, nodeID, d)
+	})
+}
+
+// overlapsBackups reports whether any part of d on a node gets backups, of whichever service.
+func overlapsBackups(inv *inventory.Inventory, nodeID string, d workload.Data) bool {
+	overlaps := func(other workload.Data) bool { return contains(other, d) || contains(d, other) }
+	for _, s := range inv.Services {
+		if s.IsIncluded() && slices.ContainsFunc(s.LocalData(), overlaps) {
+			return true
+		}
+		for _, it := range s.Items {
+			for _, wanted := range s.Wanted(it) {
+				if overlaps(wanted) && (it.NodeID == nodeID || inv.Model.IsShared(s.Name, wanted)) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// findWriter returns ErrStillWriting if a running container can write to data that gets backups. It ignores the
+// services with the names in except.
+func (s *swarm) findWriter(ctx context.Context, except []string) error {
+	for _, n := range s.nodes {
+		mayHaveWriter := slices.ContainsFunc(s.inventory.Services, func(one *inventory.Service) bool {
+			it := itemOf(one, workload.Home{NodeID: n.ID})
+			if it == nil || (!n.Ready && len(it.InUse) == 0) {
+				return false
+			}
+			return len(one.Wanted(it)) > 0 || writesOn(s.inventory, one, n.ID)
+		})
+		if !mayHaveWriter {
+			continue
+		}
+		if err := s.findWriterOn(ctx, n, except); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *swarm) findWriterOn(ctx context.Context, n workload.Node, except []string) error {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	running, err := s.call(ctx, n, node.Request{Op: node.Survey}, func(string) {})
+	if err != nil {
+		return fmt.Errorf("list the containers on %s: %w", n.Name(), err)
+	}
+	for _, c := range running.Outside {
+		if slices.ContainsFunc(c.Data, func(d workload.Data) bool { return overlapsBackups(s.inventory, n.ID, d) }) {
+			return fmt.Errorf("container %s on %s %w", c.Name, n.Name(), ErrStillWriting)
+		}
+	}
+	for _, task := range running.Tasks {
+		service := s.inventory.Service(task.ServiceID)
+		if service != nil && !slices.Contains(except, service.Name) && writesOn(s.inventory, service, n.ID) {
+			return fmt.Errorf("service %s on %s %w", service.Name, n.Name(), ErrStillWriting)
+		}
+	}
+	return nil
+}
