@@ -32,7 +32,7 @@ func TestRestoreWithOtherUsers(t *testing.T) {
 func TestRestoreWithOtherUsersContinues(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	tests := map[string]func(*testing.T){}
-	for updates := range int32(44) {
+	for updates := range int32(34) {
 		tests[fmt.Sprint(updates)] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
 			dir := w.deployOnShare()

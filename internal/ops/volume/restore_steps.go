@@ -167,6 +167,8 @@ func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload
 	if held {
 		labels.NodeLabel = hold.NodeLabel
 		labels.Present = nil
+	} else if err := r.forbidElsewhere(ctx, s, labels.NodeLabel); err != nil {
+		return "", err
 	}
 	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
 		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
@@ -177,6 +179,19 @@ func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload
 			edit(s)
 		})
 	})
+}
+
+// forbidElsewhere removes the labels that an interrupted release has left on nodes which the service no longer uses.
+func (r *restorer) forbidElsewhere(ctx context.Context, s *inventory.Service, label string) error {
+	for _, n := range r.nodes {
+		if _, isHome := homeOn(s, n.ID); isHome || n.Labels[label] == "" {
+			continue
+		}
+		if err := data.Forbid(ctx, r.editor, n.ID, label); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // begin records all steps of a service in one update, so that an interrupted restore leaves out none of their nodes.
