@@ -1,0 +1,56 @@
+package volume
+
+import (
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+)
+
+// releasedShare has the backups that 123fe1a0 has made of a GlusterFS. Their node w1 is not in the swarm of the test.
+const releasedShare = "../../../testfixtures/volumes/123fe1a0/"
+
+func TestShareOfRelease(t *testing.T) {
+	t.Parallel()
+	tests := map[string]func(*testing.T){}
+	for name, test := range map[string]func(*world){"in place": testReleasedShareInPlace, "files": testReleasedShareFiles} {
+		tests[name] = func(t *testing.T) { test(newWorldWithStore(t, releasedShare)) }
+	}
+	concurrently(t, tests)
+}
+
+func (w *world) wantReleasedShare(dir, recorded string) {
+	w.Helper()
+	want := nodetest.Files(w.T, releasedShare+"files/"+recorded)
+	if len(want) == 0 {
+		w.Fatalf("the fixture has no files of %s", recorded)
+	}
+	w.want(dir, want)
+}
+
+// testReleasedShareInPlace uses the volume, because its directory need not be the recorded one.
+func testReleasedShareInPlace(w *world) {
+	dir := w.sharedDirectory()
+	w.empty(dir)
+	mount := volumeAt("wiki", "/data")
+	mount.Options = map[string]string{"type": "none", "o": "bind", "device": dir}
+	_, err := w.nodes["n1"].CreateVolume(w.Context(), "wiki", mount.Options)
+	require.NoError(w, err)
+	w.deploy("wiki", labels("=true"), mount)
+	w.mustRestore("wiki", releasedOptions)
+	w.wantReleasedShare(dir, "wiki")
+}
+
+func testReleasedShareFiles(w *world) {
+	for from, recorded := range map[string]string{"w1": "app", "m1": "app-moved"} {
+		o := w.releasedOptions()
+		o.From = from
+		o.Suspect = from == "m1"
+		f, err := ReadFiles(w.Context(), w.host, "app", nil, o)
+		require.NoError(w, err)
+		dir := w.TempDir()
+		_, err = f.Extract(w.Context(), dir, w.progress)
+		require.NoError(w, err)
+		w.wantReleasedShare(dir+"/data", recorded)
+	}
+}
