@@ -53,7 +53,7 @@ func TestReaderLockOpensOnlyTheListedFile(t *testing.T) {
 	all, err := list(dir, func(string) bool { return false })
 	require.NoError(t, err)
 	for name, listed := range map[string]string{"other": "listed", "link": "listed", "pipe": "pipe"} {
-		if _, err := lockAsReader(t.Context(), filepath.Join(dir, name), all.entries[filepath.Join(dir, listed)].id); err == nil {
+		if _, err := lockAsReader(t.Context(), filepath.Join(dir, name), all.entries[filepath.Join(dir, listed)].id, time.Now()); err == nil {
 			t.Errorf("%s was locked", name)
 		}
 	}
