@@ -125,6 +125,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("diagnose dockerd", a.causes.run)
 	start("back up new data", a.backUpPending)
 	start("watch the runs of backups and restores", a.watchRuns)
+	start("watch the moves of services", a.watchMoves)
 	start("read the log", a.changes.run)
 	start("restart dockerd", a.restartEngine)
 	start("resume paused tasks", a.resumeTasks)

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -69,6 +70,9 @@ is kept. Restore it, or check the data and run the command again with --accept.
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
 			backup.Services = args
 			outcomes, err := volume.BackUp(ctx, h, backup)
+			if moved, ok := errors.AsType[volume.MovedError](err); ok {
+				err = hinted{err, moved.Remedy}
+			}
 			if outcomes == nil {
 				return err
 			}

@@ -127,6 +127,9 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 			others = append(others, DataBackup{Coverage: c})
 		case d.Error != "" && c.At.IsZero():
 			c.Missing = nil
+			if c.MovedWithoutBackup { // that store may show that the data belongs here
+				c.MovedFrom = ""
+			}
 			d.Services = append(d.Services, DataBackup{c, true})
 		default:
 			d.Services = append(d.Services, DataBackup{Coverage: c})
@@ -200,9 +203,12 @@ func Oldest(all []DataBackup) (oldest []DataBackup) {
 }
 
 // requested returns the input of the findings, for the backups that the policy or else the labels request. Only
-// an agent knows the schedules.
+// an agent knows the schedules. The former include the moved services that request no backup.
 func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quorum.DataBackup) {
 	for _, b := range d.All() {
+		if !b.Requested && byPolicy && b.MovedFrom != "" {
+			all = append(all, b.facts(b.At))
+		}
 		if !b.Requested || b.ByPolicy != byPolicy {
 			continue
 		}
@@ -224,7 +230,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
 		Missing: inventory.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
-		Repairable: b.Repairable,
+		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
 	}
 	if len(b.Omitted) > 0 {
 		one.Omitted = b.Omitted[0].String()

@@ -80,6 +80,12 @@ func (r *Report) addDataBackups(ctx context.Context, h *host.Host, model *worklo
 	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), model, nil)
 	r.DataBackups = slices.DeleteFunc(d.Services, func(b health.DataBackup) bool { return !r.has(b.Service) })
 	r.DataBackupsError = d.Error
+	for _, b := range r.DataBackups {
+		if b.MovedFrom != "" {
+			i := slices.IndexFunc(r.Services, func(n workload.Need) bool { return n.Name == b.Service })
+			r.Services[i].SetMove(b.MovedFrom, b.MoveRemedy)
+		}
+	}
 }
 
 func (r *Report) has(service string) bool {

@@ -141,7 +141,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	outcomes := []*Outcome{}
 	failed := append(damage, repairErr, expiryErr)
 	for _, j := range jobs {
-		err := j.failure()
+		err := r.withMoveRemedy(j, j.failure())
 		j.Error = errlist.Text(err)
 		outcomes = append(outcomes, &j.Outcome)
 		if err != nil {
@@ -222,6 +222,8 @@ func (r *backupRun) chooseServices(ctx context.Context) ([]*inventory.Service, e
 		case r.savesImages() && r.isService(name): // it may have an image
 		case err != nil:
 			return nil, err
+		case !s.Requested() && len(r.acceptedMoves(s.Service)) > 0:
+			r.host.Noticef("Accepting the move of service %s, which requests no backup.", s.Name)
 		case s.Action == workload.Exclude:
 			return nil, host.Usagef("service %s requests no backup, because %s", s.Name, s.Exclusion)
 		case !s.Requested() && s.Job:

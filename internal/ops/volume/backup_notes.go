@@ -60,6 +60,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			all[name] = failure
 		}
 		p.Runs.Failures = all
+		r.noteAcceptedMoves(&p.Runs, jobs)
 		r.countRecords(&p.Runs, jobs)
 		if len(jobs)+len(r.toRemove) > 0 {
 			p.Runs.Ended = time.Now().UTC()

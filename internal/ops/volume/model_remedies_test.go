@@ -151,6 +151,8 @@ func (m *model) parseCommand(line string) func() {
 		run = m.removeDamaged
 	case match(`docker service update --force \w+`):
 		return func() { m.forceUpdate(words[4]) }
+	case match(`docker service update( --constraint-rm \S+)* --constraint-add node.hostname==\w+ \w+`):
+		return func() { m.restart(words[len(words)-1], strings.TrimPrefix(words[len(words)-2], "node.hostname==")) }
 	default:
 		m.Fatalf("the model does not know the command `%s`", line)
 	}

@@ -24,6 +24,9 @@ type DataBackup struct {
 	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
 	// until the service came here.
 	Suspect, MovedFrom string
+	// MoveRemedy, if set, leads to the data on that host. MovedWithoutBackup means that there is nothing to restore.
+	MoveRemedy         string
+	MovedWithoutBackup bool
 	// ShrinkRemedy, if set, is the command that keeps the same mounts from making a backup suspect again.
 	ShrinkRemedy string
 	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
@@ -55,14 +58,14 @@ func (b DataBackup) findings() (all []dataFinding) {
 		add(CodeDataLabels, "service %s has lost its backup labels, for example in a deployment. Its backups continue as before. Put the labels into its stack file, or set swarmdr.backup=false there", b.Service)
 	}
 	switch {
+	case b.MovedFrom != "":
+		add(CodeDataSuspect, "service %s has moved from %s to %s, and Swarm does not move data. %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, b.moveRemedy(restore))
 	case b.Suspect != "":
 		forGood := ""
 		if b.ShrinkRemedy != "" {
 			forGood = ". If it shrinks like this in normal operation, turn this check off instead: " + b.ShrinkRemedy
 		}
 		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. If data is lost, restore the last good backup: %s. Only if this change was intended, do not restore, but run `swarmdr volume backup %[1]s --accept`%[5]s", b.Service, b.Hostname, b.Suspect, restore, forGood)
-	case b.MovedFrom != "":
-		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, restore)
 	}
 	switch {
 	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:
@@ -84,6 +87,17 @@ func (b DataBackup) findings() (all []dataFinding) {
 		add(CodeDataDamaged, "earlier data backups of service %s on %s are damaged, so they may not restore. Check the store, and remove them with `swarmdr volume remove --damaged`", b.Service, b.Hostname)
 	}
 	return all
+}
+
+// moveRemedy puts the old node first, because a backup lacks the last writes.
+func (b DataBackup) moveRemedy(restore string) string {
+	switch {
+	case b.MovedWithoutBackup:
+		return cmp.Or(b.MoveRemedy, "It has no backup, so copy the data from the disk of "+b.MovedFrom)
+	case b.MoveRemedy == "":
+		return "If the data is missing, run " + restore
+	}
+	return fmt.Sprintf("%s. To keep it on %s with the data of its last good backup instead, run %s", b.MoveRemedy, b.Hostname, restore)
 }
 
 // Advice returns the texts of its findings.

@@ -85,7 +85,6 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	running := map[string]bool{}
 	homes := map[string]bool{}
-	earlier := map[string]bool{}
 	reason := ""
 	for _, t := range s.slots {
 		if t.State == "running" {
@@ -107,10 +106,10 @@ func (m *Model) need(s *service, matching []*node) Need {
 	tied := m.tied(s)
 	if len(tied) > 0 {
 		n.DataNodes = m.nodeNames(homes)
-		for _, move := range m.movesOf(s) {
-			earlier[move.From.ID] = true
+		n.addPinRisk(s, tied)
+		if moves := m.strays(s); len(moves) > 0 {
+			n.SetMove(moves[0].From.Name(), m.ReturnRemedy(s.Name, moves[0].From.ID))
 		}
-		n.addDataRisks(s, tied, m.nodeNames(earlier))
 	}
 	if !n.Has(IsHeld) {
 		n.addPlacementRisks(s, matching, len(m.nodes))
@@ -122,11 +121,27 @@ func (m *Model) need(s *service, matching []*node) Need {
 	return n
 }
 
-func (n *Need) addDataRisks(s *service, tied []Data, earlier []string) {
-	if len(earlier) > 0 {
-		n.addRisk(DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", list(earlier)),
-			fmt.Sprintf("Compare the %s on both nodes, and pin the service to the one with the right data.", listData(tied)))
+// SetMove states that the service has left its data on a host. The backups may know that better than the tasks.
+// remedy is the result of Model.ReturnRemedy.
+func (n *Need) SetMove(from, remedy string) {
+	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == DataLeftBehind })
+	at := 0
+	for i, r := range n.Risks {
+		switch r.Code {
+		case IsHeld, NotRunning:
+			at = i + 1
+		case DataNotPinned:
+			n.Risks[i].Remedy = "Pin it only to the node that has the right data."
+		}
 	}
+	remedy = cmp.Or(remedy, "If the data is missing, restore or copy it")
+	n.Risks = slices.Insert(n.Risks, at, Risk{
+		DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", from),
+		fmt.Sprintf("%s. Only if the data is right, run `swarmdr volume backup %s --accept`.", remedy, n.Name),
+	})
+}
+
+func (n *Need) addPinRisk(s *service, tied []Data) {
 	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
 		return
 	}

@@ -105,7 +105,7 @@ func (s *Service) compareWithItem(it *Item, b *volumes.Backup, find func(name st
 		b.Shrunk = it.Backup.Shrunk
 		return
 	case len(restored) == 0 && s.hasLeftData(it):
-		b.Suspect = []string{fmt.Sprintf("%s from %s to %s, and Swarm does not move data", serviceMoved, it.Left.Hostname, b.Hostname)}
+		b.Suspect = []string{describeMove(it.Left.Hostname, b.Hostname)}
 		b.ComparedWith = it.Left.NodeID
 		return
 	}

@@ -55,6 +55,9 @@ type Coverage struct {
 	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
 	MovedFrom string `json:"moved_from,omitempty"`
+	// MoveRemedy says how the service gets the data on that host. MovedWithoutBackup means that no backup has it.
+	MoveRemedy         string `json:"move_remedy,omitempty"`
+	MovedWithoutBackup bool   `json:"moved_without_backup,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
@@ -155,9 +158,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	if s.IsPolicyLost() {
 		c.PolicyRemedy = x.lostPolicyRemedy(s)
 	}
-	if it.Left != nil {
-		c.MovedFrom = it.Left.Hostname
-	}
+	x.addMove(&c, s, it)
 	if it.Backup != nil {
 		x.addBackup(&c, it)
 		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)

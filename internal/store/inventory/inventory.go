@@ -5,6 +5,7 @@
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
 //	compare.go                   whether a new backup is suspect
+//	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets
 //	verdict*.go                  whether a service would return after the loss of all hosts
 //	advice.go                    the commands that findings recommend
@@ -254,6 +255,9 @@ func (x *Inventory) homeOf(b *volumes.Backup) workload.Home {
 // isSuperseded reports whether d has come into use on another node since it was last used on the node of
 // b, and has a good backup there. The old copy then keeps its backups, but gets no new ones.
 func (x *Inventory) isSuperseded(s *Service, b *volumes.Backup, d workload.Data) bool {
+	if x.hasReturned(s, b, d) {
+		return true
+	}
 	old, found := b.Usage(d)
 	if found && !old.Idle && b.Finished.After(old.UsedUntil) { // two replicas are not backed up at the same instant
 		old.UsedUntil = b.Finished

@@ -1,0 +1,104 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/swarmkit/v2/manager/constraint"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+const (
+	// A new service often fails on several nodes until its database is up. Tasks that fail within failedStart leave no data.
+	failedStart = time.Minute
+	// Swarm creates the first tasks within firstTaskDelay after their service.
+	firstTaskDelay = 2 * time.Second
+)
+
+// Strays returns the moves of the service with this name that have led away from its data, and not back to it.
+func (m *Model) Strays(service string) []Move {
+	if s := m.service(service); s != nil && len(m.tied(s)) > 0 {
+		return m.strays(s)
+	}
+	return nil
+}
+
+func (m *Model) strays(s *service) []Move {
+	return slices.DeleteFunc(m.movesOf(s), func(move Move) bool {
+		return !slices.ContainsFunc(s.slots, func(t slot) bool { return t.home == move.NodeID && m.origin(s, t) == move.From.ID })
+	})
+}
+
+// origin returns the ID of the node on which the data of a slot was last restored or accepted, or else first written.
+func (m *Model) origin(s *service, current slot) string {
+	for _, note := range slices.Backward(m.policy.Runs.Restored) {
+		if note.Service == s.Name && (note.NodeID == current.home || slices.Contains(current.earlier, note.NodeID)) {
+			return note.NodeID
+		}
+	}
+	first := current.home
+	var next time.Time
+	for _, t := range s.tasks {
+		if t.Slot != current.Slot {
+			continue
+		}
+		if t.started() && (t.State != "failed" || next.Sub(t.Created) > failedStart) {
+			first = t.NodeID
+		}
+		next = t.Created
+	}
+	// Swarm keeps only a few tasks. Without the first one, the way back would look like a move.
+	if next.Sub(s.Created) > firstTaskDelay && slices.Contains(s.Constraints, m.pin(current.home)) {
+		return current.home
+	}
+	return first
+}
+
+// pin returns a constraint that only this node meets.
+func (m *Model) pin(nodeID string) string {
+	name := m.nodeName(nodeID)
+	if slices.ContainsFunc(m.nodes, func(n node) bool { return n.Ready && n.ID != nodeID && n.Hostname == name }) {
+		return "node.id==" + nodeID
+	}
+	return "node.hostname==" + name
+}
+
+// ReturnRemedy says how a service gets the data that it has left on a node. It has no final period. It is empty if that
+// node has left the swarm, or if a hold decides where the service runs.
+func (m *Model) ReturnRemedy(service, nodeID string) string {
+	s := m.service(service)
+	i, exists := m.byID[nodeID]
+	if s == nil || !exists {
+		return ""
+	}
+	from := &m.nodes[i]
+	switch _, isHeld := s.Hold(); {
+	case isHeld:
+		return ""
+	case !from.Ready:
+		return fmt.Sprintf("Its data is on %s, which is down. If %[1]s is lost, run `swarmdr recover plan`. If %[1]s returns, check the status again", from.Name())
+	case s.Replicas > 1: // one constraint would send all replicas there
+		return fmt.Sprintf("The data of one replica is still on %s, so change the placement until a replica runs there again", from.Name())
+	}
+	return fmt.Sprintf("To send it back to its data on %s, run `%s`", from.Name(), strings.Join(m.returnCommands(s, from), "`, and then `"))
+}
+
+func (m *Model) returnCommands(s *service, to *node) (commands []string) {
+	if to.Availability != Active {
+		name := to.Name()
+		if slices.ContainsFunc(m.nodes, func(n node) bool { return n.ID != to.ID && n.Hostname == name }) {
+			name = to.ID
+		}
+		commands = append(commands, "docker node update --availability active "+sanitize.ShellWord(name))
+	}
+	update := "docker service update"
+	for _, c := range s.Constraints {
+		if !constraint.NodeMatches(parseConstraints([]string{c}), to.object) {
+			update += " --constraint-rm " + sanitize.ShellWord(c)
+		}
+	}
+	return append(commands, update+" --constraint-add "+sanitize.ShellWord(m.pin(to.ID))+" "+s.Name)
+}
