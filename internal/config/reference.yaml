@@ -124,7 +124,7 @@ volumes:
   # bind_paths: [/srv]
   # task_binds also allows the paths that containers on this host mount, so
   # that a new service needs no entry in bind_paths. It never allows system
-  # paths or shared file systems.
+  # paths or shares that the policy omits.
   # task_binds: true
   # restic is the path of the restic program; default: restic in PATH.
   # restic: /usr/local/bin/restic

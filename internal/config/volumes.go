@@ -14,7 +14,7 @@ type Volumes struct {
 	// restored. If it is empty, only named volumes are backed up.
 	BindPaths []string `yaml:"bind_paths" example:"[/srv]"`
 	// TaskBinds also allows the paths that containers on this host mount, so that a new
-	// service needs no entry in bind_paths. It never allows system paths or shared file systems.
+	// service needs no entry in bind_paths. It never allows system paths or shares that the policy omits.
 	TaskBinds bool `yaml:"task_binds" example:"true"`
 	// Restic is the path of the restic program; default: restic in PATH.
 	Restic string `yaml:"restic" example:"/usr/local/bin/restic"`

@@ -128,6 +128,8 @@ func (w shareRig) testTwoServices() {
 	w.deploy("vault", labels("=true"), bindAt(w.dir, "/files"))
 	w.wantCopies("app@n1")
 	w.wantStatus("app=protected vault=protected")
+	w.mustRestore("vault", RestoreOptions{IntoVolume: "copy"})
+	w.want(w.nodes["n1"].VolumeDir("copy"), photos)
 	w.empty(w.dir)
 	w.mustRestore("vault", RestoreOptions{})
 	w.want(w.dir, photos)
@@ -160,6 +162,12 @@ func (w shareRig) testLocalData() {
 	w.wantCopies("app@n1")
 	w.restart("app", "n2")
 	w.backUp("has moved")
+	w.empty(w.dir)
+	w.mustRestore("app", RestoreOptions{})
+	w.want(w.dir, photos)
+	w.want(w.nodes["n2"].VolumeDir("own"), photos)
+	w.wantCopies("app@n2")
+	w.wantStatus("app=protected")
 }
 
 func (w shareRig) testStopped() {

@@ -112,6 +112,7 @@ func chooseToVerify(x *inventory.Inventory, e inventory.Evidence) (all []toVerif
 			switch c := n.Coverage; {
 			case c.IsUnprotected():
 				unprotected = append(unprotected, s.Name)
+			case n.Usable && slices.ContainsFunc(all, func(v toVerify) bool { return v.backup == n.Backup }): // replicas on a share
 			case n.Usable:
 				all = append(all, toVerify{service: s.Name, hostname: c.Hostname, backup: n.Backup})
 			case errorOfNeed(n) != nil:

@@ -8,11 +8,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -53,6 +55,11 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 		}
 	}
 	newest, err := index.Newest(ctx, cmp.Or(service, "/"), o.At)
+	if err == nil && mayUseShare(newest) {
+		if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
+			newest, err = s.withBorrowed(ctx, index, service, o.At, newest)
+		}
+	}
 	for _, text := range slices.Concat(index.Warnings, index.Notes) {
 		h.Noticef("warning: %s", text)
 	}
@@ -72,6 +79,32 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 		return nil, err
 	}
 	return f, f.keep(patterns)
+}
+
+func mayUseShare(own []*volumes.Backup) bool {
+	return len(own) == 0 || slices.ContainsFunc(own, func(b *volumes.Backup) bool {
+		return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Shared })
+	})
+}
+
+// withBorrowed adds the backups that another service has made of the shared data of a service.
+func (s *swarm) withBorrowed(ctx context.Context, index *volumes.Index, service string, by time.Time, own []*volumes.Backup) ([]*volumes.Backup, error) {
+	if !mayUseShare(own) || index.Cluster() != s.self.ClusterID || s.inventory.Service(service) == nil {
+		return own, nil
+	}
+	all, err := index.Newest(ctx, "", by)
+	if err != nil {
+		return nil, err
+	}
+	found := cmp.Or(inventory.New(s.inventory.Model, all).Service(service), &inventory.Service{})
+	for _, it := range found.Items {
+		for _, b := range []*volumes.Backup{it.Backup, it.Good} {
+			if b != nil && b.Service != found.Name {
+				own = append(own, b)
+			}
+		}
+	}
+	return own, nil
 }
 
 // pick returns the newest backup of a node, and the newer one that it has skipped as suspect. The default is the node

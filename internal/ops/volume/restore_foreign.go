@@ -59,6 +59,9 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	if r.foreign, err = r.index.Newest(ctx, r.origin, r.At); err != nil {
 		return "", err
 	}
+	if r.foreign, err = r.withBorrowed(ctx, r.index, r.origin, r.At, r.foreign); err != nil {
+		return "", err
+	}
 	if s := r.inventory.Service(into); s != nil && len(s.Items) == 0 {
 		err = r.addHome(s)
 	}

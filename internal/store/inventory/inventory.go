@@ -80,6 +80,7 @@ func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
 			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: x.forHome(s, home)})
 		}
 		x.addRecorded(s)
+		x.addBorrowed(s)
 		for _, it := range s.Items {
 			x.followShare(s, it)
 		}

@@ -169,6 +169,20 @@ func (s *Service) isCopiedElsewhere(it *Item, b *volumes.Backup, d workload.Data
 	return s.shares[d] != nil && (!slices.Contains(it.Data, d) || slices.Contains(b.Excluded, d))
 }
 
+// addBorrowed gives a stopped service the shared data that only the backups of another service have.
+func (x *Inventory) addBorrowed(s *Service) {
+	for _, d := range s.LocalData() {
+		h := s.shares[d]
+		if h == nil || len(s.Homes) > 0 || slices.ContainsFunc(s.Items, func(it *Item) bool { return slices.Contains(it.Data, d) }) {
+			continue
+		}
+		if len(s.Items) == 0 {
+			s.Items = []*Item{{Home: x.homeOf(h.backups[0])}}
+		}
+		s.Items[0].add(d)
+	}
+}
+
 // followShare gives an item that has only shared data the newest backups of any node.
 func (x *Inventory) followShare(s *Service, it *Item) {
 	data := it.Data

@@ -68,6 +68,23 @@ func TestEarlierFailoverIsNoLongerSuspect(t *testing.T) {
 	}
 }
 
+func TestShareIsInTheBackupOfAnotherService(t *testing.T) {
+	for _, nodes := range [][]string{{"n1"}, nil} {
+		f := newFixture()
+		f.backups = nil
+		f.runOn(nodes...)
+		f.backUpShare(1, 2).Service = "other"
+		f.Nodes = f.Nodes[:1]
+		other := *f.db
+		other.ID = "other"
+		other.Name = "other"
+		f.Services = append(f.Services, other)
+		if items := f.inventory().Service("db").Items; len(items) != 1 || items[0].Good == nil || !items[0].Good.Covers(pg) {
+			t.Errorf("with tasks on %q, got the items %+v", nodes, items)
+		}
+	}
+}
+
 func TestShareVolumeNeedsAChoice(t *testing.T) {
 	f := newFixture()
 	f.mount("films", map[string]string{"type": "nfs", "device": ":/films"})
