@@ -262,8 +262,14 @@ func TestVolumeRecoveryKilled(t *testing.T) {
 	}
 	want, wantOwn := v.Fill(dir), v.Fill(own)
 	v.Must("volume", "backup")
-	v.Fails("scale its service to 0", v.RestoreArgs("app", "--keep-old")...)
-	v.WantReleased("app", "m1")
+	v.Write(filepath.Join(dir, "0"), "damaged")
+	restore := v.Confirmed("app", "--keep-old")
+	v.KillAt("reader on m1: holding", e2e.TheCommand, restore...)
+	v.Must(restore...)
+	v.WantFiles(dir, want)
+	for _, name := range []string{"app", "other", "reader"} {
+		v.WantReleased(name, "m1")
+	}
 
 	v.Must("backup", "--mode", "hot")
 	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm app other")
