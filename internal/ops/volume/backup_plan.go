@@ -100,6 +100,7 @@ func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*surv
 
 var (
 	errAwaited    = errors.New("the service is waiting for its data on that node")
+	errNotChosen  = errors.New("the policy does not cover that share")
 	errOnlyShared = errors.New("another node backs up the same shared files")
 )
 
@@ -141,7 +142,9 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 			j.mounts[d] = sourceMount(r.inventory.Model, s.Service, d)
 		}
 	}
-	if len(j.found) == 0 {
+	if len(j.found) == 0 && (errors.Is(j.gaps, errNotChosen) || errors.Is(j.gaps, node.ErrNotMounted)) {
+		return j.gaps // the data is not lost
+	} else if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)
 	}
 	if err := j.checkSearch(); err != nil {
@@ -216,8 +219,8 @@ func (r *backupRun) explainRefusal(j *job, f node.Found) error {
 	case !errors.Is(err, node.ErrNotAllowed):
 		return err
 	case f.Share != "" && !r.inventory.Model.IsChosen(j.service.Service, f.Data):
-		return fmt.Errorf("it is on the share %s, which the policy does not cover. Run %s, or %s",
-			f.Share, inventory.ShareCommand(f.Share), inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
+		return fmt.Errorf("it is on the share %s, and %w. Run %s, or %s",
+			f.Share, errNotChosen, inventory.ShareCommand(f.Share), inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
 	case f.Kind != workload.Bind:
 		return err
 	}

@@ -71,7 +71,7 @@ func (w shareRig) testChoice() {
 	if len(w.backups("app")) > 0 || len(w.open().inventory.Model.TiedData("app")) > 0 {
 		w.Error("the share was uploaded unasked, or was not noted")
 	}
-	if failure := w.state.Policy.Runs.Failures["app"].Error; !strings.Contains(failure, command) {
+	if failure := w.state.Policy.Runs.Failures["app"].Error; !strings.Contains(failure, command) || strings.Contains(failure, ErrNothingLeft.Error()) {
 		w.Errorf("status would print %q", failure)
 	}
 	w.nodes["n2"].Host.Config.Volumes.BindPaths = []string{w.share}

@@ -285,14 +285,14 @@ func (h *shareHistory) wasRestored(b *volumes.Backup, p volumes.Part) bool {
 	return h.isRestored || (h.backups[0].NodeID == b.NodeID && p.Restore != "" && p.Restore != old.Restore)
 }
 
-// needsForShare reports whether the backups of b's service on b's node have the newest copy of shared data.
+// needsForShare reports whether the backups of b's service on b's node belong to the history of shared data.
 func (x *Inventory) needsForShare(b *volumes.Backup) bool {
 	isSame := func(other *volumes.Backup) bool {
-		return other != nil && other.Service == b.Service && other.NodeID == b.NodeID
+		return other.Service == b.Service && other.NodeID == b.NodeID
 	}
 	for _, s := range x.Services {
 		for _, h := range s.shares {
-			if s.Requested() && (isSame(h.backups[0]) || isSame(h.good)) {
+			if s.Requested() && slices.ContainsFunc(h.backups, isSame) {
 				return true
 			}
 		}

@@ -33,7 +33,7 @@ func TestShareHasTheNewestBackupOfAnyNode(t *testing.T) {
 			if it := s.Items[0]; len(s.Items) != 1 || it.Backup != newest || it.Good != newest || x.MovedFrom(s, it) != "" {
 				t.Errorf("got %d items, and first %+v", len(s.Items), it)
 			}
-			if v := x.Judge(f.evidence)[0]; v.State != Protected || !x.Needs(newest) {
+			if v := x.Judge(f.evidence)[0]; v.State != Protected || !x.Needs(newest) || !x.Needs(f.backups[0]) {
 				t.Errorf("got the verdict %+v", v)
 			}
 		})
