@@ -13,7 +13,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 const squashAdvice = "Give root on that host full access to the share during the restore. For NFS, export it with rw and no_root_squash"
@@ -79,14 +78,15 @@ func (w *worker) tryShare(ctx context.Context, t target) error {
 }
 
 // tryOwners refuses a share on which root cannot give the files their owners. Only a write shows that.
-func (t target) tryOwners(owners []volumes.Owner) error {
-	f, err := durable.Scratch(nearestExisting(t.parentOfStaging()))
+// GlusterFS cannot change the owner of an unlinked file, so it uses an empty directory, which is no data if a kill leaves it.
+func (t target) tryOwners(owners []volumes.Owner) (err error) {
+	probe, err := os.MkdirTemp(nearestExisting(t.parentOfStaging()), ".swarmdr-probe-")
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { err = errors.Join(err, os.Remove(probe)) }()
 	for _, o := range owners {
-		if err := f.Chown(int(o.UID), int(o.GID)); err != nil {
+		if err := os.Lchown(probe, int(o.UID), int(o.GID)); err != nil {
 			return fmt.Errorf("the backup of %s has files of the owner %d:%d, which the share does not let root set (%v). %s",
 				t.Data, o.UID, o.GID, errors.Unwrap(err), squashAdvice)
 		}
