@@ -13,7 +13,9 @@ const releasedShare = "../../../testfixtures/volumes/123fe1a0/"
 func TestShareOfRelease(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*testing.T){}
-	for name, test := range map[string]func(*world){"in place": testReleasedShareInPlace, "files": testReleasedShareFiles} {
+	for name, test := range map[string]func(*world){
+		"in place": testReleasedShareInPlace, "files": testReleasedShareFiles, "failover": testReleasedFailover,
+	} {
 		tests[name] = func(t *testing.T) { test(newWorldWithStore(t, releasedShare)) }
 	}
 	concurrently(t, tests)
@@ -52,5 +54,19 @@ func testReleasedShareFiles(w *world) {
 		_, err = f.Extract(w.Context(), dir, w.progress)
 		require.NoError(w, err)
 		w.wantReleasedShare(dir+"/data", recorded)
+	}
+}
+
+// testReleasedFailover wants the backup after the failover, although the release has called it suspect.
+func testReleasedFailover(w *world) {
+	w.deploy("app", labels("=true"), bindAt(releasedLab+"share/app", "/data"))
+	r := w.open().newRestorer(w.Context(), w.restoreOptions(releasedOptions))
+	_, err := r.readSource(w.Context(), "app")
+	require.NoError(w, err)
+	s := r.inventory.Service("app")
+	step, err := r.planStep(s, s.Homes[0])
+	require.NoError(w, err)
+	if step.Backup.Hostname != "m1" || step.Skipped != nil {
+		w.Errorf("got the step: %s", step)
 	}
 }
