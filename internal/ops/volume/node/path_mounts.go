@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// mountEntry shows the directory root of a file system at point.
-type mountEntry struct{ device, root, point, kind, source string }
+// mountEntry shows the directory root of a file system at point. export names that file system on its server.
+type mountEntry struct{ device, root, point, kind, export string }
 
 // inner returns the path in the file system for a path at or below the mount point.
 func (m mountEntry) inner(path string) string { return filepath.Join(m.root, path[len(m.point):]) }
@@ -21,13 +21,24 @@ var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\13
 type mountTable []mountEntry
 
 // readMounts returns an empty table if the kernel's cannot be read.
-func readMounts() (table mountTable) {
+func readMounts() mountTable {
 	text, _ := os.ReadFile("/proc/self/mountinfo")
-	for line := range strings.Lines(string(text)) {
+	return parseMounts(string(text))
+}
+
+func parseMounts(text string) (table mountTable) {
+	for line := range strings.Lines(text) {
 		first, rest, _ := strings.Cut(line, " - ")
-		if a, b := strings.Split(first, " "), strings.Split(rest, " "); len(a) > 4 && len(b) > 1 {
-			table = append(table, mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], unescape(b[1])})
+		a, b := strings.Split(first, " "), strings.Split(rest, " ")
+		if len(a) < 5 || len(b) < 2 {
+			continue
 		}
+		m := mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], exportOf(unescape(b[1]))}
+		if m.kind == "nfs" || m.kind == "nfs4" { // all exports of a server's disk show the same device, and the root "/"
+			m.root = filepath.Join("/", m.export, m.root)
+			m.export = ""
+		}
+		table = append(table, m)
 	}
 	return table
 }

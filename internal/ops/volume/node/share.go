@@ -31,7 +31,7 @@ func mountedShare(path string) share {
 	if !workload.IsSharedFileSystem(m.kind) {
 		return share{}
 	}
-	return share{m.point, identify(m.kind, filepath.Join("/", exportOf(m.source), m.inner(path)), path)}
+	return share{m.point, identify(m.kind, filepath.Join("/", m.export, m.inner(path)), path)}
 }
 
 func isOnMountedShare(path string) bool { return mountedShare(path) != share{} }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -39,5 +40,16 @@ func TestMountArguments(t *testing.T) {
 		if data != c.want || flags&unix.MS_RDONLY != c.readOnly || err != nil {
 			t.Errorf("%s: got %#x, %q, %v", c.options, flags, data, err)
 		}
+	}
+}
+
+// A store in one export must not hide the files with its name in another.
+func TestExportsOfOneDisk(t *testing.T) {
+	table := parseMounts(`30 1 0:50 / /nfs/store rw - nfs4 nas:/srv/store rw
+31 1 0:50 / /nfs/data rw - nfs4 nas:/srv/data rw
+32 1 0:50 / /nfs/all rw - nfs4 nas:/srv rw
+`)
+	if got, want := table.namesOf("/nfs/store/swarm"), []string{"/nfs/store/swarm", "/nfs/all/store/swarm"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -80,12 +81,19 @@ func enterOwnNamespace() error {
 }
 
 // mountVolume completes the location of a volume on a share.
-func (l *location) mountVolume(ctx context.Context, name string) error {
+func (l *location) mountVolume(ctx context.Context, name string, v *engine.Volume) error {
 	if !filepath.IsLocal(name) || !inOwnNamespace() {
 		return fmt.Errorf("%w, and this process cannot mount it", ErrNotMounted)
 	}
 	path := filepath.Join(sharesDir, name)
-	if readMounts().at(path).point != path {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	// A second mount may have a cache of its own, and miss what a paused task has written. A stale mount is no directory.
+	if !isOnMountedShare(path) && v != nil && isMountPoint(v.Mountpoint) && isDir(v.Mountpoint) {
+		_ = unix.Mount(v.Mountpoint, path, "", unix.MS_BIND, "") // Docker may have unmounted it meanwhile
+	}
+	if !isOnMountedShare(path) {
 		if err := mountShare(ctx, l.options, path); err != nil {
 			return fmt.Errorf("%w, and mounting it has failed: %v. Check the server and the options of the volume", ErrNotMounted, err)
 		}
@@ -101,9 +109,6 @@ func mountShare(ctx context.Context, options map[string]string, path string) err
 	defer cancel()
 	flags, data, err := mountArguments(options, func(host string) ([]string, error) { return net.DefaultResolver.LookupHost(ctx, host) })
 	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err
 	}
 	done := make(chan error, 1)

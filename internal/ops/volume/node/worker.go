@@ -281,7 +281,7 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 	case workload.BoundDirectory(l.options) != "":
 		err = l.locateOnHost(m, l.options["device"])
 	case m.Shared && workload.IsShareVolume(l.options):
-		err = l.mountVolume(ctx, m.Source)
+		err = l.mountVolume(ctx, m.Source, v)
 	case m.Shared:
 		err = notMounted(m)
 	default:
