@@ -83,8 +83,8 @@ e2e: build setup $(NFPM)
 	exit $$code
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
-# and requests through the routing mesh after two recoveries.
-SUBJECTS ?= systemd drills recovery
+# data and a store on NFS, and requests through the routing mesh after two recoveries.
+SUBJECTS ?= systemd drills data recovery
 guest: build
 	@testfixtures/setup.sh guest
 	set -e; for subject in $(SUBJECTS); do \

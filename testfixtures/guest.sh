@@ -9,7 +9,7 @@
 # that `setup.sh guest` installs.
 set -euo pipefail
 
-packages=systemd-sysv,dbus,udev,kmod,iproute2,procps,iptables,apparmor,docker.io,restic,linux-image-amd64
+packages=systemd-sysv,dbus,udev,kmod,iproute2,procps,iptables,apparmor,docker.io,restic,nfs-kernel-server,linux-image-amd64
 dir=${XDG_CACHE_HOME:-/var/cache}/swarmdr/guest-$(cksum <<<"$packages" | cut -d' ' -f1)
 
 make_disk() {
