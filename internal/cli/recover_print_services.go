@@ -7,6 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -54,11 +55,15 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	if v.Services == nil {
 		return nil
 	}
-	var restored, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
+	var restored, onShares, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
 	for _, f := range v.Fates() {
 		name := f.Service + " on " + f.Home.Hostname
 		switch f.Action {
 		case workload.Restore:
+			if v.restoresOnlyShares(f) {
+				onShares = appendOnce(onShares, f.Service)
+				continue
+			}
 			restored = appendOnce(restored, f.Service)
 			if f.Replaces {
 				replaced = append(replaced, describeMoved(f))
@@ -81,7 +86,10 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 		}
 	}
 	if len(restored) > 0 {
-		oldest := slices.MinFunc(v.Services.Restores, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
+		certain := slices.DeleteFunc(slices.Clone(v.Services.Restores), func(r recovery.DataBackup) bool {
+			return slices.Contains(onShares, r.Service) && !slices.Contains(restored, r.Service)
+		})
+		oldest := slices.MinFunc(certain, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
 		backups := words.Plural(len(restored), "its backup of ", "their backups. The oldest, of "+oldest.Service+", is from ")
 		lines = append(lines, "What "+b.list(restored)+" wrote after "+backups+timeAndAge(oldest.Started)+".")
 	}
@@ -90,6 +98,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 			lines = append(lines, fmt.Sprintf(format, b.list(names)))
 		}
 	}
+	add("Only if the share has lost its files: what %s wrote after the last backup.", onShares)
 	add("The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.", lacking)
 	add("The data of %s, unless the host returns with it. This plan has no usable backup of that data.", unchecked)
 	add("The plan does not restore the data of %s. If such a host is lost, name a new one for it.", unplaced)
@@ -97,6 +106,14 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	add("Swarm runs %s without the earlier data. Only --keep-old restores it.", moved)
 	add("The data of %s. Swarm has started each of these services elsewhere without it, and this plan has no usable backup. Keep the old disks.", movedWithoutBackup)
 	return lines
+}
+
+// restoresOnlyShares reports whether all data of a planned restore is on shares, whose files the run would keep.
+func (v planScreen) restoresOnlyShares(fate workload.Fate) bool {
+	isLocal := func(p volumes.Part) bool { return !p.Shared }
+	return slices.ContainsFunc(v.Volumes, func(f volume.Forecast) bool {
+		return f.Restores && f.Backup.Name() == fate.Backup && len(f.Backup.Parts) > 0 && !slices.ContainsFunc(f.Backup.Parts, isLocal)
+	})
 }
 
 func describeMoved(f workload.Fate) string {
