@@ -5,7 +5,7 @@
 #            SMTP server, readers of archives, man pages and completions
 #   race     a C compiler, for the race detector
 #   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
-#            browser, rclone, rpm, databases, qemu-user
+#            browser, rclone, rpm, databases, GlusterFS, qemu-user
 #   guest    for make guest: QEMU
 #
 # It starts and enables no service, and removes no package. Its last line names whatever it could
@@ -193,6 +193,7 @@ for what in "$@"; do
 		need chromium chromium
 		need rpm rpm
 		need mkfs.xfs xfsprogs
+		need glusterd glusterfs-server
 		need git git
 		need sqlite3 sqlite3
 		need gcc gcc
