@@ -52,8 +52,8 @@ func (v planScreen) describeRestores(h recovery.MappedHost) string {
 
 // summarizeDataLoss returns the age of the oldest data that is restored, and the data that is not restored.
 func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
-	if v.Services == nil {
-		return nil
+	if _, err := v.Evidence.Requirements(); err != nil {
+		return []string{"It is not known which data is lost, because the services cannot be read."}
 	}
 	var restored, onShares, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
 	for _, f := range v.Fates() {
