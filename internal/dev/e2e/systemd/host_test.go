@@ -28,6 +28,7 @@ type host struct {
 	dir        string // has its disks
 	system     system
 	nspawn     *exec.Cmd
+	binds      []string // further mounts, as SOURCE:TARGET
 }
 
 // startHost boots a host with its own network namespace, cgroup and overlay, and removes them when the
@@ -64,6 +65,9 @@ func newHostWith(t *testing.T, s system) *host {
 func (h *host) boot(t *testing.T) {
 	t.Helper()
 	nspawn := bootCommand(t, h.dir)
+	for _, bind := range h.binds {
+		nspawn.Args = append(nspawn.Args, "--bind="+bind)
+	}
 	h.nspawn = nspawn
 	t.Cleanup(func() { h.off(t, nspawn) })
 	t.Cleanup(func() { h.showJournal(t) })

@@ -45,8 +45,12 @@ func TestLosses(t *testing.T) {
 	deployed := a.updateSettings(t)
 	for _, l := range losses {
 		passed := t.Run(l.name, func(sub *testing.T) {
+			a.expose(sub, l)
+			notesMove := slices.Equal(l.slots, []int{a.slotOf(sub, "notes")})
 			o := a.suffer(t, l) // the new hosts outlive the subtest
+			a.awaitFailover(sub, l)
 			a.recoverFrom(sub, l, o)
+			a.wantData(sub, notesMove)
 			a.wantAsDeployed(sub, deployed)
 		})
 		if !passed {
@@ -63,9 +67,9 @@ var ordinaryStack = strings.NewReplacer(
 ).Replace(applicationStack)
 
 // startGuardedApplication adds a firewall, a one-shot service, an image that is named by its digest in the swarm's own
-// registry, and a proxy outside the swarm.
-func startGuardedApplication(t *testing.T) *application {
-	r := startRack(t, 3)
+// registry, a proxy outside the swarm, and the unpinned services.
+func startGuardedApplication(t *testing.T) *unpinned {
+	r := startRack(t, 3, mountShare(t)+":"+sharePath)
 	r.addWorker(t)
 	for _, h := range r.hosts {
 		h.enableFirewall(t, "")
@@ -82,10 +86,11 @@ func startGuardedApplication(t *testing.T) *application {
 	first.await(t, "the one-shot service has finished", "docker service ps shop_init | grep Complete")
 	first.follow(t, startFront)
 	first.admitAdmin(t)
-	a.protect(t, 6)
+	u := a.deployUnpinned(t)
+	a.protect(t, 8)
 	first.follow(t, `swarmdr volume policy --set 'shop_proxy:check=busybox wget -qO- http://127.0.0.1/shop | grep -c "row 1\|upload 1" | grep -x 2'`)
 	a.orderAndBackUp(t)
-	return a
+	return u
 }
 
 const startFront = "docker run --detach --name front --restart always --stop-signal KILL --network shop_back " +

@@ -28,11 +28,13 @@ type rack struct {
 	sshKey   string // for root logins on each host whose ssh.service runs
 	// moves counts for each slot how often its host was replaced by one with another name and address.
 	moves map[int]int
+	// binds are mounted on each host, also on a new one.
+	binds []string
 }
 
 const switchAddr = "10.0.0.254"
 
-func startRack(t *testing.T, managers int) *rack {
+func startRack(t *testing.T, managers int, binds ...string) *rack {
 	t.Helper()
 	tier.NeedRoot(t)
 	holder := exec.Command("cat") // exits when its stdin is closed
@@ -44,7 +46,7 @@ func startRack(t *testing.T, managers int) *rack {
 		input.Close()
 		holder.Wait()
 	})
-	r := &rack{managers: managers, moves: map[int]int{}, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
+	r := &rack{managers: managers, binds: binds, moves: map[int]int{}, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
 	r.onSwitch(t, "ip link add br0 address 02:00:00:00:00:fe up type bridge && ip addr add "+switchAddr+"/24 dev br0")
 	r.sshKey = filepath.Join(t.TempDir(), "id_ed25519")
 	here(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", r.sshKey)
@@ -69,6 +71,7 @@ func (r *rack) onSwitch(t *testing.T, script string) {
 func (r *rack) newHost(t *testing.T, i int) agentHost {
 	t.Helper()
 	h := newHost(t)
+	h.binds = r.binds
 	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), r.name(i)+"\n")
 	ssh := filepath.Join(h.dir, "root/root/.ssh")
 	require.WriteFile(t, filepath.Join(ssh, "config"), "StrictHostKeyChecking accept-new\n")
