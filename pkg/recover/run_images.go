@@ -22,7 +22,7 @@ func (r *run) switchImages(ctx context.Context, model *workload.Model, short []w
 		return false
 	}
 	for _, f := range short {
-		if f.Waits || len(model.UnpreparedOn(f.Service)) == 0 {
+		if f.Waits || !model.AwaitsImage(f.Service) {
 			continue
 		}
 		switched, err := switcher.SwitchImage(ctx, r.plan(), f.Service)
