@@ -89,6 +89,9 @@ func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*surv
 				stepsOf(r.Progress, s.Name, it.Hostname)(fmt.Sprintf("keeping the last backup, because no task has used the data since, and %v", v.err))
 				continue
 			}
+			if isVacated(s, it, v) {
+				continue
+			}
 			j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
 			if j.err = r.planJob(j, v); !errors.Is(j.err, errOnlyShared) {
 				jobs = append(jobs, j)
@@ -103,6 +106,17 @@ var (
 	errNotChosen  = errors.New("the policy does not cover that share")
 	errOnlyShared = errors.New("another node backs up the same shared files")
 )
+
+// isVacated reports whether a node lacks only data that the service now uses elsewhere. That is so on the new host
+// of a lost node whose service has moved.
+func isVacated(s *inventory.Service, it *inventory.Item, v *survey) bool {
+	isMissed := func(d workload.Data) bool {
+		isInUse := slices.ContainsFunc(s.Items, func(other *inventory.Item) bool { return slices.Contains(other.InUse, d) })
+		return !isInUse || !errors.Is(v.find(d).Err(), node.ErrAbsent)
+	}
+	wanted := s.Wanted(it)
+	return !s.Global && len(it.InUse) == 0 && len(wanted) > 0 && !slices.ContainsFunc(wanted, isMissed)
+}
 
 func isAwaited(s *inventory.Service, it *inventory.Item) bool {
 	hold, _ := s.Hold()

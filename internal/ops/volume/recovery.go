@@ -100,6 +100,10 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			}
 			f.ImageCautions = imageCautions(inv, s.Service, f.Backup, "")
 			isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
+			hasLeft := func(other *inventory.Item) bool { return inv.MovedFrom(s, other) == it.NodeID }
+			if !isHome && !isStopped && s.Requested() && slices.ContainsFunc(s.Items, hasLeft) { // its new node accounts for this data
+				continue
+			}
 			if isHome && s.Requested() {
 				f.movedFrom = inv.MovedFrom(s, it)
 			}

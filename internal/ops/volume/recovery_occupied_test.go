@@ -3,7 +3,6 @@ package volume
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +34,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 		"new host":       {takePlace: replace},
 		"survivor":       {takePlace: share},
 		"suspect backup": {takePlace: replace, isSuspect: true},
-		"keep old":       {takePlace: replace, isSuspect: true, keepOld: true},
+		"keep old":       {takePlace: replace, keepOld: true},
 		"accepted":       {takePlace: share, isSuspect: true, accepts: true},
 	} {
 		tests[name] = func(t *testing.T) {
@@ -52,7 +51,6 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			p := &recovery.Plan{}
 			p.Evidence.Contents.ClusterID = w.cluster
 			chosen, err := r.Choose(t.Context(), &p.Evidence, w.inventory().Model)
-			chosen = slices.DeleteFunc(chosen, func(b recovery.DataBackup) bool { return b.Name == "" })
 			if err != nil || len(chosen) != 1 || chosen[0].MovedFrom != "n1" || !r.HasBackupsFor("n1") {
 				t.Fatalf("got %+v, %v", chosen, err)
 			}
@@ -80,6 +78,8 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 					t.Fatalf("kept %v, got %+v", kept, chosen)
 				}
 				w.want(kept[0], files{"photo": "new"})
+				w.backUp("")
+				w.wantFinding("app", "")
 				return
 			}
 			w.wantRemedy(restore(), command)

@@ -152,7 +152,9 @@ func (w *worker) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	others = slices.DeleteFunc(others, func(c engine.Container) bool { return c.ServiceID == w.ServiceID || slices.Contains(w.ToStop, c.ServiceID) })
+	others = slices.DeleteFunc(others, func(c engine.Container) bool {
+		return c.ServiceID == w.ServiceID || slices.Contains(w.ToStop, c.ServiceID)
+	})
 	targets = slices.DeleteFunc(targets, w.skips)
 	if err := checkUnused(others, targets); err != nil {
 		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
