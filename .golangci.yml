@@ -41,6 +41,8 @@ linters:
       alias:
         - pkg: github.com/swarmdr/swarmdr/pkg/recover
           alias: recovery
+    misspell:
+      ignore-rules: [exportfs] # a program
     nolintlint:
       require-explanation: true
       require-specific: true

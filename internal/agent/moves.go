@@ -29,7 +29,7 @@ func (a *Agent) watchMoves(ctx context.Context) error {
 		defer cancel()
 		swarm, err := a.client.Workloads(listing)
 		if err != nil {
-			return false, nil //nolint:nilerr // the watcher reports a swarm that does not answer
+			return false, nil // the watcher reports a swarm that does not answer
 		}
 		state := ""
 		for _, move := range workload.New(swarm).Moves() {

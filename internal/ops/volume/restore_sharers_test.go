@@ -37,7 +37,7 @@ func TestRestoreWithOtherUsersContinues(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
 			dir := w.deployOnShare()
 			w.write(dir, files{"photo": "damaged"})
-			o := w.confirmedOptions("app")
+			o := w.confirmedOptions()
 			r := w.open().newRestorer(w.Context(), o)
 			editor := &failingEditor{world: w}
 			editor.left.Store(updates)
@@ -71,10 +71,10 @@ func (e *failingEditor) EditNodeLabels(ctx context.Context, id string, edit func
 	return e.world.EditNodeLabels(ctx, id, edit)
 }
 
-func (w *world) confirmedOptions(service string) RestoreOptions {
+func (w *world) confirmedOptions() RestoreOptions {
 	w.Helper()
 	o := w.restoreOptions(RestoreOptions{KeepOld: true})
-	_, err := w.open().newRestorer(w.Context(), o).restore(w.Context(), service)
+	_, err := w.open().newRestorer(w.Context(), o).restore(w.Context(), "app")
 	unconfirmed, ok := errors.AsType[UnconfirmedError](err)
 	if !ok {
 		w.Fatalf("got the error %v, want a token", err)
@@ -139,7 +139,7 @@ func testUsersOfVolume(w *world) {
 	dir := w.deployApp()
 	w.write(dir, files{"photo": "damaged"})
 	w.deploy("web", nil, volumeAt("uploads", "/data"), volumeAt("cache", "/cache"))
-	o := w.confirmedOptions("app")
+	o := w.confirmedOptions()
 	w.deploy("cron", nil, volumeAt("uploads", "/data"))
 	_ = w.refuseRestore("app", o, "needs a confirmation")
 
@@ -159,7 +159,7 @@ func testUsersOfVolume(w *world) {
 func testUsersRunAfterFailure(w *world) {
 	dir := w.deployOnShare()
 	w.write(dir, files{"photo": "newer"})
-	o := w.confirmedOptions("app")
+	o := w.confirmedOptions()
 	for _, op := range []node.Op{node.Inspect, node.AwaitExit} {
 		_, err := w.restoreWatched(o, func(nodeID string, r node.Request) error {
 			if nodeID == "n2" && r.Op == op {
@@ -177,7 +177,7 @@ func testUsersOfShare(w *world) {
 	dir := w.deployOnShare()
 	w.write(dir, files{"photo": "damaged"})
 	var got []string
-	_, err := w.restoreWatched(w.confirmedOptions("app"), func(nodeID string, r node.Request) error {
+	_, err := w.restoreWatched(w.confirmedOptions(), func(nodeID string, r node.Request) error {
 		if r.Op == node.Restore || r.Op == node.AwaitExit {
 			got = append(got, fmt.Sprint(r.Op, " ", r.ServiceID, " ", nodeID))
 		}
