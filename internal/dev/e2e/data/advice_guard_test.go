@@ -44,6 +44,8 @@ var followedElsewhere = map[string]string{
 	"swarmdr setup":                        "TestAdviceToSetUp",
 	"docker service update --force":        "TestImageThatCannotBeSaved",
 	"swarmdr recover plan":                 "TestRunbook",
+	"swarmdr recover retire":               "TestRetirementStartsWritersAgain",
+	"swarmdr volume policy --share":        "TestGlusterFS",
 	"swarmdr services release":             "TestHeldService",
 	"swarmdr services release --force":     "TestDeploymentEndsHold",
 	"swarmdr volume backup --allow-shrink": "TestVolumeStores",

@@ -109,6 +109,9 @@ func TestRetirementStartsWritersAgain(t *testing.T) {
 	v.Must("volume", "backup", "on-w1", "--accept")
 
 	failAt(4, (*os.Process).Kill)
+	if out := v.Must("recover", "retire"); !strings.Contains(out, "This retirement is not finished. To undo it") {
+		t.Errorf("the command does not show how to go on:\n%s", out)
+	}
 	out := v.Must(retire...)
 	v.Must(printedCommand(out, "until the new host runs the swarm: swarmdr ")...)
 	v.WantReleased("on-w1", "w1")
