@@ -16,20 +16,20 @@ func TestVolumeCreatedByHand(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, c := range map[string]struct {
 		labels          map[string]string
-		isShare         bool
+		isDevice        bool
 		surviving, want files
 	}{
 		"new disk":           {labels: labels("=true"), want: photos},
 		"surviving disk":     {labels: labels("=true"), surviving: newer, want: newer},
 		"surviving database": {labels: labels(".dump=echo rows", ".restore=false", ".dump.mounts=/data"), surviving: newer, want: newer},
-		"network share":      {labels: labels("=true"), isShare: true},
+		"block device":       {labels: labels("=true"), isDevice: true},
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
 			dir := w.nodes["n1"].Binds + "/media"
 			options := map[string]string{"type": "none", "o": "bind", "device": dir}
-			if c.isShare {
-				options = map[string]string{"type": "cifs", "o": "password=SECRET-bind", "device": "//server/media"}
+			if c.isDevice {
+				options = map[string]string{"type": "ext4", "o": "key=SECRET-bind", "device": "/dev/disk/by-label/media"}
 				dir = w.nodes["n1"].VolumeDir("media")
 			}
 			_, err := w.nodes["n1"].CreateVolume(t.Context(), "media", options)
@@ -43,7 +43,7 @@ func TestVolumeCreatedByHand(t *testing.T) {
 			restore := w.loseAll(renamed)
 			w.write(dir, c.surviving)
 			problems := append(restore(), restore()...)
-			if runs := w.inventory().Model.Running()["app"] > 0; runs == c.isShare || runs != (len(problems) == 0) {
+			if runs := w.inventory().Model.Running()["app"] > 0; runs == c.isDevice || runs != (len(problems) == 0) {
 				t.Errorf("the service runs: %v, with the problems %v", runs, problems)
 			}
 			if v, _ := w.nodes["a"].Volume(t.Context(), "media"); v == nil || !maps.Equal(v.Options, options) {
@@ -52,7 +52,7 @@ func TestVolumeCreatedByHand(t *testing.T) {
 			if strings.Contains(fmt.Sprint(string(record), problems, w.steps), "SECRET") {
 				t.Error("the password is readable")
 			}
-			if !c.isShare {
+			if !c.isDevice {
 				w.want(dir, c.want)
 			}
 		}

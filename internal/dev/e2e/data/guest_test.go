@@ -71,6 +71,15 @@ func TestGuest(t *testing.T) {
 		inGuest(t, "swarmdr volume backup & until mounters >pids; do kill -0 $! || exit; done; kill -KILL $! $(cat pids); wait",
 			"for second in $(seq 30); do mounters || exit 0; sleep 1; done; exit 1")
 	})
+	t.Run("a volume that was created by hand", func(t *testing.T) {
+		inGuest(t, "export_dir manual no_root_squash && fill /srv/manual 70:71 && describe manual >want",
+			"docker volume create --opt type=nfs --opt device=:/srv/manual --opt o=addr=127.0.0.1,nfsvers=4.2 manual",
+			"service manual --mount src=manual,dst=/data && swarmdr volume backup manual",
+			"docker service scale --detach manual=0 && until docker volume rm manual; do sleep 1; done && rm -r /srv/manual/db",
+			"swarmdr volume restore manual --kit kit.txt",
+			"describe manual | diff want -",
+			"docker volume inspect manual | grep :/srv/manual")
+	})
 	t.Run("unmounted share", func(t *testing.T) {
 		inGuest(t, "umount /nfs/bind", "refuses 'not mounted' restore app --keep-old", "rmdir /nfs/bind")
 	})
