@@ -144,7 +144,7 @@ func TestRoundTripCoversAllPrinters(t *testing.T) {
 		"internal/config/warn.go", "internal/ops/restore/retire_plan.go", "internal/store/kit/file.go", "internal/store/s3/lock.go", "pkg/delta/name.go",
 		"pkg/raftlog/internal/wire/known.go", "pkg/recover/journal.go", "pkg/recover/rollback.go", "pkg/recover/run_swap.go",
 		"pkg/snapshot/name.go", "pkg/snapshot/retention.go", "pkg/snapshot/retention_policy.go",
-		"internal/ops/volume/node/restore.go", "internal/docker/sandbox/cgroup.go", "internal/store/volumes/backup.go",
+		"internal/ops/volume/node/restore_place.go", "internal/docker/sandbox/cgroup.go", "internal/store/volumes/backup.go",
 	}
 	for name, text := range productFiles(t) {
 		if path.Dir(name) == "internal/sys/units" {
