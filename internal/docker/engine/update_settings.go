@@ -116,7 +116,7 @@ func needsFirmUpdate(before, after workload.Service) bool {
 // replacementTimeout applies to a service with several replicas, which Swarm replaces one by one.
 const replacementTimeout = 10 * time.Second
 
-// awaitReplacement waits until no task waits for a node with earlier constraints than those of s. A paused update would
+// awaitReplacement waits until no task waits for a node with constraints that s no longer has. A paused update would
 // leave such a task pending forever, whereas Swarm replaces a failing task even without an update.
 func (c *Client) awaitReplacement(ctx context.Context, s workload.Service) {
 	ctx, cancel := context.WithTimeout(ctx, replacementTimeout)

@@ -55,7 +55,7 @@ type Item struct {
 	superseded []workload.Data
 	// isSettled means that a restore or a setting has resolved a move or a suspect backup, so that a new backup is due.
 	isSettled bool
-	// isOnShare means that Backup and Good were chosen among those of all nodes.
+	// isOnShare means that Backup and Good were chosen among the backups of all nodes.
 	isOnShare bool
 }
 

@@ -51,7 +51,7 @@ func (x *Inventory) BelongsToShare(s *Service, d workload.Data) bool {
 	return !slices.Contains(x.Model.TiedData(s.Name), workload.Data{Kind: m.Type, Source: m.Source})
 }
 
-// SharedBackup returns the newest backup with a good copy of data on a share, or nil. It may be that of another
+// SharedBackup returns the newest backup with a good copy of data on a share, or nil. It may belong to another
 // service, and its other parts may be suspect.
 func (s *Service) SharedBackup(d workload.Data) *volumes.Backup {
 	if h := s.shares[d]; h != nil {

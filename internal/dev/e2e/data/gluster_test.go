@@ -168,7 +168,7 @@ func testShareFailover(r shareRig) {
 	r.wantProtected()
 }
 
-// testShareLostFiles restores app on w1, whose own backup is older than that of m1.
+// testShareLostFiles restores app on w1, whose own backup is older than the backup of m1.
 func testShareLostFiles(r shareRig) {
 	r.Empty(r.app)
 	r.Must(r.Confirmed("app")...)
