@@ -156,8 +156,7 @@ func (d *Delta) endorsedUnder(cluster string, roots []*x509.Certificate) error {
 // Overlaps returns a break for each pair of timelines that were live at the same time. The break's
 // Until advances while both are written, so it stays accepted only after one timeline has stopped.
 func (h *History) Overlaps() (breaks []snapshot.Break) {
-	begin := func(t *Timeline) time.Time { return later(t.Started, t.Follows) }
-	all := slices.SortedStableFunc(slices.Values(h.Timelines), func(a, b *Timeline) int { return begin(a).Compare(begin(b)) })
+	all := slices.SortedStableFunc(slices.Values(h.Timelines), func(a, b *Timeline) int { return a.begin().Compare(b.begin()) })
 	for i, b := range all {
 		for _, a := range all[:i] {
 			endA := a.Until
@@ -167,14 +166,14 @@ func (h *History) Overlaps() (breaks []snapshot.Break) {
 			if b.Parent == a.ID && b.Recovery != b.ID {
 				endA, endB = later(endA, a.Newest().Name.Time()), later(endB, b.Newest().Name.Time())
 			}
-			if !endA.After(begin(b)) {
+			if !endA.After(b.begin()) {
 				continue
 			}
-			until := later(begin(b), slices.MinFunc([]time.Time{endA, endB}, time.Time.Compare)).UTC()
+			until := later(b.begin(), slices.MinFunc([]time.Time{endA, endB}, time.Time.Compare)).UTC()
 			breaks = append(breaks, snapshot.Break{
 				Kind: snapshot.Fork, Names: slices.SortedFunc(slices.Values([]snapshot.Name{a.Newest().Name, b.Newest().Name}), byNameTime), Until: until,
 				Words: fmt.Sprintf("timelines %s and %s were both live from %s to %s, so two swarms have written to this store",
-					a.ID, b.ID, units.Timestamp(begin(b)), units.Timestamp(until)),
+					a.ID, b.ID, units.Timestamp(b.begin()), units.Timestamp(until)),
 			})
 		}
 	}

@@ -18,11 +18,13 @@ func Union(all []*History) *History {
 				continue
 			}
 			accepted := later(known.accepted, t.accepted)
+			activity := slices.Concat(known.activity, t.activity)
 			last := max(known.Last, t.Last)
 			if t.Until.After(known.Until) {
 				*known = *t
 			}
 			known.accepted = accepted
+			known.activity = activity
 			known.Last = last
 		}
 	}

@@ -28,7 +28,15 @@ type Timeline struct {
 	includes  map[string]uint64 // see snapshot.Committed.Includes
 	known     bool              // it has a snapshot of HistoryOptions.Known
 	accepted  time.Time         // when an operator last accepted the breaks for it
+	activity  []activity        // in no order
 }
+
+// Accepted returns when the breaks were last accepted with one of the timeline's snapshots, or zero.
+// It is also zero for the only timeline of a history. See snapshot.AcceptBreaks.
+func (t *Timeline) Accepted() time.Time { return t.accepted }
+
+// begin returns the time after which clock skew cannot explain a write to an earlier timeline.
+func (t *Timeline) begin() time.Time { return later(t.Started, t.Follows) }
 
 // Newest returns the newest snapshot.
 func (t *Timeline) Newest() *snapshot.Manifest { return t.Snapshots[len(t.Snapshots)-1] }
@@ -117,6 +125,7 @@ func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o Histor
 	h.Timelines = groupByTimeline(manifests)
 	for _, t := range h.Timelines {
 		t.addSnapshots(entries)
+		t.addActivity(t.Snapshots, entries)
 		t.known = slices.ContainsFunc(o.Known, func(m *snapshot.Manifest) bool { return m.Name.Cluster() == cluster && m.TimelineID() == t.ID })
 		if s != nil {
 			if err := t.addDeltas(ctx, s, o.Trusted); err != nil {
@@ -124,7 +133,13 @@ func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o Histor
 			}
 		}
 	}
-	return h, h.readAcceptance(ctx)
+	if s == nil || len(h.Timelines) < 2 {
+		return h, nil
+	}
+	if err := h.readActivity(ctx, o, entries); err != nil {
+		return nil, err
+	}
+	return h, h.readAcceptance(ctx, o, entries)
 }
 
 func (o *HistoryOptions) updateCache(entries []snapshot.Entry) {
@@ -273,6 +288,7 @@ func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []st
 		}
 		if err == nil {
 			t.ends = append(t.ends, deltaWitnesses(d.Name, header)...)
+			t.activity = append(t.activity, deltaActivity(d))
 			t.Last, t.Until, t.modified = max(t.Last, d.Last), later(t.Until, d.Until), later(t.modified, d.Modified)
 			break
 		}
@@ -319,23 +335,30 @@ func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest, m
 	return slices.SortedStableFunc(slices.Values(all), byFirst), err
 }
 
-// readAcceptance reads the keep markers if they can decide between timelines.
-func (h *History) readAcceptance(ctx context.Context) error {
-	if h.store == nil || len(h.Unended()) < 2 {
+// readAcceptance reads the keep markers. Their snapshots may be older than o.Period.
+func (h *History) readAcceptance(ctx context.Context, o HistoryOptions, entries []snapshot.Entry) error {
+	if !slices.ContainsFunc(entries, func(e snapshot.Entry) bool { return e.Protected }) {
 		return nil
 	}
 	markers, err := snapshot.Protections(ctx, h.store, h.cluster+"/")
 	if errors.Is(err, snapshot.ErrStore) {
 		return err
 	}
-	for _, t := range h.Timelines {
-		for _, marker := range markers {
-			if marker.AcceptsBreaks && slices.ContainsFunc(t.Snapshots, func(m *snapshot.Manifest) bool { return m.Name == marker.Name }) {
-				t.accepted = later(t.accepted, marker.At)
-			}
+	accepted := map[snapshot.Name]time.Time{}
+	for _, marker := range markers {
+		isFromFuture := !o.Now.IsZero() && marker.At.After(o.Now.Add(maxClockSkew))
+		if marker.AcceptsBreaks && !isFromFuture {
+			accepted[marker.Name] = marker.At
 		}
 	}
-	return nil
+	marked := slices.DeleteFunc(slices.Clone(entries), func(e snapshot.Entry) bool { return accepted[e.Name].IsZero() })
+	manifests, err := o.load(ctx, h.store, marked)
+	for _, m := range manifests {
+		if t := h.Get(m.TimelineID()); t != nil {
+			t.accepted = later(t.accepted, accepted[m.Name])
+		}
+	}
+	return err
 }
 
 func later(a, b time.Time) time.Time {
