@@ -20,6 +20,7 @@ func Words() []Word {
 		{"COPY", "the name of a second service, which gets a copy of the data"},
 		{"FILES", "a file, a directory or a pattern, as `swarmdr volume files` prints its path"},
 		{"NEWHOST", "the Docker host of a new machine: `ssh://admin@10.0.0.14`"},
+		{"OLDHOST", "the host name of a replaced host that has joined the swarm again"},
 		{"ADDRESS", "the address at which the other nodes reach the manager that runs the command"},
 		{"NEWADDRESS", "the new IP address of the only manager"},
 		{"STORE", "the URL of a store with snapshots: `file:///mnt/backup` or `s3://BUCKET/PREFIX`"},

@@ -50,13 +50,13 @@ func (c *Client) CreateVolume(ctx context.Context, name string, options map[stri
 	return &Volume{r.Volume.Driver, r.Volume.Mountpoint, r.Volume.Options}, err
 }
 
-// Container is a container that is running or paused.
+// Container is a container on dockerd's host.
 type Container struct {
 	ID, Name string
 	ImageID  string
-	// ServiceID is empty unless the container belongs to a task.
-	ServiceID string
-	Paused    bool
+	// ServiceID and Service, its name, are empty unless the container belongs to a task.
+	ServiceID, Service string
+	Paused, Stopped    bool
 	// Starting means that the container's health check has not passed yet.
 	Starting bool
 	// Connected means that it has a published port, or a network other than the default bridge.
@@ -71,9 +71,18 @@ type ContainerMount struct {
 	Writable             bool
 }
 
-// Containers lists the containers on dockerd's host. It needs no manager.
-func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
-	list, err := query(ctx, c, "list containers", c.api.ContainerList, client.ContainerListOptions{})
+// Containers lists the running and paused containers on dockerd's host. It needs no manager.
+func (c *Client) Containers(ctx context.Context) ([]Container, error) {
+	return c.listContainers(ctx, client.ContainerListOptions{})
+}
+
+// AllContainers includes the stopped containers.
+func (c *Client) AllContainers(ctx context.Context) ([]Container, error) {
+	return c.listContainers(ctx, client.ContainerListOptions{All: true})
+}
+
+func (c *Client) listContainers(ctx context.Context, o client.ContainerListOptions) (all []Container, err error) {
+	list, err := query(ctx, c, "list containers", c.api.ContainerList, o)
 	for _, item := range list.Items {
 		one := Container{ID: item.ID, Name: item.ID, ImageID: item.ImageID, Paused: item.State == container.StatePaused, Starting: strings.Contains(item.Status, "health: starting")}
 		if len(item.Names) > 0 {
@@ -82,7 +91,9 @@ func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 		// An image that was committed from a task passes the labels on.
 		if slices.Contains(item.Names, "/"+item.Labels["com.docker.swarm.task.name"]) {
 			one.ServiceID = item.Labels["com.docker.swarm.service.id"]
+			one.Service = item.Labels["com.docker.swarm.service.name"]
 		}
+		one.Stopped = item.State == container.StateExited || item.State == container.StateCreated || item.State == container.StateDead
 		one.Connected = slices.ContainsFunc(item.Ports, func(p container.PortSummary) bool { return p.PublicPort != 0 })
 		for name := range cmp.Or(item.NetworkSettings, &container.NetworkSettingsSummary{}).Networks {
 			one.Connected = one.Connected || (name != "bridge" && name != "none")
