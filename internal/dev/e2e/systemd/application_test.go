@@ -158,6 +158,8 @@ type application struct {
 	labelled bool
 	orders   int
 	page     string // as of the last backup
+	// mailbox gets the notifications, unless it is nil.
+	mailbox *requestLog
 }
 
 const deploy = "docker stack deploy --resolve-image never --compose-file shop.yaml shop"
@@ -210,7 +212,11 @@ func (a *application) protect(t *testing.T, services int) {
 	a.awaitTable(t)
 	a.awaitShop(t)
 	if !a.labelled {
-		a.setUpFirst(t, " --volumes all")
+		flags := " --volumes all"
+		if a.mailbox != nil {
+			flags += a.serveMailbox(t, a.mailbox)
+		}
+		a.setUpFirst(t, flags)
 		a.setUpOthers(t, " --volumes all")
 		awaitFirstBackups(t, first, services)
 	}

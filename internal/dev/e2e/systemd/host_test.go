@@ -172,6 +172,12 @@ func (h *host) off(t *testing.T, nspawn *exec.Cmd) {
 	}
 }
 
+// removeDisks frees the space of a host that is switched off for good.
+func (h *host) removeDisks(t *testing.T) {
+	require.NoError(t, syscall.Unmount(filepath.Join(h.dir, "root"), syscall.MNT_DETACH))
+	require.NoError(t, os.RemoveAll(h.dir))
+}
+
 // path translates a path on the host to a path that the test can open.
 func (h *host) path(p string) string { return fmt.Sprintf("/proc/%d/root%s", h.pid, p) }
 

@@ -1,6 +1,8 @@
 package systemd_test
 
 import (
+	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -21,14 +24,18 @@ type loss struct {
 	noHosts bool
 	// closedPort is closed on the new hosts until swarmdr names it.
 	closedPort string
+	// noAutolock lets the old managers form a second swarm when they return.
+	noAutolock bool
+	// rejoins are the slots whose old hosts join the swarm again. The other old hosts are retired.
+	rejoins []int
 }
 
 // No name is part of another, so that -run TestLosses/NAME selects one row.
 var losses = []loss{
-	{name: "a worker", slots: []int{3}},
+	{name: "a worker", slots: []int{3}, rejoins: []int{3}},
 	{name: "one manager", slots: []int{1}},
-	{name: "two managers", slots: []int{1, 2}},
-	{name: "everything", slots: []int{0, 1, 2, 3}, closedPort: "2377/tcp"},
+	{name: "two managers", slots: []int{1, 2}, rejoins: []int{1}},
+	{name: "everything", slots: []int{0, 1, 2, 3}, closedPort: "2377/tcp", noAutolock: true},
 	{name: "a majority for good", slots: []int{1, 2}, noHosts: true},
 }
 
@@ -38,22 +45,36 @@ func (l loss) restartsSurvivor() bool { return !l.isTotal() && len(l.slots) > 1 
 
 // TestLosses recovers one application from each kind of loss in turn, with one command on a terminal. Its operator has
 // sudo, and knows only `swarmdr status`, the kit and the new addresses. All hosts run ufw, and no new host has an image.
+// Each row ends with the return of the lost hosts.
 func TestLosses(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	a := startGuardedApplication(t)
 	deployed := a.updateSettings(t)
 	for _, l := range losses {
-		passed := t.Run(l.name, func(sub *testing.T) {
+		canContinue := true
+		t.Run(l.name, func(sub *testing.T) {
+			canContinue = false
+			if l.noAutolock {
+				a.setAutolock(sub, false)
+			}
 			a.expose(sub, l)
 			notesMove := slices.Equal(l.slots, []int{a.slotOf(sub, "notes")})
+			old := a.writeUnsaved(sub, l)
 			o := a.suffer(t, l) // the new hosts outlive the subtest
 			a.awaitFailover(sub, l)
 			a.recoverFrom(sub, l, o)
 			a.wantData(sub, notesMove)
 			a.wantAsDeployed(sub, deployed)
+			isRecovered := !sub.Failed()
+			sub.Run("return", func(t *testing.T) { a.testReturn(t, l, old) })
+			if l.noAutolock {
+				a.setAutolock(sub, true)
+			}
+			a.hosts[0].awaitStatus(sub, "status is green without the old hosts", e2e.Status.IsGreen)
+			canContinue = isRecovered
 		})
-		if !passed {
+		if !canContinue {
 			return
 		}
 	}
@@ -87,6 +108,7 @@ func startGuardedApplication(t *testing.T) *unpinned {
 	first.follow(t, startFront)
 	first.admitAdmin(t)
 	u := a.deployUnpinned(t)
+	a.mailbox = &requestLog{}
 	a.protect(t, 8)
 	first.follow(t, `swarmdr volume policy --set 'shop_proxy:check=busybox wget -qO- http://127.0.0.1/shop | grep -c "row 1\|upload 1" | grep -x 2'`)
 	a.orderAndBackUp(t)
@@ -105,6 +127,21 @@ func (h agentHost) enableFirewall(t *testing.T, closedPort string) {
 		}
 	}
 	h.must(t, "sh", "-ec", script+"; ufw --force enable")
+}
+
+// setAutolock ends with a new snapshot of each manager.
+func (a *application) setAutolock(t *testing.T, isOn bool) {
+	a.hosts[0].follow(t, fmt.Sprintf("docker swarm update --autolock=%t >/dev/null", isOn))
+	for _, h := range a.hosts[:a.managers] {
+		require.Until(t, "the node key follows the setting of autolock", func() bool {
+			_, key, err := swarmdir.ReadNodeKey(os.DirFS(h.path("/var/lib/docker/swarm")))
+			return err == nil && key.Locked == isOn
+		})
+		if isOn {
+			h.follow(t, "swarmdr setup") // saves the new unlock key
+		}
+		h.follow(t, "swarmdr agent run hot")
+	}
 }
 
 // suffer returns an operator who knows what replaces each lost host.

@@ -30,6 +30,8 @@ type rack struct {
 	moves map[int]int
 	// binds are mounted on each host, also on a new one.
 	binds []string
+	// writes are the forwarded requests that can change a store.
+	writes requestLog
 }
 
 const switchAddr = "10.0.0.254"
@@ -73,12 +75,17 @@ func (r *rack) newHost(t *testing.T, i int) agentHost {
 	h := newHost(t)
 	h.binds = r.binds
 	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), r.name(i)+"\n")
+	require.WriteFile(t, filepath.Join(h.dir, "root/etc/ssh/sshd_config.d/test.conf"), e2e.FastKeyExchange)
+	r.installSSHKey(t, h)
+	return agentHost{h}
+}
+
+func (r *rack) installSSHKey(t *testing.T, h *host) {
+	t.Helper()
 	ssh := filepath.Join(h.dir, "root/root/.ssh")
 	require.WriteFile(t, filepath.Join(ssh, "config"), "StrictHostKeyChecking accept-new\n")
-	require.WriteFile(t, filepath.Join(h.dir, "root/etc/ssh/sshd_config.d/test.conf"), e2e.FastKeyExchange)
 	here(t, "cp", "-p", r.sshKey, ssh)
 	here(t, "cp", r.sshKey+".pub", filepath.Join(ssh, "authorized_keys"))
-	return agentHost{h}
 }
 
 // join makes host i a manager, through the manager via.
@@ -124,10 +131,15 @@ func (r *rack) powerOn(t *testing.T) {
 
 func (r *rack) switchOn(t *testing.T, i int) {
 	t.Helper()
-	h := r.hosts[i]
+	r.bootAt(t, r.hosts[i], fmt.Sprint("v", i), r.number(i))
+}
+
+// bootAt boots a host at a new link of the switch. Its addresses end with the number.
+func (r *rack) bootAt(t *testing.T, h agentHost, link string, number int) {
+	t.Helper()
 	h.boot(t)
-	r.onSwitch(t, fmt.Sprintf("ip link add v%d up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", i, r.number(i), h.pid))
-	here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", "ip addr add "+r.address(i)+"/24 dev eth0 && ip link set eth0 up")
+	r.onSwitch(t, fmt.Sprintf("ip link add %s up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", link, number, h.pid))
+	here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", fmt.Sprintf("ip addr add 10.0.0.%d/24 dev eth0 && ip link set eth0 up", number))
 }
 
 // switchOff kills every process of these hosts.
@@ -185,13 +197,25 @@ func (r *rack) forwardAt(t *testing.T, endpoint, port string) string {
 	t.Helper()
 	target, err := url.Parse(endpoint)
 	require.NoError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	return r.serve(t, port, func(w http.ResponseWriter, request *http.Request) {
+		if request.Method != http.MethodGet && request.Method != http.MethodHead {
+			r.writes.add(request, request.Method+" "+request.URL.Path)
+		}
+		proxy.ServeHTTP(w, request)
+	})
+}
+
+// serve starts a server on the switch, and returns its URL.
+func (r *rack) serve(t *testing.T, port string, handler http.HandlerFunc) string {
+	t.Helper()
 	var l net.Listener
 	require.NoError(t, lab.InNetwork(r.netns, func() (err error) {
 		l, err = net.Listen("tcp", switchAddr+":"+port)
 		return err
 	}))
-	proxy := &http.Server{Handler: httputil.NewSingleHostReverseProxy(target)}
-	go proxy.Serve(l)
-	t.Cleanup(func() { proxy.Close() })
+	server := &http.Server{Handler: handler}
+	go server.Serve(l)
+	t.Cleanup(func() { server.Close() })
 	return "http://" + l.Addr().String()
 }

@@ -75,7 +75,7 @@ func overlay(t *testing.T, lower, dir string) string {
 		t.Fatalf("mount overlay: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(root, syscall.MNT_DETACH); err != nil {
+		if err := syscall.Unmount(root, syscall.MNT_DETACH); err != nil && !os.IsNotExist(err) { // see removeDisks
 			t.Errorf("unmount overlay: %v", err)
 		}
 	})
