@@ -51,6 +51,8 @@ type Agent struct {
 	pilot     *autopilot.Pilot
 	spare     *autopilot.Spare
 	watcher   *watcher
+	sentry    *sentry
+	returned  returnedHosts
 	store     *observer
 	changes   *observer
 	kit       *observer
@@ -136,6 +138,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("run the autopilot", a.pilot.Run)
 	start("join as a worker", a.spare.Run)
 	start("watch", a.watcher.run)
+	start("watch for a replacement", a.sentry.run)
 	start("watch for a retirement", a.stopWhenRetired)
 	start("follow the data root", a.followDataRoot)
 	return ignoreRetired(g.Wait())
@@ -153,6 +156,7 @@ func (a *Agent) setUp() error {
 		return err
 	}
 	a.state = loadState(a.path("agent.json"), a.log)
+	a.sentry = newSentry(a)
 	a.roots = &roots{a: a}
 	a.identity = rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: a.dir, Manager: a.roster.Has, Roots: a.roots.list,

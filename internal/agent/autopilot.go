@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
@@ -17,9 +18,19 @@ func (a *Agent) setUpAutopilot() {
 		Reaches: func() []string { return a.pilot.Reaches() },
 	})
 	a.pilot = autopilot.NewPilot(autopilot.PilotOptions{
-		Config: a.config, Engine: a.client, Manager: engine.Daemon{Client: a.client}, Network: autopilot.NewNetwork(a.identity),
+		Config: a.pilotConfig, Engine: a.client, Manager: engine.Daemon{Client: a.client}, Network: autopilot.NewNetwork(a.identity),
 		Self: a.spare, LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.log,
 	})
+}
+
+// pilotConfig lets the autopilot of a replaced host only advise. The real swarm's autopilot can still invite the host.
+func (a *Agent) pilotConfig() *config.Config {
+	if !a.sentry.isReplaced() {
+		return a.config()
+	}
+	c := *a.config()
+	c.Autopilot.Mode = config.Default().Autopilot.Mode
+	return &c
 }
 
 func (a *Agent) logBytes() int64 {

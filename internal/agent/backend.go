@@ -35,7 +35,7 @@ func (a *Agent) serverOptions() rpc.ServerOptions {
 	}
 	return rpc.ServerOptions{
 		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Local: local, Log: a.log,
-		Standby: a.spare, Volumes: a,
+		Standby: a.spare, Volumes: a, Standing: a,
 	}
 }
 
@@ -68,6 +68,9 @@ func (a *Agent) Report(context.Context) (health.Report, error) {
 // Backup implements rpc.Backend with `swarmdr backup`, which checks the services and confirms the
 // lease before it stops dockerd.
 func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error) {
+	if err := a.sentry.check(ctx); err != nil {
+		return rpc.BackupResult{}, err
+	}
 	args := []string{"backup", "-v", "-o", "json", "--lock-wait", lockWait.String()}
 	if r.Mode != "cold" || !r.HotFallback { // the command defaults to cold with a hot fallback
 		args = append(args, "--mode", r.Mode)

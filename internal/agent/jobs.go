@@ -67,6 +67,9 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 		a.dropFailures(s.Name)
 		return schedule.Run{Skipped: errDemoted.Error()}
 	}
+	if err := a.sentry.check(ctx); err != nil {
+		return schedule.Run{Skipped: err.Error()}
+	}
 	if s.Once && !slot.Manual {
 		mine, by, err := a.claim(ctx, slot)
 		if err != nil {
@@ -146,6 +149,11 @@ func (a *Agent) onScheduleEvent(e schedule.Event) {
 
 // Run implements rpc.Backend.
 func (a *Agent) Run(ctx context.Context, name string) (health.Run, error) {
+	if a.sentry.isReplaced() {
+		if err := a.sentry.check(ctx); err != nil {
+			return health.Run{}, err
+		}
+	}
 	ended := a.waiters.add(name)
 	defer a.waiters.remove(name, ended)
 	err := a.runner.Start(name)

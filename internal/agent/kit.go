@@ -43,7 +43,7 @@ func newKitObserver(a *Agent) *observer {
 	o := newObserver(a, kitInterval, topicKit)
 	o.maxInterval = maxKitInterval
 	o.isUrgent = a.kitIsIncomplete
-	o.isOff = func() bool { return a.config().Kit.Anchor == "" }
+	o.isOff = func(ctx context.Context) bool { return a.config().Kit.Anchor == "" || a.sentry.check(ctx) != nil }
 	return o
 }
 

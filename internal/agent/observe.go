@@ -69,12 +69,13 @@ type observer struct {
 	maxInterval time.Duration
 	// isOff reports that there is nothing to observe. isUrgent reports that a change must be detected
 	// within recheckInterval. Both may be nil.
-	isOff, isUrgent func() bool
-	topic           string
-	timeout         time.Duration
-	woken           chan struct{}
-	latest          atomic.Pointer[observation]
-	fails           errorLatch
+	isOff    func(context.Context) bool
+	isUrgent func() bool
+	topic    string
+	timeout  time.Duration
+	woken    chan struct{}
+	latest   atomic.Pointer[observation]
+	fails    errorLatch
 }
 
 func newObserver(a *Agent, minInterval time.Duration, topic string) *observer {
@@ -128,7 +129,7 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 
 // refresh returns the child's CPU time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
-	if (o.isOff != nil && o.isOff()) || o.a.isPlainWorker() {
+	if (o.isOff != nil && o.isOff(ctx)) || o.a.isPlainWorker() {
 		o.latest.Store(nil)
 		return 0
 	}

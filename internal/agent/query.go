@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
@@ -22,14 +23,15 @@ import (
 // The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
 // be slow and the state of a swarm may take hundreds of MB.
 const (
-	topicStore   = "store"   // the newest snapshots in the stores, the spool, and the backups of data
-	topicChanges = "changes" // the latest changes in the log
-	topicRoots   = "roots"   // the CA certificates in the log
-	topicVoters  = "voters"  // the voters in the log
-	topicKit     = "kit"     // updates and reports the records of the recovery kit
-	topicCauses  = "causes"  // why this manager is down, or would be after a restart
-	topicRestart = "restart" // not a query: restarts a dockerd without overlay networks
-	topicSandbox = "sandbox" // not a query: restarts the agent with access to the current data root
+	topicStore    = "store"    // the newest snapshots in the stores, the spool, and the backups of data
+	topicChanges  = "changes"  // the latest changes in the log
+	topicRoots    = "roots"    // the CA certificates in the log
+	topicVoters   = "voters"   // the voters in the log
+	topicKit      = "kit"      // updates and reports the records of the recovery kit
+	topicCauses   = "causes"   // why this manager is down, or would be after a restart
+	topicStanding = "standing" // whether this host was replaced
+	topicRestart  = "restart"  // not a query: restarts a dockerd without overlay networks
+	topicSandbox  = "sandbox"  // not a query: restarts the agent with access to the current data root
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
 	TopicRuns = "runs"
@@ -54,6 +56,7 @@ type Observed struct {
 	Problems []config.Problem `json:"problems,omitempty"`
 	Kit      *quorum.Kit      `json:"kit,omitempty"`
 	Causes   []quorum.Finding `json:"causes,omitempty"`
+	Standing *standing.Result `json:"standing,omitempty"`
 	// Drill is the last drill in the records of the kit.
 	Drill *health.Drill `json:"drill,omitempty"`
 	// Error explains why the query failed.
@@ -88,6 +91,8 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 		return updateKit(ctx, h)
 	case topicCauses:
 		return queryCauses(ctx, h)
+	case topicStanding:
+		return Observed{Standing: new(standing.Check(ctx, h, standingStoreTimeout))}, nil
 	case topicRestart:
 		return Observed{}, restartForOverlay(ctx, h)
 	case topicSandbox:

@@ -21,6 +21,10 @@ func (w *watcher) report() *health.Report {
 		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Stores: store.Stores, Spool: store.Spool,
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}
+	if v := w.a.sentry.current().Verdict; v != nil && !v.IsProvisional {
+		r.Replaced = v
+	}
+	r.Local.Returned = w.a.returned.findings()
 	r.Autopilot = w.a.pilot.Status()
 	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes
 	if !errors.Is(w.failure, errDemoted) {

@@ -65,7 +65,7 @@ func (a *Agent) healSchedules(ctx context.Context) error {
 		r := a.Newest()
 		for _, s := range a.runner.Status() {
 			c, _ := scheduleOf(a.config(), s.Name)
-			if r == nil || s.Failures == 0 || s.Last == nil || s.Running || s.Waiting {
+			if r == nil || s.Failures == 0 || s.Last == nil || s.Running || s.Waiting || a.sentry.isReplaced() {
 				continue
 			}
 			if isDone(r, c, *s.Last) {

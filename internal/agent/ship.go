@@ -55,7 +55,7 @@ func (a *Agent) ship(ctx context.Context) error {
 	for ctx.Err() == nil {
 		current, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		if h := a.host(); h.Config.Shipping.Every > 0 {
+		if h := a.host(); h.Config.Shipping.Every > 0 && a.sentry.check(ctx) == nil {
 			running.Go(func() { a.shipWith(current, h) })
 		} else {
 			a.shipping.status.Store(nil)

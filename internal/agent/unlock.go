@@ -76,8 +76,11 @@ func (a *Agent) unlockIfSafe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A recovery may begin on this host while we wait for the votes.
-	if err := cmp.Or(checkBallots(a.collectBallots(ctx)), a.checkMayUnlock()); err != nil {
+	if err := checkBallots(a.collectBallots(ctx)); err != nil {
+		return err
+	}
+	// A recovery may begin on this host while we wait for the votes and the stores.
+	if err := cmp.Or(a.sentry.check(ctx), a.checkMayUnlock()); err != nil {
 		return err
 	}
 	return a.client.Unlock(ctx, key.Reveal())
@@ -88,7 +91,7 @@ func (a *Agent) checkMayUnlock() error {
 	if autopilot.Rejoining(a.initial.StateDir) {
 		return errors.New("it was replaced, and joins as a worker")
 	}
-	if err := checkNoRecovery(a.initial.StateDir); err != nil {
+	if err := cmp.Or(checkNoRecovery(a.initial.StateDir), a.sentry.current().Verdict.Err()); err != nil {
 		return err
 	}
 	if since, err := dockerd.OutageSince(a.initial.StateDir); err != nil || !since.IsZero() {

@@ -33,6 +33,15 @@ func (a *Agent) TrustsWithVolumes(nodeID string) bool {
 
 // ServeVolumes implements rpc.Volumes.
 func (a *Agent) ServeVolumes(ctx context.Context, request []byte, onStep func(string)) ([]byte, error) {
+	if a.sentry.isReplaced() { // the caller may be a recovery that has just kept this node
+		if err := a.sentry.check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return a.callVolumeNode(ctx, request, onStep)
+}
+
+func (a *Agent) callVolumeNode(ctx context.Context, request []byte, onStep func(string)) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, a.program.path, "volume", "node", "--restricted")
 	cmd.Env = a.program.env
 	return node.Call(ctx, cmd, request, onStep)
@@ -60,7 +69,7 @@ func (a *Agent) cleanUpAfterPause(ctx context.Context) error {
 		return err
 	}
 	request, _ := json.Marshal(node.Request{Op: node.Clean}) // it has only a string
-	result, err := a.ServeVolumes(ctx, request, func(string) {})
+	result, err := a.callVolumeNode(ctx, request, func(string) {})
 	if err == nil {
 		_, err = node.ParseResult(result)
 	}
@@ -132,7 +141,7 @@ func (a *Agent) backUpPending(ctx context.Context) error {
 	return await.Until(ctx, resumeInterval, func() (bool, error) {
 		r := a.Newest()
 		hasNewReport := r != nil && r.Data != nil && r.Data.At.After(last)
-		if !hasNewReport || !r.IsFirstAgent() || slices.ContainsFunc(r.Schedules, isBackingUpVolumes) {
+		if !hasNewReport || a.sentry.isReplaced() || !r.IsFirstAgent() || slices.ContainsFunc(r.Schedules, isBackingUpVolumes) {
 			return false, nil
 		}
 		newest, _ := r.Ages()
@@ -158,6 +167,9 @@ func isBackingUpVolumes(s health.Schedule) bool {
 
 // runUnscheduled reports whether the command has succeeded.
 func (a *Agent) runUnscheduled(ctx context.Context, args []string) bool {
+	if a.sentry.check(ctx) != nil {
+		return false
+	}
 	begin := time.Now()
 	result := a.program.run(ctx, maxKeptOutput, nil, args...)
 	a.recordJob(config.Schedule{Name: "pending backups", Run: args}, begin, result)

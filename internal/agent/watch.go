@@ -165,6 +165,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
+		local.Returned = r.Local.Returned
 		local.Failing = r.Failing()
 		local.UnitDisabled = r.Local.UnitDisabled
 		local.Undelivered = r.Local.Undelivered
@@ -188,9 +189,12 @@ func (w *watcher) publish() {
 	if w.at.IsZero() {
 		return
 	}
+	hasDecided := w.a.sentry.hasDecided()
 	r := w.report()
 	w.a.newest.Store(r)
-	w.a.notifier.update(r)
+	if hasDecided {
+		w.a.notifier.update(r)
+	}
 	w.moveTextfile(w.a.config().Metrics.Textfile)
 	if w.textfile != "" {
 		w.writeMetrics(metrics.Text, r)

@@ -22,6 +22,7 @@ type agentQueryOptions struct {
 // errors as from any other command.
 func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
 	o := agentQueryOptions{}
+	o.checksReplacement = true
 	c := &cobra.Command{
 		Use:     "query TOPIC",
 		Aliases: []string{"store", "changes", "roots"},

@@ -22,6 +22,7 @@ type keyUnlockOptions struct {
 
 func newKeyUnlockCommand(s *terminal.Streams) *cobra.Command {
 	o := keyUnlockOptions{}
+	o.checksReplacement = true
 	c := &cobra.Command{
 		Use:   "unlock",
 		Short: "Unlock all managers that are locked",
@@ -35,6 +36,8 @@ waiting, and accepts no other swarm request until the other managers are up or i
 killed.
 
 A manager that was down when the key was rotated is locked with the older key.
+
+On a host that was replaced while it was lost, the command refuses: see "swarmdr status".
 ` + exitHelp,
 		Example: `  swarmdr key unlock --unlock-key-file /root/unlock.key
   swarmdr key unlock --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3

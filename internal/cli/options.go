@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -15,8 +16,10 @@ import (
 // hostOptions are the flags that are passed to package host. They override the configuration.
 type hostOptions struct {
 	knowsRetirement bool // the command itself reports a retirement
-	namesInput      bool // an argument names what the command reads
-	command         *cobra.Command
+	// checksReplacement means that the command itself reports a replaced host.
+	checksReplacement bool
+	namesInput        bool // an argument names what the command reads
+	command           *cobra.Command
 	host.Options
 	kitOptions
 }
@@ -71,6 +74,9 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	}
 	if !o.knowsRetirement {
 		noteRetirement(h)
+	}
+	if v := standing.Read(h.Config.StateDir).Verdict; v != nil && !v.IsProvisional && !o.checksReplacement {
+		h.Noticef("warning: %s. `swarmdr status` shows the next steps.", v)
 	}
 	return h.WithKit(ctx, o.kit(s))
 }

@@ -13,10 +13,11 @@ import (
 
 func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
 	o := hostOptions{}
+	o.checksReplacement = true
 	out := outputOptions{}
 	c := &cobra.Command{
 		Use:   "accept",
-		Short: "Accept that this host is in a new swarm, or in none",
+		Short: "Accept this host's swarm as the real one, or that the host has left",
 		Long: `Accept that this host is now in a different swarm, for example after "docker swarm leave
 --force" and "docker swarm init". This resolves the critical finding swarm-replaced, and
 "latest" then means the new swarm. To put the old swarm back instead, use
@@ -24,6 +25,9 @@ func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
 
 The backups of the old swarm stay in the stores. The recovery kit belongs to the old
 swarm, so the new swarm needs another kit.
+
+On a host with the finding host-replaced, it overrules that finding. The agent resumes its
+work, and on a manager "latest" means this host's timeline again. Stop the other swarm first.
 
 On a manager that has left its swarm on purpose, it resolves the critical cause
 data-root-empty. In the expected swarm, the command does nothing.
@@ -48,6 +52,11 @@ data-root-empty. In the expected swarm, the command does nothing.
 }
 
 func printAccepted(s *terminal.Streams, a *setup.Accepted) {
+	if a.Overruled != nil {
+		text := a.Overruled.Hostname + " no longer counts as replaced, and its agent resumes its work. Run `swarmdr status` in a minute."
+		fmt.Fprint(s.Out, s.Screen.Paragraph(text))
+		return
+	}
 	if a.Left {
 		fmt.Fprint(s.Out, s.Screen.Paragraph("Accepted that this host has left its swarm. Its backups stay in the stores. Unless it joins again, stop its agent: `systemctl disable --now swarmdr`."))
 		return

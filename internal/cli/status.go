@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -21,6 +24,7 @@ type statusOptions struct {
 
 func newStatusCommand(s *terminal.Streams) *cobra.Command {
 	o := statusOptions{}
+	o.checksReplacement = true
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the swarm and its backups",
@@ -61,6 +65,9 @@ On a worker, it only checks restic, and warns if the host has the unlock key. Th
 code is 3 unless the host is set up as a worker, with a store and without recipients or
 schedules.
 
+On a host that was replaced while it was lost, it shows only that, the data on its disk,
+and how to retire the host or take it back.
+
 It repeats the warnings of "swarmdr config check". They do not change the exit code.
 
 Exit codes, the same as for quorum:
@@ -82,6 +89,12 @@ Exit codes, the same as for quorum:
 }
 
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
+	record := standing.Read(h.Config.StateDir)
+	if record.Verdict != nil {
+		if err := o.reportReplaced(ctx, s, h); err != nil {
+			return err
+		}
+	}
 	unfinished := findUnfinished(s, h.Config.StateDir)
 	if !o.json() {
 		printLatestRecovery(s.Out, s.Screen, h.Config.StateDir, unfinished)
@@ -89,6 +102,12 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
+	hasStoppedAgent := record.NodeID != "" && !records.HasAgent()
+	if hasStoppedAgent || r.Local.State == string(engine.StateLocked) {
+		if err := o.reportReplaced(ctx, s, h); err != nil {
+			return err
+		}
+	}
 	hasNoLog := err != nil || r.Local.Index == 0 // a demoted manager may still know the voters
 	if hasNoLog && isWorker(ctx, h) {
 		return o.printWorker(ctx, s, h)
@@ -119,4 +138,13 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		return exitStatus{int(summary.Status)}
 	}
 	return err
+}
+
+// reportReplaced returns nil, and prints nothing, unless this host was replaced.
+func (o *statusOptions) reportReplaced(ctx context.Context, s *terminal.Streams, h *host.Host) error {
+	v := standing.Check(ctx, h, health.RefreshTimeout).Verdict
+	if v == nil {
+		return nil
+	}
+	return cmp.Or[error](printReplaced(ctx, s, h, v, o.json()), exitStatus{int(quorum.StatusCritical)})
 }

@@ -70,6 +70,8 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	r.At = time.Now()
 	r.Version = now.Version
 	r.Local = now.Local
+	r.Local.Returned = records.Agent.Local.Returned
+	r.Replaced = nil // the caller decides that again
 	r.Quorum = now.Quorum
 	r.SnapshotsError = ""
 	if err != nil {

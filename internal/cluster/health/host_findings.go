@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -60,4 +61,26 @@ func FindKeyOnWorker(h *host.Host) (all quorum.Findings) {
 	hostname, _ := os.Hostname()
 	all.Add(quorum.StatusWarning, quorum.CodeKeyOnWorker, hostname, "%s is a worker, but has the unlock key. Unless it is a spare or will be promoted again, %s on %[1]s", hostname, remedy)
 	return all
+}
+
+// FindReplaced returns the one finding of a replaced host.
+func FindReplaced(v *replacement.Verdict) (all quorum.Findings) {
+	all.Add(quorum.StatusCritical, quorum.CodeHostReplaced, v.Hostname, "%s. %s Run `swarmdr status` on %s", v, v.DescribeRunning(), oldHost(v.Hostname, v.Addr))
+	return all
+}
+
+// FindReturned is a manager's finding about a removed node.
+func FindReturned(hostname, ip string) quorum.Finding {
+	var all quorum.Findings
+	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was replaced, and is running again. The swarm gives it no tasks, but its disk may have "+
+		"writes that no backup has. Run `swarmdr status` on %s", hostname, oldHost(hostname, ip))
+	return all[0]
+}
+
+// oldHost adds the address, because the successor may have the same name.
+func oldHost(hostname, ip string) string {
+	if ip == "" {
+		return "the old " + hostname
+	}
+	return "the old " + hostname + " (" + ip + ")"
 }

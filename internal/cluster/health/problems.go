@@ -23,6 +23,9 @@ func (r *Report) Problems() []quorum.Finding { return r.problems(r.Queued()) }
 func (r *Report) ProblemsToNotify() []quorum.Finding { return r.problems(nil) }
 
 func (r *Report) problems(queued []string) []quorum.Finding {
+	if r.Replaced != nil {
+		return FindReplaced(r.Replaced)
+	}
 	all := slices.Clone(quorum.Findings(r.Quorum.Findings))
 	for i, f := range all {
 		if f.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
@@ -68,6 +71,9 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	var first quorum.Findings
 	for _, l := range r.locals() {
 		first = append(first, l.Causes...)
+		for _, f := range l.Returned {
+			add(f.Status, f.Code, f.Subject, "%s", f.Text)
+		}
 		if l.Kit != nil && l.Kit.OtherRecipients {
 			add(quorum.StatusWarning, quorum.CodeKitRecipients, l.Hostname, "the recovery kit cannot decrypt the backups of %s, whose recipients have changed. Add the kit's recipient again, or run `swarmdr kit create --new-anchor --identity NEWIDENTITY --out NEWKIT` on %[1]s", l.Hostname)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -42,6 +43,8 @@ type Report struct {
 	ChangesError string    `json:"changes_error,omitempty"`
 	// Autopilot is nil if it is not configured.
 	Autopilot *membership.Status `json:"autopilot,omitempty"`
+	// Replaced is set if this host was replaced. That is then its only problem.
+	Replaced *replacement.Verdict `json:"replaced,omitempty"`
 
 	// storesAreFresh means that Stores were read after Local.Shipping.
 	storesAreFresh bool
@@ -152,6 +155,8 @@ type Local struct {
 	// Causes are the problems that only this host can see: why its dockerd does not work or would not after a
 	// restart, an unfinished recovery, and an unlock key that has stayed after a demotion.
 	Causes []quorum.Finding `json:"cause_findings,omitempty"`
+	// Returned are the findings about removed nodes that have asked this manager's agent.
+	Returned []quorum.Finding `json:"returned_findings,omitempty"`
 	// SignerUnlisted means that it has trusted_signers, and that its own signer is not among them.
 	SignerUnlisted bool `json:"signer_unlisted,omitempty"`
 	// UnitDisabled means that systemd runs the agent, and will not start it after a reboot.

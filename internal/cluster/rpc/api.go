@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -102,8 +103,9 @@ type answer struct {
 	Signer     string     `json:"signer,omitempty"`
 	UnlockVote UnlockVote `json:"unlock_vote,omitempty"`
 
-	Standby *membership.Report `json:"standby,omitempty"`
-	Volumes json.RawMessage    `json:"volumes,omitempty"`
+	Standing *replacement.Answer `json:"standing,omitempty"`
+	Standby  *membership.Report  `json:"standby,omitempty"`
+	Volumes  json.RawMessage     `json:"volumes,omitempty"`
 
 	NotifyTest *NotifyTestResult `json:"notify_test,omitempty"`
 }

@@ -40,8 +40,8 @@ type IdentityOptions struct {
 	// certificate for up to 90 days. The function must be fast. If it is nil, no node counts as a
 	// manager.
 	Manager func(nodeID string) bool
-	// orWorker lets this node itself be a worker. Callers must still be managers.
-	orWorker bool
+	// orWorker lets this node itself be a worker, and admitsWorkers lets its callers be workers.
+	orWorker, admitsWorkers bool
 }
 
 // Identity is how a node authenticates to other agents, and whom it trusts. It is safe for concurrent

@@ -26,6 +26,8 @@ type ServerOptions struct {
 	Standby Standby
 	// Volumes, if set, answers the calls about volumes on Listen.
 	Volumes Volumes
+	// Standing, if set, answers any node of this cluster on Listen.
+	Standing Standing
 }
 
 // Server answers other agents and this machine.

@@ -40,6 +40,7 @@ func (a *api) withNodeCalls(o ServerOptions, conf *tls.Config, others http.Handl
 		options := o.Identity.o
 		options.Manager = trusts
 		options.orWorker = true
+		options.admitsWorkers = name == standingName
 		identities[name] = NewIdentity(options)
 		handlers[name] = identities[name].admit(a.router([]route{r}, nil))
 	}
@@ -48,6 +49,9 @@ func (a *api) withNodeCalls(o ServerOptions, conf *tls.Config, others http.Handl
 	}
 	if o.Volumes != nil {
 		add(volumesName, o.Volumes.TrustsWithVolumes, route{http.MethodPost, volumesPath, a.volumes(o.Volumes)})
+	}
+	if o.Standing != nil {
+		add(standingName, func(string) bool { return true }, route{http.MethodPost, standingPath, a.standing(o.Standing)})
 	}
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if identity := identities[hello.ServerName]; identity != nil {

@@ -68,7 +68,7 @@ func (i *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage) (nodeID
 	if s.NegotiatedProtocol != protocol {
 		return "", untrusted("the peer does not support %s", protocol)
 	}
-	nodeID, err = own.verifyChain(s.PeerCertificates, i.extraRoots(), usage, false)
+	nodeID, err = own.verifyChain(s.PeerCertificates, i.extraRoots(), usage, i.o.admitsWorkers)
 	if err != nil {
 		return "", err
 	}

@@ -42,6 +42,17 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 	return nodes, nil
 }
 
+// FindNode returns nil if the swarm has no such node. It needs a leader.
+func (c *Client) FindNode(ctx context.Context, nodeID string) (*Node, error) {
+	list, err := query(ctx, c, "find node "+nodeID, c.api.NodeList, client.NodeListOptions{Filters: client.Filters{}.Add("id", nodeID)})
+	for _, n := range list.Items {
+		if n.ID == nodeID {
+			return new(nodeOf(n)), nil
+		}
+	}
+	return nil, err
+}
+
 // Managers lists the managers, including stale nodes. It needs a leader.
 //
 // The list outlives the quorum. With two of three killed, it showed both as unreachable

@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Unlock sends this host's unlock key to all managers at once, and waits for them until the timeout.
-// If some managers stay locked, it returns both the outcomes and an error.
+// If some managers stay locked, it returns both the outcomes and an error. On a replaced host it unlocks none, and
+// returns replacement.ErrReplaced.
 func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
 	key, err := h.UnlockKey(ctx)
 	if err != nil {
@@ -29,6 +31,9 @@ func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.D
 	}
 	if managers.Lab == "" {
 		awaitSnap(ctx, h, all[0].Client, timeout)
+		if err := standing.Check(ctx, h.WithUnlockKey(key), standing.Timeout).Verdict.Err(); err != nil {
+			return nil, err
+		}
 	}
 	var targets []keyring.Target
 	for _, m := range all {

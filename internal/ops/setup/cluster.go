@@ -8,8 +8,11 @@ import (
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 )
 
 // Accepted is the result of AcceptSwarm.
@@ -21,10 +24,16 @@ type Accepted struct {
 	NeedsKit bool `json:"needs_kit"`
 	// Left means that this host was a manager, and is in no swarm now.
 	Left bool `json:"left,omitempty"`
+	// Overruled is the verdict that this host was replaced, if it had one.
+	Overruled *replacement.Verdict `json:"overruled,omitempty"`
 }
 
 // AcceptSwarm records this host's current swarm as the expected swarm, or that the host has left its swarm.
+// On a replaced host, it overrules that verdict instead.
 func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
+	if found := standing.Check(ctx, h, standing.Timeout); found.Verdict != nil {
+		return &Accepted{Cluster: found.Verdict.ClusterID, Overruled: found.Verdict}, overrule(ctx, h, found)
+	}
 	dir, err := h.SwarmDir(ctx)
 	a := &Accepted{}
 	if err == nil {
@@ -45,6 +54,23 @@ func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 		a.Replaced = old.ID
 	}
 	return a, h.AcceptCluster(old, a.Cluster)
+}
+
+// overrule needs no store. Only a manager that still has its swarm makes its timeline the latest.
+func overrule(ctx context.Context, h *host.Host, found standing.Result) error {
+	v := found.Verdict
+	stateDir, err := h.StateDir()
+	if err != nil {
+		return err
+	}
+	if found.HasLog && !v.Recovered.IsZero() {
+		ctx, cancel := context.WithTimeout(ctx, standing.Timeout)
+		defer cancel()
+		if err := catalog.AcceptTimeline(ctx, h, v.ClusterID, found.Timeline.ID, "recover accept on "+v.Hostname); err != nil {
+			h.Noticef("warning: `latest` may still mean timeline %s: %v. Run `swarmdr status` when the stores answer.", v.Timeline, err)
+		}
+	}
+	return standing.Overrule(stateDir, v)
 }
 
 // checkCluster refuses to set up a swarm that has replaced the expected swarm. A kit confirms the

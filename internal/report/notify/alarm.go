@@ -61,6 +61,9 @@ func (f finding) nextStep(r *health.Report) (host, command string) {
 	switch {
 	case remedy != nil && slices.Contains(haveSimpleRemedy, f.code):
 		return cmp.Or(remedy[2], r.Local.Hostname), remedy[1]
+	case f.code == quorum.CodeHostReplaced:
+		_, host, _ = strings.Cut(f.text, "`"+statusCommand+"` on ")
+		return host, statusCommand
 	case slices.Contains(diagnosedOnSubject, f.code):
 		return f.subject, statusCommand
 	case strings.HasPrefix(f.key, missing): // status does not show why
@@ -74,6 +77,8 @@ func (f finding) concerned(r *health.Report, text string) []string {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
 	down := managersWith(r, "unreachable")
 	switch {
+	case among(quorum.CodeHostReplaced):
+		return nil
 	case among(quorum.CodeUnreachable):
 		return dataOn(r, text, hostnames(down)...)
 	case among(quorum.CodeLost, quorum.CodeNoMargin, quorum.CodeZoneNow) && len(down) > 0:

@@ -38,6 +38,12 @@ const (
 // findings returns the warnings and the critical findings of a report. The schedules and the autopilot have messages
 // of their own.
 func findings(r *health.Report) []finding {
+	if r.Replaced != nil {
+		own := findingOf(r.Problems()[0])
+		own.kind = Quorum
+		own.swarm = false
+		return []finding{own}
+	}
 	all := autopilotFindings(r)
 	for _, s := range r.Schedules {
 		all = append(all, scheduleFindings(r, s)...)
@@ -49,17 +55,14 @@ func findings(r *health.Report) []finding {
 		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
 			f.Text = words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down)
 		}
-		one := finding{
-			key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
-			code: f.Code, subject: f.Subject,
-		}
+		one := findingOf(f)
 		one.heals = r.Data != nil && slices.Contains(r.Data.Healing, f.Subject) && health.IsHealedByBackup(f.Code)
 		switch {
 		case f.Status == quorum.StatusOK, quorum.IsOutage(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
 			continue
 		case slices.ContainsFunc(all, func(other finding) bool { return other.key == one.key }):
 			continue
-		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause:
+		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause, f.Code == quorum.CodeHostReplaced:
 			one.kind = Quorum
 		case f.Code == quorum.CodeDataFailed:
 			one.kind = Failure
@@ -73,6 +76,13 @@ func findings(r *health.Report) []finding {
 		all = append(all, one)
 	}
 	return all
+}
+
+func findingOf(f quorum.Finding) finding {
+	return finding{
+		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
+		code: f.Code, subject: f.Subject,
+	}
 }
 
 func quorumRunbook(r *health.Report) string {
@@ -125,6 +135,9 @@ func failure(s health.Schedule) string {
 // ended checks a condition that the report no longer shows. known means that it has really ended. gone
 // means that its subject no longer exists, which does not count as resolved.
 func ended(r *health.Report, key string) (gone, known bool) {
+	if r.Replaced != nil {
+		return true, true
+	}
 	if r.Local.ReplacedCluster != "" { // a healthy new swarm does not resolve the old swarm's problems
 		return false, false
 	}
@@ -151,7 +164,7 @@ func ended(r *health.Report, key string) (gone, known bool) {
 		if code == quorum.CodeSnapshotBad {
 			return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
 		}
-		if code == quorum.CodeKeyOnWorker { // a worker never knows the state of the quorum
+		if code == quorum.CodeKeyOnWorker || code == quorum.CodeHostReplaced { // a worker never knows the state of the quorum
 			return false, true
 		}
 		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)

@@ -41,6 +41,8 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
 	case strings.HasPrefix(key, critical+quorum.CodeSwarmReplaced+" "):
 		text = "resolved: the new swarm was accepted, or the old swarm is back"
+	case strings.HasPrefix(key, critical+quorum.CodeHostReplaced+" "):
+		text += "the old " + strings.TrimPrefix(key, critical+quorum.CodeHostReplaced+" ") + " has left, has joined again, or was accepted"
 	case strings.HasPrefix(key, autopilotKey) && key != autopilotKey:
 		text = "no longer reported: " + strings.TrimPrefix(key, autopilotKey)
 	case key == lostQuorum:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // State must survive a restart, so that nothing is reported twice.
@@ -97,6 +98,8 @@ const (
 
 func (f finding) delay(r *health.Report) time.Duration {
 	switch {
+	case f.code == quorum.CodeHostReplaced:
+		return 0
 	case f.heals:
 		return healingDelay
 	case f.kind == Warning:

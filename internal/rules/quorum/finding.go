@@ -97,6 +97,7 @@ const (
 // The codes of the findings that are not part of a Verdict, and so do not change its status.
 const (
 	CodeCause         = "engine-fault"
+	CodeHostReplaced  = "host-replaced"
 	CodeUnfinished    = "recovery-unfinished"
 	CodeKeyOnWorker   = "unlock-key-on-worker"
 	CodeAgentDown     = "agent-down"

@@ -79,6 +79,7 @@ var traits = map[string]Traits{
 	CodeDataSuspect:     {Runbook: "data-lost", IsUrgent: true, RisksRecovery: true, IsAboutData: true},
 	CodeDataDamaged:     {Runbook: "backup-failing", IsUrgent: true, RisksRecovery: true, IsAboutData: true},
 	CodeCause:           {IsCause: true},
+	CodeHostReplaced:    {Runbook: "old-hosts-back", IsCause: true},
 	CodeUnfinished:      {IsCause: true},
 	CodeAgentDown:       {Runbook: "agent-down"},
 	CodeStore:           {Runbook: "backup-failing", RisksRecovery: true},
