@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -146,5 +145,5 @@ func (o *statusOptions) reportReplaced(ctx context.Context, s *terminal.Streams,
 	if v == nil {
 		return nil
 	}
-	return cmp.Or[error](printReplaced(ctx, s, h, v, o.json()), exitStatus{int(quorum.StatusCritical)})
+	return printReplaced(ctx, s, h, v, o.json())
 }
