@@ -13,12 +13,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 )
 
 // TestScenarios runs the files in testdata. Each line of a case is a report:
 //
 //	TIME quorum=STATUS fail=NAME:RUNS missed=NAME:SLOTS runs=NAME disk=HOST bad=NAME stale=HOURS churn=ELECTIONS
-//	  warning=CODE many=COUNT retried=NAME:RUNS fresh=NAME listed=no replaced=CLUSTER agents=a,b*,c!
+//	  warning=CODE many=COUNT retried=NAME:RUNS fresh=NAME listed=no replaced=CLUSTER successor=HOST agents=a,b*,c!
 //	restart
 //	on KIND,…
 //
@@ -126,6 +127,8 @@ func add(t *testing.T, r *health.Report, word, value string) {
 	case "replaced":
 		r.Local.ReplacedCluster = value
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeSwarmReplaced, Status: quorum.StatusCritical, Subject: "m1", Text: "the swarm was replaced"})
+	case "successor":
+		r.Replaced = &replacement.Verdict{Hostname: "m1", By: value, Running: []string{"db"}}
 	case "many":
 		for i := range count(t, value) {
 			add(t, r, "disk", fmt.Sprintf("w%d", i))
