@@ -78,7 +78,11 @@ func (e *Evidence) brokenManagers(o PlanOptions) ([]Broken, error) {
 // brokenHere returns this host's manager if it has to join again, and nothing if it participates in raft.
 func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	n, ok := e.Serving.node(e.Serving.Self)
-	if !ok && e.DirError != "" {
+	isNew := !ok && e.joinsAsNewHost(o)
+	if !ok && e.DirError != "" && !isNew {
+		if e.Engine.State == StateInactive && slices.ContainsFunc(e.Serving.nodesNamed(e.Hostname), Node.alive) {
+			return nil, &multiError{"the swarm has a running node named " + e.Hostname + ". If that is another host, rename this one and restart dockerd", []error{ErrUnknownManager}}
+		}
 		return nil, fmt.Errorf("the swarm directory of %s has no node ID (%s): %w", cmp.Or(e.Hostname, "this host"), e.DirError, ErrUnknownManager)
 	}
 	if ok && n.Ready && !n.Manager && !n.Voter {
@@ -98,6 +102,8 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	switch {
 	case e.Engine.tooEarly():
 		return nil, e.Engine.clockError(e.Hostname)
+	case isNew:
+		b.Why = "it is in no swarm, and this swarm has no node of its name, so it joins as an additional manager"
 	case e.DirError != "":
 		b.Why = e.DirError
 	case e.Damage != nil:
@@ -117,6 +123,15 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 		return nil, fmt.Errorf("%w: the log of %s is intact up to entry %d (dockerd: %s)", ErrMayReturn, e.Hostname, e.Contents.Index, e.daemonState())
 	}
 	return []Broken{b}, nil
+}
+
+// joinsAsNewHost reports whether this host is in no swarm, takes no node's name, and is all that the plan can be about.
+// A recovery onto hosts with other names leaves no node of an old host.
+func (e *Evidence) joinsAsNewHost(o PlanOptions) bool {
+	isOutside := e.DirError != "" && e.Engine.State == StateInactive
+	hasFreeName := e.Hostname != "" && len(e.Serving.nodesNamed(e.Hostname)) == 0
+	namesOthers := len(o.Replace)+len(e.NewWorkers) > 0 || slices.ContainsFunc(e.Managers, func(m Manager) bool { return e.lacksVoter(m.Name) })
+	return isOutside && hasFreeName && !namesOthers
 }
 
 // refuseClone refuses if the manager runs on another host and this host only has a copy
@@ -248,6 +263,8 @@ func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) 
 	finish := "restore the labels and availability of " + b.Hostname + ", and remove its old node"
 	if keepsID {
 		finish = "wait until " + b.Hostname + " has renewed the certificate for its old node ID"
+	} else if b.NodeID == "" {
+		finish = "remove any node that a failed join of " + b.Hostname + " has left"
 	}
 	return append(all,
 		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s and wait until it has caught up (then %s)", b.Hostname, cmp.Or(b.Addr, "an address that dockerd chooses"), left.tally().describe())},

@@ -10,11 +10,14 @@ import (
 )
 
 func runbookSplitBrain(t *testing.T) {
-	t.Run("two swarms", runbookTwoSwarms)
+	t.Run("two swarms", func(t *testing.T) { runbookTwoSwarms(t, true) })
+	t.Run("unlisted host", func(t *testing.T) { runbookTwoSwarms(t, false) })
 	t.Run("ghosts", runbookGhosts)
 }
 
-func runbookTwoSwarms(t *testing.T) {
+// runbookTwoSwarms discards m1. Unless isListed, the other side has no node of that name, as after a recovery onto hosts
+// with new names.
+func runbookTwoSwarms(t *testing.T, isListed bool) {
 	r := newRunbook(t, "split-brain", "m2", lab.Options{Managers: 3, Autolock: true})
 	backups(r)
 	r.Populate("m1")
@@ -31,6 +34,15 @@ func runbookTwoSwarms(t *testing.T) {
 	r.Words["MANAGER"], r.Words["SERVING"] = "m1", flags(r, "m3")
 	symptom(r, "m2", "docker node ls")
 	r.At("Confirm the problem", "swarmdr quorum").Code = 1 // each side has its own reason
+	if !isListed {
+		r.At("What to do/Two swarms", "swarmdr recover plan").Before = func() {
+			r.Succeed("m2", "docker node demote m1")
+			r.WaitFor("m1 is removed", func() bool {
+				_, code := r.Shell("m2", "docker node rm --force m1")
+				return code == 0
+			})
+		}
+	}
 	list := r.At("What to do/Two swarms", "swarmdr snapshot list")
 	list.After = func() { r.Words["SNAPSHOT"] = nameOf(t, list.Out) }
 	plan := r.At("What to do/Two swarms", "swarmdr recover undelete")
