@@ -70,7 +70,7 @@ func (r *replacedReport) leaveCommands() []string {
 	id := r.Replaced.NodeID
 	return []string{
 		"if docker info 2>&1 | grep -qE " + shellQuote("Swarm: locked|NodeID: ("+id+")?$") + "; then docker swarm leave --force; fi",
-		"docker ps -aqf " + shellQuote("label=com.docker.swarm.node.id="+id) + " | xargs -r docker rm -f",
+		"docker ps -aq -f is-task=true -f " + shellQuote("label=com.docker.swarm.node.id="+id) + " | xargs -r docker rm -f",
 	}
 }
 
@@ -80,7 +80,7 @@ func (r *replacedReport) oldName() string { return fmt.Sprintf("old-%.6s", r.Rep
 func (r *replacedReport) copyCommands() []string {
 	var paths, containers []string
 	for _, l := range outermostLeftovers(r.Data, func(l node.Leftover) bool { return !l.IsShared }) {
-		paths = append(paths, shellQuote("."+l.Path))
+		paths = append(paths, shellQuote("."+strings.ReplaceAll(l.Path, `\`, `\\`))) // tar reads escapes in names
 		for _, name := range l.Containers {
 			containers = append(containers, shellQuote(name))
 		}

@@ -34,6 +34,7 @@ func runbookTests() map[string]func(*testing.T) {
 		"manager-broken":       runbookManagerBroken,
 		"manager-replaced":     runbookManagerReplaced,
 		"new-addresses":        runbookNewAddresses,
+		"old-hosts-back":       runbookOldHostsBack,
 		"only-server":          runbookOnlyServer,
 		"quorum-lost":          runbookQuorumLost,
 		"ransomware":           runbookRansomware,

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+func leftoverPath(path string) node.Leftover {
+	return node.Leftover{Data: workload.Data{Kind: workload.Bind, Source: path}, Path: path, IsMovable: true}
+}
+
+func leftoverVolume(dataRoot, name string) node.Leftover {
+	return node.Leftover{Data: workload.Data{Kind: workload.Volume, Source: name}, Path: dataRoot + "/volumes/" + name + "/_data", DataRoot: dataRoot, IsMovable: true}
+}
+
+func TestReplacedScreen(t *testing.T) {
+	lost := time.Date(2026, 11, 20, 3, 0, 0, 0, time.UTC)
+	v := &replacement.Verdict{NodeID: "k3v9x2m7q1w8e5r4t6y0u2i3o", Hostname: "m1", By: "n1", Timeline: "4f2a9c1e", Recovered: lost.Add(time.Hour), Running: []string{}}
+	db := leftoverVolume("/var/lib/docker", "shop_db")
+	db.Services = []string{"shop_db"}
+	db.LastWrite = lost
+	db.LastBackup = lost.Add(-14 * time.Minute)
+	r := newReplacedReport(v, volume.Leftovers{Data: []node.Leftover{leftoverPath("/srv/uploads"), db}})
+	scenario.Golden(t, "testdata/screens/status-replaced.txt", r.text(terminal.Screen{Columns: 100}))
+}
+
+func TestReplacedWarnings(t *testing.T) {
+	share := node.Leftover{Data: workload.Data{Kind: workload.Bind, Source: "/mnt/nfs"}, IsShared: true, HasWriter: true}
+	fixed := leftoverPath("/etc/nginx")
+	fixed.IsMovable = false
+	r := newReplacedReport(&replacement.Verdict{IsWorker: true}, volume.Leftovers{Data: []node.Leftover{share, fixed}, StoreError: "denied"})
+	text := r.text(terminal.Screen{})
+	for _, want := range []string{"recover worker", "join-token worker", "may use too: path /mnt/nfs", "incomplete: denied", "do not rename path /etc/nginx"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in\n%s", want, text)
+		}
+	}
+	for _, unwanted := range []string{" mv ", "./mnt/nfs", " none "} {
+		if strings.Contains(text, unwanted) {
+			t.Errorf("%q in\n%s", unwanted, text)
+		}
+	}
+}
+
+// Shell functions replace the programs, so that this test needs no root. TestRunbook and TestLosses use the real ones.
+const replacedHostFunctions = `
+docker() {
+	case "$1 $2" in
+	"info ") cat state;;
+	"swarm leave") echo leave >>calls; echo 'Swarm: inactive' >state;;
+	"swarm join") echo join >>calls; printf 'Swarm: active\n NodeID: new\n' >state;;
+	"volume rm") echo rm >>calls;;
+	esac
+}
+ssh() { eval "$2"; }
+sudo() { if [ "$1" = mktemp ]; then mktemp -d copy.XXXX; else "$@"; fi; }
+swarmdr() { :; }
+systemctl() { :; }
+`
+
+func TestReplacedCommandsCanBeRepeated(t *testing.T) {
+	for _, state := range []string{"Swarm: locked", "Swarm: pending\n NodeID: abc", "Swarm: error\n NodeID: "} {
+		dir := t.TempDir()
+		odd := dir + `/it's $a \n*`
+		data := []node.Leftover{leftoverPath(odd + "/inner"), leftoverPath(odd), leftoverVolume(dir, "db")}
+		for _, l := range data {
+			require.NoError(t, os.MkdirAll(l.Path, 0o700))
+			require.NoError(t, os.WriteFile(l.Path+"/row", nil, 0o600))
+		}
+		require.NoError(t, os.WriteFile(dir+"/state", []byte(state+"\n"), 0o600))
+		c := newReplacedReport(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: data}).Commands
+		for _, line := range slices.Concat(c.Copy, c.Copy, c.Retire, c.Retire, c.Rejoin, c.Rejoin) {
+			cmd := exec.CommandContext(t.Context(), "sh", "-c", replacedHostFunctions+line)
+			cmd.Dir = dir
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%s: %v: %s", line, err, out)
+			}
+		}
+		calls, _ := os.ReadFile(dir + "/calls")
+		copies, _ := filepath.Glob(dir + "/copy.*")
+		if string(calls) != "leave\nrm\njoin\n" || len(copies) != 2 {
+			t.Fatalf("%s: calls %q, copies %q", state, calls, copies)
+		}
+		for _, path := range []string{odd + ".old-abc/inner", dir + "/db.old-abc", copies[0] + odd + "/inner", copies[1] + data[2].Path} {
+			_, err := os.Stat(path + "/row")
+			require.NoError(t, err)
+		}
+	}
+}
