@@ -223,8 +223,8 @@ func summarizeFences(p *recovery.Plan) (lines []string) {
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, held...))))
 	if len(names) > 0 {
-		lines = append(lines, "The old "+words.List(names)+" must be stopped, and stay so. Old managers that return can form a second swarm (split brain), "+
-			"which may take over workers, and whose writes never reach this one.")
+		lines = append(lines, "The old "+words.List(names)+" must be stopped, and stay so. If an old host returns, its agent keeps it locked and raises an alarm. "+
+			"Without autolock, its containers start, and a second swarm can form (split brain). See `swarmdr runbook old-hosts-back`.")
 	}
 	if len(late) > 0 {
 		lines = append(lines, "Start dockerd on each host that you have named for "+words.List(late)+" when the run waits for it, even if that is the old host.")
