@@ -22,6 +22,8 @@ type storeCheck struct {
 	cluster, dir        string
 	trusted, recipients []string
 	key                 func() (unlock.Key, error)
+	// kitSigners can include a copy of the swarm, whose timeline a recovery with the kit would find.
+	kitSigners []string
 	// every is the configured interval of shipping, 0 if it is off.
 	every time.Duration
 
@@ -32,7 +34,7 @@ type storeCheck struct {
 // is nil if it is unknown, and need not be in the store.
 func (c *storeCheck) check(ctx context.Context, store snapshot.Store) (quorum.Store, *snapshot.Timeline, error) {
 	s := quorum.Store{URL: store.URL(), OnHost: isOnHost(store.URL(), c.dir)}
-	o := delta.HistoryOptions{Trusted: c.trusted, Now: time.Now(), Cache: map[snapshot.Name]*snapshot.Manifest{}}
+	o := delta.HistoryOptions{Trusted: slices.Concat(c.trusted, c.kitSigners), Now: time.Now(), Cache: map[snapshot.Name]*snapshot.Manifest{}}
 	h, err := delta.ReadHistory(ctx, store, c.cluster, o)
 	if s.Empty = err == nil && len(h.Timelines) == 0; err != nil || s.Empty {
 		return s, nil, err

@@ -36,6 +36,9 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 		cluster: r.Local.ClusterID, dir: dir, trusted: trusted, every: time.Duration(h.Config.Shipping.Every),
 		key: sync.OnceValues(func() (unlock.Key, error) { return h.UnlockKey(ctx) }),
 	}
+	if len(trusted) > 0 { // otherwise any signer counts
+		c.kitSigners = kitsync.Signers(ctx, h, c.cluster)
+	}
 	if recipients, err := new(host.Recipients).Parse(h.Config, ""); err == nil { // otherwise each backup fails
 		c.recipients = recipients.Names()
 	}

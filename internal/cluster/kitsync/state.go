@@ -79,3 +79,15 @@ func KeepsKey(ctx context.Context, h *host.Host, cluster, fingerprint string) bo
 	l, err := kit.Read(ctx, file.New(filepath.Join(h.Config.StateDir, "kit")), cluster, h.Config.Kit.Anchor)
 	return err == nil && slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return r.Subject == fingerprint })
 }
+
+// Signers returns the signers that the kit trusts. It reads only the copy in the state directory.
+func Signers(ctx context.Context, h *host.Host, cluster string) []string {
+	if h.Config.Kit.Anchor == "" {
+		return nil
+	}
+	l, err := kit.Read(ctx, file.New(filepath.Join(h.Config.StateDir, "kit")), cluster, h.Config.Kit.Anchor)
+	if err != nil {
+		return nil
+	}
+	return l.Trusted()
+}

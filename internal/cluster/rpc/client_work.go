@@ -53,8 +53,7 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 		}
 		alive()
 		line, err := parseAnswer(lines.Bytes())
-		isResult := line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil || line.NotifyTest != nil
-		if err != nil || isResult {
+		if err != nil || line.isResult() {
 			return line, err
 		}
 		if line.Step != nil && onStep != nil {
@@ -69,6 +68,11 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 		return answer{}, fmt.Errorf("%w: %v", errDisconnected, err)
 	}
 	return answer{}, errDisconnected
+}
+
+func (a answer) isResult() bool {
+	isFromAnyNode := a.Standby != nil || a.Volumes != nil
+	return isFromAnyNode || a.Backup != nil || a.Run != nil || a.Evidence != nil || a.Standing != nil || a.NotifyTest != nil
 }
 
 // watchHeartbeat cancels ctx if no heartbeat arrives in time. Call alive for

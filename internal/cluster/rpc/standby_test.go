@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -56,5 +57,33 @@ func TestStandby(t *testing.T) {
 		if _, err := CallStandby(t.Context(), c.from, c.to, membership.Request{Order: c.order}); err == nil {
 			t.Errorf("%s: it is answered", name)
 		}
+	}
+}
+
+func (echo) AnswerStanding(_ context.Context, r StandingRequest) replacement.Answer {
+	return replacement.Answer{Hostname: r.NodeID + " at " + r.IP}
+}
+
+// TestStanding: any node of the cluster may ask, and only a manager's answer counts.
+func TestStanding(t *testing.T) {
+	s := newSwarm(t)
+	w1 := node{id: "w1", roles: []string{nodecert.WorkerRole}}
+	worker := IdentityOptions{Dir: swarmDir(t, s.ca.issue(w1), unlock.Key{}, s.ca.cert)}
+	stranger := IdentityOptions{Dir: swarmDir(t, newSwarm(t).ca.issue(w1), unlock.Key{}, s.ca.cert)}
+	serve := func(id *Identity) string {
+		return s.serve(ServerOptions{Identity: id, Standing: echo{}, Listen: "127.0.0.1:0"}, defaultLimits()).Addr
+	}
+	manager := serve(s.identity(m1))
+	if got, err := AskStanding(t.Context(), worker, manager, StandingRequest{Alarm: "w1.example.com"}); got.Hostname != "w1 at 127.0.0.1" {
+		t.Errorf("the answer is %+v: %v", got, err)
+	}
+	if _, err := AskStanding(t.Context(), worker, serve(NewIdentity(worker)), StandingRequest{}); !errors.Is(err, ErrUntrusted) {
+		t.Errorf("a worker answers: %v", err)
+	}
+	if _, err := AskStanding(t.Context(), stranger, manager, StandingRequest{}); err == nil {
+		t.Error("a node of another CA is answered")
+	}
+	if _, err := AskStanding(t.Context(), worker, manager, StandingRequest{Alarm: "w1. Run `this`"}); err == nil {
+		t.Error("a sentence passes as a host name")
 	}
 }
