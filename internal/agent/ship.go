@@ -127,7 +127,10 @@ func (a *Agent) shippingHealth() *health.Shipping {
 	for _, s := range status.Stores {
 		store := health.ShippingStore{URL: s.URL, Active: s.Active, Unshipped: s.Unshipped, Error: s.Error, Unverified: s.Unverified}
 		if c := s.Conflict; c != nil {
-			store.Conflict = &quorum.Conflict{Store: s.URL, Timeline: c.Timeline, Hostname: c.Hostname, Until: c.Until, Displaces: c.Displaces}
+			store.Conflict = &quorum.Conflict{
+				Store: s.URL, Timeline: c.Timeline, Hostname: c.Hostname, Until: c.Until, Displaces: c.Displaces,
+				Own: c.Own, OwnHostname: c.OwnHostname,
+			}
 		}
 		if s.Position != nil {
 			store.Index = s.Position.Last.Index

@@ -27,7 +27,7 @@ Use a bucket's locks for that.
 shipped log has gaps. snapshot verify --all still reports those gaps and forks, but
 fails only for later ones. This applies to the cluster in these stores while the
 snapshot is protected. If two timelines were live at once, this snapshot's timeline
-becomes the latest, unless the other timeline is written to again. Name it with
+becomes the latest, even if the other timeline is written to again. Name it with
 --timeline.
 ` + exitHelp,
 		Example: `  swarmdr snapshot protect latest --reason "before the upgrade"

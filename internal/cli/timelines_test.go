@@ -227,6 +227,30 @@ func TestAcceptingBreaksNamesTheRealTimeline(t *testing.T) {
 	r.Timeline, r.shipped = nil, r.shipped-2
 	r.write("both")
 	r.want(8, "snapshot verify --all", "^fork: ", "!accepted: ")
+
+	// The last acceptance decides, even if all snapshots of the timeline have a marker.
+	for _, id := range []string{"rehearse", "initial", "rehearse"} {
+		time.Sleep(2 * time.Millisecond)
+		r.want(0, "snapshot protect latest --accept-breaks --reason again --timeline "+id)
+		r.want(0, "snapshot list", id+" .* latest$")
+	}
+}
+
+func TestOldManagerHidesNoRecovery(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	r.recoverOnce()
+	r.Timeline = nil
+	r.write("returned")
+	r.beginChain()
+	r.want(2, "snapshot show latest", "several timelines match")
+}
+
+func TestRivalInAnotherStoreIsNamed(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	r.rehearse()
+	r.want(0, "snapshot copy latest --to file://$DIR/alone")
+	r.configure("file://"+r.dir+"/alone", r.Store.URL())
+	r.want(0, "log state secrets --snapshot latest $KEY", "timeline initial is used, because .* timeline rehearse")
 }
 
 func TestCopyCarriesTheShippedLog(t *testing.T) {

@@ -23,7 +23,7 @@ const compareTimeout = 20 * time.Second
 type Candidate struct {
 	Store snapshot.Store
 	// Latest selects the snapshot in this store. It names the timeline if the store's own history
-	// would select a different one.
+	// may select a different one.
 	Latest Latest
 	// URL is as in the configuration. It is empty if the stores were not compared.
 	URL string
@@ -34,7 +34,7 @@ type Candidate struct {
 	reach   uint64
 	until   time.Time // time of the timeline's last write
 	err     error
-	skipped []string // warnings about the other stores
+	skipped []string // warnings about the other stores and timelines
 }
 
 // Candidates returns the stores to read a snapshot from, the best first. For snapshot.Latest and
@@ -148,9 +148,17 @@ func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime)
 	for _, c := range all {
 		histories = append(histories, c.history)
 	}
-	chosen, err := delta.Union(histories).Choose(of.Timeline, at)
+	union := delta.Union(histories)
+	chosen, err := union.Choose(of.Timeline, at)
 	if err != nil || chosen == nil {
 		return nil, err
+	}
+	var notes []string
+	if of.Timeline == "" { // the store that is read may lack the other timeline
+		notes = union.Explain(chosen, at)
+	}
+	for _, note := range notes {
+		slog.Warn(note)
 	}
 	all = slices.DeleteFunc(all, func(c Candidate) bool { return c.history.Get(chosen.ID) == nil })
 	queryAll(ctx, all, func(ctx context.Context, c *Candidate) (err error) {
@@ -158,8 +166,9 @@ func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime)
 		c.Latest = of
 		c.until = t.Until
 		c.Latest.Cluster = c.cluster
-		if alone, _ := c.history.Choose(of.Timeline, at); alone != t {
+		if alone, _ := c.history.Choose(of.Timeline, at); alone != t || len(notes) > 0 {
 			c.Latest.Timeline = t.ID
+			c.skipped = slices.Concat(c.skipped, notes)
 		}
 		c.reach, err = c.history.ReachTowards(ctx, t, at)
 		return err

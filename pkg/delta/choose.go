@@ -45,82 +45,6 @@ func (h *History) filter(keep func(*Timeline) bool) []*Timeline {
 	return slices.DeleteFunc(slices.Clone(h.Timelines), func(t *Timeline) bool { return !keep(t) })
 }
 
-// Unended returns the timelines that may still be live. A timeline has ended if it has had no write
-// since another timeline began, or since the breaks were accepted for another timeline, or during
-// another timeline's last RivalPeriod. It has also ended if another timeline includes all its entries.
-func (h *History) Unended() []*Timeline {
-	distinct := h.filter(func(t *Timeline) bool { return !h.isIncluded(t) })
-	var rest []*Timeline
-	for i, t := range distinct {
-		if !slices.ContainsFunc(distinct[i+1:], func(newer *Timeline) bool { return !t.Until.After(newer.Follows) }) {
-			rest = append(rest, t)
-		}
-	}
-	if len(rest) == 0 {
-		return nil
-	}
-	chosen := slices.MaxFunc(rest, func(a, b *Timeline) int { return a.accepted.Compare(b.accepted) })
-	end := slices.MaxFunc(rest, byUntil).Until
-	return slices.DeleteFunc(rest, func(t *Timeline) bool {
-		return (t != chosen && t.Until.Before(chosen.accepted)) || end.Sub(t.Until) > RivalPeriod
-	})
-}
-
-// isIncluded is true for only one of two timelines that include each other.
-func (h *History) isIncluded(t *Timeline) bool {
-	return slices.ContainsFunc(h.Timelines, func(other *Timeline) bool {
-		last, ok := other.includes[t.ID]
-		return ok && last >= t.Last && cmp.Or(cmp.Compare(other.Last, t.Last), byCreation(other.Newest(), t.Newest())) > 0
-	})
-}
-
-func byUntil(a, b *Timeline) int { return a.Until.Compare(b.Until) }
-
-// Latest returns the timeline that a recovery uses by default, or nil if there is none.
-//
-// If several timelines have not ended, the oldest is chosen if it also has the last write and the
-// others were copied from it, as in a rehearsal. Otherwise the error is ErrSeveralTimelines, because a
-// copy that outlives the swarm looks the same as a recovery after a split brain.
-func (h *History) Latest() (*Timeline, error) {
-	live := h.Unended()
-	if len(live) == 0 {
-		return nil, nil
-	}
-	senior := live[0]
-	for _, t := range live {
-		if t.Original && t.Parent == senior.ID {
-			senior = t
-		}
-	}
-	for _, t := range live {
-		// Neither clock is reliable alone: the managers' clocks differ, and an upload can be late.
-		if t != senior && (!senior.Until.After(t.Until) || senior.modified.Before(t.modified) || !h.isCopy(t, senior)) {
-			return nil, several("the latest", live)
-		}
-	}
-	return senior, nil
-}
-
-// isCopy reports whether t is known to have been made from the swarm of another timeline. Being
-// the younger one is not enough: the real swarm may be recovered while a rehearsal runs.
-func (h *History) isCopy(t, of *Timeline) bool {
-	switch {
-	case of.Cause == CauseEmptyLog:
-		return false
-	case t.Cause == CauseEmptyLog, of.Original && of.Parent == t.ID:
-		return true
-	case t.Cause == "" && t.Newest().Contents.Voters > 1: // t may be the real swarm, whose copy was stored first
-		return false
-	}
-	for range h.Timelines { // forged manifests could form a cycle
-		if t == nil || t == of || t.ForkIndex == 0 { // without a fork, the parent is a guess
-			break
-		}
-		t = h.Get(t.Parent)
-	}
-	return t == of
-}
-
 // Choose returns the timeline that contains a point in time. If id is set, it returns that timeline,
 // or its ancestor for an index before the fork. Otherwise a time selects the timeline that was live
 // then. It returns nil for an empty history. Errors are ErrSeveralTimelines and ErrNoTimeline.
@@ -172,11 +96,18 @@ func (h *History) ancestorWith(t *Timeline, at PointInTime) *Timeline {
 func (h *History) liveAt(at time.Time) []*Timeline {
 	live := h.filter(func(t *Timeline) bool { return !at.Before(t.Started) && !at.After(t.Until) })
 	next := h.filter(func(t *Timeline) bool { return at.Before(t.Started) })
+	before := h.begunBy(at)
+	if len(live) == 1 { // old hosts may have returned, while the swarm that replaced them was idle or down
+		for _, t := range before.Unended() {
+			if t.Started.After(live[0].Started) && h.replaces(t, live[0]) {
+				live = append(live, t)
+			}
+		}
+	}
 	if len(live) > 0 || len(next) == 0 {
 		return live
 	}
 	// The swarm was idle or down. The last write does not identify it, because a copy may have run beside it.
-	before := h.begunBy(at)
 	live = before.Unended()
 	if parent := h.Get(next[0].Parent); len(live) == 0 || (h.hasUnstoredPast(next[0], at) && (parent == nil || slices.Contains(live, parent))) {
 		return next[:1]

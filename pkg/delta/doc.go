@@ -14,9 +14,10 @@
 //
 // A recovery sets the label swarmdr.timeline on the swarm. Other forks are inferred from a log that begins
 // again at index 1, shows forced removals of managers, or differs from the stored entries. If two timelines
-// are live, the older one is the latest only if it also has the last write, and the other is known to be
-// its copy or began with an empty log. A shipper therefore creates and removes a config if the other
-// timeline has the later write. The inference has these limits:
+// are live and neither was accepted, the older one is the latest only if it also has the last write, and
+// the other is known to be its copy or began with an empty log. If the copy is a recovery, the older one
+// must also have run when that began: see [Timeline.RanAt]. A shipper therefore creates and removes a config
+// if the other timeline has the later write. The inference has these limits:
 //
 //   - A copy that has every stored entry continues the same timeline, unless its log shows a forced removal.
 //   - A manual fork that loses only the last entry looks like a new leader.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -27,7 +28,12 @@ func FindPoint(ctx context.Context, s snapshot.Store, ref string, at PointInTime
 		return found, err
 	}
 	o.Cluster = found.Name.Cluster()
-	h, err := readHistoryFor(ctx, s, o, wanted != "" || !at.IsZero())
+	// The newest snapshots are not enough: an old manager that returns has the node ID of the recovered one.
+	options := HistoryOptions{Trusted: o.Trusted, Now: o.Now, Period: RivalPeriod}
+	if wanted != "" || !at.IsZero() {
+		options.Period = AllTime
+	}
+	h, err := ReadHistory(ctx, s, o.Cluster, options)
 	if err != nil {
 		return found, err
 	}
@@ -37,43 +43,36 @@ func FindPoint(ctx context.Context, s snapshot.Store, ref string, at PointInTime
 	}
 	o.Timeline = t.ID
 	if found, err = snapshot.Find(ctx, s, ref, o); err == nil && wanted == "" {
-		found.Notes = append(found.Notes, h.notes(t, at)...)
+		found.Notes = append(found.Notes, h.Explain(t, at)...)
 	}
 	return found, err
 }
 
-// readHistoryFor reads no more manifests than the choice needs. The initial timeline is the latest
-// if it has the newest snapshot of every manager.
-func readHistoryFor(ctx context.Context, s snapshot.Store, o snapshot.FindOptions, past bool) (*History, error) {
-	options := HistoryOptions{Trusted: o.Trusted, Now: o.Now, Period: AllTime}
-	if past {
-		return ReadHistory(ctx, s, o.Cluster, options)
-	}
-	options.Period, options.Cache = 0, map[snapshot.Name]*snapshot.Manifest{}
-	h, err := ReadHistory(ctx, s, o.Cluster, options)
-	if err != nil || len(h.Timelines) == 0 || (len(h.Timelines) == 1 && h.Timelines[0].ID == snapshot.InitialTimeline) {
-		return h, err
-	}
-	options.Period = RivalPeriod
-	return ReadHistory(ctx, s, o.Cluster, options)
-}
-
-// notes explains an automatic choice of timeline.
-func (h *History) notes(chosen *Timeline, at PointInTime) (notes []string) {
+// Explain returns the warnings about a timeline that Choose has returned without an ID.
+func (h *History) Explain(chosen *Timeline, at PointInTime) (notes []string) {
 	live := h.Unended()
 	if !at.IsZero() {
 		if at.Time.After(chosen.Until) && !slices.Contains(live, chosen) {
 			notes = append(notes, fmt.Sprintf("that time is after the last stored write of timeline %s", chosen))
 		}
 		for _, t := range h.begunBy(at.Time).Unended() {
-			if !at.Time.IsZero() && t != chosen && h.isCopy(chosen, t) {
+			switch {
+			case at.Time.IsZero(), t == chosen:
+			case h.isCopy(chosen, t) && !chosen.isAcceptedOver(t):
 				notes = append(notes, fmt.Sprintf("timeline %s is used, but may be a copy that ran beside timeline %s", chosen.ID, t))
+			default:
+				notes = append(notes, fmt.Sprintf("timeline %s is used, and not timeline %s", chosen.ID, t))
 			}
 		}
 		return notes
 	}
-	for _, t := range live {
-		if t != chosen {
+	for _, t := range h.Timelines {
+		isLive := slices.Contains(live, t)
+		switch {
+		case t == chosen:
+		case chosen.isAcceptedOver(t) && (isLive || t.Until.After(chosen.Until)):
+			notes = append(notes, fmt.Sprintf("timeline %s is used, because it was accepted at %s. The other is timeline %s", chosen.ID, units.Timestamp(chosen.accepted), t))
+		case isLive:
 			notes = append(notes, fmt.Sprintf("timeline %s is used, because it began earlier and was written later than timeline %s", chosen.ID, t))
 		}
 	}

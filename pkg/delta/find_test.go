@@ -18,7 +18,7 @@ func TestNoteAboutCopy(t *testing.T) {
 			{Timeline: snapshot.Timeline{ID: snapshot.InitialTimeline}, Until: hour(lastWrite), Snapshots: snapshots},
 			{Timeline: fork, Until: hour(5), Snapshots: snapshots},
 		}}
-		notes := strings.Join(h.notes(h.Get("fork"), PointInTime{Time: hour(4)}), "\n")
+		notes := strings.Join(h.Explain(h.Get("fork"), PointInTime{Time: hour(4)}), "\n")
 		if strings.Contains(notes, "may be a copy") != want {
 			t.Errorf("with the parent's last write at %d:00, the notes are %q", lastWrite, notes)
 		}

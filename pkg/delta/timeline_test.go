@@ -27,7 +27,7 @@ func TestChoose(t *testing.T) {
 	first, second := forkAt("first", "all-lost", 'e'), forkAt("second", "all-lost", 'g')
 	threeVoters, merging := manifestAt('f', forkAt("by-hand", "", 'e')), manifestAt('h', first)
 	threeVoters.Contents.Voters, merging.Committed.Includes = 3, map[string]uint64{"second": 7}
-	recovered, rehearsed := snapshots{manifestAt('c', nil), manifestAt('g', first)}, snapshots{manifestAt('f', first), manifestAt('h', nil)}
+	recovered, rehearsed := snapshots{manifestAt('c', nil), manifestAt('g', first)}, snapshots{manifestAt('a', nil), manifestAt('d', nil), manifestAt('f', first), manifestAt('h', nil)}
 	outlived := snapshots{manifestAt('f', nil), manifestAt('h', first)}
 	third, unstored := forkAt("third", "all-lost", 'j'), forkAt("unstored", "rewind", 'j')
 	unstored.ForkIndex = 4

@@ -101,7 +101,7 @@ func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline)
 	latest, ambiguous := h.Latest()
 	if own == nil {
 		if live := h.Unended(); ambiguous != nil {
-			s.Conflict = conflictWith(s.URL, live[len(live)-1], true)
+			s.Conflict = conflictWith(s.URL, nil, live[len(live)-1], true)
 		}
 		return nil
 	}
@@ -119,14 +119,20 @@ func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline)
 		bothContinued := t != nil && other.Until.After(own.Started)
 		left := s.Recovered || (isForkParent && !bothContinued)
 		if displaces := t == nil || t != latest; other != t && !left && (displaces || time.Since(other.Until) < conflictPeriod) {
-			s.Conflict = conflictWith(s.URL, other, displaces)
+			s.Conflict = conflictWith(s.URL, t, other, displaces)
 		}
 	}
 	return t
 }
 
-func conflictWith(url string, other *delta.Timeline, displaces bool) *quorum.Conflict {
-	return &quorum.Conflict{Store: url, Timeline: other.ID, Hostname: other.Newest().Hostname, Until: other.Until, Displaces: displaces}
+// conflictWith accepts nil for own.
+func conflictWith(url string, own, other *delta.Timeline, displaces bool) *quorum.Conflict {
+	c := &quorum.Conflict{Store: url, Timeline: other.ID, Hostname: other.Newest().Hostname, Until: other.Until, Displaces: displaces}
+	if own != nil {
+		c.Own = own.ID
+		c.OwnHostname = own.Newest().Hostname
+	}
+	return c
 }
 
 // compareContent sets how far a recovery from t reaches, and whether the current keys can decrypt the

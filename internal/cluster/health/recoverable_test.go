@@ -112,7 +112,9 @@ func TestRehearsalIsNoBackup(t *testing.T) {
 	r.want(nil, own)
 	now := time.Now()
 	r.put(0, otherLog(now, &snapshot.Timeline{ID: "bbbbbbbb", Parent: "initial", Recovery: "bbbbbbbb", Started: now, Follows: now}))
-	r.want(nil, own, "timeline-conflict critical")
+	if _, text := r.want(nil, own, "timeline-conflict critical"); !strings.Contains(text, "as timeline bbbbbbbb") || !strings.Contains(text, "--timeline initial ") {
+		t.Errorf("want both timelines in: %s", text)
+	}
 }
 
 func TestOutdatedSnapshot(t *testing.T) {

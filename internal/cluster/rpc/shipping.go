@@ -49,6 +49,10 @@ type TimelineConflict struct {
 	Until    time.Time `json:"until"`
 	// Displaces means that the latest snapshot belongs to another swarm, or is ambiguous.
 	Displaces bool `json:"displaces,omitempty"`
+	// Own is the timeline of this swarm, and OwnHostname the host of its newest snapshot. They are empty
+	// if the store has no such snapshot, and from older agents.
+	Own         string `json:"own_timeline,omitempty"`
+	OwnHostname string `json:"own_hostname,omitempty"`
 }
 
 // ShippingPosition shows how much of the log a store has.

@@ -14,6 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+var errNothingToAccept = fmt.Errorf("find a snapshot of the timeline to accept: %w", snapshot.ErrNotExist)
+
 // AcceptTimeline makes a swarm's timeline the latest in each store. recovery is the ID of the swarm's last recovery,
 // or snapshot.InitialTimeline. It returns snapshot.ErrNotExist if no store has a good snapshot of that swarm.
 func AcceptTimeline(ctx context.Context, h *host.Host, cluster, recovery, reason string) error {
@@ -21,6 +23,38 @@ func AcceptTimeline(ctx context.Context, h *host.Host, cluster, recovery, reason
 		return newestAfter(history, cmp.Or(recovery, snapshot.InitialTimeline))
 	})
 	return err
+}
+
+// AbandonTimeline ends the timeline that isAbandoned selects, in each store where it is live. It accepts the timeline that
+// is the latest without it. That need not be its parent, because a recovery can begin in a timeline that has ended.
+func AbandonTimeline(ctx context.Context, h *host.Host, cluster, reason string, isAbandoned func(*delta.Timeline) bool) error {
+	var ambiguous error
+	_, err := acceptEverywhere(ctx, h, cluster, acceptance(reason), func(history *delta.History) *delta.Timeline {
+		if !slices.ContainsFunc(history.Unended(), isAbandoned) {
+			return nil
+		}
+		history.Timelines = slices.DeleteFunc(history.Timelines, isAbandoned)
+		latest, err := history.Latest()
+		ambiguous = cmp.Or(ambiguous, err)
+		return latest
+	})
+	if errors.Is(err, errNothingToAccept) {
+		return ambiguous
+	}
+	return errors.Join(err, ambiguous)
+}
+
+// acceptNamed accepts of.Timeline. The stores may have different snapshots of it.
+func acceptNamed(ctx context.Context, h *host.Host, of host.Latest, p Protection) (snapshot.Name, error) {
+	stores, err := h.Candidates(ctx, snapshot.Latest, of, delta.PointInTime{})
+	if err != nil {
+		return "", err
+	}
+	found, err := h.FindSnapshot(ctx, stores[0].Store, snapshot.Latest, stores[0].Latest, delta.PointInTime{})
+	if err != nil {
+		return "", err
+	}
+	return acceptEverywhere(ctx, h, found.Name.Cluster(), p, func(history *delta.History) *delta.Timeline { return history.Get(of.Timeline) })
 }
 
 func acceptance(reason string) Protection {
@@ -62,7 +96,7 @@ func acceptEverywhere(ctx context.Context, h *host.Host, cluster string, p Prote
 		}
 	}
 	if first == "" && failed == nil {
-		return "", fmt.Errorf("find a snapshot of the timeline to accept: %w", snapshot.ErrNotExist)
+		return "", errNothingToAccept
 	}
 	return first, failed
 }

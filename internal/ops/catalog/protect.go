@@ -11,8 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrProtected means that the snapshot already has a keep marker. Markers are never
-// rewritten.
+// ErrProtected means that the snapshot already has a keep marker.
 var ErrProtected = errors.New("the snapshot is already protected")
 
 // Protection is the content of a keep marker.
@@ -23,8 +22,11 @@ type Protection struct {
 }
 
 // Protect exempts a snapshot from expiry, in each store that has it. It returns ErrProtected
-// if all of them have the marker already.
+// if all of them have the marker already. The latest snapshot of a named timeline can be accepted repeatedly.
 func Protect(ctx context.Context, h *host.Host, ref string, of host.Latest, p Protection) (snapshot.Name, error) {
+	if p.AcceptBreaks && ref == snapshot.Latest && of.Timeline != "" {
+		return acceptNamed(ctx, h, of, p)
+	}
 	protect := snapshot.Protect
 	if p.AcceptBreaks {
 		protect = snapshot.AcceptBreaks

@@ -158,7 +158,10 @@ func findConflict(h *delta.History, t *delta.Timeline) (conflict *rpc.TimelineCo
 		}
 		overtaken = overtaken || !slices.Contains(live, t) || !t.Until.After(other.Until)
 		if latest != t || time.Since(other.Until) < rivalAlarm {
-			conflict = &rpc.TimelineConflict{Timeline: other.ID, Hostname: other.Newest().Hostname, Until: other.Until, Displaces: latest != t}
+			conflict = &rpc.TimelineConflict{
+				Timeline: other.ID, Hostname: other.Newest().Hostname, Until: other.Until, Displaces: latest != t,
+				Own: t.ID, OwnHostname: t.Newest().Hostname,
+			}
 		}
 	}
 	return conflict, overtaken

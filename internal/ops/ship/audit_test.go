@@ -95,7 +95,7 @@ func TestAuditReportsRival(t *testing.T) {
 		})
 		require.NoError(t, err)
 		time.Sleep(afterAudit)
-		if c := s.first().Conflict; c == nil || c.Timeline != "rehearse" || !c.Displaces || len(touched) == 0 {
+		if c := s.first().Conflict; c == nil || c.Timeline != "rehearse" || c.Own != snapshot.InitialTimeline || !c.Displaces || len(touched) == 0 {
 			t.Errorf("the conflict is %+v, after %d writes", c, len(touched))
 		}
 	})

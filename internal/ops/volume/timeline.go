@@ -89,16 +89,20 @@ func followChosen(ctx context.Context, h *host.Host, index *volumes.Index, servi
 		service = ""
 	}
 	all, err := index.Everything(ctx, service)
-	if err != nil || (id == "" && !volumes.HasForks(all)) {
+	if err != nil {
 		return err
 	}
 	history, err := readHistory(ctx, h, index.Cluster(), delta.RivalPeriod)
 	if err != nil {
 		h.Noticef("warning: %v", err)
 	}
-	lineage, err := volumes.ChooseTimeline(all, history, id, at)
+	if id == "" && !volumes.HasForks(all) && len(history.Timelines) < 2 {
+		return nil
+	}
+	lineage, notes, err := volumes.ChooseTimeline(all, history, id, at)
 	if err == nil {
 		index.Follow(lineage)
+		index.Notes = append(index.Notes, notes...)
 	}
 	return err
 }

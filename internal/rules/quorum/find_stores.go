@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -54,6 +55,10 @@ type Conflict struct {
 	Until    time.Time `json:"until"`
 	// Displaces means that the latest snapshot does not belong to this swarm, or is ambiguous.
 	Displaces bool `json:"displaces,omitempty"`
+	// Own is the timeline of this swarm, and OwnHostname the host of its newest snapshot. They are empty
+	// if the store has no such snapshot, and from older agents.
+	Own         string `json:"own_timeline,omitempty"`
+	OwnHostname string `json:"own_hostname,omitempty"`
 }
 
 // Fork means that the log has left a stored timeline without a recovery.
@@ -68,9 +73,15 @@ type Fork struct {
 	Settled bool `json:"settled,omitempty"`
 }
 
-// Worse returns the worse of two conflicts: one that displaces this swarm. Either may be nil.
+// Worse returns the worse of two conflicts: one that displaces this swarm. Among equals, it prefers
+// one that names both timelines. Either may be nil.
 func (c *Conflict) Worse(other *Conflict) *Conflict {
-	if c == nil || (other != nil && other.Displaces && !c.Displaces) {
+	if c == nil || other == nil {
+		return cmp.Or(c, other)
+	}
+	isWorse := other.Displaces && !c.Displaces
+	saysMore := other.Displaces == c.Displaces && c.Own == "" && other.Own != ""
+	if isWorse || saysMore {
 		return other
 	}
 	return c
@@ -90,15 +101,26 @@ func (v View) findConflict(f *Findings) {
 	if c == nil {
 		return
 	}
-	other := fmt.Sprintf("timeline %s (last write at %s", c.Timeline, units.Time(c.Until))
-	if c.Hostname != "" {
-		other += ", backed up on " + c.Hostname
+	text := fmt.Sprintf("another swarm with this cluster ID writes to %s, as %s (last write at %s).", c.Store, describeTimeline(c.Timeline, c.Hostname), units.Time(c.Until))
+	if c.Own != "" {
+		text += " This swarm is " + describeTimeline(c.Own, c.OwnHostname) + "."
 	}
-	if c.Displaces {
-		f.Add(StatusCritical, CodeConflict, "", "`latest` in %s is ambiguous or is not this swarm, because of %s). If this is the real swarm, stop the other one, make a hot backup, and run `swarmdr snapshot protect latest --timeline ID --accept-breaks --reason TEXT`", c.Store, other)
-		return
+	const displaced = "%s `latest` is ambiguous or is not this swarm. If this is the real swarm, stop the other one, and run "
+	switch {
+	case !c.Displaces:
+		f.Add(StatusWarning, CodeConflict, "", "%s Stop the other swarm, or give it a store of its own", text)
+	case c.Own == "":
+		f.Add(StatusCritical, CodeConflict, "", displaced+"`swarmdr backup --mode hot`", text)
+	default:
+		f.Add(StatusCritical, CodeConflict, "", displaced+"`swarmdr snapshot protect latest --timeline %s --accept-breaks --reason real-swarm`", text, c.Own)
 	}
-	f.Add(StatusWarning, CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s). Stop that swarm, or give it a store of its own", c.Store, other)
+}
+
+func describeTimeline(id, hostname string) string {
+	if hostname == "" {
+		return "timeline " + id
+	}
+	return "timeline " + id + " on " + hostname
 }
 
 // findFork reports the first store that shows a fork.

@@ -225,7 +225,7 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 	case "root":
 		f.RootNotAfter = now().Add(span(t, value))
 	case "conflict":
-		f.Conflict = &quorum.Conflict{Store: "s3://b", Timeline: "k3x7q2ma", Hostname: "spare", Until: now(), Displaces: value == "displaces"}
+		f.Conflict = &quorum.Conflict{Store: "s3://b", Timeline: "k3x7q2ma", Hostname: "spare", Until: now(), Displaces: value == "displaces", Own: "initial", OwnHostname: "m1"}
 	case "moved":
 		f.Moved = true
 	case "key-error":

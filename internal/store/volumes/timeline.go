@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // Follow limits Newest and All to the backups of one swarm: the backups in its own timeline, and the backups made
@@ -81,7 +82,8 @@ func (x *Index) noteNewer(found, leftOut []*Backup) {
 		if b.Method == workload.Save || !b.Started.After(newest[b.Service]) {
 			continue
 		}
-		text := fmt.Sprintf("timeline %s has newer backups of volumes, but they belong to another copy of this swarm and are not used. `swarmdr volume list` shows them", x.TimelineOf(b))
+		text := fmt.Sprintf("timeline %s has newer backups of volumes, but they belong to another copy of this swarm and are not used. "+
+			"Timeline %s is used. `swarmdr volume list` shows both", x.TimelineOf(b), x.lineage.Own().ID)
 		if x.isFromManualCopy(b) {
 			text = "this swarm has not made the newest backups of volumes, so they are not used. Either a copy of the swarm runs, or its managers " +
 				"were reset to an earlier state. In that case, restore them with --timeline " + x.TimelineOf(b)
@@ -177,39 +179,58 @@ func HasForks(all []*Backup) bool {
 }
 
 // ChooseTimeline returns the lineage of the timeline id. Without an ID, it chooses the timeline that was live at a
-// time, or else is live now, by the rules of delta.History.Latest. It may return delta.ErrNoTimeline and
-// delta.ErrSeveralTimelines.
-func ChooseTimeline(all []*Backup, history *delta.History, id string, at time.Time) (workload.Lineage, error) {
+// time, or else is live now, with delta.History.Latest. notes explain such a choice. It may return
+// delta.ErrNoTimeline and delta.ErrSeveralTimelines.
+func ChooseTimeline(all []*Backup, history *delta.History, id string, at time.Time) (_ workload.Lineage, notes []string, _ error) {
 	found := findTimelines(nil, all, history)
-	if id != "" {
-		if stored := history.Get(id); stored != nil {
-			id = recoveryOf(stored)
+	if id == "" {
+		history = found.addTo(history, at)
+		live := history.Unended()
+		chosen := live[0]
+		if slices.ContainsFunc(live, func(t *delta.Timeline) bool { return recoveryOf(t) != recoveryOf(chosen) }) {
+			var err error
+			if chosen, err = history.Latest(); err != nil {
+				return nil, nil, fmt.Errorf("choose the backups of volumes: %w", err)
+			}
+			notes = history.Explain(chosen, delta.PointInTime{})
 		}
-		if t := found.get(id); t != nil {
-			return t.Lineage, nil
-		}
-		return nil, fmt.Errorf("%q: %w; the store has %s", id, delta.ErrNoTimeline, found)
+		id = chosen.ID
 	}
-	if !at.IsZero() {
-		found = slices.DeleteFunc(found, func(t *timeline) bool { return t.Own().Started.After(at) })
-		for _, t := range found {
-			if t.until.After(at) {
-				t.until = at
+	if stored := history.Get(id); stored != nil {
+		id = recoveryOf(stored)
+	}
+	if t := found.get(id); t != nil {
+		return t.Lineage, notes, nil
+	}
+	return nil, nil, fmt.Errorf("%q: %w; the store has %s", id, delta.ErrNoTimeline, found)
+}
+
+// addTo returns a copy of a history in which the backups of volumes count as writes. It ends at a time, unless that is zero.
+func (all timelines) addTo(history *delta.History, at time.Time) *delta.History {
+	history = delta.Union([]*delta.History{history})
+	for _, t := range all {
+		own := t.Own()
+		if history.Get(own.ID) == nil {
+			fork := snapshot.Timeline{ID: own.ID, Recovery: own.ID, Started: own.Started, Follows: own.Started}
+			history.Timelines = append(history.Timelines, &delta.Timeline{Timeline: fork, Until: own.Started, Snapshots: []*snapshot.Manifest{{}}})
+		}
+		writer := history.Get(own.ID)
+		for _, stored := range history.Timelines {
+			if recoveryOf(stored) == own.ID && stored.Until.After(writer.Until) {
+				writer = stored
 			}
 		}
+		writer.Until = later(writer.Until, t.lastBackup)
 	}
-	end := slices.MaxFunc(found, func(a, b *timeline) int { return a.until.Compare(b.until) }).until
-	newest := found[len(found)-1]
-	live := slices.DeleteFunc(found, func(t *timeline) bool {
-		isReplaced := t != newest && !t.until.After(newest.Own().Started)
-		return isReplaced || end.Sub(t.until) > delta.RivalPeriod
-	})
-	senior := live[0]
-	for _, t := range live[1:] {
-		isCopy := t.Index(senior.Own().ID) >= 0
-		if !isCopy || !senior.until.After(t.until) {
-			return nil, fmt.Errorf("%w the backups of volumes: %s", delta.ErrSeveralTimelines, live)
+	slices.SortStableFunc(history.Timelines, func(a, b *delta.Timeline) int { return a.Follows.Compare(b.Follows) })
+	if at.IsZero() {
+		return history
+	}
+	history.Timelines = slices.DeleteFunc(history.Timelines, func(t *delta.Timeline) bool { return t.Started.After(at) })
+	for _, t := range history.Timelines {
+		if t.Until.After(at) {
+			t.Until = at
 		}
 	}
-	return senior.Lineage, nil
+	return history
 }

@@ -88,6 +88,16 @@ func TestChooseTimeline(t *testing.T) {
 	const initial, several = snapshot.InitialTimeline, "several"
 	first := forked(original, "first", 10)
 	recovered := []*Backup{madeIn(original, 5), madeIn(first, 11)}
+	fork := &snapshot.Timeline{ID: "first", Recovery: "first", Parent: initial, ForkIndex: 1, Cause: "all-lost", Started: hour(10), Follows: hour(10)}
+	snapshotsAt := func(hours ...int) []*delta.Timeline {
+		known := []*snapshot.Manifest{{Name: snapshot.NewName("c", "new", hour(10)), Created: hour(10), Timeline: fork}}
+		for _, at := range hours {
+			known = append(known, &snapshot.Manifest{Name: snapshot.NewName("c", "old", hour(at)), Created: hour(at), Contents: snapshot.Contents{Term: 2}})
+		}
+		h, err := delta.ReadHistory(t.Context(), nil, "c", delta.HistoryOptions{Known: known})
+		require.NoError(t, err)
+		return h.Timelines
+	}
 	for name, c := range map[string]struct {
 		all     []*Backup
 		history []*delta.Timeline
@@ -96,14 +106,18 @@ func TestChooseTimeline(t *testing.T) {
 	}{
 		"after a recovery":          {recovered, nil, time.Time{}, "first"},
 		"before a recovery":         {recovered, nil, hour(9), initial},
-		"after a rehearsal":         {append(recovered, madeIn(original, 12)), nil, time.Time{}, initial},
+		"after a rehearsal":         {append(recovered, madeIn(original, 12)), snapshotsAt(7, 9, 11), time.Time{}, initial},
+		"an old host is back":       {append(recovered, madeIn(original, 12)), snapshotsAt(7, 9), time.Time{}, several},
+		"only it has backups":       {[]*Backup{madeIn(original, 12)}, snapshotsAt(7, 9), time.Time{}, several},
+		"no snapshots":              {append(recovered, madeIn(original, 12)), nil, time.Time{}, several},
+		"a manual fork":             {recovered[:1], []*delta.Timeline{stored(initial, "", 0, 12), stored("manual", "", 10, 12)}, time.Time{}, initial},
 		"during a rehearsal":        {append(recovered, madeIn(original, 12)), nil, hour(11), several},
-		"only snapshots show life":  {recovered, []*delta.Timeline{stored(initial, "", 0, 12)}, time.Time{}, initial},
+		"only snapshots show life":  {recovered, snapshotsAt(6, 9, 12), time.Time{}, initial},
 		"a rehearsal has the last":  {append(recovered, madeIn(original, 12), madeIn(first, 13)), nil, time.Time{}, several},
 		"recovered after rehearsal": {append(recovered, madeIn(forked(original, "second", 20), 21)), nil, time.Time{}, "second"},
 	} {
 		got := several
-		if l, err := ChooseTimeline(c.all, &delta.History{Timelines: c.history}, "", c.at); !errors.Is(err, delta.ErrSeveralTimelines) {
+		if l, _, err := ChooseTimeline(c.all, &delta.History{Timelines: c.history}, "", c.at); !errors.Is(err, delta.ErrSeveralTimelines) {
 			require.NoError(t, err)
 			got = l.Own().ID
 		}

@@ -111,6 +111,47 @@ func TestRehearsalIsNotLatest(t *testing.T) {
 	}
 }
 
+// TestReturnedHostIsNotLatest switches the lost manager on again, where a cron job makes backups.
+func TestReturnedHostIsNotLatest(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	s := newTimelines(t, lab.Options{Managers: 1, Workers: 1})
+	s.Leave("w1")
+	s.RemoveDown("m1", 1)
+	s.Check(s.Lab.Partition("w1"))
+	s.StartAgent("m1")
+	s.create("m1", "s-before")
+	s.EndAgent("m1", syscall.SIGKILL)
+	s.Kill("m1")
+	flags := append(s.SnapshotFlags(), "--any-signer", "--fenced", "m1", "--advertise-addr", s.Node("w1").Address.String())
+	token := s.Plan("w1", flags).Token
+	s.RunRecovery("w1", token, flags, nil)
+	s.StartAgent("w1")
+	s.create("w1", "s-recovered")
+	recovered, _ := s.timeline("w1")
+
+	s.Start("m1")
+	s.WaitFor("the old manager to lead", func() bool {
+		_, err := s.Secret("m1", "s-returned")
+		return err == nil
+	})
+	s.timeline("m1")
+	s.wantAmbiguous()
+	var command string
+	s.WaitFor("the recovered swarm to report the old one", func() bool {
+		command, _, _ = strings.Cut(lineWith(s.ReadStatus("w1").Findings(), "snapshot protect "), "`")
+		return command != ""
+	})
+	s.On("w1", strings.Fields(command)...)
+	s.timeline("m1")
+	s.wantStored("s-before s-recovered")
+	if _, notes, _ := s.Try("w1", "snapshot", "show", "latest"); !strings.Contains(notes, "timeline "+recovered+" is used") {
+		t.Errorf("the choice is not reported:\n%s", notes)
+	}
+
+	s.On("w1", "recover", "rollback", "--confirm", token)
+	s.wantStored("s-before s-returned")
+}
+
 // TestCopyByHandIsNotLatest starts a copy of the only manager's disk on a spare host. Its log looks
 // like that of a restarted manager, so only the real swarm can tell that it is a copy.
 func TestCopyByHandIsNotLatest(t *testing.T) {
