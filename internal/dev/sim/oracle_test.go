@@ -386,7 +386,7 @@ func (w *world) checkLatest() {
 func (s *swarm) hasRival() bool { return slices.ContainsFunc(s.swarms, s.isRival) }
 
 // isRival requires that a clone has run beside the real swarm s. The clone must also have outlived s, or
-// not be known to derive from s, or not be followed by a write of s.
+// not be known to derive from s, or not be followed by a write of s, or have begun at an election of s.
 func (s *swarm) isRival(c *swarm) bool {
 	if c == s { // compaction can remove the evidence that two timelines are one history
 		return c.split() && (c.byHand || s.autolock || s.compactAfter < 100)
@@ -394,5 +394,28 @@ func (s *swarm) isRival(c *swarm) bool {
 	if !c.clone || c.born.After(s.succeeded(s)) || !c.live() && !s.unnoticed && c.died.Add(2*s.skew).Before(s.born) {
 		return false
 	}
-	return c.live() || c.parent != s || c.unknownFork || !s.head.lastWrite().After(c.died.Add(2*s.skew))
+	return c.live() || c.parent != s || c.unknownFork || !s.head.lastWrite().After(c.died.Add(2*s.skew)) || s.electsAtStartOf(c)
+}
+
+// electsAtStartOf reports whether s had an election between its last upload before a clone began, and its
+// first upload after the clone's first snapshot. The store cannot distinguish that from an outage of s.
+func (s *swarm) electsAtStartOf(c *swarm) bool {
+	if len(c.bases) == 0 { // objects were deleted, which may have shown that s went on
+		return true
+	}
+	var term uint64
+	end := time.Now()
+	for at, p := range s.shipped {
+		if p.since.Before(c.born.Add(-2 * s.skew)) {
+			term = max(term, at.term)
+		}
+		if at.timed && at.at.After(c.bases[0].Created.Add(2*s.skew)) && p.since.Before(end) {
+			end = p.since
+		}
+	}
+	at := s.head
+	for at.at.After(end) {
+		at = at.parent
+	}
+	return at.term > term
 }

@@ -69,7 +69,7 @@ func TestSimulation(t *testing.T) {
 	}
 	if *seeds == 0 && count < soakSeeds {
 		all = append(all, 1097, 1516, 1577, 700031, 930166, 930681, 930784, 931196, 931646, 970165, 970481) // each has found a bug
-		all = append(all, 930221, 931139, 931536, 931897)                                                   // each has a refusal that the oracle must allow
+		all = append(all, 50, 930221, 931139, 931536, 931897)                                               // each has a refusal that the oracle must allow
 	}
 	var total tally
 	for _, seed := range all {
