@@ -52,7 +52,7 @@ func printReplaced(ctx context.Context, s *terminal.Streams, h *host.Host, v *re
 func newReplacedReport(v *replacement.Verdict, found volume.Leftovers) *replacedReport {
 	r := &replacedReport{Status: quorum.StatusCritical, Replaced: v, Leftovers: found}
 	r.Problems = []quorum.Finding{{
-		Code: "host-replaced", Status: r.Status, Subject: v.Hostname, Text: v.String() + ". " + v.DescribeRunning(), Runbook: "old-hosts-back",
+		Code: quorum.CodeHostReplaced, Status: r.Status, Subject: v.Hostname, Text: v.String() + ". " + v.DescribeRunning(), Runbook: "old-hosts-back",
 	}}
 	r.Commands.Copy = r.copyCommands()
 	r.Commands.Retire = append(r.leaveCommands(), "systemctl disable --now swarmdr")
@@ -135,7 +135,7 @@ func (r *replacedReport) text(screen terminal.Screen) string {
 		field("warning", terminal.Warning, text)
 	}
 	b.WriteString("\n" + r.table(screen) + "\n")
-	field("To do", terminal.Plain, "As root on this host, copy the data if you need it, and then retire or rejoin the host. "+
+	field("To do", terminal.Plain, "As root on this host, and never on its successor, copy the data if you need it. Then retire or rejoin the host. "+
 		"Each of these leaves the old swarm for good, which stops its tasks here. See `swarmdr runbook "+r.Problems[0].Runbook+"`.")
 	if len(r.Commands.Copy) > 0 {
 		field("Copy", terminal.Plain, "Copy the data into a new directory on NEWHOST, which runs the recovered service:", r.Commands.Copy...)
