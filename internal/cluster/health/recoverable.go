@@ -22,7 +22,7 @@ type storeCheck struct {
 	cluster, dir        string
 	trusted, recipients []string
 	key                 func() (unlock.Key, error)
-	// kitSigners can include a copy of the swarm, whose timeline a recovery with the kit would find.
+	// kitSigners are trusted by the kit alone, as after a rehearsal. A recovery would find their timelines.
 	kitSigners []string
 	// every is the configured interval of shipping, 0 if it is off.
 	every time.Duration
@@ -46,7 +46,7 @@ func (c *storeCheck) check(ctx context.Context, store snapshot.Store) (quorum.St
 	}
 	defer log.Close()
 	own := obviousTimeline(h, log.own())
-	if own == nil || (own.ID != snapshot.InitialTimeline && h.Get(own.ID).Until.Sub(own.Started) <= delta.RivalPeriod) {
+	if own == nil || len(c.kitSigners) > 0 || (own.ID != snapshot.InitialTimeline && h.Get(own.ID).Until.Sub(own.Started) <= delta.RivalPeriod) {
 		o.Period = delta.RivalPeriod // the newest snapshots may hide another timeline
 		if h, err = delta.ReadHistory(ctx, store, c.cluster, o); err != nil {
 			return s, nil, err

@@ -37,7 +37,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 		key: sync.OnceValues(func() (unlock.Key, error) { return h.UnlockKey(ctx) }),
 	}
 	if len(trusted) > 0 { // otherwise any signer counts
-		c.kitSigners = kitsync.Signers(ctx, h, c.cluster)
+		c.kitSigners = slices.DeleteFunc(kitsync.Signers(ctx, h, c.cluster), func(s string) bool { return slices.Contains(trusted, s) })
 	}
 	if recipients, err := new(host.Recipients).Parse(h.Config, ""); err == nil { // otherwise each backup fails
 		c.recipients = recipients.Names()

@@ -80,7 +80,7 @@ func KeepsKey(ctx context.Context, h *host.Host, cluster, fingerprint string) bo
 	return err == nil && slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return r.Subject == fingerprint })
 }
 
-// Signers returns the signers that the kit trusts. It reads only the copy in the state directory.
+// Signers returns the signers that the kit trusts, without its anchor. It reads only the copy in the state directory.
 func Signers(ctx context.Context, h *host.Host, cluster string) []string {
 	if h.Config.Kit.Anchor == "" {
 		return nil
@@ -89,5 +89,5 @@ func Signers(ctx context.Context, h *host.Host, cluster string) []string {
 	if err != nil {
 		return nil
 	}
-	return l.Trusted()
+	return l.Trusted()[1:]
 }

@@ -3,7 +3,6 @@ package standing
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -80,8 +79,14 @@ func (c *check) readStore(ctx context.Context, store snapshot.Store) (found stor
 		return found, err
 	}
 	found.recoveries = c.laterRecoveries(history)
-	found.accepted, err = c.readAcceptance(ctx, store, history)
-	return found, err
+	var last time.Time
+	for _, t := range history.Timelines {
+		last = later(last, t.Accepted())
+	}
+	if slices.ContainsFunc(history.Timelines, func(t *delta.Timeline) bool { return c.isOwn(t) && t.Accepted().Equal(last) }) {
+		found.accepted = last
+	}
+	return found, nil
 }
 
 // signersOfKit never returns an empty list, which would trust anybody.
@@ -110,24 +115,4 @@ func (c *check) laterRecoveries(h *delta.History) (all []replacement.Recovery) {
 		})
 	}
 	return all
-}
-
-// readAcceptance returns zero unless this host's timeline is the one that was accepted last.
-func (c *check) readAcceptance(ctx context.Context, store snapshot.Store, h *delta.History) (time.Time, error) {
-	markers, err := snapshot.Protections(ctx, store, c.cluster+"/")
-	if errors.Is(err, snapshot.ErrStore) {
-		return time.Time{}, err
-	}
-	var last snapshot.Marker
-	for _, marker := range markers {
-		if marker.AcceptsBreaks && marker.At.After(last.At) {
-			last = marker
-		}
-	}
-	for _, t := range h.Timelines {
-		if c.isOwn(t) && slices.ContainsFunc(t.Snapshots, func(m *snapshot.Manifest) bool { return m.Name == last.Name }) {
-			return last.At, nil
-		}
-	}
-	return time.Time{}, nil
 }

@@ -181,7 +181,8 @@ func (a *application) rejoin(t *testing.T, h oldHost) {
 	screen := h.awaitReplaced(t)
 	wantContains(t, screen, "docker swarm join-token "+h.role)
 	token := first.must(t, "docker", "swarm", "join-token", "-q", h.role)
-	screen = strings.NewReplacer("TOKEN", token, "MANAGER", a.address(0)+":2377").Replace(screen)
+	require.WriteFile(t, h.path("/root/token"), token) // the commands are logged
+	screen = strings.NewReplacer("TOKEN", "$(cat token)", "MANAGER", a.address(0)+":2377").Replace(screen)
 	defer a.removeNode(t, h.agentHost)
 	h.follow(t, commandsBelow(t, screen, "Rejoin")...)
 
