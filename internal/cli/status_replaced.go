@@ -70,7 +70,8 @@ func (r *replacedReport) leaveCommands() []string {
 	id := r.Replaced.NodeID
 	return []string{
 		"if docker info 2>&1 | grep -qE " + shellQuote("Swarm: locked|NodeID: ("+id+")?$") + "; then docker swarm leave --force; fi",
-		"docker ps -aq -f is-task=true -f " + shellQuote("label=com.docker.swarm.node.id="+id) + " | xargs -r docker rm -f",
+		"f=" + shellQuote("label=com.docker.swarm.node.id="+id) +
+			`; docker ps -aq -f is-task=true -f $f | xargs -r docker rm -f 2>/dev/null; ! docker ps -q -f is-task=true -f $f | grep .`, // dockerd may be removing them too
 	}
 }
 

@@ -114,7 +114,10 @@ func (c *check) inspectHost(ctx context.Context) (hasLeader bool) {
 	e.Previous = c.Verdict
 	e.Accepted = Accepted(stateDir)
 	e.Overruled = overruledTimeline(stateDir, c.NodeID)
-	own := AskSwarm(ctx, c.client, c.NodeID)
+	var own replacement.Answer
+	if !e.IsWorker { // its dockerd would log an error
+		own = AskSwarm(ctx, c.client, c.NodeID)
+	}
 	if hasLeader = own.Membership == replacement.Member; hasLeader {
 		c.setTimeline(own.Timeline)
 		e.Managers = append(e.Managers, own)

@@ -215,7 +215,7 @@ func (r *rack) removeNode(t *testing.T, h agentHost) {
 func (r *rack) wantOneLeader(t *testing.T, old []oldHost) {
 	var leaders []string
 	for _, h := range r.hosts[:r.managers] {
-		if h.pid != 0 {
+		if !slices.ContainsFunc(old, func(o oldHost) bool { return o.host == h.host }) { // a slot may have no successor
 			leaders = append(leaders, h.follow(t, "docker node ls --format '{{.ID}} {{.Hostname}} {{.ManagerStatus}}' | grep Leader"))
 		}
 	}
