@@ -60,7 +60,7 @@ var cliTopics = map[string]string{
 	"key":       "[Everyday tasks](everyday.md#keep-the-unlock-key)",
 	"kit":       "[Recovery kit](kit.md)",
 	"lab":       "[Lab](lab.md)",
-	"log":       "[Everyday tasks](everyday.md#read-the-log), [times](times.md)",
+	"log":       "[Raft log](raft-log.md), [times](times.md)",
 	"metrics":   "[Metrics](metrics.md)",
 	"notify":    "[Notifications](notifications.md)",
 	"quorum":    "[Findings](findings.md)",

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
@@ -16,9 +17,13 @@ func runbookQuorumLost(t *testing.T) {
 func recoverQuorumLost(t *testing.T) {
 	r := newRunbook(t, "quorum-lost", "m3", lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	r.Hosts["each manager that is left"] = []string{"m3"}
-	backups(r)
+	v := backupsWithKit(r)
 	r.Populate("m1")
+	v.CreateService("files", "--constraint node.hostname==m1 "+lab.TaskImage)
+	files := v.Fill(v.VolumeDir("m1", "files"))
+	v.Must("volume", "backup")
 	r.Kill("m1", "m2")
+	r.LoseVolumes("m1")
 	r.Lose([]string{"m1", "m2"})
 	r.Words["LOST"], r.Words["MANAGERS"] = "m1,m2", flags(r, "m1", "m2")
 	symptom(r, "m3", "docker node ls")
@@ -29,6 +34,17 @@ func recoverQuorumLost(t *testing.T) {
 	r.Follow()
 	wantManagers(r, "m3")
 	r.WantKey("m3", true)
+	v.WantFiles(v.VolumeDir("m1", "files"), files)
+	v.WantReleased("files", "m1")
+}
+
+func backupsWithKit(r *e2e.Runbook) *e2e.VolumeRig {
+	r.Helper()
+	backups(r)
+	v := e2e.VolumeRigOf(r.Fixture)
+	v.CreateKit()
+	r.Words["KITFILE"] = v.Dir + "/kit.txt"
+	return v
 }
 
 // recoverSeveralLeft loses two of four managers. m4 was down while writes were
@@ -36,7 +52,7 @@ func recoverQuorumLost(t *testing.T) {
 func recoverSeveralLeft(t *testing.T) {
 	r := newRunbook(t, "quorum-lost", "m3", lab.Options{Managers: 4, Autolock: true})
 	r.Hosts["each manager that is left"] = []string{"m3", "m4"}
-	backups(r)
+	backupsWithKit(r)
 	r.AwaitLogs()
 	r.Kill("m4")
 	acked := r.Secrets("m1", "acked", 3)

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
 const deb = "swarmdr_1.2.3_amd64.deb"
@@ -129,7 +130,12 @@ func TestSetupWithoutPackage(t *testing.T) {
 		return err
 	})
 
-	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[1])...)
+	const signingKey = "/var/lib/swarmdr/state/signing.key"
+	h.follow(t, "test -e "+signingKey, "touch "+engine.SudoRuleFile)
+	for _, block := range codeBlocks(documentSection(t, "docs/install.md", "Uninstall"), "sh") {
+		h.follow(t, commandLines(block)...)
+	}
+	h.follow(t, "test ! -e "+signingKey, "test ! -e "+engine.SudoRuleFile)
 	h.follow(t, "! systemctl cat swarmdr && ! command -v swarmdr && test -e /etc/swarmdr/unlock-key")
 }
 
