@@ -218,7 +218,7 @@ func printWarnings(b *sheet, p *recovery.Plan) {
 		case isService && !strings.Contains(service, " "):
 			all = append(all, remarkOn(service, rest))
 		case host >= 0:
-			all = append(all, remark{text, "hosts ", p.Mapping[host].String(), ": " + rest})
+			all = append(all, remark{text, "For each of the hosts ", p.Mapping[host].String(), ": " + rest})
 		default:
 			all = append(all, remark{text: text})
 		}

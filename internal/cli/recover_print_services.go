@@ -141,9 +141,9 @@ func (v planScreen) printServices(b *sheet) {
 	v.printBackups(b)
 	var risks, stranded []remark
 	for _, r := range v.AtRisk {
-		state := " are not protected: "
+		state := " are not protected, each because "
 		if r.State == inventory.NotKnown {
-			state = " may not be protected: "
+			state = " may not be protected, each because "
 		}
 		risks = append(risks, remark{r.String(), "", r.Service, state + maskService(r.Reason, r.Service)})
 	}
@@ -193,9 +193,9 @@ func (v planScreen) printGuards(b *sheet) {
 		service := "service " + f.Service
 		switch {
 		case f.Action == workload.CheckOnReturn:
-			waiting = append(waiting, remark{service + " starts when the run has found " + f.Home.String(), "", f.Service, " start when the run has found their data"})
+			waiting = append(waiting, remark{service + " starts when the run has found " + f.Home.String(), "services ", f.Service, " start when the run has found their data"})
 		case f.Held && f.Action != workload.Restore && f.Action != workload.Keep:
-			held = append(held, remark{service + " does not start without " + f.Home.String() + ".", "", f.Service, " do not start without their data."})
+			held = append(held, remark{service + " does not start without " + f.Home.String() + ".", "services ", f.Service, " do not start without their data."})
 		}
 	}
 	b.remarks("Waits", waiting)
@@ -233,10 +233,10 @@ func (v planScreen) printBackups(b *sheet) {
 		case fates.Of(f.Service, f.NodeID).Action == workload.ReportMove: // a warning has its command
 		case len(f.Kept) > 0:
 			text := fmt.Sprintf("%s keeps the files that are there, and does not get %s", service, f.Backup)
-			unused = append(unused, remark{text, "", f.Service, " keep the files that are on " + f.Hostname + ", and do not get their backups"})
+			unused = append(unused, remark{text, "services ", f.Service, " keep the files that are on " + f.Hostname + ", and do not get their backups"})
 		case f.Problem != "":
 			text := fmt.Sprintf("%s cannot get %s: %s", service, f.Backup, f.Problem)
-			unused = append(unused, remark{text, "", f.Service, " cannot get their backups: " + f.Problem})
+			unused = append(unused, remark{text, "services ", f.Service, " cannot get their backups: " + f.Problem})
 		case v.question == "" || v.offersRun || b.verbose: // the question has the same advice
 			before := "If " + f.Hostname + " is lost, add " + flagFor(v.Plan, f.NodeID) + " " + f.Hostname + "=ssh://root@ADDRESS to restore "
 			text := before + f.Service + "."

@@ -57,6 +57,25 @@ Stranded   the constraints of service app match only m4, and will match no node
 	}
 }
 
+func TestLogLossOfACopiedDisk(t *testing.T) {
+	p := readRecovery(t, "quorum").Plan.Plan
+	p.Fences = []recovery.Fence{{Name: "m1", Lost: "any writes"}}
+	const want = "Any changes to the swarm that reached the old m1 but not this host."
+	if got := strings.Join(summarizeLogLoss(p), "\n"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestResultsOnStderrHaveNoColours(t *testing.T) {
+	var b strings.Builder
+	s := &terminal.Streams{Err: &b, Screen: terminal.Screen{Columns: 80, Colour: true}}
+	r := readRecovery(t, "run-incomplete")
+	require.NoError(t, printJournal(onStderr(s.Safe()), r.Journal, "", journalFormat{}))
+	if got := b.String(); strings.Contains(got, `\u001b`) || !strings.Contains(got, "warning") {
+		t.Errorf("printed %q", got)
+	}
+}
+
 func TestPrintProblems(t *testing.T) {
 	j := &recovery.Journal{}
 	printed := func() string {
@@ -72,7 +91,7 @@ func TestPrintProblems(t *testing.T) {
 		j.Problems = append(j.Problems, recovery.Problem{Service: name, Reason: "It waits.", Remedy: "Run `copy " + name + "`."})
 	}
 	j.Problems = append(j.Problems, recovery.Problem{Node: "m2", Reason: "It is cut off.", Remedy: "Restart it."})
-	const want = "services a, b and c: It waits.\nTo do      Run `copy SERVICE`.\n\nProblem    node m2: It is cut off.\nTo do      Restart it.\n"
+	const want = "Each of the services a, b and c waits.\nTo do      Run `copy SERVICE`.\n\nProblem    node m2: It is cut off.\nTo do      Restart it.\n"
 	if got := printed(); got != want {
 		t.Errorf("printed\n%s\nwant\n%s", got, want)
 	}

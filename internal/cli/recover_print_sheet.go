@@ -87,9 +87,15 @@ type remark struct {
 	before, subject, after string
 }
 
-// remarkOn returns a remark that is merged with the same text about other services.
+// remarkOn returns a remark that is merged with the same text about other services. The text is in the singular,
+// so the merged entry is about each service.
 func remarkOn(service, text string) remark {
-	return remark{"service " + service + ": " + text, "services ", service, ": " + maskService(text, service)}
+	single := "service " + service + ": " + text
+	masked := maskService(text, service)
+	if pronoun, predicate, _ := strings.Cut(masked, " "); strings.EqualFold(pronoun, "it") {
+		return remark{single, "Each of the services ", service, " " + predicate}
+	}
+	return remark{single, "For each of the services ", service, ": " + masked}
 }
 
 // maskService replaces the name of a service with the placeholder SERVICE.

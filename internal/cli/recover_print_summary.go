@@ -203,7 +203,12 @@ func summarizeLogLoss(p *recovery.Plan) (lines []string) {
 	}
 	if len(unknown) > 0 {
 		slices.Sort(unknown)
-		add("Any changes to the swarm that reached %s but not %s.", strings.Join(unknown, " or "), e.Hostname)
+		survivor := e.Hostname
+		if i := slices.Index(unknown, survivor); i >= 0 { // this host has a copy of that manager's disk
+			unknown[i] = "the old " + survivor
+			survivor = "this host"
+		}
+		add("Any changes to the swarm that reached %s but not %s.", strings.Join(unknown, " or "), survivor)
 	}
 	return lines
 }

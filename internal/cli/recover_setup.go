@@ -30,11 +30,18 @@ func (o *recoverOptions) lacksKeySource(k *host.Kit) bool {
 	return k.Settings != nil && k.Settings.KeyProtected && o.KeyFile == "" && o.KeyCommand == ""
 }
 
+// onStderr returns streams that print their results on stderr. They have no colours, which stderr would show as text.
+func onStderr(s *terminal.Streams) *terminal.Streams {
+	redirected := *s
+	redirected.Out = s.Err
+	redirected.Screen = s.ErrScreen
+	return &redirected
+}
+
 // setUpAfterRecovery runs `swarmdr setup --kit`. Without systemd it leaves the agent to the operator.
 func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, p *recovery.Plan, node *volumes.NodeSettings) error {
-	out := *s
 	if o.json() { // stdout has the journal
-		out.Out = s.Err
+		s = onStderr(s)
 	}
 	so := &setupOptions{hostOptions: o.hostOptions, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
 	so.hasNextSteps = !so.setup.NoAgent && !slices.ContainsFunc(o.Named, func(m string) bool { return !strings.Contains(m, "=ssh://") }) && len(o.Named) > 0
@@ -50,7 +57,7 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 		so.KeyFile = o.KeyFile
 		so.KeyCommand = o.KeyCommand
 	}
-	if err := runSetup(ctx, &out, so); err != nil {
+	if err := runSetup(ctx, s, so); err != nil {
 		command := "swarmdr setup --kit " + shellQuote(k.Path)
 		for _, file := range o.Files {
 			command += " --identity " + shellQuote(file)

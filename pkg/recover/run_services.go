@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // holdServices holds services in a swarm with a quorum.
@@ -253,9 +254,9 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	switch {
 	case len(r.journal.Problems) == 0:
-		r.o.Progress(fmt.Sprintf("The services are back: %d of %[1]d run as before.", len(before)))
+		r.o.Progress(fmt.Sprintf("The services are back: %d of %s as before.", len(before), words.Count(len(before), "runs", "run")))
 	case len(workers) == 0:
-		r.o.Progress(fmt.Sprintf("%d of %d services run their tasks.", len(before)-len(short), len(before)))
+		r.o.Progress(fmt.Sprintf("All tasks are running for %d of %s.", len(before)-len(short), words.Count(len(before), "service", "services")))
 	}
 	if r.plan().serves() {
 		return nil

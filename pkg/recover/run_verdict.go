@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // outcome is the state of the services at the end of a run.
@@ -73,7 +74,8 @@ func (o outcome) endedHolds() (problems []Problem) {
 
 func (o outcome) shortfalls(held []workload.Held) (problems []Problem) {
 	for _, f := range o.short {
-		p := Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy}
+		reason := fmt.Sprintf("It runs %d of %s. %s", f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
+		p := Problem{Service: f.Service, Reason: reason, Remedy: f.Remedy}
 		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Remedy != p.Remedy {
 			p.Remedy += " The service is held, so that it cannot start without its data. " + h.Remedy
 		}

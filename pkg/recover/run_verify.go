@@ -152,7 +152,7 @@ func missingTasks(services []Service) (short []string, running int) {
 	for _, s := range services {
 		running += s.Running()
 		if s.Running() < s.Desired {
-			short = append(short, fmt.Sprintf("service %s runs %d of %d tasks", s.Name, s.Running(), s.Desired))
+			short = append(short, fmt.Sprintf("service %s runs %d of %s", s.Name, s.Running(), words.Count(s.Desired, "task", "tasks")))
 		}
 	}
 	return short, running

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
@@ -206,7 +207,7 @@ func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, tim
 		return err
 	}
 	f := short[0]
-	reason := fmt.Sprintf("service %s runs %d of %d tasks and stays held. %s", f.Service, f.Running, f.Expected, f.Reason)
+	reason := fmt.Sprintf("service %s runs %d of %s and stays held. %s", f.Service, f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
 	return &ReleaseError{Reason: reason, Remedy: f.Remedy}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -50,7 +51,7 @@ func tallyOf(nodes []Node) (t tally) {
 func (t tally) hasQuorum() bool { return t.reachable >= quorum.Majority(t.voters) }
 
 func (t tally) String() string {
-	return fmt.Sprintf("%d of %d voters reachable, %d needed", t.reachable, t.voters, quorum.Majority(t.voters))
+	return fmt.Sprintf("%d of %s reachable, %d needed", t.reachable, words.Count(t.voters, "voter", "voters"), quorum.Majority(t.voters))
 }
 
 // describe formats the tally for the text of a step.

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -26,15 +27,15 @@ func (i *inspector) checkState() {
 		i.note("format", StatusWarning, "%s fields from a Docker Engine that is newer than this program; the fields are preserved", words.Count(n, "object has", "objects have"))
 	}
 	voter := slices.ContainsFunc(i.state.Members, func(m raftlog.Member) bool { return m.RaftID == self.RaftID })
-	i.require("membership", voter, "this manager (raft ID %x) is one of %d voters", self.RaftID, len(i.state.Members))
+	i.require("membership", voter, fmt.Sprintf("this manager (raft ID %x)", self.RaftID), "a voter, and the swarm has "+words.Count(len(i.state.Members), "voter", "voters"))
 	_, known := i.state.Object(raftlog.KindNode, self.NodeID)
-	i.require("node-object", known, "its node %s is in the swarm", self.NodeID)
+	i.require("node-object", known, "its node "+self.NodeID, "in the swarm")
 	cluster, err := i.state.Cluster()
 	if err != nil {
 		i.note("cluster", StatusDamaged, "%v", err)
 		return
 	}
-	i.require("cluster", cluster.Spec.Annotations.Name == "default", "there is one cluster object, %s, and its name is default", cluster.ID)
+	i.require("cluster", cluster.Spec.Annotations.Name == "default", "the only cluster object, "+cluster.ID+",", "named default")
 	i.checkUnlockKey(cluster)
 	if len(cluster.RootCA.CAKey) > 0 {
 		i.note("ca-key", StatusOK, "the log contains the CA key, so certificates can be renewed from it")
@@ -43,13 +44,13 @@ func (i *inspector) checkState() {
 	}
 }
 
-// require reports a sentence as ok if it holds, otherwise as damage.
-func (i *inspector) require(check string, holds bool, format string, args ...any) {
+// require reports "SUBJECT is PROPERTY" as ok if it holds, and otherwise its negation as damage.
+func (i *inspector) require(check string, holds bool, subject, property string) {
 	if holds {
-		i.note(check, StatusOK, format, args...)
+		i.note(check, StatusOK, "%s is %s", subject, property)
 		return
 	}
-	i.note(check, StatusDamaged, "not true: "+format, args...)
+	i.note(check, StatusDamaged, "%s is not %s", subject, property)
 }
 
 // checkUnlockKey compares the node key with the unlock key in the cluster
@@ -114,13 +115,13 @@ func (i *inspector) checkCertificates() {
 
 func (i *inspector) checkChain(chain, roots []*x509.Certificate) {
 	leaf := chain[0]
-	i.require("certificate-chain", IsIssuedBy(roots, chain), "the node certificate is from the CA in %s", nodecert.RootFile)
-	i.require("certificate-role", slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-manager"), "the certificate has the manager role")
+	i.require("certificate-chain", IsIssuedBy(roots, chain), "the node certificate", "from the CA in "+nodecert.RootFile)
+	i.require("certificate-role", slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-manager"), "the certificate", "for the manager role")
 	if i.log != nil {
-		i.require("certificate-node", leaf.Subject.CommonName == i.log.Self().NodeID, "the certificate belongs to the node that wrote the log")
+		i.require("certificate-node", leaf.Subject.CommonName == i.log.Self().NodeID, "the certificate", "for the node that wrote the log")
 	}
 	if i.nodeKey != nil {
-		i.require("certificate-key", samePublicKey(leaf, i.nodeKey) == nil, "the certificate matches the node key")
+		i.require("certificate-key", samePublicKey(leaf, i.nodeKey) == nil, "the certificate", "for the node key")
 	}
 	i.checkIssuer(chain, roots)
 	i.checkDates(leaf)
@@ -134,7 +135,7 @@ func (i *inspector) checkIssuer(chain, roots []*x509.Certificate) {
 	if err != nil {
 		return // checkState has reported it
 	}
-	i.require("certificate-cluster", slices.Equal(chain[0].Subject.Organization, []string{cluster.ID}), "the certificate is for cluster %s", cluster.ID)
+	i.require("certificate-cluster", slices.Equal(chain[0].Subject.Organization, []string{cluster.ID}), "the certificate", "for cluster "+cluster.ID)
 	const check = "certificate-ca"
 	own, err := parseCertificates(nodecert.RootFile, cluster.RootCA.CACert)
 	known := err == nil && IsIssuedBy(own, chain)
@@ -144,7 +145,7 @@ func (i *inspector) checkIssuer(chain, roots []*x509.Certificate) {
 	case known && !slices.EqualFunc(roots, own, (*x509.Certificate).Equal):
 		i.note(check, StatusWarning, "the certificate is from the CA of the cluster object, which is not byte for byte the CA in %s; join tokens contain its digest", nodecert.RootFile)
 	default:
-		i.require(check, known, "the certificate is from the CA of the cluster object")
+		i.require(check, known, "the certificate", "from the CA of the cluster object")
 	}
 }
 

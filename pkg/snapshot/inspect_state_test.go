@@ -27,10 +27,10 @@ func TestInspectState(t *testing.T) {
 			s.Update(func(tx store.Tx) error { return store.DeleteCluster(tx, s.ClusterID()) })
 		}, "cluster", "0 found"},
 		"two clusters":   {func(s *swarmgen.Swarm) { s.Update(secondCluster) }, "cluster", "2 found"},
-		"other name":     {func(s *swarmgen.Swarm) { s.Update(renamed(s.ClusterID())) }, "cluster", "its name is default"},
-		"no node":        {func(s *swarmgen.Swarm) { s.Update(func(tx store.Tx) error { return store.DeleteNode(tx, s.NodeID()) }) }, "node-object", "is in the swarm"},
-		"removed":        {func(s *swarmgen.Swarm) { s.RemoveMember(s.Self().RaftID) }, "membership", "is one of 0 voters"},
-		"removed of 2":   {func(s *swarmgen.Swarm) { s.Join("m2", "10.0.0.2:2377"); s.RemoveMember(s.Self().RaftID) }, "membership", "is one of 1 voters"},
+		"other name":     {func(s *swarmgen.Swarm) { s.Update(renamed(s.ClusterID())) }, "cluster", "is not named default"},
+		"no node":        {func(s *swarmgen.Swarm) { s.Update(func(tx store.Tx) error { return store.DeleteNode(tx, s.NodeID()) }) }, "node-object", "is not in the swarm"},
+		"removed":        {func(s *swarmgen.Swarm) { s.RemoveMember(s.Self().RaftID) }, "membership", "is not a voter, and the swarm has 0 voters"},
+		"removed of 2":   {func(s *swarmgen.Swarm) { s.Join("m2", "10.0.0.2:2377"); s.RemoveMember(s.Self().RaftID) }, "membership", "is not a voter, and the swarm has 1 voter"},
 		"nothing at all": {func(*swarmgen.Swarm) {}, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

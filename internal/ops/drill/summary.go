@@ -54,19 +54,37 @@ func (s *section) field(label, text string) {
 	}
 }
 
-// remark is a text about a service.
-type remark struct{ subject, text string }
+// remark is a text about a service. If it has a state, such as "at risk", the text is the reason for that state.
+type remark struct{ subject, state, text string }
+
+// about formats the remark for all subjects that share it. The text is in the singular.
+func (r remark) about(subjects []string) string {
+	reason := strings.TrimSuffix(r.text, ".") + "."
+	kind := words.Plural(len(subjects), "Service", "Services")
+	if slices.ContainsFunc(subjects, func(name string) bool { return workload.ParseSubject(name).Kind == workload.IncludedSubject }) {
+		kind = words.Plural(len(subjects), "The included data", "The services or included data")
+	}
+	switch {
+	case r.state == "" && len(subjects) == 1:
+		return r.subject + ": " + r.text
+	case r.state == "":
+		return "For each of " + words.List(subjects) + ": " + r.text
+	case len(subjects) == 1:
+		return fmt.Sprintf("%s %s is %s, because %s", kind, r.subject, r.state, reason)
+	}
+	return fmt.Sprintf("%s %s are %s, each because %s", kind, words.List(subjects), r.state, reason)
+}
 
 // remarks adds each text once, after all its subjects.
 func (s *section) remarks(label string, all []remark) {
 	subjects := map[string][]string{}
 	for _, r := range all {
-		subjects[r.text] = append(subjects[r.text], r.subject)
+		subjects[r.state+r.text] = append(subjects[r.state+r.text], r.subject)
 	}
 	for _, r := range all {
-		if names := subjects[r.text]; names != nil {
-			s.field(label, words.List(slices.Compact(names))+": "+r.text)
-			delete(subjects, r.text)
+		if names := subjects[r.state+r.text]; names != nil {
+			s.field(label, r.about(slices.Compact(names)))
+			delete(subjects, r.state+r.text)
 		}
 	}
 }
@@ -75,12 +93,12 @@ func (s *section) addFailures() {
 	var all []remark
 	for _, one := range s.Started {
 		if one.Result == health.Failed {
-			all = append(all, remark{one.Service, one.Reason})
+			all = append(all, remark{subject: one.Service, text: one.Reason})
 		}
 	}
 	for _, v := range s.Volumes {
 		if v.Error != "" {
-			all = append(all, remark{workload.ParseSubject(v.Service).Describe() + " on " + cmp.Or(v.Hostname, "no node"), v.Error})
+			all = append(all, remark{subject: workload.ParseSubject(v.Service).Describe() + " on " + cmp.Or(v.Hostname, "no node"), text: v.Error})
 		}
 	}
 	isInVerdict := func(r remark) bool { return strings.Contains(s.Error, r.subject+": "+r.text) }
@@ -105,25 +123,25 @@ func (s *section) addWarnings() {
 	for _, one := range s.Started {
 		hasFailed[one.Service] = one.Result == health.Failed
 		if one.Result == health.NotTested {
-			all = append(all, remark{one.Service, "not tested: " + one.Reason})
+			all = append(all, remark{one.Service, "not tested", one.Reason})
 		}
 		for _, text := range one.Cautions {
-			all = append(all, remark{one.Service, text})
+			all = append(all, remark{subject: one.Service, text: text})
 		}
 	}
 	for _, v := range s.Volumes {
 		hasFailed[v.Service] = hasFailed[v.Service] || v.Error != ""
 		for _, text := range v.Cautions {
-			all = append(all, remark{v.Service, text})
+			all = append(all, remark{subject: v.Service, text: text})
 		}
 	}
 	for _, v := range s.AtRisk {
 		if !hasFailed[v.Service] {
-			all = append(all, remark{v.Service, "at risk: " + v.Reason})
+			all = append(all, remark{v.Service, "at risk", v.Reason})
 		}
 	}
 	for _, d := range s.dataWithoutBackup() {
-		all = append(all, remark{d.Service, "the data has no backup, so a recovery does not restore it"})
+		all = append(all, remark{d.Service, "at risk", "its data has no backup, so a recovery does not restore it"})
 	}
 	s.remarks("warning", all)
 	if s.Services != nil && s.Services.Serious() {

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -74,5 +75,5 @@ func stillLocked(outcomes []keyring.Outcome) error {
 			}
 		}
 	}
-	return fmt.Errorf("%d of %d managers are not unlocked: %w", len(failed), len(outcomes), worst)
+	return fmt.Errorf("could not unlock %d of %s: %w", len(failed), words.Count(len(outcomes), "manager", "managers"), worst)
 }

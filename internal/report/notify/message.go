@@ -49,7 +49,10 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 		text += r.Quorum.Sentence
 	default:
 		code, subject, _ := strings.Cut(strings.TrimPrefix(key, critical), " ")
-		text += strings.TrimSpace("no more " + code + " " + subject)
+		text += "the finding " + code + " has cleared"
+		if subject != "" {
+			text += " for " + subject
+		}
 	}
 	lines := []string{text, fmt.Sprintf("It lasted from %s to %s. %s", formatTime(c.Since), formatTime(r.At), origin(r))}
 	return compose("swarmdr "+r.Local.Hostname+": "+text, lines)

@@ -223,10 +223,10 @@ func (s view) next() []row {
 		}
 		switch {
 		case one.Running:
-			runs = append(runs, name+" is running")
+			runs = append(runs, name+" (running now)")
 		case one.Next.IsZero():
 		case s.At.Sub(one.Next) > time.Minute:
-			runs = append(runs, name+" is overdue")
+			runs = append(runs, name+" (overdue)")
 		default:
 			runs = append(runs, name+" in "+units.Age(max(one.Next.Sub(s.At), 0)))
 		}

@@ -68,7 +68,7 @@ func (d *decider) checkQuorum() Decision {
 	case !led:
 		return wait("the swarm has no leader")
 	case len(d.alive) < quorum.Majority(len(d.voters)):
-		return wait("only %d of %d managers are confirmed to be running", len(d.alive), len(d.voters))
+		return wait("only %d of %d managers %s confirmed to be running", len(d.alive), len(d.voters), words.Plural(len(d.alive), "is", "are"))
 	}
 	return Decision{}
 }

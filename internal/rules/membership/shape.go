@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 const (
@@ -29,7 +30,7 @@ func (d *decider) reshape() Decision {
 	have := len(d.voters)
 	switch {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
-		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
+		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there %s %d of %d managers", words.Plural(have, "is", "are"), have, d.Managers))
 		return d.unlessDemoted(d.whenSteady(d.whenStable(grow)))
 	case len(unreachable) > 0:
 		return d.replace(slices.MaxFunc(unreachable, func(a, b Node) int { return cmp.Compare(a.UnreachableFor, b.UnreachableFor) }))

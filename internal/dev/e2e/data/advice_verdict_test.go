@@ -73,7 +73,7 @@ func testOneVerdict(r *adviceRig) {
 		r.wantWords(out, warning)
 	}
 	wantAtRisk("status", all)
-	wantSame("drill --volumes", "mistyped: at risk")
+	wantSame("drill --volumes", "Service mistyped is at risk, because")
 
 	r.Succeed("m1", "docker swarm leave --force")
 	r.WaitFor("the volumes to be removed", func() bool {

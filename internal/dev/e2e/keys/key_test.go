@@ -184,7 +184,7 @@ func (k keyRig) testUnlock(unlock.Key) {
 	wrong := filepath.Join(k.Dir, "wrong.key")
 	k.Write(wrong, "SWMKEY-1-"+strings.Repeat("A", 43)+"\n")
 	said := k.key(4, "unlock", "--lab", k.Lab.Dir(), "--unlock-key-file", wrong)
-	k.wantPrinted(said, "m1 wrong key", "m3 wrong key", "3 of 3 managers are not unlocked", "hint: the key may have been rotated")
+	k.wantPrinted(said, "m1 wrong key", "m3 wrong key", "could not unlock 3 of 3 managers", "hint: the key may have been rotated")
 	k.wantPrinted(k.key(4, "escrow", "-r", k.Recipient, "--out", filepath.Join(k.Dir, "none.age")), "needs to be unlocked", "hint: `swarmdr key unlock`")
 
 	said = k.key(0, append([]string{"unlock"}, k.ManagerFlags([]string{"m2", "m3"})...)...)
@@ -259,7 +259,7 @@ func (k keyRig) testRotateMissed(unlock.Key) {
 
 	k.Start("m3")
 	k.wantStates("active active locked")
-	k.wantPrinted(k.key(4, "unlock", "--lab", k.Lab.Dir()), "m1 was not locked", "m3 wrong key", "1 of 3 managers are not unlocked")
+	k.wantPrinted(k.key(4, "unlock", "--lab", k.Lab.Dir()), "m1 was not locked", "m3 wrong key", "could not unlock 1 of 3 managers")
 	k.wantPrinted(k.key(0, "unlock", "--lab", k.Lab.Dir(), "--unlock-key-file", kept), "m3 unlocked")
 	k.WaitFor("m3 takes the key that it missed", func() bool { return k.opens("m3", third) })
 	k.wantPrinted(k.key(0, "check", "--dir", dir), "m3/data/swarm: current")
@@ -335,8 +335,8 @@ func (k keyRig) testUnlockHangs(unlock.Key) {
 	if took := time.Since(begin); took < 3*time.Second || took >= time.Minute { // the default timeout
 		k.Errorf("it took %s with a limit of 3 s", took)
 	}
-	k.wantPrinted(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost. Check `swarmdr quorum`")
+	k.wantPrinted(said, "m1 timed out", "could not unlock 1 of 1 manager:", "hint: the quorum may be lost. Check `swarmdr quorum`")
 	// From now on dockerd takes 20 s to report its own state.
 	said = k.key(1, append([]string{"unlock", "--timeout", "2s"}, k.ManagerFlags([]string{"m2"})...)...)
-	k.wantPrinted(said, "this manager timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
+	k.wantPrinted(said, "this manager timed out", "m2 failed", "could not unlock 2 of 2 managers", "hint: the quorum may be lost")
 }

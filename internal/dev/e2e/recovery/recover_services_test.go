@@ -72,7 +72,7 @@ func testHeldOnPeer(a *e2e.Application, flags []string) {
 	}
 	a.WantPrinted("m1", e2e.VerbosePlan(flags), want...)
 	a.WantProblems("m1", e2e.RecoverRun(a.Plan("m1", flags).Token, flags),
-		"services byid, bylabel, byname and db: It runs 0 of 1 tasks. It waits for its data: volume SERVICE on m2.")
+		"Each of the services byid, bylabel, byname and db runs 0 of 1 task. It waits for its data: volume SERVICE on m2.")
 	wantNoVolumes(a.Fixture, held...)
 	for _, name := range held {
 		a.Succeed(a.Home, "docker volume create "+name)
