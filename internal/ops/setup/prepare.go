@@ -255,12 +255,24 @@ func (r *run) tryStore(ctx context.Context, store snapshot.Store) error {
 		}
 	}
 	r.progressf("Store", "%s works", store.URL())
-	for _, a := range report {
-		if a.Verdict == snapshot.CheckWarn {
-			r.warnf("%s: %s", a.Seen, a.Do)
-		}
+	for _, note := range storeNotes(report) {
+		r.warnf("%s", note)
 	}
 	return nil
+}
+
+// storeNotes returns each warning once. A remedy that begins with "none: " explains why nothing needs to be done.
+func storeNotes(report snapshot.Report) (notes []string) {
+	for _, a := range report {
+		note := a.Seen + ": " + a.Do
+		if reason, isHandled := strings.CutPrefix(a.Do, "none: "); isHandled {
+			note = a.Seen + ". No action is needed: " + reason
+		}
+		if a.Verdict == snapshot.CheckWarn && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
 }
 
 // previewFiles lists the files of a dry run.
