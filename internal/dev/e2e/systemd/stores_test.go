@@ -70,6 +70,7 @@ func followRcloneRecipe(t *testing.T, remote string) {
 	own := strings.NewReplacer("YOUR-KEY", rand.Text(), "YOUR-SECRET", rand.Text(),
 		"OBSCURED-PASSWORD", gateway.must(t, "sh", "-c", "echo "+password+" | rclone obscure -"))
 
+	gateway.follow(t, commandLines(recipeBlocks(t, "Define the remote", "sh")[0])...)
 	settings := recipeBlocks(t, "Start the gateway", "ini")
 	require.WriteFile(t, gateway.path("/etc/rclone/rclone.conf"), own.Replace(remote))
 	require.WriteFile(t, gateway.path("/etc/rclone/keys"), own.Replace(settings[0]))
@@ -106,7 +107,6 @@ func (r *rack) startGatewayHost(t *testing.T, password string) agentHost {
 		"install -D -m 644 .ssh/authorized_keys ~swarm/.ssh/authorized_keys",
 		"cp .ssh/id_ed25519 /etc/rclone",
 		"systemctl start ssh",
-		"ssh-keyscan nas.example.com >/etc/rclone/known_hosts",
 		"systemd-run rclone serve webdav --addr :443 --cert /etc/rclone/cert.pem --key /etc/rclone/key.pem --user swarm --pass "+password+" ~swarm")
 	h.await(t, "the WebDAV server listens", "ss -Hltn sport 443 | grep .")
 	return h
@@ -132,9 +132,9 @@ const (
 func (r *rack) startFileService(t *testing.T) (files string) {
 	last := len(r.hosts) - 1
 	h := r.hosts[last]
-	h.follow(t, "tar -C /usr/bin -c busybox | docker import - files:1")
+	h.follow(t, "tar -C /usr/bin -c busybox | docker import - 127.0.0.1/files")
 	r.hosts[0].follow(t, "docker service create --detach --name files --no-resolve-image --network host --stop-signal KILL "+
-		"--mount src=files,dst=/data --constraint node.hostname=="+r.name(last)+" files:1 /busybox sleep 1d")
+		"--mount src=files,dst=/data --constraint node.hostname=="+r.name(last)+" 127.0.0.1/files /busybox sleep 1d")
 	h.await(t, "the task runs", inFileService+"true")
 	h.follow(t, "cd /var/lib/docker/volumes/files/_data && head -c 20M /dev/urandom >large && echo text >small && chown 70:71 small")
 	return h.follow(t, describeFiles)
