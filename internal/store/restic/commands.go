@@ -167,40 +167,6 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	}
 }
 
-// Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
-// empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
-// read access to the store.
-func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
-	args := []string{"restore", "--no-lock", "--quiet", "--target", dir, fmt.Sprint("--verify=", verify)}
-	for _, path := range only {
-		args = append(args, "--include", Literal(path))
-	}
-	if r.Program.RestoresSparse() {
-		args = append(args, "--sparse")
-	}
-	harmless := 0
-	allAreHarmless := false
-	errs := &lineWriter{handle: func(line []byte) {
-		if m := ownerError.FindSubmatch(line); m != nil && r.MayLoseOwner != nil && r.MayLoseOwner(string(m[1])) {
-			harmless++
-		}
-		if total := errorTotal.FindSubmatch(line); total != nil {
-			allAreHarmless = string(total[1]) == fmt.Sprint(harmless)
-		}
-	}}
-	err := r.runReading(ctx, call{args: append(args, "--", id), errs: errs, reportsWritten: true})
-	if allAreHarmless && !verify { // restic verifies nothing after an error
-		return context.Cause(ctx)
-	}
-	return err
-}
-
-// restic goes on after an error with one file, and prints the number of these errors at its end.
-var (
-	ownerError = regexp.MustCompile(`^ignoring error for (/.*?): (?:Lchown: )?lchown /`)
-	errorTotal = regexp.MustCompile(`^Fatal: There were (\d+) errors`)
-)
-
 // Entry is a file or a directory in a snapshot.
 type Entry struct {
 	Path string `json:"path"`

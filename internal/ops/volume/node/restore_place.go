@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -242,13 +243,32 @@ func (t target) setOwner() error {
 	return unlessSquashed(t.path, unix.Chmod(t.path, t.Owner.Mode))
 }
 
+const maxAttribute = 64 << 10 // xattr(7)
+
+// readLabel returns the SELinux label, which is empty for a missing path and on a host without SELinux.
+func readLabel(path string) []byte {
+	label := make([]byte, maxAttribute)
+	size, _ := unix.Getxattr(path, restic.SELinuxLabel, label)
+	return label[:max(size, 0)]
+}
+
+func copyLabel(from, to string) error {
+	label := readLabel(from)
+	if len(label) == 0 || bytes.Equal(label, readLabel(to)) {
+		return nil
+	}
+	if err := unix.Setxattr(to, restic.SELinuxLabel, label, 0); err != nil && !errors.Is(err, unix.ENOTSUP) {
+		return fmt.Errorf("set the SELinux label of %s: %w", to, err)
+	}
+	return nil
+}
+
 // copyAttributes copies the owner, the extended attributes and the mode of a directory.
 func copyAttributes(from, to string) error {
 	var st unix.Stat_t
 	if err := unix.Stat(from, &st); err != nil {
 		return &fs.PathError{Op: "stat", Path: from, Err: err}
 	}
-	const maxAttribute = 64 << 10 // xattr(7)
 	names, value := make([]byte, maxAttribute), make([]byte, maxAttribute)
 	n, err := unix.Listxattr(from, names)
 	if errors.Is(err, unix.ENOTSUP) {

@@ -199,6 +199,9 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
 	}
+	if err := copyLabel(t.path, dir); err != nil { // the files inherit it, and Docker does not relabel a bind
+		return err
+	}
 	if t.isOnShare() {
 		r.MayLoseOwner = func(path string) bool { return !t.isContent(path) }
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
@@ -25,6 +26,27 @@ func TestRefusedLinkInBackupChangesNothing(t *testing.T) {
 	c.Parts[0].Dumped = "db"
 	r.fails("in the backup is a symbolic link", r.restoreOf(c))
 	r.want(outside, want)
+}
+
+// Under SELinux, files inherit the label of the directory into which they are downloaded.
+func TestDownloadHasTheLabelOfTheBind(t *testing.T) {
+	const attribute, label = "security.selinux", "system_u:object_r:container_file_t:s0"
+	r := newRig(t, 1)
+	dir := filepath.Join(r.Binds, "labelled")
+	require.NoError(t, os.MkdirAll(dir, 0o700))
+	if err := syscall.Setxattr(dir, attribute, []byte(label), 0); err != nil {
+		t.Skipf("this user cannot set an SELinux label: %v", err)
+	}
+	r.start("app", files{"rows": "1"})
+	c := r.must(backupOf(workload.Live, volume("app"))).Copies[0]
+	c.Parts[0].Data = bind(dir)
+	request := r.restoreOf(c)
+	request.Op = node.Fetch
+	r.must(request)
+	got := make([]byte, len(label)+1)
+	if _, err := syscall.Getxattr(dir+data.StagingName, attribute, got); err != nil || !strings.HasPrefix(string(got), label) {
+		t.Errorf("the label is %q: %v", got, err)
+	}
 }
 
 func TestInstantFitsADiskOfItsSize(t *testing.T) {

@@ -1,0 +1,66 @@
+package restic_test
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+)
+
+// TestRestoreUnderSELinux imitates SELinux: the files have labels beforehand, and strace refuses their removal.
+func TestRestoreUnderSELinux(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	current, err := restic.Find(t.Context(), cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")+"/restic")
+	if _, noStrace := exec.LookPath("strace"); err != nil || noStrace != nil {
+		tier.Missing(t, "strace and a current restic: make setup")
+	}
+	const inherited, saved = "system_u:object_r:var_t:s0\x00", "system_u:object_r:container_file_t:s0\x00"
+	labels := map[string]string{"/plain": inherited, "/two\nlines": inherited, "/labelled": saved}
+	r := newRepository(t)
+	source := t.TempDir()
+	for name := range labels {
+		require.WriteFile(t, source+name, "rows")
+	}
+	require.NoError(t, os.Link(source+"/plain", source+"/second"))
+	require.NoError(t, os.Symlink("plain", source+"/symlink"))
+	require.NoError(t, unix.Setxattr(source+"/labelled", restic.SELinuxLabel, []byte(saved), 0))
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{source}}, "test")
+	require.NoError(t, err)
+	for _, c := range []struct{ name, before, inject, want string }{
+		{name: "restored"},
+		{name: "another error", inject: "-e inject=symlinkat:error=EIO", want: "input/output error"},
+		{name: "damaged", before: `case "$*" in *--dry-run*) cp -p plain was; printf ROWS > plain; touch -r was plain; esac`, want: "differ from the backup"},
+		{name: "an error behind that of the label", inject: "-P $PWD/plain -e inject=fchmodat:error=EIO", want: "input/output error"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			require.NoError(t, os.MkdirAll(dir+source, 0o700))
+			for name := range labels {
+				require.WriteFile(t, dir+source+name, "")
+				require.NoError(t, unix.Setxattr(dir+source+name, restic.SELinuxLabel, []byte(inherited), 0))
+			}
+			r.Program.Version = current.Version
+			r.Program.Path = script(t, fmt.Sprintf("cd %s\n%s\nexec strace -f -o /dev/null -e inject=lremovexattr:error=EACCES %s %s \"$@\"",
+				dir+source, c.before, c.inject, current.Path))
+			err := r.Restore(t.Context(), s.ID, nil, dir, true)
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Fatalf("got %v, want %q", err, c.want)
+			}
+			for name, want := range labels {
+				label := make([]byte, len(want))
+				_, _ = unix.Getxattr(dir+source+name, restic.SELinuxLabel, label)
+				if text, _ := os.ReadFile(dir + source + name); err == nil && (string(text) != "rows" || string(label) != want) {
+					t.Errorf("%q has %q and the label %q", name, text, label)
+				}
+			}
+		})
+	}
+}
