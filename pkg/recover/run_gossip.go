@@ -109,17 +109,21 @@ func introduceAll(ctx context.Context, merger GossipMerger, nodes []Node, keys f
 	return failures
 }
 
-func (c gossipCheck) keys() (keys [][]byte, err error) {
+func (c gossipCheck) keys() ([][]byte, error) {
 	cluster, err := c.cluster()
 	if err != nil {
 		return nil, err
 	}
+	return gossipKeys(cluster), nil
+}
+
+func gossipKeys(cluster *api.Cluster) (keys [][]byte) {
 	for _, k := range cluster.NetworkBootstrapKeys {
 		if k.Subsystem == "networking:gossip" {
 			keys = append(keys, k.Key)
 		}
 	}
-	return keys, nil
+	return keys
 }
 
 func (c gossipCheck) problem(ctx context.Context, n Node, failure error) Problem {

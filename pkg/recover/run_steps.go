@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
 // Step is one step of a plan, which can be repeated. Target is the host name or the node ID that it is
@@ -85,7 +83,7 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepStop:        func(r *run, ctx context.Context, _ Step) error { return r.stop(ctx) },
 	StepPrepare:     func(r *run, ctx context.Context, _ Step) error { return r.prepare(ctx) },
 	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
-	StepStart:       func(r *run, ctx context.Context, _ Step) error { return fault.LeftDown(r.start(ctx)) },
+	StepStart:       func(r *run, ctx context.Context, _ Step) error { return r.startRecovered(ctx) },
 	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
 	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compare(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },

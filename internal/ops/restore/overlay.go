@@ -23,8 +23,9 @@ func (overlay) Closed(ctx context.Context, addrs []string) []bool {
 }
 
 var (
-	_ recovery.GossipMerger = overlay{}
-	_ recovery.GossipProber = overlay{}
+	_ recovery.GossipMerger    = overlay{}
+	_ recovery.GossipProber    = overlay{}
+	_ recovery.GossipSuspecter = overlay{}
 )
 
 func (overlay) Gossips(ctx context.Context, host string) bool { return probe.Gossips(ctx, host) }
@@ -51,6 +52,10 @@ func (o overlay) Introduce(ctx context.Context, n recovery.Node, keys [][]byte) 
 		own = "localhost"
 	}
 	return gossip.Introduce(ctx, net.JoinHostPort(own, probe.Gossip), net.JoinHostPort(n.Host, probe.Gossip), keys)
+}
+
+func (overlay) Suspect(ctx context.Context, host string, addrs []string, keys [][]byte) error {
+	return gossip.Suspect(ctx, net.JoinHostPort(host, probe.Gossip), addrs, keys)
 }
 
 // Restart asks the manager's agent, and otherwise runs swarmdr on its host through ssh.

@@ -31,9 +31,9 @@ func Introduce(ctx context.Context, manager, node string, keys [][]byte) error {
 	}
 	// dockerd takes the member that it hears of last for the current one at an address, and ignores the
 	// other until that restarts (libnetwork networkdb, purgeReincarnation; seen on 20.10.24).
-	for name, addr := range theirs.alive {
-		for current, same := range ours.alive {
-			if same == addr && ours.alive[name] == "" && current != name {
+	for name, old := range theirs.alive {
+		for _, current := range ours.alive {
+			if ours.alive[name] == nil && current.addr() == old.addr() {
 				return fmt.Errorf("%s: %w", node, errOutdated)
 			}
 		}
@@ -49,7 +49,7 @@ func requestState(ctx context.Context, addr string, try, keys [][]byte) (s *stat
 	err = ErrOtherKeys
 	for i := 0; i < len(try) && errors.Is(err, ErrOtherKeys); i++ {
 		var request []byte
-		if request, err = emptyState(try[i]); err == nil {
+		if request, err = encodeState(try[i], nil); err == nil {
 			s, err = exchange(ctx, addr, request, keys)
 		}
 	}

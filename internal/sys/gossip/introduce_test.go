@@ -18,6 +18,7 @@ type fakeMember struct {
 	addr string
 	// merged counts the messages that named a member.
 	merged atomic.Int32
+	last   atomic.Pointer[[]byte]
 }
 
 // startMember returns a member that takes the members in alive, by name and IP address, for alive.
@@ -55,6 +56,7 @@ func startMember(t *testing.T, key []byte, alive map[string]string) *fakeMember 
 			_, _ = io.ReadFull(conn, head)
 			body, _ := io.ReadAll(io.LimitReader(conn, int64(binary.BigEndian.Uint32(head[1:]))))
 			if text, err := aead.Open(nil, nil, body[1:], head); err == nil {
+				member.last.Store(&text)
 				if names, _ := parseAlive(text); len(names) > 0 {
 					member.merged.Add(1)
 				}
@@ -90,5 +92,17 @@ func TestIntroduce(t *testing.T) {
 				t.Errorf("the manager received %d states and the worker %d, want %d each", m, w, test.merged)
 			}
 		})
+	}
+}
+
+func TestSuspect(t *testing.T) {
+	older, current := bytes.Repeat([]byte{1}, 16), bytes.Repeat([]byte{2}, 16)
+	worker := startMember(t, current, map[string]string{"worker": "192.0.2.2", "old": "192.0.2.1"})
+	if err := Suspect(t.Context(), worker.addr, []string{"192.0.2.1"}, [][]byte{older, current}); err != nil {
+		t.Fatal(err)
+	}
+	text := *worker.last.Load()
+	if !bytes.Contains(text, []byte("old")) || !bytes.Contains(text, []byte("State\x01")) || bytes.Contains(text, []byte("worker")) {
+		t.Errorf("the worker received %q", text)
 	}
 }

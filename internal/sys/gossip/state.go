@@ -27,6 +27,7 @@ const (
 	headerSize        = 5
 	maxMessage        = 20 << 20
 	stateAlive        = "0"
+	stateSuspect      = 1
 
 	dialTimeout     = time.Second // a lost worker must not delay a recovery
 	exchangeTimeout = 3 * time.Second
@@ -36,9 +37,14 @@ const (
 type state struct {
 	// message is encrypted with key.
 	message, key []byte
-	// alive has the addresses of the members that it takes for alive, by name.
-	alive map[string]string
+	// alive has the members that it takes for alive, by name.
+	alive map[string]member
 }
+
+// member has the fields of memberlist's pushNodeState.
+type member map[string]any
+
+func (m member) addr() string { return net.IP(fmt.Appendf(nil, "%s", m["Addr"])).String() }
 
 func newCipher(key []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(key)
@@ -48,12 +54,18 @@ func newCipher(key []byte) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-func emptyState(key []byte) ([]byte, error) {
+func encodeState(key []byte, members []member) ([]byte, error) {
 	aead, err := newCipher(key)
 	if err != nil {
 		return nil, err
 	}
-	text := msgp.AppendMapHeader([]byte{typePushPull}, 0)
+	text := msgp.AppendMapHeader([]byte{typePushPull}, 1)
+	text = msgp.AppendInt(msgp.AppendString(text, "Nodes"), len(members))
+	for _, m := range members {
+		if text, err = msgp.AppendMapStrIntf(text, m); err != nil {
+			return nil, err
+		}
+	}
 	header := binary.BigEndian.AppendUint32([]byte{typeEncrypted}, uint32(1+len(text)+aead.Overhead()))
 	return append(append(header, encryptionVersion), aead.Seal(nil, nil, text, header)...), nil
 }
@@ -89,7 +101,7 @@ func exchange(ctx context.Context, addr string, message []byte, keys [][]byte) (
 	return nil, fmt.Errorf("%s: %w", addr, ErrOtherKeys)
 }
 
-func parseAlive(text []byte) (map[string]string, error) {
+func parseAlive(text []byte) (map[string]member, error) {
 	if len(text) > 0 && text[0] == typeCompressed {
 		outer, _, err := msgp.ReadMapStrIntfBytes(text[1:], nil)
 		if err == nil {
@@ -104,13 +116,13 @@ func parseAlive(text []byte) (map[string]string, error) {
 		return nil, errors.New("the message is not a state")
 	}
 	header, rest, err := msgp.ReadMapStrIntfBytes(text[1:], nil)
-	alive := map[string]string{}
+	alive := map[string]member{}
 	count := 0
 	_, _ = fmt.Sscan(fmt.Sprint(header["Nodes"]), &count) // it is signed or unsigned, by its size
 	for ; count > 0 && err == nil; count-- {
-		var member map[string]any
-		if member, rest, err = msgp.ReadMapStrIntfBytes(rest, nil); fmt.Sprint(member["State"]) == stateAlive {
-			alive[fmt.Sprint(member["Name"])] = net.IP(fmt.Appendf(nil, "%s", member["Addr"])).String()
+		var m member
+		if m, rest, err = msgp.ReadMapStrIntfBytes(rest, nil); fmt.Sprint(m["State"]) == stateAlive {
+			alive[fmt.Sprint(m["Name"])] = m
 		}
 	}
 	return alive, err
