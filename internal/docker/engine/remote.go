@@ -76,16 +76,19 @@ type RemoteHost struct {
 	HasDocker bool
 	// HasSudoRule means that SudoRuleFile exists.
 	HasSudoRule bool
-	// Firewall is UFW or UFWWithDenials if ufw is active, and otherwise empty.
+	// Firewall is empty unless ufw or firewalld is active.
 	Firewall string
 	// Distributions are ID and ID_LIKE from /etc/os-release.
 	Distributions []string
+	// zones is the output of zonesScript.
+	zones string
 }
 
 // The values of RemoteHost.Firewall. UFWWithDenials has rules that may take precedence over a new one.
 const (
 	UFW            = "ufw"
 	UFWWithDenials = "ufw-deny"
+	Firewalld      = "firewalld"
 )
 
 // SudoRuleFile is where the operator is advised to allow sudo for the duration of a recovery.
@@ -94,8 +97,10 @@ const SudoRuleFile = "/etc/sudoers.d/swarmdr"
 const inspectScript = `test -r /etc/os-release && . /etc/os-release; has() { command -v "$1" >/dev/null; echo $?; }; firewall=-; ` +
 	`grep -qs ^ENABLED=yes /etc/ufw/ufw.conf && firewall=` + UFW + ` && ` +
 	`grep -Eqs "^### tuple ### (deny|reject)" /etc/ufw/user.rules /etc/ufw/user6.rules && firewall=` + UFWWithDenials + `; ` +
+	`command -v firewall-cmd >/dev/null && systemctl -q is-active firewalld 2>/dev/null && firewall=` + Firewalld + `; ` +
 	`test -e ` + SudoRuleFile + `; rule=$?; ` +
-	`echo "$(has restic) $(has docker) $firewall $(id -u) ${SUDO_USER:-$(id -un)} $rule $ID $ID_LIKE"`
+	`echo "$(has restic) $(has docker) $firewall $(id -u) ${SUDO_USER:-$(id -un)} $rule $ID $ID_LIKE"; ` +
+	`test $firewall = ` + Firewalld + ` && ` + zonesScript + `; true`
 
 // LoginError means that a login will not work until the operator corrects something. A host that is switched off
 // gives another error.
@@ -135,13 +140,14 @@ func InspectLocal(ctx context.Context) RemoteHost {
 }
 
 func parseInspection(out []byte) (h RemoteHost, ok bool) {
-	fields := strings.Fields(string(out))
+	first, zones, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	fields := strings.Fields(first)
 	if len(fields) < 6 {
 		return h, false
 	}
 	return RemoteHost{
 		HasRestic: fields[0] == "0", HasDocker: fields[1] == "0", Firewall: strings.TrimPrefix(fields[2], "-"),
-		IsRoot: fields[3] == "0", User: fields[4], HasSudoRule: fields[5] == "0", Distributions: fields[6:],
+		IsRoot: fields[3] == "0", User: fields[4], HasSudoRule: fields[5] == "0", Distributions: fields[6:], zones: zones,
 	}, true
 }
 

@@ -7,14 +7,12 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -275,27 +273,4 @@ func (pc portCheck) needs(from, to *peer, e probe.Endpoint) bool {
 		return from.getsSetUp && to.IsHere() && !hasOther
 	}
 	return pc.hasServices && (from.isNew() || to.isNew())
-}
-
-func portRemedy(to *peer, e probe.Endpoint, blocked []*peer) string {
-	allow := "ufw allow "
-	if to.login.Firewall == engine.UFWWithDenials { // the first rule that matches wins
-		allow = "ufw prepend allow "
-	}
-	commands := []string{allow + e.Name()}
-	if e.Port == probe.Data { // VXLAN has no authentication
-		commands = nil
-		for _, from := range blocked {
-			if from.address() != "" {
-				commands = append(commands, fmt.Sprintf("%sfrom %s to any port %s proto udp", allow, sanitize.ShellWord(from.address()), e.Port))
-			}
-		}
-	}
-	switch {
-	case to.login.Firewall != "" && commands != nil:
-		return fmt.Sprintf("As root on %s, run `%s`. If the port stays closed, check the firewall of the network.", e.Host, strings.Join(commands, " && "))
-	case to.login.User == "" && commands != nil:
-		return fmt.Sprintf("Open it in the firewalls. If %s has ufw, run `%s` there as root.", e.Host, strings.Join(commands, " && "))
-	}
-	return "Check the address, and open the port for the swarm's nodes in the firewalls of the host and of the network."
 }

@@ -10,6 +10,8 @@ import (
 
 func TestOnlyACertainlyClosedPortRefuses(t *testing.T) {
 	const allow = "`ufw allow 2377/tcp`"
+	const addPort = "`firewall-cmd --add-port=2377/tcp && firewall-cmd --permanent --add-port=2377/tcp`"
+	useFirewalld := func(to *peer) { to.login.Firewall = engine.Firewalld }
 	for _, c := range []struct {
 		name, port       string
 		outcome          probe.Outcome
@@ -23,6 +25,9 @@ func TestOnlyACertainlyClosedPortRefuses(t *testing.T) {
 		{"behind NAT", "2377/tcp", probe.Dropped, func(to *peer) { to.IsOwn = false }, "", allow},
 		{"fenced", "2377/tcp", probe.Dropped, func(to *peer) { to.isFenced = true }, "", allow},
 		{"denied by a rule", "2377/tcp", probe.Dropped, func(to *peer) { to.login.Firewall = engine.UFWWithDenials }, "`ufw prepend allow 2377/tcp`", ""},
+		{"firewalld", "2377/tcp", probe.Dropped, useFirewalld, addPort, ""},
+		{"unknown firewall", "2377/tcp", probe.Dropped, func(to *peer) { to.login.Firewall = "" }, addPort, ""},
+		{"overlay with firewalld", "4789/udp", probe.Dropped, useFirewalld, "", "--permanent --add-rich-rule='rule family=ipv4 source address=10.0.0.2 port port=4789 protocol=udp accept'`"},
 		{name: "unknown error", port: "2377/tcp", outcome: probe.Unknown, warning: allow},
 		{name: "overlay", port: "4789/udp", outcome: probe.Dropped, warning: "`ufw allow from 10.0.0.2 to any port 4789 proto udp`"},
 	} {
