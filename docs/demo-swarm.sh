@@ -43,6 +43,15 @@ quorum() { # a slow disk causes a warning: exit code 1
 }
 running() { [ "$(on "$1" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ]; }
 table() { printf '%s/orders' "$(on "$1" docker volume inspect --format '{{.Mountpoint}}' dbdata)"; }
+agent() { # NODE STORE: the agent runs until the lab is removed
+	echo "stores: [$2]" >>"$(on "$1" printenv SWARMDR_CONFIG)"
+	on "$1" swarmdr agent >"$LAB/$1.log" 2>&1 &
+	for _ in $(seq 100); do
+		[ ! -S "$LAB/lab/$1/agent.sock" ] || return 0
+		sleep 0.3
+	done
+	die "the agent of $1 has not started: $(cat "$LAB/$1.log")"
+}
 objects() { # IDs of all objects in the swarm
 	on "$1" docker service ls -q | sort
 	on "$1" docker secret ls -q | sort
@@ -145,11 +154,15 @@ if [[ ! $(restic version 2>/dev/null) =~ ^restic\ ([0-9]+)\.([0-9]+) ]] || ((BAS
 	exit
 fi
 
-bold "9. The data of db is backed up, and a drill starts db on that backup"
+bold "9. The data of db and the images are backed up, and a drill starts db on its backup"
 kit=$LAB/kit.txt
 on "$node" docker service update -d --no-resolve-image --constraint-add "node.hostname==$node" db >/dev/null
 on "$node" swarmdr setup --no-agent --store "file://$LAB/backups" --volumes all --new-kit "$kit" >/dev/null 2>&1
-show on "$node" swarmdr volume backup db
+for other in m1 m2 m3 w1; do
+	[ $other = "$node" ] || agent $other "file://$LAB/backups"
+done
+say "the other nodes run agents, which report the images of their tasks"
+show on "$node" swarmdr volume backup
 on "$node" swarmdr backup --mode hot >/dev/null
 show on "$node" swarmdr drill --kit "$kit" --service db
 ok "db has run on its restored data in a sandbox"

@@ -35,9 +35,11 @@ func TestDemo(t *testing.T) {
 			t.Errorf("the demo does not show %q", line)
 		}
 	}
-	if t.Failed() {
-		t.Logf("%s", out)
+	_, drill, _ := strings.Cut(shown, "swarmdr drill ")
+	if drill, _, _ = strings.Cut(drill, "\nok "); strings.Contains(drill, "warning") {
+		t.Error("the drill ends with a warning")
 	}
+	t.Logf("%s", out)
 }
 
 // everyRun returns the lines of the recording that each run has: headings, results, and
@@ -45,7 +47,7 @@ func TestDemo(t *testing.T) {
 func everyRun(t *testing.T, recording string) []string {
 	t.Helper()
 	wanted := regexp.MustCompile(`^(== |ok |\$ \[m\d\] (swarmdr backup|docker swarm init) |   \| (` +
-		`Steps |You lose |Keep off |  swarmdr recover run |all \d+ objects |ok: |Error .*needs to be unlocked|  cold copy of |  [\d.]+ kB, |` +
+		`Steps |You lose |\s+Any changes |Keep off |  swarmdr recover run |all \d+ objects |ok: |Error .*needs to be unlocked|  cold copy of |  [\d.]+ kB, |` +
 		`\[\d+/\d+\] ))`)
 	var lines []string
 	for line := range strings.SplitSeq(recording, "\n") {
