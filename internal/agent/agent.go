@@ -23,9 +23,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -104,6 +106,9 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	server, err := rpc.Listen(options)
 	if err != nil {
 		return fmt.Errorf("serve other agents: %w", err)
+	}
+	for _, name := range []string{"agent.json", "schedules.json", "notify.json", standing.RecordFile} { // no other agent is listening
+		durable.RemoveUnfinished(a.path(name))
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	start := func(name string, part func(context.Context) error) {

@@ -22,9 +22,9 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Only the agent writes recordFile, and only a command writes overruledFile.
+// Only the agent writes RecordFile, and only a command writes overruledFile.
 const (
-	recordFile    = "presence.json"
+	RecordFile    = "presence.json"
 	overruledFile = "overruled.json"
 )
 
@@ -50,7 +50,7 @@ type Known struct {
 
 // Read returns the zero value if the record is missing or unreadable, or if the host has become another node.
 func Read(stateDir string) Record {
-	r := readFile[Record](stateDir, recordFile)
+	r := readFile[Record](stateDir, RecordFile)
 	if id, _ := Node(r.Dir); id != "" && id != r.NodeID {
 		return Record{}
 	}
@@ -62,7 +62,7 @@ func Read(stateDir string) Record {
 
 // Save replaces the record atomically.
 func (r Record) Save(stateDir string) error {
-	return durable.WriteJSON(filepath.Join(stateDir, recordFile), r)
+	return durable.WriteJSON(filepath.Join(stateDir, RecordFile), r)
 }
 
 // HasSameTerm reports whether the swarm has had no election since the host was last seen. If it has a leader now, it

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
@@ -48,15 +49,15 @@ func (f *Fixture) WantNothingLeft(node string) {
 	f.Helper()
 	state := filepath.Join(f.Node(node).Dir(), "swarmdr")
 	want := map[string]bool{"guard.log": true, "cluster.json": true, "lock": true, "engine.lock": true, "outage.lock": true, "hold.lock": true, "lease-seen.json": true, "signing.key": true, "signing.pub": true,
-		"volume-records": true,
-		"agent.json":     true, "agent.yaml": true, "notify.json": true, "schedules.json": true, "last-manifest.json": true, "swarm-dir": true,
+		"volume-records": true, "presence.json": true,
+		"agent.json": true, "agent.yaml": true, "notify.json": true, "schedules.json": true, "last-manifest.json": true, "swarm-dir": true,
 		"volume.key": true, "volume.lock": true, "volume-paused.json": true, "volume-paused.lock": true, "volume-restores.json": true, "restic-cache": true}
 	entries, err := os.ReadDir(state)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // an unused node has no state directory
 		f.Fatal(err)
 	}
 	for _, e := range entries {
-		if !want[e.Name()] && !strings.HasPrefix(e.Name(), "store-") {
+		if !want[e.Name()] && !strings.HasPrefix(e.Name(), "store-") && staysInPlace(filepath.Join(state, e.Name())) {
 			f.Errorf("%s was left in the state directory", e.Name())
 		}
 	}
@@ -160,4 +161,13 @@ func isGuard(proc string, parent int) bool {
 	fields := strings.Fields(string(stat)[strings.LastIndexByte(string(stat), ')')+1:])
 	cmdline, err := os.ReadFile(filepath.Join(proc, "cmdline"))
 	return err == nil && fields[1] == strconv.Itoa(parent) && strings.Contains(string(cmdline), "\x00guard\x00")
+}
+
+// staysInPlace is false for the temporary file of a write that a running agent is about to finish.
+func staysInPlace(path string) bool {
+	if strings.HasPrefix(filepath.Base(path), ".") {
+		time.Sleep(time.Second)
+	}
+	_, err := os.Lstat(path)
+	return err == nil
 }

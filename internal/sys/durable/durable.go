@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -35,6 +36,17 @@ func WriteFile(path string, data []byte, perm fs.FileMode) (err error) {
 		return err
 	}
 	return SyncDir(dir)
+}
+
+// RemoveUnfinished removes the temporary files that a killed WriteFile has left for path. Only its sole writer may call it.
+func RemoveUnfinished(path string) {
+	dir := filepath.Dir(path)
+	entries, _ := os.ReadDir(dir) // a file that stays does no harm
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "."+filepath.Base(path)+".") {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
 }
 
 func finish(f *os.File, perm fs.FileMode, err error) error {
