@@ -19,7 +19,7 @@ func (a *Agent) setUpAutopilot() {
 	})
 	a.pilot = autopilot.NewPilot(autopilot.PilotOptions{
 		Config: a.pilotConfig, Engine: a.client, Manager: engine.Daemon{Client: a.client}, Network: autopilot.NewNetwork(a.identity),
-		Self: a.spare, LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.log,
+		Self: a.spare, Sizes: a.raftSizes, Changed: a.watcher.wake, Log: a.log,
 	})
 }
 
@@ -33,11 +33,11 @@ func (a *Agent) pilotConfig() *config.Config {
 	return &c
 }
 
-func (a *Agent) logBytes() int64 {
+func (a *Agent) raftSizes() (log, snapshot int64) {
 	if r := a.Newest(); r != nil {
-		return r.Local.LogBytes
+		return r.Local.LogBytes, r.Quorum.SnapshotBytes
 	}
-	return 0
+	return 0, 0
 }
 
 // stopAndStartEngine restarts the dockerd of a node without a vote.

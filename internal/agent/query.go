@@ -51,12 +51,13 @@ type Observed struct {
 	// ServicesError explains why Data is nil although the swarm has a leader.
 	ServicesError string `json:"services_error,omitempty"`
 	// Roots are the CA certificates of the swarm, in PEM.
-	Roots    string           `json:"roots,omitempty"`
-	Members  savedMembers     `json:"members,omitzero"`
-	Problems []config.Problem `json:"problems,omitempty"`
-	Kit      *quorum.Kit      `json:"kit,omitempty"`
-	Causes   []quorum.Finding `json:"causes,omitempty"`
-	Standing *standing.Result `json:"standing,omitempty"`
+	Roots      string           `json:"roots,omitempty"`
+	Members    savedMembers     `json:"members,omitzero"`
+	StateBytes int64            `json:"state_bytes,omitempty"`
+	Problems   []config.Problem `json:"problems,omitempty"`
+	Kit        *quorum.Kit      `json:"kit,omitempty"`
+	Causes     []quorum.Finding `json:"causes,omitempty"`
+	Standing   *standing.Result `json:"standing,omitempty"`
 	// Drill is the last drill in the records of the kit.
 	Drill *health.Drill `json:"drill,omitempty"`
 	// Error explains why the query failed.
@@ -206,5 +207,5 @@ func queryVoters(ctx context.Context, h *host.Host) (Observed, error) {
 		return Observed{}, err
 	}
 	members, err := c.LoggedMembers(ctx)
-	return Observed{Members: saveMembers(members)}, err
+	return Observed{Members: saveMembers(members), StateBytes: members.StateBytes}, err
 }

@@ -138,6 +138,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrForeign, exitRefused, "to restore the objects into this swarm anyway, add --other-swarm"},
 		{recovery.ErrNotInState, exitFailed, "`swarmdr log state --at` shows what existed, and `swarmdr log show` shows when an object was removed"},
 		{recovery.ErrRefused, exitRefused, "remove or rename the conflicting object, or export the deleted one with `swarmdr log export`. Create a missing cluster volume with `docker volume create --type`"},
+		{recovery.ErrJoinUnsafe, exitRefused, "managers can join after an upgrade of Docker Engine to 29.5.0 or later. If your build has the fix, add --patched-engine"},
 		{recovery.ErrRebalanceWithQuorum, exitFailed, "plan again without --rebalance. `docker service update --force` spreads the tasks of a service, but not their local data"},
 	}
 }

@@ -66,9 +66,10 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
 	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the ports, the store and the free space of each host")
+	f.BoolVar(&o.plan.PatchedEngine, "patched-engine", false, "join managers even to a large swarm on Docker Engine 29.1 to 29.4, because your build has the fix (default: patched_engine in the configuration or the kit)")
 	must(f.MarkHidden("prove-failover"))
 	groupFlagsBy(c, `
-		The hosts: manager worker as advertise-addr manager-addr fenced promote
+		The hosts: manager worker as advertise-addr manager-addr fenced promote patched-engine
 		The backup to recover from: kit snapshot at timeline cluster any-signer other-swarm keep-old
 		The log of a survivor: survivor behind accept-loss discard-tail rewind-to dir method
 		Repairs in a working swarm: replace remove new-id

@@ -92,7 +92,7 @@ func (v planScreen) printHosts(b *sheet) {
 		role := "manager"
 		if h.Shares != nil {
 			role = "merged"
-		} else if h.Worker {
+		} else if h.Worker || v.JoinsAsWorker(h) {
 			role = "worker"
 		}
 		rows = append(rows, [4]string{cmp.Or(h.Name, "(new)"), role, where, v.describeRestores(h)})
@@ -175,6 +175,7 @@ func printLater(b *sheet, p *recovery.Plan) {
 		b.fieldf("Later", "Update the DNS names and load balancers for %s, unless the address stays.", b.list(newHosts))
 	}
 	printWorkers(b, "Later", p)
+	printPromotions(b, "Later", p)
 	for _, n := range e.ExpiredNodes {
 		if !n.Manager {
 			expired = append(expired, n.Hostname)
@@ -204,6 +205,18 @@ func printWorkers(b *sheet, label string, p *recovery.Plan) {
 	}
 }
 
+// printPromotions explains how the swarm gets the managers that could not join.
+func printPromotions(b *sheet, label string, p *recovery.Plan) {
+	names := p.PromoteLater()
+	if len(names) == 0 {
+		return
+	}
+	b.fieldf(label, "Upgrade Docker Engine to 29.5.0 or later on each manager and on %s. Then promote one node at a time, and run `swarmdr setup` on it:", words.List(names))
+	for _, name := range names {
+		b.command("docker node promote " + shellQuote(name))
+	}
+}
+
 func workerCommand(p *recovery.Plan) string {
 	return "swarmdr recover worker --managers " + strings.Join(p.NewAddresses(), ",")
 }
@@ -229,6 +242,9 @@ func printWarnings(b *sheet, p *recovery.Plan) {
 // warningsOfEvidence returns the risks that are not among Plan.Warnings.
 func warningsOfEvidence(p *recovery.Plan) (all []string) {
 	e := &p.Evidence
+	if p.JoinFault != "" {
+		all = append(all, "No host joins as a manager, because that could break the quorum. "+p.JoinFault+". If your build has the fix, add --patched-engine.")
+	}
 	for _, m := range e.Managers {
 		// The evidence is stored as JSON, so only the text of the error is available.
 		if strings.Contains(m.Error, engine.ErrHostKeyChanged.Error()) {

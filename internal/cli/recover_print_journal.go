@@ -134,6 +134,7 @@ func printNextSteps(b *sheet, j *recovery.Journal) {
 	if !slices.ContainsFunc(j.Problems, func(p recovery.Problem) bool { return strings.Contains(p.Remedy, workerCommand(&j.Plan)) }) {
 		printWorkers(b, "To do", &j.Plan)
 	}
+	printPromotions(b, "To do", &j.Plan)
 }
 
 // printCleanup lists the access that only the recovery has needed. A repeated run needs it again.

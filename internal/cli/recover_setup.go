@@ -78,7 +78,7 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 func isOnlyManagerByChoice(p *recovery.Plan) bool {
 	e := &p.Evidence
 	isLeft := func(peer recovery.Peer) bool { return !e.Replaces(peer.NodeID) }
-	promotes := slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepPromote })
+	promotes := len(p.Unpromoted) > 0 || slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepPromote })
 	return len(e.Peers) > 0 && len(e.Managers) == 0 && !promotes && !slices.ContainsFunc(e.Peers, isLeft)
 }
 

@@ -67,6 +67,10 @@ type Config struct {
 	Kit Kit `yaml:"kit"`
 	// Engine configures how to stop and start dockerd. The default is systemd.
 	Engine Engine `yaml:"engine"`
+	// PatchedEngine declares that your build of Docker 29.1 to 29.4 can send a raft
+	// snapshot above 4 MiB (swarmkit#3232). Recoveries and the autopilot then add managers to
+	// a swarm of that size, and the finding join-unsafe ends.
+	PatchedEngine bool `yaml:"patched_engine" example:"true"`
 	// ZoneLabel is the node label that names a manager's zone. swarmdr uses it to check
 	// whether the quorum survives the loss of a zone.
 	ZoneLabel string `yaml:"zone_label"`

@@ -198,6 +198,11 @@ engine:
   # TimeoutStopSec= applies instead.
   # stop_timeout: 5m
 
+# patched_engine declares that your build of Docker 29.1 to 29.4 can send a
+# raft snapshot above 4 MiB (swarmkit#3232). Recoveries and the autopilot then
+# add managers to a swarm of that size, and the finding join-unsafe ends.
+# patched_engine: true
+
 # zone_label is the node label that names a manager's zone. swarmdr uses it to
 # check whether the quorum survives the loss of a zone.
 zone_label: zone

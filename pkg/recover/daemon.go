@@ -74,6 +74,8 @@ type Node struct {
 	Down         bool              `json:"down"`
 	Availability string            `json:"availability,omitempty"`
 	Labels       map[string]string `json:"-"`
+	// Engine is its Docker Engine version.
+	Engine string `json:"engine,omitempty"`
 }
 
 // Daemon is a dockerd that becomes a manager. Every call has its own timeout, even if dockerd hangs.

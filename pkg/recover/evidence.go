@@ -94,6 +94,9 @@ type Evidence struct {
 	addressGone        bool // the only manager lost its address, and no new one is given
 	writesCertificates bool // the survivor is a CertificateWriter
 
+	// The sizes of a new raft snapshot and of the one on disk, 0 without a log.
+	stateBytes, storedBytes int64
+
 	zoneLabel string // from GatherOptions
 	host      string // from GatherOptions
 }

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -90,6 +92,9 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		}
 		e.gatherSettings(ctx, o)
 	}
+	if state := cmp.Or(e.rewound, e.state); state != nil {
+		e.stateBytes = raftsize.Next(state.Objects())
+	}
 	e.rewound = nil // it may be large
 	return e, nil
 }
@@ -132,6 +137,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		e.DataPath = set.DataPathAddr
 		e.listen = set.ListenAddr
 	}
+	e.storedBytes = raftsize.Stored(os.DirFS(e.Dir))
 	e.Torn = verified.Log.Torn() != nil
 	e.CommitLags = verified.Contents.Commit < verified.Log.RaftSnapshot().Index
 	if e.Tail, err = tailEntries(verified); err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -136,6 +137,7 @@ func (e *Evidence) readSnapshot(m *snapshot.Manifest, opened fs.FS, key unlock.K
 		Name: m.Name, SHA256: m.SealedSHA256, Created: m.Created, Engine: m.Engine, Timeline: m.TimelineID(),
 		Manager: Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname, Addr: e.Contents.Address},
 	}
+	e.storedBytes = raftsize.Stored(opened)
 	return e.readCertificates(opened)
 }
 

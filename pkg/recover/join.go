@@ -75,6 +75,9 @@ func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 			return err
 		}
 	}
+	if r.plan().JoinFault != "" { // a worker has no log
+		return r.awaitVoter(ctx, m, d)
+	}
 	return r.catchUp(ctx, m.Name, d, func() (Survivor, error) {
 		if err := r.awaitVoter(ctx, m, d); err != nil || !r.plan().serves() {
 			return r.o.Gather.Survivor, err
@@ -125,10 +128,18 @@ func (r *run) managerToken(ctx context.Context) (string, error) {
 	if err := r.pollNodes(ctx, r.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
 	}
-	return r.o.Gather.Survivor.ManagerToken(ctx)
+	return r.joinToken(ctx, r.o.Gather.Survivor)
 }
 
-// hasJoined reports whether a dockerd has rejoined the swarm as a manager.
+// joinToken returns the token with which the host of a manager joins.
+func (r *run) joinToken(ctx context.Context, manager Survivor) (string, error) {
+	if r.plan().JoinFault != "" {
+		return workerToken(ctx, manager)
+	}
+	return manager.ManagerToken(ctx)
+}
+
+// hasJoined reports whether a dockerd has rejoined the swarm in its planned role.
 func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error) {
 	if st.State == StateInactive {
 		return false, nil
@@ -137,6 +148,11 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error)
 	serves := r.plan().serves()
 	if errors.Is(err, ErrTimeout) && !serves {
 		err = fmt.Errorf("%w: %w", errLeaderless, err)
+	}
+	if err == nil && r.plan().JoinFault != "" {
+		_, isListed := nodeByID(nodes, st.NodeID)
+		isOld, err := r.knownToPlan(st.NodeID)
+		return isListed && !isOld && st.State != StateError, err
 	}
 	return slices.ContainsFunc(nodes, func(n Node) bool {
 		isBroken := serves && (!n.Manager || n.ID == m.NodeID) // in a swarm with a quorum, no manager rejoins by itself
@@ -155,7 +171,8 @@ func isNode(n Node, m Manager, st Status) bool {
 	return n.Manager && n.ID == st.NodeID && (n.ID != m.NodeID || n.Voter)
 }
 
-// awaitVoter waits until a manager participates, and unlocks it if necessary.
+// awaitVoter waits until a manager participates, and unlocks it if necessary. With a Plan.JoinFault, it waits
+// for a ready worker.
 func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
 	all := r.members()
 	j := joining{name: m.Name, daemon: d, isMember: func(n Node, st Status) bool { return isNode(n, m, st) }}
@@ -165,6 +182,10 @@ func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
 	} else { // the survivor may need the joining dockerd for its quorum, so the wait must go on without a leader
 		all.list = r.leaderWatch()
 		j.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return r.o.Gather.Key, nil }
+	}
+	if r.plan().JoinFault != "" {
+		j.isWorker = true
+		j.isMember = func(n Node, st Status) bool { return n.ID == st.NodeID }
 	}
 	st, err := all.awaitJoined(ctx, j)
 	return explainJoin(r.explainMissingCA(err, st), m.Name, Join{Remote: r.plan().Address, Advertise: m.Addr})

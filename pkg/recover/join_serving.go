@@ -83,7 +83,7 @@ func (r *run) prepareBroken(ctx context.Context, m Manager, d Daemon, st Status)
 		path = ""
 	}
 	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
-	token, err := manager.ManagerToken(ctx)
+	token, err := r.joinToken(ctx, manager)
 	return Join{Remote: leader.Addr, Advertise: b.Addr, Listen: listen, DataPath: path, Availability: was.Availability, Token: token}, err
 }
 

@@ -137,12 +137,16 @@ func (m members) joinWorker(ctx context.Context, manager Survivor, w NamedDaemon
 }
 
 func requestWorkerJoin(ctx context.Context, manager Survivor, d Daemon, request Join) (err error) {
-	tokens, ok := manager.(WorkerJoiner)
-	if !ok {
-		return errors.New("the Docker client is not a WorkerJoiner")
-	}
-	if request.Token, err = tokens.WorkerToken(ctx); err != nil {
+	if request.Token, err = workerToken(ctx, manager); err != nil {
 		return err
 	}
 	return d.Join(ctx, request)
+}
+
+func workerToken(ctx context.Context, manager Survivor) (string, error) {
+	tokens, ok := manager.(WorkerJoiner)
+	if !ok {
+		return "", errors.New("the Docker client is not a WorkerJoiner")
+	}
+	return tokens.WorkerToken(ctx)
 }

@@ -59,6 +59,8 @@ type PlanOptions struct {
 	// KeepOld restores the services that Swarm has started elsewhere, without the data of a lost node. Their present
 	// data is renamed and kept.
 	KeepOld bool
+	// PatchedEngine declares that Docker Engine can send a large raft snapshot, whatever its version.
+	PatchedEngine bool
 	// SetUp, if set, selects the hosts for which the run ends with RunOptions.SetUp. The token does not depend on it.
 	SetUp func(MappedHost) bool
 }
@@ -87,6 +89,10 @@ type Plan struct {
 	NewIDs     []string   `json:"new_ids,omitempty"`
 	// Mapping has the hosts that take the places of nodes. It is nil in the journals of earlier releases.
 	Mapping []MappedHost `json:"mapping"`
+	// JoinFault, if set, is why no manager may join. The hosts of managers then join as workers, and
+	// the workers in Unpromoted stay workers.
+	JoinFault  string   `json:"join_fault,omitempty"`
+	Unpromoted []string `json:"unpromoted,omitempty"`
 	// Warnings are for the operator to consider.
 	Warnings []string `json:"warnings,omitempty"`
 	// SudoRules names the hosts with a sudo rule that only the recovery needs. RunOptions.CheckHosts may set it.
@@ -103,7 +109,7 @@ type Plan struct {
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
-// ErrUnknownWorker, ErrAlive, ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error is about the options.
+// ErrUnknownWorker, ErrAlive, ErrAmbiguousName, ErrAddressTaken, ErrStillRunning, ErrJoinUnsafe or ErrNoSpaceForCopy; any other error is about the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken(), e.refuseWorkers(o)); err != nil {
 		return nil, err

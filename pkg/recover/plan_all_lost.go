@@ -227,7 +227,7 @@ func (p *Plan) NewAddresses() []string {
 		return nil
 	}
 	addrs := []string{p.Address}
-	for _, m := range p.Evidence.Managers {
+	for _, m := range p.votingManagers() {
 		if m.Addr != "" {
 			addrs = append(addrs, m.Addr)
 		}

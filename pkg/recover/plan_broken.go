@@ -206,7 +206,7 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 		return fmt.Errorf("promoting or removing nodes needs a separate plan, because %s must rejoin first", all[0].Hostname)
 	}
 	p.Broken = all
-	if err := p.placeBroken(o); err != nil {
+	if err := errors.Join(p.placeBroken(o), p.planServingJoins(o)); err != nil {
 		return err
 	}
 	left, demotions, err := e.demoteShared()
@@ -216,7 +216,7 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 	p.Steps = demotions
 	for _, b := range p.Broken {
 		p.planBrokenIdentity(b, o)
-		steps, err := b.steps(&left, e, p.keeps(b.NodeID))
+		steps, err := b.steps(&left, p)
 		if err != nil {
 			return err
 		}
@@ -232,7 +232,8 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 
 // steps returns the steps for one manager. It checks the quorum after each of them, and
 // updates left, the swarm as it will be.
-func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) {
+func (b Broken) steps(left *Serving, p *Plan) ([]Step, error) {
+	e := &p.Evidence
 	n, _ := left.node(b.NodeID)
 	var all []Step
 	if b.Here {
@@ -259,14 +260,18 @@ func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) 
 		all = append(all, Step{StepLeave, b.Hostname, fmt.Sprintf("make %s leave the swarm, which deletes its swarm directory (to keep the directory, run the plan on %[1]s)", b.Hostname)})
 	}
 	left.remove(b.NodeID)
-	left.Nodes = append(left.Nodes, Node{Hostname: b.Hostname, Manager: true, Voter: true, Reachable: true})
+	how := "as a worker"
+	if p.JoinFault == "" {
+		how = "and wait until it has caught up"
+		left.Nodes = append(left.Nodes, Node{Hostname: b.Hostname, Manager: true, Voter: true, Reachable: true})
+	}
 	finish := "restore the labels and availability of " + b.Hostname + ", and remove its old node"
-	if keepsID {
+	if p.keeps(b.NodeID) {
 		finish = "wait until " + b.Hostname + " has renewed the certificate for its old node ID"
 	} else if b.NodeID == "" {
 		finish = "remove any node that a failed join of " + b.Hostname + " has left"
 	}
 	return append(all,
-		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s and wait until it has caught up (then %s)", b.Hostname, cmp.Or(b.Addr, "an address that dockerd chooses"), left.tally().describe())},
+		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s %s (then %s)", b.Hostname, cmp.Or(b.Addr, "an address that dockerd chooses"), how, left.tally().describe())},
 		Step{StepRestoreLabels, b.Hostname, finish}), nil
 }

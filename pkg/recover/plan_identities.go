@@ -79,6 +79,8 @@ func (p *Plan) addIdentity(id Identity, addr string, o PlanOptions) {
 		id.Why = "as requested"
 		p.NewIDs = append(p.NewIDs, id.NodeID)
 	case id.Why != "":
+	case p.JoinFault != "":
+		id.Why = "it joins as a worker"
 	case !e.writesCertificates:
 		id.Why = "the Docker client cannot write certificates"
 	case !e.canSign():

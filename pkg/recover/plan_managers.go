@@ -21,9 +21,14 @@ func (p *Plan) planManagers(e *Evidence, o PlanOptions) error {
 	if err := e.refuseFailover(o); err != nil {
 		return err
 	}
+	if err := p.planRecoveredJoins(o); err != nil {
+		return err
+	}
 	zoneCounts := e.zoneCounts()
-	p.Evidence.Managers = spreadOverZones(p.Evidence.Managers, zoneCounts, func(m Manager) string { return m.Zone })
-	p.promote = spreadOverZones(o.Promote, zoneCounts, func(name string) string { return e.worker(name).Zone })
+	if p.JoinFault == "" {
+		p.Evidence.Managers = spreadOverZones(p.Evidence.Managers, zoneCounts, func(m Manager) string { return m.Zone })
+		p.promote = spreadOverZones(o.Promote, zoneCounts, func(name string) string { return e.worker(name).Zone })
+	}
 	p.planIdentities(o)
 	p.warnManagers(zoneCounts, o)
 	return nil

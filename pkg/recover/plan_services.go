@@ -58,7 +58,7 @@ func (p *Plan) planServices() {
 		return !slices.ContainsFunc(g.Homes(), disturbed) || p.mayFailOver(g)
 	})
 	p.Services = &ServicePlan{
-		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
+		Guards: guards, Stranded: model.Unmatched(slices.Concat(promotions, p.demotions(), p.departures())...).Stranded, Running: model.Running(),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
 	p.Services.Model = model

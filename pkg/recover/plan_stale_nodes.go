@@ -51,7 +51,7 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	if len(c.steps)+len(e.NewWorkers) == 0 {
 		return e.explainHeld(c.nothingToDo())
 	}
-	if err := errors.Join(refuseFinal(o), p.placeBroken(o)); err != nil {
+	if err := errors.Join(refuseFinal(o), p.placeBroken(o), p.planServingJoins(o)); err != nil {
 		return err
 	}
 	for _, n := range c.notes {

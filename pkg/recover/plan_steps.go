@@ -46,7 +46,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 		all = append(all, Step{Kind: StepRemoveStale, Text: p.describeRemoval(dead)})
 	}
 	for _, m := range e.Managers {
-		all = append(all, Step{StepRejoin, m.Name, describeRejoin(m)})
+		all = append(all, Step{StepRejoin, m.Name, p.describeRejoin(m)})
 	}
 	for _, name := range p.promote {
 		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has reconnected, and wait until it is reachable", name)})
@@ -80,7 +80,10 @@ func describeSettle(e *Evidence, w Worker) string {
 	return "demote the old " + w.Hostname + " again if it has reconnected" + why
 }
 
-func describeRejoin(m Manager) string {
+func (p *Plan) describeRejoin(m Manager) string {
+	if p.JoinFault != "" {
+		return fmt.Sprintf("join %s (%s) as a worker, after it has left the old swarm", m.Name, m.Host)
+	}
 	if m.NodeID == "" {
 		return fmt.Sprintf("join %s (%s) as a new manager and wait until it has caught up", m.Name, m.Host)
 	}

@@ -45,6 +45,9 @@ func token(p *Plan) string {
 }
 
 func (p *Plan) digest(facts []any) string {
+	if p.JoinFault != "" {
+		facts = append(facts, "as workers")
+	}
 	return digest.Token(p.appendMapping(p.appendNewIDs(facts)))
 }
 

@@ -149,7 +149,8 @@ func (c *correction) refuseJoined(ctx context.Context, name string, h MappedHost
 	addr := j.Plan.joinAddress(name)
 	if slices.ContainsFunc(nodes, func(n Node) bool {
 		isHost := n.Hostname == h.String() || (addr != nil && n.Addr == *addr)
-		return isHost && (n.Voter || (h.Worker && n.Ready))
+		isWorker := h.Worker || j.Plan.JoinsAsWorker(h)
+		return isHost && (n.Voter || (isWorker && n.Ready))
 	}) {
 		return joined
 	}

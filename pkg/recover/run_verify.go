@@ -44,7 +44,7 @@ func (r *run) verify(ctx context.Context) error {
 // awaitManagers waits until all managers of the plan participate, and otherwise names the
 // missing ones.
 func (r *run) awaitManagers(ctx context.Context) error {
-	want := 1 + len(r.plan().Evidence.Managers) + len(r.plan().promoted())
+	want := 1 + len(r.plan().votingManagers()) + len(r.plan().promoted())
 	var promotions []promotion
 	for _, name := range r.plan().promoted() {
 		promotions = append(promotions, promotion{name: name, found: time.Now()})
@@ -89,7 +89,7 @@ func (r *run) verifyWrite(ctx context.Context) error {
 	if err := awaitWriteWithin(ctx, r.o.Wait, r.here(), survivor, survivor); err != nil {
 		return err
 	}
-	for _, m := range r.plan().Evidence.Managers {
+	for _, m := range r.plan().votingManagers() {
 		_, d, err := r.namedManager(m.Name)
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func (r *run) verifyWrite(ctx context.Context) error {
 			return err
 		}
 	}
-	text := "a write was accepted and seen by " + words.Count(1+len(r.plan().Evidence.Managers), "manager", "managers")
+	text := "a write was accepted and seen by " + words.Count(1+len(r.plan().votingManagers()), "manager", "managers")
 	if names := r.plan().promoted(); len(names) > 0 {
 		text += ". Reachable, but not checked: " + words.List(names)
 	}

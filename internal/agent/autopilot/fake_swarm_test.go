@@ -140,7 +140,7 @@ func (s *fakeSwarm) newPilot(h *fakeHost, log slog.Handler) *Pilot {
 	view := fakeView{s, h}
 	return NewPilot(PilotOptions{
 		Config: view.config, Engine: view, Manager: fakeManager{view: view}, Network: view, Self: view,
-		LogBytes: func() int64 { return 1 << 20 }, Changed: func() {}, Log: slog.New(log),
+		Sizes: func() (int64, int64) { return 1 << 20, 0 }, Changed: func() {}, Log: slog.New(log),
 	})
 }
 

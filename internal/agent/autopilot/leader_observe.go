@@ -93,7 +93,8 @@ func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Ke
 	if err != nil {
 		return v, key, err
 	}
-	v.RotatingCA, v.Autolock, v.LogBytes = cluster.Rotating, cluster.Autolock, p.o.LogBytes()
+	v.RotatingCA, v.Autolock = cluster.Rotating, cluster.Autolock
+	v.LogBytes, v.SnapshotBytes = p.o.Sizes()
 	if key, err = p.o.Manager.UnlockKey(ctx); err != nil {
 		return v, key, err
 	}
@@ -114,7 +115,7 @@ func nodeOf(n recovery.Node) membership.Node {
 	}
 	return membership.Node{
 		Host: membership.Host{ID: n.ID, Hostname: n.Hostname, IP: ip, Availability: n.Availability, Labels: n.Labels},
-		Addr: n.Addr, Manager: n.Manager, Voter: n.Voter, Leader: n.Leader, Reachable: n.Reachable, Ready: n.Ready, Down: n.Down,
+		Addr: n.Addr, Engine: n.Engine, Manager: n.Manager, Voter: n.Voter, Leader: n.Leader, Reachable: n.Reachable, Ready: n.Ready, Down: n.Down,
 	}
 }
 

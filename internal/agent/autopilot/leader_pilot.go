@@ -52,10 +52,11 @@ type PilotOptions struct {
 	Config func() *config.Config
 	Engine SwarmAPI
 	// Manager is the same dockerd as Engine, in the form that recovery.Membership needs.
-	Manager  recovery.Survivor
-	Network  Network
-	Self     Local
-	LogBytes func() int64
+	Manager recovery.Survivor
+	Network Network
+	Self    Local
+	// Sizes returns LogBytes and SnapshotBytes of membership.View.
+	Sizes func() (log, snapshot int64)
 	// Changed is called when there is a new Status. It must not block.
 	Changed func()
 	Log     *slog.Logger
@@ -83,7 +84,7 @@ func policyOf(c *config.Config) membership.Policy {
 	a := c.Autopilot
 	return membership.Policy{
 		Act: a.Acts(), Managers: a.Managers, ReplaceAfter: time.Duration(a.ReplaceAfter), Cooldown: time.Duration(a.Cooldown),
-		Spares: a.Spares, ZoneLabel: c.ZoneLabel,
+		Spares: a.Spares, ZoneLabel: c.ZoneLabel, PatchedEngine: c.PatchedEngine,
 	}
 }
 

@@ -65,6 +65,8 @@ type Members struct {
 	Self   string // node ID of this manager
 	Voters []quorum.Voter
 	Lease  *Lease // as recorded in the log
+	// StateBytes is the size of a new raft snapshot, if the log was read.
+	StateBytes int64
 }
 
 // Options are the inputs of one check. All are optional.
@@ -73,6 +75,8 @@ type Options struct {
 	// members cannot change without a quorum. If there are none, Log reads them from disk.
 	Known Members
 	Log   func(ctx context.Context) (Members, error)
+	// Replay reads the log for Members.StateBytes.
+	Replay func(ctx context.Context) (Members, error)
 	// Reported are recent replies of other agents. Agents queries the rest.
 	Reported []Member
 	Agents   Agents
@@ -100,6 +104,7 @@ type Options struct {
 	Stores        []quorum.Store
 	Data          []quorum.DataBackup
 	Autopilot     []quorum.Finding
+	PatchedEngine bool          // overrules quorum.JoinFault
 	ZoneLabel     string        // the node label that names the zone
 	Rates         quorum.Rates  // if zero, the monitor measures them
 	Timeout       time.Duration // DefaultTimeout if 0
@@ -109,6 +114,8 @@ type Options struct {
 	Self    func(ctx context.Context) (Local, error)
 	Lease   func(ctx context.Context) *Lease
 	Advisor *DrainAdvisor
+	// SnapshotBytes returns the size for quorum.JoinFault.
+	SnapshotBytes func(ctx context.Context, logBytes int64) int64
 }
 
 // Result is the outcome of a check.
@@ -148,6 +155,7 @@ func check(ctx context.Context, o Options) (Result, error) {
 		defer cancel()
 		f.awaitAPI(waiting, api)
 	}
+	f.checkJoins(ctx, &o)
 	return f.result(o), nil
 }
 
@@ -165,7 +173,8 @@ type survey struct {
 	apiErr      error
 	lease       *Lease
 
-	stopImpact *workload.Impact
+	stopImpact    *workload.Impact
+	snapshotBytes int64
 }
 
 type voterKey struct{ id, addr string }

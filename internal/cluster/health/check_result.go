@@ -174,7 +174,7 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why, StopImpact: f.stopImpact,
 		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
 		At: f.view.At, Unchecked: v.Unchecked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
-		SingleManager: f.view.IsSingle(), Outside: f.view.Outside,
+		SingleManager: f.view.IsSingle(), Outside: f.view.Outside, SnapshotBytes: f.snapshotBytes,
 	}
 	for _, m := range f.view.Voters {
 		q.Managers = append(q.Managers, f.member(m))

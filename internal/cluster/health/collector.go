@@ -94,12 +94,12 @@ func NewCollector(h *host.Host) (*Collector, error) {
 func (c *Collector) Check(ctx context.Context, records Records) (Result, error) {
 	report := &records.Agent
 	result, err := c.monitor.Check(ctx, Options{
-		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
+		Known: c.known, Log: c.LoggedMembers, Replay: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
 		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, LastOutside: report.Quorum.Outside, Failing: report.Failing(),
 		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(), AskAgents: records.AskAgents,
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
-		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens, PageError: report.Local.PageError,
+		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens, PageError: report.Local.PageError, PatchedEngine: c.host.Config.PatchedEngine,
 		Data: report.Data.requested(report.Schedules, false),
 		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})

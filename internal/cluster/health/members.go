@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -39,7 +40,7 @@ func (r *MemberReader) replay(ctx context.Context, dir string) (Members, error) 
 	if err != nil {
 		return Members{}, err
 	}
-	m := Members{Self: proof.Contents.NodeID, Lease: loggedLease(proof.State)}
+	m := Members{Self: proof.Contents.NodeID, Lease: loggedLease(proof.State), StateBytes: raftsize.Next(proof.State.Objects())}
 	for _, member := range proof.State.Members {
 		v, err := loggedVoter(proof.State, member)
 		if err != nil {

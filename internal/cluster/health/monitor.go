@@ -36,6 +36,7 @@ type Monitor struct {
 	api       monitorEngine
 	local     Cache[Local]
 	advisor   DrainAdvisor
+	meter     snapshotMeter
 	lease     *Lease              // of the last check
 	outside   []quorum.GossipNode // of the last check
 	inspector *Inspector          // made on first use, under local's lock
@@ -55,6 +56,13 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	o.Engine = &m.api
 	o.Self = m.Local
 	o.Advisor = &m.advisor
+	o.SnapshotBytes = func(ctx context.Context, logBytes int64) int64 {
+		dir, err := m.Dir(ctx)
+		if err != nil || o.Replay == nil {
+			return 0
+		}
+		return m.meter.measure(ctx, dir, logBytes, o.Replay)
+	}
 	o.LastLease = cmp.Or(o.LastLease, m.lease)
 	o.Lease = func(ctx context.Context) *Lease { return readLease(ctx, m.api.Client, o.LastLease) }
 	if o.Rates.Span == 0 {

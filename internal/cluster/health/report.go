@@ -85,6 +85,8 @@ type Quorum struct {
 	Rates     quorum.Rates  `json:"rates"`
 	// SingleManager means that the swarm intentionally has only one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
+	// SnapshotBytes estimates the raft snapshot for a joining manager, if a Docker Engine version limits its size.
+	SnapshotBytes int64 `json:"raft_snapshot_bytes,omitempty"`
 	// Outside are the ready nodes that are not gossip peers of this manager. That is a finding if it lasts.
 	Outside []quorum.GossipNode `json:"outside_gossip,omitempty"`
 }

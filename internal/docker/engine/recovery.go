@@ -105,7 +105,7 @@ func (d Daemon) Nodes(ctx context.Context) ([]recovery.Node, error) {
 			Voter: n.ManagerStatus != nil, Reachable: m.Reachability == string(swarm.ReachabilityReachable), Leader: m.Leader,
 			Free:  n.Status.State == swarm.NodeStateReady && n.Spec.Availability == swarm.NodeAvailabilityActive,
 			Ready: n.Status.State == swarm.NodeStateReady, Down: n.Status.State == swarm.NodeStateDown,
-			Availability: m.Availability, Labels: n.Spec.Labels,
+			Availability: m.Availability, Labels: n.Spec.Labels, Engine: n.Description.Engine.EngineVersion,
 		})
 	}
 	return nodes, nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -140,7 +141,24 @@ func (t *Target) configure(ctx context.Context, o *Options, token string) (err e
 	t.assignHosts(o)
 	t.data = t.newData(*o)
 	g.Data, o.Plan.SetUp = t.data, t.selectSetUp(*o)
+	o.Plan.PatchedEngine = o.Plan.PatchedEngine || t.host.Config.PatchedEngine || hasPatchedEngine(t.Kit())
 	return err
+}
+
+// hasPatchedEngine reads patched_engine from the configuration of the old managers.
+func hasPatchedEngine(k *host.Kit) (isPatched bool) {
+	if k == nil || k.Settings == nil {
+		return false
+	}
+	doc, err := document.Parse(k.Settings.Config)
+	if err != nil {
+		return false
+	}
+	value := document.Get(doc.Root(), "patched_engine")
+	if value == nil || value.Decode(&isPatched) != nil {
+		return false
+	}
+	return isPatched
 }
 
 // ErrManagerAlive accompanies recovery.ErrRevivable if the manager that the snapshot was

@@ -78,7 +78,8 @@ func credentialsAdvice(h recovery.MappedHost) string {
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
 	s, err := t.oldSettings(ctx, p, h)
 	lacksOwnStores := s != nil && s.Stores == nil
-	wantsManagersStores := h.Worker && (o.ShareCredentials || lacksOwnStores)
+	isFutureManager := p.JoinsAsWorker(h)
+	wantsManagersStores := isFutureManager || (h.Worker && (o.ShareCredentials || lacksOwnStores))
 	if err != nil || !wantsManagersStores {
 		return s, err
 	}
@@ -89,7 +90,7 @@ func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.M
 	if s == nil {
 		s = &volumes.NodeSettings{}
 	}
-	if o.ShareCredentials || len(stores.Files) == 0 {
+	if o.ShareCredentials || isFutureManager || len(stores.Files) == 0 {
 		s.Stores = stores
 	}
 	return s, nil

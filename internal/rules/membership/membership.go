@@ -37,6 +37,8 @@ type Policy struct {
 	Cooldown  time.Duration `json:"cooldown_ns"`
 	Spares    string        `json:"spares"` // node label, KEY=VALUE
 	ZoneLabel string        `json:"zone_label"`
+	// PatchedEngine overrules quorum.JoinFault.
+	PatchedEngine bool `json:"patched_engine,omitempty"`
 }
 
 // View is what one manager sees. Its durations are measured by that manager's clock.
@@ -53,6 +55,8 @@ type View struct {
 	RotatingCA bool
 	Autolock   bool
 	LogBytes   int64
+	// SnapshotBytes is the size for quorum.JoinFault.
+	SnapshotBytes int64
 	// Steady is how long the voters have been the same, Promoting how long the node of
 	// Journal.Promotion has had the role manager.
 	Steady, Promoting time.Duration
@@ -84,7 +88,8 @@ func (h Host) drained() bool { return h.Availability == "drain" }
 // Node is a node as the leader lists it, and what the observer found out about it.
 type Node struct {
 	Host
-	Addr string // of its raft member, HOST:PORT
+	Addr   string // of its raft member, HOST:PORT
+	Engine string // version
 	// Manager is the desired role. Voter means that the node is a raft member.
 	Manager, Voter, Leader, Reachable bool
 	// After an election a node is neither Ready nor Down for a while.

@@ -102,7 +102,9 @@ func (d *decider) grow(spares []Node, why string) Decision {
 	evicted, _ := d.Journal.count(func(e Event) bool {
 		return e.Kind == Evict && e.Outcome == Done && !e.Acknowledged && d.now.Sub(e.At) < time.Hour
 	})
-	switch {
+	switch unsafe := d.refuseJoin(); {
+	case unsafe.Stuck:
+		return unsafe
 	case evicted >= maxEvictions:
 		return stuck("%d promotions failed within an hour. Look for the cause in the logs of dockerd, then %s", evicted, resumeRemedy)
 	case len(spares) == 0:
@@ -124,8 +126,23 @@ func (d *decider) grow(spares []Node, why string) Decision {
 	return step(Promote, spare.ID, "promote %s, as %s", spare.Name(), why)
 }
 
+// refuseJoin is idle if each running manager could send the raft snapshot to a new one.
+func (d *decider) refuseJoin() Decision {
+	var leaders []quorum.Voter
+	for _, n := range d.alive {
+		leaders = append(leaders, quorum.Voter{Hostname: n.Name(), Engine: n.Engine})
+	}
+	if fault := quorum.JoinFault(leaders, d.SnapshotBytes); fault != "" && !d.PatchedEngine {
+		return stuck("a promotion could break the quorum, because %s. %s", fault, quorum.JoinRemedy)
+	}
+	return Decision{}
+}
+
 // adviseSecond leaves the second manager to an operator: no order of steps makes it safe.
 func (d *decider) adviseSecond() Decision {
+	if unsafe := d.refuseJoin(); unsafe.Stuck {
+		return unsafe
+	}
 	name := "NAME"
 	warning := ""
 	if spares := d.eligibleSpares(); len(spares) > 0 {

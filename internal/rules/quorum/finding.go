@@ -40,6 +40,7 @@ const (
 	CodeZoneless      = "zone-missing"
 	CodeTasks         = "manager-tasks"
 	CodeEngines       = "engine-skew"
+	CodeJoinUnsafe    = "join-unsafe"
 	CodeDynamic       = "dynamic-address"
 	CodeLocked        = "locked"
 	CodeHeld          = "held"
@@ -137,7 +138,7 @@ func (f Finding) Problem() string {
 func Codes() []string {
 	return []string{
 		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnchecked, CodeSingle, CodeEven,
-		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines,
+		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines, CodeJoinUnsafe,
 		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
 		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeGossip, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,

@@ -104,6 +104,8 @@ type View struct {
 
 	// SingleManager means that the observer is intended to be the only manager.
 	SingleManager bool
+	// JoinFault is the result of the function JoinFault.
+	JoinFault string
 
 	// At is the time of the view. If it is zero, nothing counts as expired.
 	At time.Time

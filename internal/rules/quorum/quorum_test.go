@@ -61,7 +61,7 @@ func TestEachFindingHasACode(t *testing.T) {
 		}
 		codes[c] = true
 	}
-	for _, file := range []string{"failures", "healthy", "unknown", "zones", "hosts", "links", "time", "verdict", "stores", "kit", "single"} {
+	for _, file := range []string{"failures", "healthy", "unknown", "zones", "hosts", "links", "time", "verdict", "stores", "kit", "single", "join"} {
 		data, err := os.ReadFile("testdata/" + file + ".txt")
 		if err != nil {
 			t.Fatal(err)

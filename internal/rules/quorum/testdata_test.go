@@ -24,6 +24,7 @@ import (
 //	shipping EVERY UNSHIPPED [unverified]
 //	store URL JSON
 //	data JSON [AGE]
+//	raft-snapshot MIB
 //	single
 //	untold WORDS
 //	work HOSTNAME | -
@@ -106,6 +107,8 @@ func parseView(t *testing.T, input string) quorum.View {
 		case "outside": // a worker, as the first manager sees it
 			v.Self = v.Voters[0].ID
 			v.Outside = append(v.Outside, quorum.GossipNode{ID: "id-" + f[1], Hostname: f[1], Since: now().Add(-span(t, f[2]))})
+		case "raft-snapshot":
+			v.JoinFault = quorum.JoinFault(v.Voters, int64(number(t, f[1]))<<20)
 		case "single":
 			v.SingleManager = true
 		case "untold":

@@ -32,6 +32,7 @@ var traits = map[string]Traits{
 	CodeZoneless:        {GroupTitle: "the zone label is missing on"},
 	CodeTasks:           {GroupTitle: "tasks run on the managers"},
 	CodeEngines:         {Runbook: "engine-upgrade"},
+	CodeJoinUnsafe:      {Runbook: "engine-upgrade"},
 	CodeDynamic:         {Runbook: "new-addresses", GroupTitle: "the advertise address is not stable on"},
 	CodeLocked:          {Runbook: "locked-after-reboot", GroupTitle: "dockerd is waiting for the unlock key on"},
 	CodeHeld:            {Runbook: "quorum-lost", GroupTitle: "dockerd is kept stopped for a recovery on"},

@@ -104,6 +104,7 @@ func (d Verdict) allFindings() []Finding {
 		d.View.findCertificate(&f, v)
 	}
 	d.View.findEngines(&f)
+	d.View.findJoinFault(&f)
 	d.View.findLag(&f)
 	d.View.findLinks(&f)
 	d.View.findGossip(&f)
