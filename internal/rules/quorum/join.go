@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -32,11 +33,11 @@ func JoinFault(leaders []Voter, snapshotBytes int64) string {
 	}
 	size := "this swarm's size is unknown"
 	if snapshotBytes > 0 {
-		size = fmt.Sprintf("this swarm needs about %.1f MiB", float64(snapshotBytes)/(1<<20))
+		size = "this swarm needs about " + units.Size(snapshotBytes)
 	}
 	slices.Sort(names)
 	slices.Sort(versions)
-	return fmt.Sprintf("Docker Engine %s on %s cannot send a raft snapshot above 4 MiB, and %s", words.List(slices.Compact(versions)), words.List(names), size)
+	return fmt.Sprintf("Docker Engine %s on %s cannot send a raft snapshot above 4.2 MB, and %s", words.List(slices.Compact(versions)), words.List(names), size)
 }
 
 // TruncatesSnapshots reports whether its Docker Engine version splits a large raft snapshot wrongly (swarmkit#3231).
