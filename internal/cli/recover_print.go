@@ -244,6 +244,7 @@ func warningsOfEvidence(p *recovery.Plan) (all []string) {
 	e := &p.Evidence
 	if p.JoinFault != "" {
 		all = append(all, "No host joins as a manager, because that could break the quorum. "+p.JoinFault+". If your build has the fix, add --patched-engine.")
+		all = append(all, "If a service needs the manager role and has its data on a host that joins as a worker, it stays down until you promote that host.")
 	}
 	for _, m := range e.Managers {
 		// The evidence is stored as JSON, so only the text of the error is available.
