@@ -95,3 +95,13 @@ func printLatestRecovery(w io.Writer, screen terminal.Screen, stateDir string, u
 		e.print(w, screen)
 	}
 }
+
+// describeLatestRecovery places that text around the verdict of status. A success must not precede a new problem.
+func describeLatestRecovery(screen terminal.Screen, stateDir string, u *unfinishedRecovery) (above, below string) {
+	var b strings.Builder
+	printLatestRecovery(&b, screen, stateDir, u)
+	if e := readEnding(stateDir); b.Len() > 0 && u == nil && e != nil && e.Error == "" {
+		return "", "\n" + strings.TrimSuffix(b.String(), "\n")
+	}
+	return b.String(), ""
+}

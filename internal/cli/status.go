@@ -96,7 +96,9 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	}
 	unfinished := findUnfinished(s, h.Config.StateDir)
 	if !o.json() {
-		printLatestRecovery(s.Out, s.Screen, h.Config.StateDir, unfinished)
+		above, below := describeLatestRecovery(s.Screen, h.Config.StateDir, unfinished)
+		fmt.Fprint(s.Out, above)
+		defer fmt.Fprint(s.Out, below)
 	}
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
