@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
+	"github.com/swarmdr/swarmdr/internal/sys/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"

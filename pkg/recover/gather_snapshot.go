@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
+	"github.com/swarmdr/swarmdr/internal/sys/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
+	"github.com/swarmdr/swarmdr/internal/sys/raftsize"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"

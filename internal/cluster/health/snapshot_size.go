@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/swarm/raftsize"
+	"github.com/swarmdr/swarmdr/internal/sys/raftsize"
 )
 
 // checkJoins measures the raft snapshot only if a manager's Docker Engine version makes its size matter.

@@ -108,7 +108,7 @@ func parseView(t *testing.T, input string) quorum.View {
 			v.Self = v.Voters[0].ID
 			v.Outside = append(v.Outside, quorum.GossipNode{ID: "id-" + f[1], Hostname: f[1], Since: now().Add(-span(t, f[2]))})
 		case "raft-snapshot":
-			v.JoinFault = quorum.JoinFault(v.Voters, int64(number(t, f[1]))<<20)
+			v.JoinFault = quorum.JoinFault(v.Voters, number(t, f[1])<<20)
 		case "single":
 			v.SingleManager = true
 		case "untold":
