@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -150,6 +151,7 @@ func testAnonymousVolume(w *world) {
 
 // testAllFilesPause changes all files when the pause ends.
 func testAllFilesPause(w *world) {
+	tier.NeedRootUser(w.T)
 	w.setPolicy(workload.AllData, PolicyChange{})
 	w.deploy("git", nil, volumeAt("git", "/data"))
 	dir := w.nodes["n1"].VolumeDir("git")

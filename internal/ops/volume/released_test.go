@@ -18,6 +18,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -124,6 +125,7 @@ func TestStoreOfRelease(t *testing.T) {
 		},
 		"built-in dump": func(w *world) {
 			w.wantReleasedStream("db", "dump.sql")
+			tier.NeedRootUser(w.T) // the volume gets its recorded owner
 			w.mustRestore("db", releasedOptions)
 			_, databases, _ := strings.Cut(readReleased(w.T, "files/dump.sql"), `\connect `) // the command edits only the roles before them
 			if got := nodetest.Files(w.T, programs)["psql.input"]; databases == "" || !strings.HasSuffix(got, databases) {
