@@ -38,7 +38,7 @@ func TestRestoreUnderSELinux(t *testing.T) {
 		{name: "restored"},
 		{name: "another error", inject: "-e inject=symlinkat:error=EIO", want: "input/output error"},
 		{name: "damaged", before: `case "$*" in *--dry-run*) cp -p plain was; printf ROWS > plain; touch -r was plain; esac`, want: "differ from the backup"},
-		{name: "an error behind that of the label", inject: "-P $PWD/plain -e inject=fchmodat:error=EIO", want: "input/output error"},
+		{name: "a second error after the label error", inject: "-P $PWD/plain -e inject=fchmodat:error=EIO", want: "input/output error"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

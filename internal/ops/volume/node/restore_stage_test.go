@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
@@ -35,7 +36,8 @@ func TestDownloadHasTheLabelOfTheBind(t *testing.T) {
 	dir := filepath.Join(r.Binds, "labelled")
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	if err := syscall.Setxattr(dir, attribute, []byte(label), 0); err != nil {
-		t.Skipf("this user cannot set an SELinux label: %v", err)
+		t.Log(err)
+		tier.Missing(t, "the permission to set an SELinux label")
 	}
 	r.start("app", files{"rows": "1"})
 	c := r.must(backupOf(workload.Live, volume("app"))).Copies[0]
