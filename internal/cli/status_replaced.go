@@ -102,13 +102,24 @@ func (r *replacedReport) copyCommands() []string {
 func (r *replacedReport) renameCommands() (lines []string) {
 	for _, l := range outermostLeftovers(r.Data, func(l node.Leftover) bool { return l.IsMovable }) {
 		if l.DataRoot == "" {
-			lines = append(lines, fmt.Sprintf("d=%s; test -e \"$d\" || mv %s \"$d\"", shellQuote(l.Path+"."+r.oldName()), shellQuote(l.Path)))
+			lines = append(lines, moveOnceCommand(l.Path, l.Path+"."+r.oldName()))
 			continue
 		}
 		kept := filepath.Join(l.DataRoot, l.Source+"."+r.oldName())
-		lines = append(lines, fmt.Sprintf("d=%s; test -e \"$d\" || { mv %s \"$d\" && docker volume rm %s; }", shellQuote(kept), shellQuote(l.Path), shellQuote(l.Source)))
+		lines = append(lines, moveOnceCommand(l.Path, kept), removeMovedVolumeCommand(l))
 	}
 	return lines
+}
+
+func moveOnceCommand(from, to string) string {
+	return fmt.Sprintf(`d=%s; test -e "$d" || mv %s "$d"`, shellQuote(to), shellQuote(from))
+}
+
+// removeMovedVolumeCommand removes a local volume only while its data directory is missing. That spares a volume
+// whose files were not moved, and a new volume of the same name.
+func removeMovedVolumeCommand(l node.Leftover) string {
+	const format = `d=%s; if test -d "${d%%/*}" && ! test -e "$d"; then docker volume rm %s; fi`
+	return fmt.Sprintf(format, shellQuote(l.Path), shellQuote(l.Source))
 }
 
 // outermostLeftovers returns the chosen data, without the paths that lie inside other chosen data.

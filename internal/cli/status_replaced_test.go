@@ -62,7 +62,7 @@ docker() {
 	"info ") cat state;;
 	"swarm leave") echo leave >>calls; echo 'Swarm: inactive' >state;;
 	"swarm join") echo join >>calls; printf 'Swarm: active\n NodeID: new\n' >state;;
-	"volume rm") echo rm >>calls;;
+	"volume rm") echo rm >>calls; rm -r "volumes/$3";;
 	esac
 }
 ssh() { eval "$2"; }
@@ -70,6 +70,17 @@ sudo() { if [ "$1" = mktemp ]; then mktemp -d copy.XXXX; else "$@"; fi; }
 swarmdr() { :; }
 systemctl() { :; }
 `
+
+func runOnReplacedHost(t *testing.T, dir string, lines []string) {
+	t.Helper()
+	for _, line := range lines {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", replacedHostFunctions+line)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", line, err, out)
+		}
+	}
+}
 
 func TestReplacedCommandsCanBeRepeated(t *testing.T) {
 	for _, state := range []string{"Swarm: locked", "Swarm: pending\n NodeID: abc", "Swarm: error\n NodeID: "} {
@@ -82,13 +93,7 @@ func TestReplacedCommandsCanBeRepeated(t *testing.T) {
 		}
 		require.NoError(t, os.WriteFile(dir+"/state", []byte(state+"\n"), 0o600))
 		c := newReplacedReport(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: data}).Commands
-		for _, line := range slices.Concat(c.Copy, c.Copy, c.Retire, c.Retire, c.Rejoin, c.Rejoin) {
-			cmd := exec.CommandContext(t.Context(), "sh", "-c", replacedHostFunctions+line)
-			cmd.Dir = dir
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%s: %v: %s", line, err, out)
-			}
-		}
+		runOnReplacedHost(t, dir, slices.Concat(c.Copy, c.Copy, c.Retire, c.Retire, c.Rejoin, c.Rejoin))
 		calls, _ := os.ReadFile(dir + "/calls")
 		copies, _ := filepath.Glob(dir + "/copy.*")
 		if string(calls) != "leave\nrm\njoin\n" || len(copies) != 2 {
@@ -98,5 +103,24 @@ func TestReplacedCommandsCanBeRepeated(t *testing.T) {
 			_, err := os.Stat(path + "/row")
 			require.NoError(t, err)
 		}
+	}
+}
+
+func TestReplacedVolumeAfterAnInterruptedRejoin(t *testing.T) {
+	dir := t.TempDir()
+	db := leftoverVolume(dir, "db")
+	require.NoError(t, os.MkdirAll(db.Path, 0o700))
+	require.NoError(t, os.Rename(db.Path, dir+"/db.old-abc"))
+	r := newReplacedReport(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: []node.Leftover{db}})
+
+	runOnReplacedHost(t, dir, r.renameCommands())
+	if _, err := os.Stat(filepath.Dir(db.Path)); err == nil {
+		t.Fatal("the volume without a data directory was not removed")
+	}
+
+	require.NoError(t, os.MkdirAll(db.Path, 0o700))
+	runOnReplacedHost(t, dir, r.renameCommands())
+	if _, err := os.Stat(db.Path); err != nil {
+		t.Fatalf("the new volume of the same name was changed: %v", err)
 	}
 }
