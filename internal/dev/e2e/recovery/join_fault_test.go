@@ -13,12 +13,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
+const createLargeConfigs = "for i in 1 2 3 4 5 6; do head -c 900000 /dev/urandom | docker config create large$i -; done"
+
 // TestLargeSwarmJoinsWorkers uses an engine that only reports a faulty version, which saves a second build of Docker.
 func TestLargeSwarmJoinsWorkers(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := e2e.NewFixture(t, lab.Options{Managers: 3, Autolock: true, Dockerd: engineReporting(t, "29.1.3")})
 	app := f.DeployApplication("m1", "m2", "byid")
-	f.Succeed("m1", "for i in 1 2 3 4 5 6; do head -c 900000 /dev/urandom | docker config create large$i -; done")
+	f.Succeed("m1", createLargeConfigs)
 	f.Succeed("m1", "swarmdr quorum -o json | grep join-unsafe")
 	wantWorker := func(name string) {
 		f.Helper()
@@ -42,6 +44,27 @@ func TestLargeSwarmJoinsWorkers(t *testing.T) {
 
 	f.WantExit(3, "cannot send a raft snapshot", "m1", "recover", "plan", "--promote", "m2")
 	f.BringBack("m1", []string{"--promote", "m2", "--patched-engine"}, nil)
+}
+
+func TestPatchedEngineSetting(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	const overruled = "declared Docker Engine as patched"
+	f := e2e.NewFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true, Dockerd: engineReporting(t, "29.1.3")})
+	f.Succeed("m1", createLargeConfigs)
+	f.Succeed("m1", "swarmdr quorum -o json | grep join-unsafe")
+
+	configs := f.BareConfigs()
+	kit := filepath.Join(f.Dir, "kit.txt")
+	f.Write(f.Node("m1").ConfigFile(), configs["m1"]+"patched_engine: true\n")
+	f.SetUp("m1", "--store", f.Store(), "--new-kit", kit)
+	if out := f.On("m1", "quorum", "-o", "json"); strings.Contains(out, "join-unsafe") {
+		t.Errorf("the setting does not end the finding:\n%s", out)
+	}
+	f.WantPrinted("m1", []string{"recover", "plan", "--promote", "w1"}, overruled)
+
+	f.LoseWithSettings(configs)
+	plan := append([]string{"recover", "plan", "--kit", kit}, f.ManagerFlags([]string{"m2", "m3"})...)
+	f.WantPrinted("m1", plan, overruled)
 }
 
 // engineReporting returns a copy of Docker 29's dockerd with another version of the same length.
