@@ -128,8 +128,10 @@ func (d *fakeDockerd) writeCertificate(nodeID, role string) {
 }
 
 // run runs the Spare for a minute of virtual time, and then stops it.
-func (d *fakeDockerd) run() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+func (d *fakeDockerd) run() { d.runFor(time.Minute) }
+
+func (d *fakeDockerd) runFor(duration time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), duration)
 	defer cancel()
 	require.NoError(d.t, d.spare.Run(ctx))
 }

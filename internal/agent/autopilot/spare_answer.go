@@ -64,6 +64,8 @@ type Spare struct {
 	invited chan struct{}
 	// restarted has the node IDs under which this process has restarted dockerd.
 	restarted sync.Map
+	// restartedToLeave is when leave last restarted dockerd. Only Run uses it.
+	restartedToLeave time.Time
 	// testingLock keeps a report from mistaking the lock test of another report for a backup.
 	testingLock sync.Mutex
 	// logEnd avoids reading the log from its start.

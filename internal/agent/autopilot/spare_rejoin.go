@@ -26,6 +26,10 @@ const (
 	rejoinInterval = 5 * time.Second
 	// leaveTimeout is above the 15 s that dockerd gives its node to stop.
 	leaveTimeout = 20 * time.Second
+	// leaveRestartInterval is above the two minutes for which a stalled TLS handshake keeps a manager from stopping
+	// (gRPC's connection timeout). Each start of dockerd can cause another such handshake: the removed manager asks
+	// a follower to join, and the leader connects to it.
+	leaveRestartInterval = 3 * time.Minute
 	// leaderTimeout is how long a manager with a leader takes at most to list the nodes.
 	leaderTimeout = 5 * time.Second
 )
@@ -240,12 +244,13 @@ func (s *Spare) leave(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	err := s.o.Engine.LeaveForce(limited)
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || time.Since(s.restartedToLeave) < leaveRestartInterval {
 		return err
 	}
 	s.o.Log.Warn("dockerd did not leave the swarm: restarting it", "err", err)
 	if err := s.o.Restart(ctx); err != nil {
 		return fmt.Errorf("restart dockerd: %w", err)
 	}
+	s.restartedToLeave = time.Now()
 	return s.o.Engine.LeaveForce(ctx)
 }

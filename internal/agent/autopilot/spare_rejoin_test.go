@@ -2,9 +2,11 @@ package autopilot
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -141,6 +143,37 @@ func TestRejoinOutlastsFailures(t *testing.T) {
 				d.run()
 				d.wantCalls(c.want...)
 				d.wantRejoining(false)
+			})
+		})
+	}
+}
+
+func TestRestartedDockerdGetsTimeToLeave(t *testing.T) {
+	for name, c := range map[string]struct {
+		stall    time.Duration // after each start of dockerd
+		restarts int
+		isStuck  bool
+	}{
+		"a stalled handshake": {2 * time.Minute, 1, false},
+		"a lasting fault":     {time.Hour, 2, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+				stalled := func(context.Context) error {
+					time.Sleep(15 * time.Second)
+					if time.Since(d.activeAt) < c.stall {
+						return errInjected
+					}
+					return nil
+				}
+				d.activeAt = time.Now()
+				d.inject("leave", slices.Repeat([]func(context.Context) error{stalled}, 100)...)
+				require.NoError(t, d.answer(invitation))
+				d.runFor(5 * time.Minute)
+				d.wantRejoining(c.isStuck)
+				if got := strings.Count(strings.Join(d.calls, " "), "restart"); got != c.restarts {
+					t.Errorf("dockerd was restarted %d times, want %d", got, c.restarts)
+				}
 			})
 		})
 	}
