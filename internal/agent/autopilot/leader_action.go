@@ -1,6 +1,7 @@
 package autopilot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,7 +112,10 @@ func (a *action) awaitNode(ctx context.Context, timeout time.Duration, failure s
 	defer cancel()
 	return await.Done(ctx, func() (bool, error) {
 		nodes, err := a.o.Manager.Nodes(ctx)
-		return slices.ContainsFunc(nodes, func(n recovery.Node) bool { return match(nodeOf(n)) }), err
+		if err != nil {
+			return false, cmp.Or(context.Cause(ctx), err) // the timeout may have interrupted the request
+		}
+		return slices.ContainsFunc(nodes, func(n recovery.Node) bool { return match(nodeOf(n)) }), nil
 	})
 }
 

@@ -49,6 +49,19 @@ func TestNewLeaderReplacesTheOldOneWithoutASecondWait(t *testing.T) {
 	})
 }
 
+func TestTimeoutDuringARequestKeepsItsReason(t *testing.T) {
+	swarmTest(t, "m1 m2 m3", func(t *testing.T, s *fakeSwarm) {
+		const reason = "the host has not joined"
+		s.once("list nodes", func() error {
+			time.Sleep(time.Minute)
+			return nil
+		})
+		manager := fakeManager{view: fakeView{s: s, self: s.host("m1")}}
+		a := action{Pilot: &Pilot{o: PilotOptions{Manager: manager}}}
+		wantText(t, a.awaitNode(t.Context(), time.Second, reason, func(membership.Node) bool { return false }), reason)
+	})
+}
+
 func TestReplacedManagerRejoinsAsASpare(t *testing.T) {
 	swarmTest(t, "m1 m2 m3 w1", func(t *testing.T, s *fakeSwarm) {
 		m3 := s.host("m3")
