@@ -17,6 +17,10 @@ func (f *Fixture) LeaveWithOldGossip(name string) {
 	f.Helper()
 	n := f.Node(name)
 	c := f.Client(name)
+	pid := n.PID() // on a busy machine, the search takes longer than the announcement
+	if pid == 0 {
+		f.Fatalf("dockerd of %s is not running", name)
+	}
 	left := make(chan error, 1)
 	go func() {
 		_, err := c.SwarmLeave(f.Context(), client.SwarmLeaveOptions{Force: true})
@@ -26,9 +30,9 @@ func (f *Fixture) LeaveWithOldGossip(name string) {
 		return strings.Contains(f.Read(n.LogFile()), "/"+n.Address.String()+", left gossip cluster")
 	})
 	time.Sleep(100 * time.Millisecond) // dockerd starts its timer after that line
-	f.Signal(syscall.SIGSTOP, name)
+	f.Check(syscall.Kill(pid, syscall.SIGSTOP))
 	time.Sleep(1200 * time.Millisecond)
-	f.Signal(syscall.SIGCONT, name)
+	f.Check(syscall.Kill(pid, syscall.SIGCONT))
 	f.Check(<-left)
 	f.WaitFor("the announcement to time out", func() bool { return strings.Contains(f.Read(n.LogFile()), oldGossipStays) })
 }
