@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"encoding/binary"
 	"os"
 	"slices"
 	"strings"
@@ -44,12 +45,36 @@ func TestRecoveryKeepsNodeIDs(t *testing.T) {
 		wantNodeIDs(f, ids)
 		wantPinnedRun(f, survivor, others...)
 
-		f.CorruptWAL(withDisk, survivor)
+		corruptRecentEntry(f, withDisk)
 		rejoinBroken(f, withDisk, append(f.ManagerFlags([]string{survivor}), "--dir", f.Node(withDisk).SwarmDir()))
 		f.WantSame(survivor, acked)
 		wantNodeIDs(f, ids)
 		wantPinnedRun(f, survivor, others...)
 	})
+}
+
+// corruptRecentEntry is like CorruptWAL, but leaves the CA key readable. A manager that rejoins with autolock
+// rotates the key of its log, so the entries before its raft snapshot may be impossible to decrypt.
+func corruptRecentEntry(f *e2e.Fixture, name string) {
+	f.Helper()
+	const headerBytes, minEntryBytes = 8, 200 // other records are smaller
+	f.Kill(name)
+	wal, err := os.ReadFile(f.WalFile(name))
+	f.Check(err)
+	var middles []int64
+	for offset := int64(0); ; {
+		header := binary.LittleEndian.Uint64(wal[offset:])
+		if header == 0 {
+			break
+		}
+		size, padding := int64(uint32(header)), int64(header>>56&7)
+		if size >= minEntryBytes {
+			middles = append(middles, offset+size/2)
+		}
+		offset += headerBytes + size + padding
+	}
+	f.Flip(f.WalFile(name), middles[len(middles)-2], 64) // the last entry could pass for a torn write
+	f.Start(name)
 }
 
 // TestRecoveryWithNewID gives one of two managers a new ID. Then the other one loses its disk, and
