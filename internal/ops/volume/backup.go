@@ -75,6 +75,8 @@ type backupRun struct {
 	withoutData, unsearched []string
 	// copiedElsewhere is the result of assignShares.
 	copiedElsewhere map[shareUse]bool
+	// lastGood is the result of inventory.Inventory.LastGoodCopies, for the retention.
+	lastGood map[*volumes.Backup][]string
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool
 	// indexMutex protects the index while the nodes work.

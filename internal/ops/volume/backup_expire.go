@@ -53,10 +53,12 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	}
 	var expired []*volumes.Backup
 	byService := map[string][]*volumes.Backup{}
-	for _, b := range all {
-		if index.Includes(b) && r.isLongRemoved(b) {
+	inTimeline := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) })
+	r.lastGood = r.inventory.LastGoodCopies(inTimeline)
+	for _, b := range inTimeline {
+		if r.isLongRemoved(b) && r.lastGood[b] == nil {
 			expired = append(expired, b)
-		} else if index.Includes(b) && hasRetention {
+		} else if hasRetention {
 			byService[b.Service] = append(byService[b.Service], b)
 		}
 	}
@@ -212,7 +214,8 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	}
 	losses := sharpLosses(own)
 	for i, c := range candidates {
-		candidates[i].Protected = c.Protected || r.now().Sub(losses[byName[c.Name]]) < keepLarger
+		b := byName[c.Name]
+		candidates[i].Protected = c.Protected || r.lastGood[b] != nil || r.now().Sub(losses[b]) < keepLarger
 	}
 	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())

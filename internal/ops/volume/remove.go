@@ -83,6 +83,7 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		}
 		return len(o.Services) == 0 && s.inventory.Needs(b)
 	})
+	toRemove = o.withoutLastGood(toRemove, s.inventory.LastGoodCopies(own))
 	toRemove = withoutClaimed(toRemove, claims, func(count, timeline string) {
 		o.Progress(fmt.Sprintf("Keeping %s, because timeline %s may belong to a swarm that still runs. Only if that swarm is gone, add --timeline %[2]s.", count, timeline))
 	})
@@ -114,6 +115,19 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 	}
 	s.noteRemoval(ctx)
 	return s.summarize(toRemove), err
+}
+
+// withoutLastGood spares the last good copies of shared data, unless all services that want them are named.
+func (o RemoveOptions) withoutLastGood(selected []*volumes.Backup, lastGood map[*volumes.Backup][]string) (free []*volumes.Backup) {
+	for _, b := range selected {
+		user, isWanted := find(lastGood[b], func(name string) bool { return !slices.Contains(o.Services, name) })
+		if isWanted && !o.Damaged {
+			o.Progress(fmt.Sprintf("Keeping backup %s, because it has the last good copy of shared data of service %s.", b.Name(), user))
+		} else {
+			free = append(free, b)
+		}
+	}
+	return free
 }
 
 // beginRemoval lowers the counts of records first, so that a killed removal does not look like a loss.

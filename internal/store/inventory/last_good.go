@@ -1,0 +1,55 @@
+package inventory
+
+import (
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// LastGoodCopies returns those of the backups that must stay, because they have the last good copy of shared data in their
+// store. The values name the services that want this data. Such a copy may be in an old backup of any service, since the
+// copying passes from one to another.
+func (x *Inventory) LastGoodCopies(all []*volumes.Backup) map[*volumes.Backup][]string {
+	needed := map[*volumes.Backup][]string{}
+	for at, copies := range newestGoodCopies(all) {
+		for _, s := range x.Services {
+			if !x.wantsShared(s, at.data) {
+				continue
+			}
+			for _, b := range x.usableBackups(s, at.data, copies) {
+				needed[b] = append(needed[b], s.Name)
+				if !b.Damaged {
+					break
+				}
+			}
+		}
+	}
+	return needed
+}
+
+func (x *Inventory) wantsShared(s *Service, d workload.Data) bool {
+	return x.BelongsToShare(s, d) && len(s.Wanted(&Item{Home: workload.Home{Data: []workload.Data{d}}})) > 0
+}
+
+type storedData struct {
+	store string
+	data  workload.Data
+}
+
+// newestGoodCopies has the newest first. Of each service on each node, it ends with the first undamaged one.
+func newestGoodCopies(all []*volumes.Backup) map[storedData][]*volumes.Backup {
+	copies := map[storedData][]*volumes.Backup{}
+	for _, b := range volumes.NewestFirst(all) {
+		replaces := func(newer *volumes.Backup) bool {
+			return newer.Service == b.Service && newer.NodeID == b.NodeID && !newer.Damaged
+		}
+		for _, p := range b.Parts {
+			at := storedData{b.Store.URL(), p.Data}
+			if p.Shared && len(b.Suspect) == 0 && !slices.ContainsFunc(copies[at], replaces) {
+				copies[at] = append(copies[at], b)
+			}
+		}
+	}
+	return copies
+}
