@@ -187,7 +187,7 @@ func (j *job) incompleteness() error {
 // failure returns all that keeps the outcome from being good.
 func (j *job) failure() error {
 	failed := j.incompleteness()
-	if b := j.Backup; b != nil && len(b.Suspect) > 0 && !inventory.LacksOnlyPause(b) {
+	if b := j.Backup; b != nil && len(b.Suspect) > 0 && !b.LacksOnlyPause() {
 		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
 	}
 	if err := j.service.Err; j.service.Policy != nil && !errors.Is(err, workload.ErrSettingsGone) {

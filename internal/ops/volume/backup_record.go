@@ -10,7 +10,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -40,6 +39,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 			b.Lineage = r.inventory.Model.Lineage()
 			b.RunLog = r.runLog
 			r.compare(ctx, j, &b)
+			j.service.NoteLastGood(&b)
 			copies = append(copies, b)
 		}
 	}
@@ -116,7 +116,8 @@ func (j *job) noteLive(b *volumes.Backup, p *volumes.Part, f node.Found, isConsi
 		b.Instant = false
 	}
 	if writer != "" && !isConsistent && len(j.databases[f.Data]) > 0 && p.Dumped == "" {
-		b.NotInstant = fmt.Sprintf("%s%s, which can write to %s", inventory.OtherWriter, writer, p.Data)
+		b.OtherWriter = fmt.Sprintf("%s, which can write to %s", writer, p.Data)
+		b.NotInstant = "no pause reaches " + b.OtherWriter
 	} else if writer != "" && j.pause == pauseByLabel {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("The pause has not reached %s, which can write to %s.", writer, p.Data))
 	}
@@ -161,8 +162,7 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	r.inventory.CompareFirst(j.service, j.item, b)
 	j.service.CompareReturned(j.item, b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
-		b.Suspect = []string{"an update of the service ended its hold before its data was restored"}
-		b.ComparedWith = good.NodeID
+		b.AddDoubts(good.NodeID, volumes.Doubt{Kind: volumes.Unverified, Text: "an update of the service ended its hold before its data was restored"})
 	}
 }
 

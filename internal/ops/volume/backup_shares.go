@@ -140,7 +140,7 @@ func (r *backupRun) assignShares(services []*inventory.Service, surveys map[stri
 func (r *backupRun) mayCopyFor(u shareUse, s *inventory.Service) bool {
 	n, _ := r.node(u.item.NodeID)
 	dumps := u.item.Backup != nil && u.item.Backup.Dump != ""
-	return !dumps && s.CopiesLike(u.service) && r.inventory.MaySupply(s, n)
+	return !dumps && s.CopiesLike(u.service, u.data) && r.inventory.MaySupply(s, n)
 }
 
 // shareUses returns the writers first, because only their node can pause them. Among equals, the node of the last

@@ -250,7 +250,7 @@ func (r *restorer) chooseBackup(s *inventory.Service, home workload.Home) (b, sk
 	}
 	b, skipped = defaultBackup(it)
 	switch {
-	case skipped != nil && (r.Suspect || hasGoodShares(s, skipped)):
+	case skipped != nil && r.Suspect:
 		return skipped, nil, nil
 	case skipped != nil && b == nil:
 		return nil, nil, noGoodBackup(skipped)

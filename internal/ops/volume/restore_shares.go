@@ -7,7 +7,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -46,12 +45,6 @@ func (r *restorer) sharedSource(step *Step, d workload.Data) *volumes.Backup {
 		return own
 	}
 	return newest
-}
-
-// hasGoodShares reports whether each part of a backup is the newest good copy of data on a share. Earlier releases have
-// called such a backup suspect after a failover.
-func hasGoodShares(s *inventory.Service, b *volumes.Backup) bool {
-	return b.Dump == "" && len(b.Parts) > 0 && !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return s.SharedBackup(p.Data) != b })
 }
 
 // followsMove reports whether a step brings local data to the node to which its service has moved, or will move.

@@ -52,9 +52,6 @@ func ShareCommand(shares ...string) string {
 	return policyCommand(args...)
 }
 
-// OtherWriter begins the NotInstant of a backup whose database has a writer on another node.
-const OtherWriter = "no pause reaches "
-
 // IncludeCommand requests backups of data, whoever uses it.
 func IncludeCommand(data []workload.Data) string { return policyCommand(includeArgs(data)...) }
 
@@ -101,8 +98,8 @@ func (x *Inventory) LongerPause(s *Service) string {
 
 // liveDatabaseRemedy is for a service whose backup has a live copy of a database. It has no final period.
 func (x *Inventory) liveDatabaseRemedy(s *Service, b *volumes.Backup) string {
-	if writer, found := strings.CutPrefix(b.NotInstant, OtherWriter); found {
-		return fmt.Sprintf("No pause reaches %s. Run all tasks that write there on one node, make their mounts read-only, or set the label %s", writer, workload.DumpLabel)
+	if b.OtherWriter != "" {
+		return fmt.Sprintf("No pause reaches %s. Run all tasks that write there on one node, make their mounts read-only, or set the label %s", b.OtherWriter, workload.DumpLabel)
 	}
 	if s.Policy.Method == workload.Dump {
 		return fmt.Sprintf("If its dump covers that mount, name the mount in the label %s. Otherwise remove the labels of the dump, so that the files are copied during a pause", workload.DumpMountsLabel)

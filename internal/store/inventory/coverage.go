@@ -124,16 +124,26 @@ func (x *Inventory) itemsToAssess(s *Service) []*Item {
 func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
 	isRestored := !at.IsZero() && (it.Backup == nil || !it.Backup.Started.After(at))
-	isAccepted := it.Backup != nil && len(it.Backup.Suspect) > 0 && s.accepts(it.Backup)
+	isAccepted := s.hasOnlyEndedDoubts(it)
 	if it.isOnShare {
 		isRestored = slices.ContainsFunc(it.Data, func(d workload.Data) bool { return s.shares[d] != nil && s.shares[d].isRestored })
-		isAccepted = isAccepted || it.hasOnlyFailedOver()
 	}
 	if !isRestored && !isAccepted && (it.Left == nil || s.hasLeftData(it)) {
 		return it
 	}
 	good := cmp.Or(it.Left, it.Good)
 	return &Item{Home: it.Home, InUse: it.InUse, Backup: good, Good: good, isSettled: true}
+}
+
+// hasOnlyEndedDoubts reports whether the newest backup of an item is suspect, although the next one would not inherit that.
+func (s *Service) hasOnlyEndedDoubts(it *Item) bool {
+	doubts := it.Backup.AllDoubts()
+	return len(doubts) > 0 && !slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool {
+		if s.shares[doubt.Data] != nil && it.Backup.Covers(doubt.Data) {
+			return len(s.ShareDoubts(doubt.Data)) > 0
+		}
+		return !s.accepts(it.Backup, doubt)
+	})
 }
 
 // MovedFrom returns the ID of the node on which a service has left the data of an item, or "" if it has not moved
@@ -166,6 +176,10 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })
 	for _, d := range it.Data {
+		if doubts := s.ShareDoubts(d); len(doubts) > 0 && slices.Contains(wanted, d) { // another service may have raised them
+			c.Suspect = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Suspect, volumes.DescribeDoubts(doubts)))))
+			continue
+		}
 		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
 			continue
 		}
@@ -186,7 +200,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	b := it.Backup
 	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
-	if LacksOnlyPause(b) {
+	if b.LacksOnlyPause() {
 		c.Suspect = nil
 	}
 	if b.Service != c.Service {
@@ -214,7 +228,8 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 // supply that data.
 func (x *Inventory) backupFor(s *Service, nodeID string, d workload.Data) (_ *volumes.Backup, isShared bool) {
 	if h := s.shares[d]; h != nil && s.Policy != nil && len(s.Policy.Choose([]workload.Data{d})) > 0 {
-		if p, _ := h.good.Part(d); h.good == h.backups[0] && !h.good.Damaged && h.good.HasWhole(p, d) {
+		isCurrent := h.good == h.backups[0] || (h.good != nil && h.isRestored)
+		if p, _ := h.good.Part(d); isCurrent && !h.good.Damaged && h.good.HasWhole(p, d) {
 			return h.good, true
 		}
 		return nil, false

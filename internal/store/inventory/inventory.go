@@ -4,7 +4,8 @@
 //	inventory.go, suppliers.go   which nodes have the data of a service, and which may supply it
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
-//	compare.go                   whether a new backup is suspect
+//	compare*.go                  whether a new backup is suspect
+//	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets
 //	verdict*.go                  whether a service would return after the loss of all hosts
@@ -64,6 +65,7 @@ func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
 	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes()}
 	recorded := map[string]*workload.Recorded{}
 	newest = volumes.NewestFirst(newest)
+	rejudgeFailovers(newest)
 	for _, b := range newest {
 		x.newest[b.Service] = append(x.newest[b.Service], b)
 		if recorded[b.Service] == nil {

@@ -46,7 +46,7 @@ func newestGoodCopies(all []*volumes.Backup) map[storedData][]*volumes.Backup {
 		}
 		for _, p := range b.Parts {
 			at := storedData{b.Store.URL(), p.Data}
-			if p.Shared && len(b.Suspect) == 0 && !slices.ContainsFunc(copies[at], replaces) {
+			if p.Shared && b.HasGood(p.Data) && !slices.ContainsFunc(copies[at], replaces) {
 				copies[at] = append(copies[at], b)
 			}
 		}

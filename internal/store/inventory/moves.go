@@ -17,7 +17,7 @@ func (x *Inventory) addMove(c *Coverage, s *Service, it *Item) {
 	switch {
 	case it.Left != nil:
 		from = workload.Node{ID: it.Left.NodeID, Hostname: it.Left.Hostname}
-	case it.Good != nil && slices.Contains(it.Backup.Suspect, describeMove(it.Good.Hostname, it.Backup.Hostname)):
+	case it.Good != nil && slices.ContainsFunc(it.Backup.AllDoubts(), isMove):
 		from = workload.Node{ID: it.Good.NodeID, Hostname: it.Good.Hostname}
 	default:
 		from = x.moveWithoutBackup(s, it).From
@@ -56,13 +56,22 @@ func (x *Inventory) moveWithoutBackup(s *Service, it *Item) workload.Move {
 func (x *Inventory) CompareFirst(s *Service, it *Item, b *volumes.Backup) {
 	setup := x.Model.Policy().Created
 	if move := x.moveWithoutBackup(s, it); !setup.IsZero() && move.Since.After(setup) {
-		b.Suspect = []string{describeMove(move.From.Name(), b.Hostname)}
+		*b = *b.WithDoubts(append(s.moveDoubts(b, move.From.Name(), b.Hostname), s.aboutShares(b.Doubts)...))
 		b.ComparedWith = move.From.ID
 	}
 }
 
-func describeMove(from, to string) string {
-	return fmt.Sprintf("%s from %s to %s, and Swarm does not move data", serviceMoved, from, to)
+func isMove(doubt volumes.Doubt) bool { return doubt.Kind == volumes.Moved }
+
+// moveDoubts returns a doubt for each local part of b. It takes two host names.
+func (s *Service) moveDoubts(b *volumes.Backup, from, to string) (doubts []volumes.Doubt) {
+	text := fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", from, to)
+	for _, p := range b.Parts {
+		if s.shares[p.Data] == nil {
+			doubts = append(doubts, volumes.Doubt{Kind: volumes.Moved, Data: p.Data, Text: text})
+		}
+	}
+	return doubts
 }
 
 // hasReturned reports whether b is the suspect backup of a moved service that has since gone back to its data.

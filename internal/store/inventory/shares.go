@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -74,7 +73,7 @@ func (x *Inventory) addShares(all []*volumes.Backup) {
 		users := slices.DeleteFunc(slices.Clone(x.Services), func(s *Service) bool { return !x.BelongsToShare(s, d) })
 		for _, s := range users {
 			if usable := x.usableBackups(s, d, backups); len(usable) > 0 {
-				s.shares[d] = &shareHistory{usable, lastGoodCopy(usable, d), x.isRestoredSince(users, usable[0].Started)}
+				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(users, usable[0].Started)}
 			}
 		}
 	}
@@ -99,7 +98,9 @@ func (x *Inventory) usableBackups(s *Service, d workload.Data, all []*volumes.Ba
 			return !slices.Contains(own, b)
 		case b.Dump != "", slices.ContainsFunc(own, func(o *volumes.Backup) bool { return isSameRun(o, b) }):
 			return true
-		case len(own) > 0 && !s.CopiesLike(other):
+		case x.namesAsLastGood(s, b, d): // even if its service has been removed or changed since
+			return false
+		case len(own) > 0 && !s.CopiesLike(other, d):
 			return true
 		}
 		if home := x.homeOf(b); !home.Awaited {
@@ -111,13 +112,18 @@ func (x *Inventory) usableBackups(s *Service, d workload.Data, all []*volumes.Ba
 
 func isSameRun(a, b *volumes.Backup) bool { return a.Run != "" && a.Run == b.Run }
 
-// CopiesLike reports whether the backups of two services treat the same files alike. other may be nil.
-func (s *Service) CopiesLike(other *Service) bool {
+// CopiesLike reports whether the backups of two services treat d alike. other may be nil.
+func (s *Service) CopiesLike(other *Service, d workload.Data) bool {
 	if other == nil || other.Policy == nil || s.Policy == nil || s.Policy.Method == workload.Dump {
 		return false
 	}
 	a, b := s.Policy, other.Policy
-	return a.Method == b.Method && a.Automatic == b.Automatic && a.Varies == b.Varies && slices.Equal(a.ExcludeFiles, b.ExcludeFiles)
+	comparesAlike := s.compares(s.partFor(d)) == other.compares(other.partFor(d))
+	return a.Method == b.Method && a.Automatic == b.Automatic && comparesAlike && slices.Equal(a.ExcludeFiles, b.ExcludeFiles)
+}
+
+func (s *Service) partFor(d workload.Data) volumes.Part {
+	return volumes.Part{Data: d, Target: path.Clean(s.MountOf(d).Target)}
 }
 
 // isStricterThan reports whether s has a constraint that the other service lacks, apart from its hold.
@@ -127,41 +133,61 @@ func (s *Service) isStricterThan(other *Service) bool {
 	return slices.ContainsFunc(spec.Constraints, func(c string) bool { return !slices.Contains(other.Constraints, c) })
 }
 
-// lastGoodCopy accepts a backup that only a move has made suspect. It compares that backup itself, because releases up
-// to 123fe1a0 have not.
-func lastGoodCopy(backups []*volumes.Backup, d workload.Data) (good *volumes.Backup) {
-	for _, b := range slices.Backward(backups) {
-		p, _ := b.Part(d)
-		isIntact := slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return !p.Shared }) // the move is about those
-		if good != nil {
-			isIntact = shrunk(good, b, p) == ""
-		}
-		if len(b.Suspect) == 0 || (hasOnlyMoved(b) && isIntact) {
-			good = b
+// newestGood takes the newest first. It returns nil if none has a good copy of d.
+func newestGood(backups []*volumes.Backup, d workload.Data) *volumes.Backup {
+	for _, b := range backups {
+		if p, _ := b.Part(d); p.Shared && b.HasGood(d) {
+			return b
 		}
 	}
-	return good
+	return nil
 }
 
-func hasOnlyMoved(b *volumes.Backup) bool {
-	return len(b.Suspect) == 1 && strings.HasPrefix(b.Suspect[0], serviceMoved)
-}
-
-// hasOnlyFailedOver reports whether an earlier release has taken a failover on a share for a move.
-func (it *Item) hasOnlyFailedOver() bool {
-	if !it.isOnShare || it.Good == nil || !hasOnlyMoved(it.Backup) {
-		return false
+// rejudgeFailovers replaces the records that an earlier release has called suspect only for a move. Releases up to 123fe1a0
+// took a failover on a share for one, and did not compare the data. all has the newest first.
+func rejudgeFailovers(all []*volumes.Backup) {
+	for i, b := range slices.Backward(all) {
+		if !b.HasOnlySentences() || !b.HasOnly(volumes.Moved) {
+			continue
+		}
+		hasLocalData := slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return !p.Shared })
+		var doubts []volumes.Doubt
+		for _, p := range b.Parts {
+			good := newestGood(all[i+1:], p.Data)
+			switch {
+			case !p.Shared, good == nil && !hasLocalData:
+				doubts = append(doubts, volumes.Doubt{Kind: volumes.Moved, Data: p.Data, Text: b.Suspect[0]})
+			case good != nil && shrunk(good, b, p) != "":
+				doubts = append(doubts, volumes.Doubt{Kind: volumes.Shrunk, Data: p.Data, Text: shrunk(good, b, p)})
+			}
+		}
+		all[i] = b.WithDoubts(doubts)
 	}
-	return !slices.ContainsFunc(it.Good.Parts, func(p volumes.Part) bool { return !p.Shared })
 }
 
-// doubtsAbout returns the reasons of a suspect backup that are about d.
-func doubtsAbout(b *volumes.Backup, d workload.Data) []string {
-	return slices.DeleteFunc(slices.Clone(b.Suspect), func(reason string) bool { return !strings.HasPrefix(reason, d.String()+" ") })
+func (s *Service) aboutShares(all []volumes.Doubt) (doubts []volumes.Doubt) {
+	for _, doubt := range all {
+		if s.shares[doubt.Data] != nil {
+			doubts = append(doubts, doubt)
+		}
+	}
+	return doubts
 }
 
-func isOnlyAbout(b *volumes.Backup, d workload.Data) bool {
-	return len(doubtsAbout(b, d)) == len(b.Suspect)
+// NoteLastGood sets LastGood in a new backup that has been compared.
+func (s *Service) NoteLastGood(b *volumes.Backup) {
+	for d, h := range s.shares {
+		if h.good != nil && !b.HasGood(d) {
+			b.LastGood = append(b.LastGood, volumes.CopyName{Data: d, Backup: h.good.Name()})
+		}
+	}
+	slices.SortFunc(b.LastGood, func(a, b volumes.CopyName) int { return cmp.Compare(a.Source, b.Source) })
+}
+
+// namesAsLastGood reports whether one of the newest backups of a service refers to the copy of d in b.
+func (x *Inventory) namesAsLastGood(s *Service, b *volumes.Backup, d workload.Data) bool {
+	named := volumes.CopyName{Data: d, Backup: b.Name()}
+	return slices.ContainsFunc(x.newest[s.Name], func(own *volumes.Backup) bool { return slices.Contains(own.LastGood, named) })
 }
 
 // isCopiedElsewhere reports whether a new backup of an item leaves shared data to another node.
@@ -237,46 +263,20 @@ func (s *Service) viewOf(b *volumes.Backup) *volumes.Backup {
 	view.Parts = nil
 	view.Bytes = 0
 	view.Image = nil
-	isGood := true
+	var doubts []volumes.Doubt
 	for _, p := range b.Parts {
-		if h := s.shares[p.Data]; h != nil {
-			p.Target = path.Clean(s.MountOf(p.Data).Target)
+		if s.shares[p.Data] != nil {
+			p.Target = s.partFor(p.Data).Target
 			view.Parts = append(view.Parts, p)
 			view.Bytes += p.Size
-			isGood = isGood && h.good == b
+			doubts = append(doubts, b.DoubtsAbout(p.Data)...)
 		}
-	}
-	if isGood {
-		view.Suspect = nil
 	}
 	if !slices.ContainsFunc(view.Parts, func(p volumes.Part) bool { return p.LiveDatabase }) {
 		view.Unsafe = nil
 		view.NotInstant = ""
 	}
-	return &view
-}
-
-// compareShared returns the doubts about a shared part of a new backup. They last until a restore.
-func (s *Service) compareShared(b *volumes.Backup, p volumes.Part, find func(name string) *volumes.Backup) []string {
-	h := s.shares[p.Data]
-	last := h.backups[0]
-	base := h.good
-	if old, _ := base.Part(p.Data); !s.compares(p) && (old.Database == "" || !s.Compares(p.Data, p.Target)) {
-		return nil
-	}
-	if !h.wasRestored(b, p) {
-		if doubts := doubtsAbout(last, p.Data); len(doubts) > 0 {
-			return doubts
-		}
-	} else if _, name, found := strings.Cut(p.Restore, "@"); found {
-		if source := find(name); source != nil {
-			base = withoutChanged(source)
-		}
-	}
-	if reason := shrunk(cmp.Or(base, b), b, p); reason != "" {
-		return []string{reason}
-	}
-	return nil
+	return view.WithDoubts(doubts)
 }
 
 // wasRestored reports whether a restore has preceded a new backup. Each node knows only the restores that it has made.

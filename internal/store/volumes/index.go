@@ -137,12 +137,13 @@ func (x *Index) Starts(service, nodeID string) (all []time.Time) {
 
 // Newest returns the newest backup of each service on each node that had finished by a time. An empty
 // service means all, and the zero time means now. Of two copies it returns the one in the earlier store.
-// A suspect backup is followed by those up to the last good one, and a damaged one by its other copies.
+// A suspect backup is followed by those up to the last good one, and a damaged one by its other copies. The result
+// for all services ends with the last good copies of shared data.
 func (x *Index) Newest(ctx context.Context, service string, by time.Time) ([]*Backup, error) {
 	by = cmp.Or(by, time.Now().Add(maxClockSkew))
 	var mutex sync.Mutex
 	var leftOut []*Backup
-	found, err := x.load(ctx, service, true, func(b *Backup) bool {
+	fits := func(b *Backup) bool {
 		if b.Finished.After(by) {
 			return false
 		}
@@ -153,9 +154,13 @@ func (x *Index) Newest(ctx context.Context, service string, by time.Time) ([]*Ba
 		defer mutex.Unlock()
 		leftOut = append(leftOut, b)
 		return false
-	})
+	}
+	found, err := x.load(ctx, service, true, fits)
 	x.noteNewer(found, leftOut)
-	return found, err
+	if err != nil || service != "" {
+		return found, err
+	}
+	return x.withLastGood(ctx, found, fits)
 }
 
 // All returns each copy of each backup, ordered by service and node, the newest first.
