@@ -69,6 +69,8 @@ type ContainerMount struct {
 	// Volume is empty for a bind mount. Path is on the host, and Target is in the container.
 	Volume, Path, Target string
 	Writable             bool
+	// HasPlugin means that the volume has another driver than local.
+	HasPlugin bool
 }
 
 // Containers lists the running and paused containers on dockerd's host. It needs no manager.
@@ -99,7 +101,7 @@ func (c *Client) listContainers(ctx context.Context, o client.ContainerListOptio
 			one.Connected = one.Connected || (name != "bridge" && name != "none")
 		}
 		for _, m := range item.Mounts {
-			one.Mounts = append(one.Mounts, ContainerMount{m.Name, m.Source, m.Destination, m.RW})
+			one.Mounts = append(one.Mounts, ContainerMount{m.Name, m.Source, m.Destination, m.RW, m.Driver != "" && m.Driver != "local"})
 		}
 		all = append(all, one)
 	}

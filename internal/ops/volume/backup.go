@@ -122,6 +122,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		services = r.requestedServices()
 		surveys = r.surveyNodes(ctx, services)
 	}
+	r.dropUnconfirmed(surveys)
 	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
 	r.noteMachines(surveys)
 	if len(jobs) > 0 {

@@ -85,6 +85,8 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 	if f.Kind == workload.Bind {
 		database.Source = path.Join(f.Source, d.Path)
 	}
+	own := r.inventory.Model.PlaceOf(j.Service, j.item.NodeID, f.Data)
+	inner := r.inventory.Model.PlaceOf(j.Service, j.item.NodeID, database)
 	return slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool {
 		it := itemOf(s, j.item.Home)
 		if it == nil && shareName(f) != "" && len(s.Items) > 0 {
@@ -97,11 +99,12 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 			return false
 		}
 		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {
-			writesDatabase := contains(f.Data, other) && contains(other, database) && mountsWritable(s.Service, other)
+			at := r.inventory.Model.PlaceOf(s.Name, j.item.NodeID, other)
+			writesDatabase := own.Contains(at) && at.Contains(inner) && mountsWritable(s.Service, other)
 			if !writesDatabase || r.copiedElsewhere[shareUse{s, it, other}] {
 				return false
 			}
-			isCloser := !contains(other, f.Data)
+			isCloser := !at.Contains(own)
 			return isCloser || !mountsWritable(j.service.Service, f.Data) || !s.Policy.Automatic
 		})
 	})
@@ -140,9 +143,9 @@ func (r *backupRun) considerInstant(j *job) {
 		if it == nil || s.Policy == nil || s.Policy.Automatic || s.Policy.Method != workload.Live {
 			return false
 		}
-		return slices.ContainsFunc(it.InUse, func(d workload.Data) bool {
-			return slices.ContainsFunc(j.found, func(f node.Found) bool { return contains(f.Data, d) || contains(d, f.Data) })
-		})
+		model := r.inventory.Model
+		used := model.PlacesOf(s.Name, it.NodeID, it.InUse...)
+		return slices.ContainsFunc(j.found, func(f node.Found) bool { return used.Overlap(model.PlacesOf(j.Service, it.NodeID, f.Data)) })
 	}
 	j.pause = pauseIfShort
 	if slices.ContainsFunc(r.inventory.Services, neverPauses) {

@@ -29,6 +29,8 @@ type job struct {
 	// has the values of volumes.Part.Dumped.
 	found, files []node.Found
 	dumped       map[workload.Data]string
+	// ambiguous is the data that gets volumes.Part.Ambiguous.
+	ambiguous []workload.Data
 	// mounts has what a request says about the found data.
 	mounts map[workload.Data]node.Mount
 	// otherWriters describes a task on another node that can write to the data.
@@ -95,6 +97,11 @@ func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*surv
 			j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
 			if j.err = r.planJob(j, v); !errors.Is(j.err, errOnlyShared) {
 				jobs = append(jobs, j)
+			}
+			for _, f := range j.found {
+				if r.isAmbiguous(s, f, surveys) {
+					j.ambiguous = append(j.ambiguous, f.Data)
+				}
 			}
 		}
 	}

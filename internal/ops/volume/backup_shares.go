@@ -31,69 +31,6 @@ func shareName(f node.Found) string {
 	return f.Share
 }
 
-// noteShares stores in the swarm which data is on shares. It reports whether that has changed the inventory.
-func (r *backupRun) noteShares(ctx context.Context, surveys map[string]*survey) bool {
-	policy := r.inventory.Model.Policy()
-	known := policy.Runs.Shared
-	found := r.findShares(ctx, surveys)
-	if len(known)+len(found) == 0 {
-		return false
-	}
-	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		p.Runs.NoteShared(slices.Concat(known, p.Runs.Shared, found)...)
-		p.Runs.Shared = slices.DeleteFunc(p.Runs.Shared, func(note workload.SharedData) bool {
-			return !slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool { return s.MountOf(note.Data).Source != "" })
-		})
-		return nil
-	})
-	if err != nil {
-		r.host.Noticef("warning: the swarm has not recorded which data is on shared storage: %v", err)
-	}
-	policy.Runs.NoteShared(found...)
-	if slices.Equal(known, policy.Runs.Shared) {
-		return false
-	}
-	r.inventory = inventory.New(r.inventory.Model.WithPolicy(policy), r.newest)
-	return true
-}
-
-// findShares believes only the nodes on which a task uses the data. Data does not become shared while another such node
-// has files of its own under that name.
-func (r *backupRun) findShares(ctx context.Context, surveys map[string]*survey) (all []workload.SharedData) {
-	localOn := map[workload.Data][]string{}
-	for _, s := range r.inventory.Services {
-		for _, it := range s.Items {
-			for _, d := range it.InUse {
-				f := cmp.Or(surveys[it.NodeID], &survey{}).find(d)
-				known := r.inventory.Model.ShareOf(s.Service, d)
-				switch {
-				case s.MountOf(d).IsShareVolume():
-				case shareName(f) != "":
-					all = append(all, workload.SharedData{Data: d, Share: cmp.Or(f.Share, known, shareName(f))})
-				case known == "" && f.Err() == nil && !f.Empty:
-					localOn[d] = append(localOn[d], it.NodeID)
-				}
-			}
-		}
-	}
-	for i, note := range all {
-		if slices.ContainsFunc(localOn[note.Data], func(id string) bool { return !r.exports(ctx, id, note.Data) }) {
-			all[i].Share = ""
-		}
-	}
-	return all
-}
-
-// exports reports whether a node with local files is their server. It says so only if it is asked for shared data.
-func (r *backupRun) exports(ctx context.Context, nodeID string, d workload.Data) bool {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
-	n, _ := r.node(nodeID)
-	request := node.Request{Op: node.Survey, Mounts: []node.Mount{{Part: volumes.Part{Data: d, Shared: true}}}}
-	result, err := r.call(ctx, n, request, func(string) {})
-	return err == nil && len(result.Found) == 1 && result.Found[0].Share != ""
-}
-
 // refusal returns why a node cannot back up data. Releases up to 123fe1a0 would copy a bare mount point.
 func (r *backupRun) refusal(s *inventory.Service, f node.Found) error {
 	if f.Err() == nil && shareName(f) == "" && r.inventory.Model.IsShared(s.Name, f.Data) {
@@ -140,7 +77,8 @@ func (r *backupRun) assignShares(services []*inventory.Service, surveys map[stri
 func (r *backupRun) mayCopyFor(u shareUse, s *inventory.Service) bool {
 	n, _ := r.node(u.item.NodeID)
 	dumps := u.item.Backup != nil && u.item.Backup.Dump != ""
-	return !dumps && s.CopiesLike(u.service, u.data) && r.inventory.MaySupply(s, n)
+	last, _ := s.SharedBackup(u.data).Part(u.data)
+	return !dumps && !last.Ambiguous && s.CopiesLike(u.service, u.data) && r.inventory.MaySupply(s, n)
 }
 
 // shareUses returns the writers first, because only their node can pause them. Among equals, the node of the last
@@ -205,6 +143,6 @@ func (r *backupRun) continuesShare(j *job, b *volumes.Backup) bool {
 	there := itemOf(j.service, workload.Home{NodeID: b.NodeID})
 	return len(b.Parts) > 0 && !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
 		staysThere := there != nil && slices.Contains(there.Data, p.Data) && !r.copiedElsewhere[shareUse{j.service, there, p.Data}]
-		return staysThere || !p.Shared || !j.Backup.Covers(p.Data) || !r.inventory.BelongsToShare(j.service, p.Data)
+		return staysThere || p.Ambiguous || !p.Shared || !j.Backup.Covers(p.Data) || !r.inventory.BelongsToShare(j.service, p.Data)
 	})
 }

@@ -38,26 +38,22 @@ func writesOn(inv *inventory.Inventory, s *inventory.Service, nodeID string) boo
 	it := itemOf(s, workload.Home{NodeID: nodeID})
 	return it != nil && slices.ContainsFunc(it.Data, func(d workload.Data) bool {
 		isWritable := slices.ContainsFunc(s.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly })
-		return isWritable && overlapsBackups(inv, nodeID, d)
+		return isWritable && getsBackups(inv, inv.Model.PlaceOf(s.Name, nodeID, d))
 	})
 }
 
-// overlapsBackups reports whether any part of d on a node gets backups, of whichever service.
-func overlapsBackups(inv *inventory.Inventory, nodeID string, d workload.Data) bool {
-	overlaps := func(other workload.Data) bool { return contains(other, d) || contains(d, other) }
+// getsBackups reports whether any part of a place gets backups, of whichever service.
+func getsBackups(inv *inventory.Inventory, at workload.Place) bool {
+	var wanted workload.Places
 	for _, s := range inv.Services {
-		if s.IsIncluded() && slices.ContainsFunc(s.LocalData(), overlaps) {
-			return true
+		if s.IsIncluded() {
+			wanted = append(wanted, inv.Model.PlacesOf(s.Name, at.NodeID, s.LocalData()...)...)
 		}
 		for _, it := range s.Items {
-			for _, wanted := range s.Wanted(it) {
-				if overlaps(wanted) && (it.NodeID == nodeID || inv.Model.IsShared(s.Name, wanted)) {
-					return true
-				}
-			}
+			wanted = append(wanted, inv.Model.PlacesOf(s.Name, it.NodeID, s.Wanted(it)...)...)
 		}
 	}
-	return false
+	return slices.ContainsFunc(wanted, at.Overlaps)
 }
 
 // findWriter returns ErrStillWriting if a running container can write to data that gets backups. It ignores the
@@ -89,7 +85,7 @@ func (s *swarm) findWriterOn(ctx context.Context, n workload.Node, except []stri
 		return fmt.Errorf("list the containers on %s: %w", n.Name(), err)
 	}
 	for _, c := range running.Outside {
-		if slices.ContainsFunc(c.Data, func(d workload.Data) bool { return overlapsBackups(s.inventory, n.ID, d) }) {
+		if slices.ContainsFunc(c.Data, func(d workload.Data) bool { return getsBackups(s.inventory, s.inventory.Model.PlaceOf("", n.ID, d)) }) {
 			return fmt.Errorf("container %s on %s %w", c.Name, n.Name(), ErrStillWriting)
 		}
 	}

@@ -101,7 +101,9 @@ func (r *restorer) stillMissing(p *recovery.Plan, fates workload.Fates, nodeIDs 
 	for _, b := range p.Services.Restores {
 		if s := r.inventory.Service(b.Service); s != nil && b.Restored && nodeIDs[b.NodeID] == nodeID {
 			home, _ := homeOn(s, nodeID)
-			missing = slices.DeleteFunc(missing, func(d workload.Data) bool { return anyContains(home.Data, d) })
+			model := r.inventory.Model
+			supplied := model.PlacesOf(s.Name, nodeID, home.Data...)
+			missing = slices.DeleteFunc(missing, func(d workload.Data) bool { return supplied.Contain(model.PlaceOf(s.Name, nodeID, d)) })
 		}
 	}
 	return missing

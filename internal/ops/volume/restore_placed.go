@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -26,20 +27,23 @@ func (s *Step) notePlaced(f *fill, result node.Result) error {
 }
 
 // checkDelegated fails unless the mounts that a step has left to others are in place.
-func (r *restorer) checkDelegated(step *Step, all []*Step) error {
+func (r *restorer) checkDelegated(ctx context.Context, step *Step, all []*Step) error {
 	for _, f := range step.fills {
 		for _, m := range f.delegated {
 			owners := step.neighbors(m, all)
-			if r.isPlaced(step.node.ID, m.Data, owners) {
+			if r.isPlaced(step.place(m.Data), owners) {
 				continue
 			}
 			hasFailed := func(other *Step) bool {
-				return other.err != nil && other.Backup != nil && hasInBackup(other.Backup, m.Data)
+				return other.err != nil && other.Backup != nil && r.fillsPlace(other.Backup, other.node.ID, step.place(m.Data))
 			}
 			if other, found := find(owners, hasFailed); found {
 				return sharerError(other)
 			}
 			return step.unplacedError(m.Data)
+		}
+		if err := r.checkVisible(ctx, step.node, f.delegated); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -50,25 +54,22 @@ func (s *Step) neighbors(m node.Mount, all []*Step) []*Step {
 	return slices.DeleteFunc(slices.Clone(all), func(other *Step) bool { return other.node.ID != s.node.ID && !m.Shared })
 }
 
-// isPlaced reports whether a node has confirmed d, in an earlier run or to one of its steps.
-func (r *restorer) isPlaced(nodeID string, d workload.Data, steps []*Step) bool {
-	return slices.ContainsFunc(r.restored[nodeID], func(b *volumes.Backup) bool { return hasInBackup(b, d) }) ||
-		slices.ContainsFunc(steps, func(s *Step) bool { return s.reaches(nodeID, d) && anyContains(s.placed, d) })
+// isPlaced reports whether a node has confirmed the files of a place, in an earlier run or to one of the steps.
+func (r *restorer) isPlaced(at workload.Place, steps []*Step) bool {
+	return slices.ContainsFunc(r.restored[at.NodeID], func(b *volumes.Backup) bool { return r.fillsPlace(b, at.NodeID, at) }) ||
+		slices.ContainsFunc(steps, func(s *Step) bool { return s.places(s.placed...).Contain(at) })
 }
 
-// hasFound reports whether the node had existing data in d, or in a path above it.
-func (s *Step) hasFound(d workload.Data) bool { return anyContains(s.Present, d) }
-
-func anyContains(all []workload.Data, d workload.Data) bool {
-	return slices.ContainsFunc(all, func(outer workload.Data) bool { return contains(outer, d) })
-}
+// hasFound reports whether the node had existing data in a place, or in a path above it.
+func (s *Step) hasFound(at workload.Place) bool { return s.places(s.Present...).Contain(at) }
 
 // reclaimKept takes back the delegated mounts that no other step will fill, because existing data is in its way.
 func (s *Step) reclaimKept(all []*Step, keepOld bool) (found bool) {
 	isKept := func(m node.Mount) bool {
-		willFill := func(other *Step) bool { return slices.Contains(other.writes(), m.Data) }
+		at := s.place(m.Data)
+		willFill := func(other *Step) bool { return slices.ContainsFunc(other.places(other.writes()...), at.Is) }
 		keeps := func(other *Step) bool {
-			return anyContains(other.KeptShares, m.Data) || (!keepOld && other.hasFound(m.Data))
+			return other.places(other.KeptShares...).Contain(at) || (!keepOld && other.hasFound(at))
 		}
 		others := s.neighbors(m, all)
 		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)
@@ -76,7 +77,10 @@ func (s *Step) reclaimKept(all []*Step, keepOld bool) (found bool) {
 	for _, f := range s.fills {
 		var kept []node.Mount
 		f.delegated, kept = splitMounts(f.delegated, isKept)
-		f.request.Mounts = append(f.request.Mounts, kept...)
+		own, _ := splitMounts(f.request.Mounts, func(m node.Mount) bool {
+			return slices.ContainsFunc(kept, func(back node.Mount) bool { return back.Data == m.Data })
+		})
+		f.request.Mounts = slices.Concat(own, kept)
 		found = found || len(kept) > 0
 	}
 	return found

@@ -59,6 +59,7 @@ type Step struct {
 	node      workload.Node
 	restoring workload.Restoring
 	service   *inventory.Service
+	model     *workload.Model
 	fills     []*fill // the first is from Backup
 	label     string  // of the hold, for nodes
 	// placed is the data that the node has confirmed to be in place.
@@ -168,7 +169,7 @@ func (r *restorer) finishedStep(s *inventory.Service, home workload.Home) *Step 
 		return nil
 	}
 	n, _ := r.node(home.NodeID)
-	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, placed: home.Data}
+	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model(), placed: home.Data}
 }
 
 // homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
@@ -303,7 +304,7 @@ func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, er
 func (r *restorer) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
 	step := &Step{
 		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
-		home: home, node: target, service: s, report: stepsOf(r.Progress, cmp.Or(r.IntoVolume, s.Name), target.Name()),
+		home: home, node: target, service: s, model: r.model(), report: stepsOf(r.Progress, cmp.Or(r.IntoVolume, s.Name), target.Name()),
 	}
 	if b == nil {
 		return step

@@ -33,13 +33,13 @@ func (f *fill) fills(d workload.Data) bool {
 // succeed gets an error.
 func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	r.findRestored(ctx)
-	var restoredShares []workload.Data
+	var restoredShares workload.Places
 	for _, step := range steps {
 		if step.err == nil {
 			step.shared = r.findShared(step, step.data(steps))
 		}
 		if step.Done {
-			restoredShares = append(restoredShares, step.shared...)
+			restoredShares = append(restoredShares, step.places(step.shared...)...)
 		}
 	}
 	steps = pending(steps)
@@ -77,10 +77,10 @@ func (s *Step) isNeedless() bool {
 	return len(s.KeptShares) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
 }
 
-func (r *restorer) restoredOn(nodeID string) (all []workload.Data) {
+func (r *restorer) restoredOn(nodeID string) (all workload.Places) {
 	for _, b := range r.restored[nodeID] {
 		for _, p := range b.Parts {
-			all = append(all, p.Data)
+			all = append(all, r.model().PlaceOf(b.Service, nodeID, p.Data))
 		}
 	}
 	return all
@@ -207,84 +207,6 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 	return checkStored(ctx, b)
 }
 
-// divide gives each volume and path to one step: the one that loads a dump into it, or else the one with
-// the newest backup, unless that has only a live copy of a database. A step leaves the paths of other steps alone, also inside its own.
-// It divides either the shared mounts of all nodes, or the other mounts of one node. Earlier runs have restored taken.
-func divide(steps []*Step, taken []workload.Data, shared bool) {
-	owners := map[workload.Data]*Step{}
-	replaces := func(step, old *Step, m node.Mount) bool {
-		if step.service.Finished != old.service.Finished { // only a hold lets an interrupted restore continue
-			return old.service.Finished
-		}
-		p, _ := old.Backup.Part(m.Data)
-		return step.loads(m.Data) || (!old.loads(m.Data) && (!m.LiveDatabase || p.LiveDatabase))
-	}
-	for _, step := range slices.SortedStableFunc(slices.Values(steps), func(a, b *Step) int { return a.Backup.Started.Compare(b.Backup.Started) }) {
-		for _, f := range step.fills {
-			for _, m := range f.request.Mounts {
-				if old := owners[m.Data]; m.Shared == shared && !m.Uncovered && !slices.Contains(taken, m.Data) && (old == nil || replaces(step, old, m)) {
-					owners[m.Data] = step
-				}
-			}
-		}
-	}
-	covered := dropSuperseded(owners)
-	taken = slices.AppendSeq(taken, maps.Keys(owners))
-	for _, step := range steps {
-		isOthers := func(d workload.Data) bool { return owners[d] != step && slices.Contains(taken, d) }
-		for _, f := range step.fills {
-			own, delegated := splitMounts(f.request.Mounts, func(m node.Mount) bool {
-				isTaken := isOthers(m.Data) || slices.Contains(covered, m.Data) || (m.Uncovered && anyContains(taken, m.Data))
-				return m.Shared == shared && isTaken
-			})
-			f.request.Mounts = own
-			f.delegated = append(f.delegated, delegated...)
-			except := slices.DeleteFunc(slices.Clone(taken), func(d workload.Data) bool { return d.Kind != workload.Bind || !isOthers(d) })
-			f.request.Except = append(f.request.Except, except...)
-			slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
-		}
-	}
-}
-
-// dropSuperseded removes and returns the paths that come with a newer copy of the nearest path above them.
-func dropSuperseded(owners map[workload.Data]*Step) (dropped []workload.Data) {
-	var outer []workload.Data
-	for _, d := range slices.SortedFunc(maps.Keys(owners), func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) }) {
-		nearest, isInside := find(outer, func(above workload.Data) bool { return contains(above, d) })
-		if isInside && owners[nearest].supersedes(nearest, owners[d], d) {
-			owners[d].noteSuperseded(d, owners[nearest])
-			delete(owners, d)
-			dropped = append(dropped, d)
-		} else {
-			outer = slices.Insert(outer, 0, d)
-		}
-	}
-	return dropped
-}
-
-// supersedes reports whether the copy of outer in s replaces the older copy of d, a path inside outer, in the step
-// inner. The mounts of a database stay together while their service gets backups. So do the mounts of any other
-// point-in-time copy, unless s is from a later run.
-func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
-	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
-		return false
-	}
-	p, _ := s.Backup.Part(outer)
-	hasDatabase := slices.ContainsFunc(inner.Backup.Parts, func(own volumes.Part) bool { return own.Database != "" })
-	mustMatch := hasDatabase || (inner.Backup.Instant && s.Backup.Run == inner.Backup.Run)
-	if mustMatch && (inner.service.Requested() || p.LiveDatabase) {
-		return false
-	}
-	return s.Backup.HasWhole(p, d)
-}
-
-func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
-	text := fmt.Sprintf("The %s comes from the newer backup of %s.", d, describeTarget(newer.service))
-	if !slices.Contains(s.Superseded, text) {
-		s.Superseded = append(s.Superseded, text)
-	}
-}
-
 func (s *Step) loads(d workload.Data) bool {
 	return s.isDump() && volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
 }
@@ -301,7 +223,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 		if err := r.keepShares(ctx, step, f); err != nil {
 			return err
 		}
-		if err := r.checkMounted(ctx, step.node, f.delegated); err != nil {
+		if _, err := r.checkMounted(ctx, step.node, f.delegated); err != nil {
 			return err
 		}
 		for _, m := range f.delegated {
@@ -330,7 +252,7 @@ func (r *restorer) check(ctx context.Context, step *Step) error {
 		for _, m := range request.Mounts {
 			present := slices.Contains(result.Present, m.Data)
 			switch {
-			case m.Uncovered && !present:
+			case m.Uncovered && !present && !m.ByHand:
 				return fmt.Errorf("the service needs %s, but %w", m.Data, ErrIncomplete)
 			case m.Uncovered:
 			case present:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -15,18 +14,29 @@ import (
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
-// contains reports whether inner is outer, or a path below it.
-func contains(outer, inner workload.Data) bool {
-	return outer == inner || (outer.Kind == workload.Bind && inner.Kind == workload.Bind && volumes.IsWithin(path.Clean(inner.Source), path.Clean(outer.Source)))
+// model resolves the places of a restore. The sandbox of a drill has none of the shares that its swarm has noted.
+func (r *restorer) model() *workload.Model {
+	if !r.isTrial {
+		return r.inventory.Model
+	}
+	policy := r.inventory.Model.Policy()
+	policy.Runs.Shared = nil
+	return r.inventory.Model.WithPolicy(policy)
 }
 
-func hasInBackup(b *volumes.Backup, d workload.Data) bool {
-	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Data == d || (p.HasFiles() && contains(p.Data, d)) })
+// places resolves data of the step on its node.
+func (s *Step) places(data ...workload.Data) workload.Places {
+	return s.model.PlacesOf(s.Service, s.node.ID, data...)
 }
 
-func overlap(some, others []workload.Data) bool {
-	return slices.ContainsFunc(some, func(d workload.Data) bool { return anyContains(others, d) }) ||
-		slices.ContainsFunc(others, func(d workload.Data) bool { return anyContains(some, d) })
+func (s *Step) place(d workload.Data) workload.Place { return s.model.PlaceOf(s.Service, s.node.ID, d) }
+
+// fillsPlace reports whether the restore of a backup on a node supplies all files of a place.
+func (r *restorer) fillsPlace(b *volumes.Backup, nodeID string, at workload.Place) bool {
+	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
+		own := r.model().PlaceOf(b.Service, nodeID, p.Data)
+		return own.Contains(at) && (p.HasFiles() || at.Contains(own))
+	})
 }
 
 // parts returns the data that the step has a backup for, or that an earlier run has restored.
@@ -53,32 +63,38 @@ func (s *Step) writes() (all []workload.Data) {
 	return all
 }
 
-// overlaps reports whether any of this data on a node belongs to the step.
-func (s *Step) overlaps(nodeID string, all []workload.Data) bool {
-	return overlap(all, slices.DeleteFunc(s.parts(), func(d workload.Data) bool { return !s.reaches(nodeID, d) }))
-}
+// concerns reports whether any of these places belongs to the step, even if it keeps their files.
+func (s *Step) concerns(at workload.Places) bool { return s.places(s.parts()...).Overlap(at) }
 
-// affects reports whether this data on a node is incomplete until the step is done.
-func (s *Step) affects(nodeID string, all []workload.Data) bool {
-	if nodeID == s.node.ID {
-		return s.overlaps(nodeID, all)
+// affects reports whether these places on one node are incomplete until the step is done.
+func (s *Step) affects(at workload.Places) bool {
+	if len(at) > 0 && at[0].NodeID == s.node.ID {
+		return s.concerns(at)
 	}
-	return overlap(all, s.sharedWrites())
+	return s.places(s.writes()...).Overlap(at)
 }
 
-// disturbs returns the data that the step writes and that the tasks of a home use. The node applies the same
-// rule to its containers.
+// disturbs returns the data that the step writes and that the tasks of a home use.
 func (s *Step) disturbs(user *inventory.Service, home workload.Home) (all []workload.Data) {
-	for _, written := range s.writes() {
-		spared := slices.DeleteFunc(slices.Clone(s.fills[0].request.Except), func(d workload.Data) bool { return d == written || !contains(written, d) })
-		for _, d := range home.Data {
-			switch {
-			case !s.reaches(home.NodeID, written), anyContains(spared, d):
-			case contains(written, d):
-				all = append(all, d)
-			case contains(d, written) && slices.ContainsFunc(user.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly }):
-				all = append(all, written)
-			}
+	for _, used := range s.model.PlacesOf(user.Name, home.NodeID, home.Data...) {
+		all = append(all, s.disturbsMount(used, mountsWritable(user.Service, used.Data))...)
+	}
+	return all
+}
+
+// disturbsMount returns the part of a mount that the step writes, unless the mount only reads from above. The node applies
+// the same rule to its containers.
+func (s *Step) disturbsMount(used workload.Place, writes bool) (all []workload.Data) {
+	for _, written := range s.places(s.writes()...) {
+		spares := func(other workload.Place) bool {
+			return written.Contains(other) && !other.Contains(written) && other.Contains(used)
+		}
+		switch {
+		case !written.Overlaps(used), slices.ContainsFunc(s.places(s.fills[0].request.Except...), spares):
+		case written.Contains(used):
+			all = append(all, used.Data)
+		case writes:
+			all = append(all, written.Data)
 		}
 	}
 	return all
@@ -97,6 +113,11 @@ func (s sharer) nodeFor(step *Step) string {
 		return step.node.ID
 	}
 	return s.home.NodeID
+}
+
+// places resolves the data of the sharer on the node on which it runs after a step.
+func (s sharer) places(step *Step) workload.Places {
+	return step.model.PlacesOf(s.service.Name, s.nodeFor(step), s.home.Data...)
 }
 
 // sharesOnly precedes the name of a backup in a hold if the node gets only the parts that are on shares.
@@ -153,14 +174,14 @@ func (r *restorer) disturbed(steps []*Step, s *inventory.Service, home workload.
 func (r *restorer) sharersOf(step *Step) []sharer {
 	return slices.DeleteFunc(slices.Clone(r.sharers), func(s sharer) bool {
 		hasStepThere := slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.service.Name && own.node.ID == s.nodeFor(step) })
-		return hasStepThere || !step.affects(s.nodeFor(step), s.home.Data)
+		return hasStepThere || !step.affects(s.places(step))
 	})
 }
 
 // usersOf returns the IDs of the other services that a step may stop. The result does not change when they are held.
 func (r *restorer) usersOf(step *Step) (ids []string) {
 	for _, s := range r.inventory.Services {
-		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.overlaps(sharer{s, h}.nodeFor(step), h.Data) })
+		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.concerns(sharer{s, h}.places(step)) })
 		if uses && s.ID != step.service.ID && r.mayHold(step, s) {
 			ids = append(ids, s.ID)
 		}
@@ -172,7 +193,7 @@ func (r *restorer) usersOf(step *Step) (ids []string) {
 func (r *restorer) noteHolds(steps []*Step) {
 	for _, s := range r.findSharers(steps) {
 		for _, step := range steps {
-			if !s.home.Awaited && step.affects(s.home.NodeID, s.home.Data) {
+			if !s.home.Awaited && step.affects(s.places(step)) {
 				step.Holds = append(step.Holds, HeldUser{s.service.Name, s.home.Hostname})
 			}
 		}
@@ -210,7 +231,7 @@ func (r *restorer) beginSharers(ctx context.Context, step *Step) error {
 // that restore.
 func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
 	for _, s := range r.sharersOf(step) {
-		hasMore := slices.ContainsFunc(s.home.Data, func(d workload.Data) bool { return !hasInBackup(step.Backup, d) || !step.reaches(s.nodeFor(step), d) })
+		hasMore := slices.ContainsFunc(s.places(step), func(at workload.Place) bool { return !r.fillsPlace(step.Backup, step.node.ID, at) })
 		isOwn := func(old workload.Restoring) bool {
 			return old.From == s.home.NodeID && strings.HasPrefix(old.Backup, s.service.Name+"/")
 		}
@@ -227,19 +248,21 @@ func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workl
 func (r *restorer) allowSharers(ctx context.Context, step *Step, done []*Step) error {
 	for _, s := range r.sharers {
 		nodeID := s.nodeFor(step)
-		isMissing := func(d workload.Data) bool {
-			return !r.isPlaced(nodeID, d, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.reaches(nodeID, d) && s.hasFound(d) })
+		needed := s.places(step)
+		isMissing := func(at workload.Place) bool {
+			return !r.isPlaced(at, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.hasFound(at) })
 		}
-		isUnfinished := func(other *Step) bool { return !other.Done && other.affects(nodeID, s.home.Data) }
-		if !step.overlaps(nodeID, s.home.Data) || slices.ContainsFunc(s.home.Data, isMissing) || slices.ContainsFunc(r.steps, isUnfinished) {
+		isUnfinished := func(other *Step) bool { return !other.Done && other.affects(needed) }
+		if !step.concerns(needed) || slices.ContainsFunc(needed, isMissing) || slices.ContainsFunc(r.steps, isUnfinished) {
 			continue
 		}
 		if n, _ := r.node(nodeID); n.Ready && n.ID != step.node.ID && s.home.Awaited { // it may be a new host
 			var mounts []node.Mount
-			for _, d := range s.home.Data {
-				mounts = append(mounts, r.mountFor(s.service, volumes.Part{Data: d}, anyContains(step.shared, d)))
+			for _, at := range needed {
+				part, _ := step.Backup.Part(at.Data)
+				mounts = append(mounts, r.mountFor(s.service, part, step.places(step.shared...).Contain(at)))
 			}
-			if err := r.checkMounted(ctx, n, mounts); err != nil {
+			if err := r.checkVisible(ctx, n, mounts); err != nil {
 				step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s stays held on %s: %v.", s.service.Name, n.Name(), err))
 				continue
 			}
@@ -263,14 +286,14 @@ func (r *restorer) allow(ctx context.Context, s *inventory.Service, nodeID strin
 	return r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
 }
 
-// isUntouched reports whether no step has changed any of this data on a node.
-func (r *restorer) isUntouched(nodeID string, all []workload.Data) bool {
-	return !slices.ContainsFunc(r.steps, func(s *Step) bool { return !s.untouched && s.affects(nodeID, all) })
+// isUntouched reports whether no step has changed any of these places.
+func (r *restorer) isUntouched(at workload.Places) bool {
+	return !slices.ContainsFunc(r.steps, func(s *Step) bool { return !s.untouched && s.affects(at) })
 }
 
 // resumeSharers starts the tasks again that were stopped for a failed step, if their data is unchanged.
 func (r *restorer) resumeSharers(ctx context.Context, step *Step) (failed error) {
-	stopped := slices.DeleteFunc(r.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !r.isUntouched(s.home.NodeID, s.home.Data) })
+	stopped := slices.DeleteFunc(r.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !r.isUntouched(s.places(step)) })
 	for _, s := range stopped {
 		err := r.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) { spec.CancelRestore(s.restoring(step)) })
 		if err == nil {

@@ -1,13 +1,17 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 // findShared returns the data of a step that is on a share. That depends on its destination, and not on its backup.
@@ -15,11 +19,6 @@ func (r *restorer) findShared(step *Step, more []workload.Data) []workload.Data 
 	return slices.DeleteFunc(slices.Concat(step.home.Data, step.parts(), more), func(d workload.Data) bool {
 		return r.isTrial || !r.inventory.Model.IsShared(step.Service, d)
 	})
-}
-
-// reaches reports whether d on a node is the same data as on the node of the step.
-func (s *Step) reaches(nodeID string, d workload.Data) bool {
-	return s.node.ID == nodeID || anyContains(s.shared, d)
 }
 
 // standsFor reports whether the step restores all data of another home, because that data is on shares.
@@ -41,7 +40,7 @@ func (r *restorer) sharedSource(step *Step, d workload.Data) *volumes.Backup {
 	if newest == nil || newest.Dump != "" {
 		return own
 	}
-	if own.Covers(d) && (r.From != "" || step.isDump() || !newest.Started.After(own.Started)) {
+	if p, found := own.Part(d); found && (p.Ambiguous || r.From != "" || step.isDump() || !newest.Started.After(own.Started)) {
 		return own
 	}
 	return newest
@@ -77,18 +76,43 @@ func (r *restorer) keepShares(ctx context.Context, step *Step, f *fill) error {
 	return nil
 }
 
-// checkMounted fails if a node lacks the share of one of the mounts, which another node fills.
-func (r *restorer) checkMounted(ctx context.Context, n workload.Node, mounts []node.Mount) error {
+// checkMounted fails if a node lacks the share of one of the mounts, which another node fills. It returns those with files.
+func (r *restorer) checkMounted(ctx context.Context, n workload.Node, mounts []node.Mount) (present []workload.Data, err error) {
 	_, shared := splitMounts(mounts, func(m node.Mount) bool { return m.Shared })
 	if len(shared) == 0 {
-		return nil
+		return nil, nil
 	}
 	for i := range shared {
 		shared[i].Uncovered = true
+		shared[i].Measurement = volumes.Measurement{} // so that the node measures nothing
 	}
 	// With KeepOld, the node does not object to an interrupted restore.
-	_, err := r.call(ctx, n, node.Request{Op: node.Check, Mounts: shared, KeepOld: true}, func(string) {})
-	return err
+	result, err := r.call(ctx, n, node.Request{Op: node.Check, Mounts: shared, KeepOld: true}, func(string) {})
+	return result.Present, err
+}
+
+// attributeCacheTime is how long an NFS client may show an outdated directory. See acdirmax in nfs(5).
+const attributeCacheTime = 65 * time.Second
+
+// checkVisible fails unless a node sees the files that another step has restored on a share. It may have mounted another one.
+func (r *restorer) checkVisible(ctx context.Context, n workload.Node, mounts []node.Mount) error {
+	deadline := time.Now().Add(min(attributeCacheTime, r.Wait))
+	return await.Until(ctx, time.Second, func() (bool, error) {
+		present, err := r.checkMounted(ctx, n, mounts)
+		unseen, found := find(mounts, func(m node.Mount) bool {
+			hasFiles := m.Shared && m.Files > m.Changed && m.Dumped == "" && !r.isLoadedInto(m.Data)
+			return hasFiles && !slices.Contains(present, m.Data)
+		})
+		if err == nil && found && time.Now().After(deadline) {
+			err = fmt.Errorf("%s does not see the restored files in %s, so it may have mounted another share there", n.Name(), unseen.Data)
+		}
+		return !found, err
+	})
+}
+
+// isLoadedInto reports whether shared data may stay empty until a dump is loaded.
+func (r *restorer) isLoadedInto(d workload.Data) bool {
+	return slices.ContainsFunc(r.steps, func(s *Step) bool { return s.isDump() && s.places(s.shared...).Overlap(s.places(d)) })
 }
 
 // remoteUsers returns the homes on other nodes that use what a step writes to a share.
@@ -105,6 +129,15 @@ func (r *restorer) remoteUsers(step *Step) (all []sharer) {
 
 // checkRemoteUsers fails unless the restore can stop the tasks on other nodes, and can see that they have stopped.
 func (r *restorer) checkRemoteUsers(ctx context.Context, step *Step) error {
+	for _, written := range step.places(step.sharedWrites()...) {
+		for _, u := range step.model.UsersOf(written) {
+			s := cmp.Or(r.inventory.Service(u.Service), &inventory.Service{})
+			isRemoteVolume := s.MountOf(u.Data).Source == "" // no hold covers it
+			if u.Runs && isRemoteVolume && len(step.disturbsMount(u.Place, u.Writes)) > 0 {
+				return fmt.Errorf("service %s still uses %s, as %s: scale it to 0 first", u.Service, written.Data, u.Data)
+			}
+		}
+	}
 	for _, user := range r.remoteUsers(step) {
 		use := fmt.Sprintf("%s on %s", listData(step.disturbs(user.service, user.home)), user.home.Hostname)
 		switch n, _ := r.node(user.home.NodeID); {

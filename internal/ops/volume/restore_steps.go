@@ -42,7 +42,7 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 	}
 	unchanged := slices.DeleteFunc(begun, func(s *Step) bool { return s.Done || !s.untouched || ctx.Err() != nil })
 	for _, step := range unchanged {
-		if step.Stops && r.isUntouched(step.node.ID, step.home.Data) {
+		if step.Stops && r.isUntouched(step.places(step.home.Data...)) {
 			step.err = errors.Join(step.err, r.cancel(ctx, step))
 		}
 	}
@@ -55,7 +55,7 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 func (r *restorer) restoreFiles(ctx context.Context, begun, all []*Step) {
 	finish := func(steps []*Step) {
 		for _, step := range pending(steps) {
-			step.err = r.checkDelegated(step, all)
+			step.err = r.checkDelegated(ctx, step, all)
 		}
 		r.finishFiles(ctx, steps, false)
 	}
@@ -318,7 +318,7 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 	for _, step := range pending(steps) {
 		needs := slices.DeleteFunc(slices.Clone(steps), func(other *Step) bool {
 			isOwn := other.Service == step.Service && other.node.ID == step.node.ID
-			return other == step || (!isOwn && !other.affects(step.node.ID, step.home.Data))
+			return other == step || (!isOwn && !other.affects(step.places(step.home.Data...)))
 		})
 		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.

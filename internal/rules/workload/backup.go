@@ -314,6 +314,9 @@ func (s Service) MountOf(d Data) (found Mount) {
 		if m.Source == d.Source {
 			return m
 		}
+		if !strings.Contains(m.Source, "{{") {
+			continue
+		}
 		pattern := placeholder.ReplaceAllLiteralString(m.Source, `\E.*\Q`)
 		matches, _ := regexp.MatchString(`^\Q`+pattern+`\E$`, d.Source) // an invalid pattern matches nothing
 		if n := len(placeholder.ReplaceAllString(m.Source, "")); matches && n > longest {

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -15,6 +14,11 @@ type SharedData struct {
 	// Share is the mount point of the file system, or the name of a volume that Docker mounts from a server. It is
 	// empty for data that is local, although its backups may show it as shared.
 	Share string `json:"share"`
+	// Path is the directory of the data on a host, without symbolic links. Server and Export are the results of ParseExport
+	// for Share. Each may be empty.
+	Path   string `json:"path,omitempty"`
+	Server string `json:"server,omitempty"`
+	Export string `json:"export,omitempty"`
 }
 
 // NoteShared adds notes. Each replaces an earlier one for the same data.
@@ -111,31 +115,14 @@ func (m *Model) IsChosen(s Service, d Data) bool {
 // OtherWriter names a service and a host whose task can write to shared data of s, and is not on the given node. It
 // returns empty names if there is none.
 func (m *Model) OtherWriter(s Service, d Data, nodeID string) (service, hostname string) {
-	own := s.MountOf(d).place(d.Source)
-	for _, other := range m.services {
-		expand := m.expander(other)
-		for _, t := range other.tasks {
-			i, exists := m.byID[t.NodeID]
-			mayRun := exists && (t.wanted() || (t.State == "running" && m.nodes[i].Ready))
-			writes := func(mount Mount) bool {
-				place := mount.place(expand(mount.Source, t.Slot, t.NodeID))
-				overlaps := strings.HasPrefix(own, place) || strings.HasPrefix(place, own)
-				return overlaps && !mount.ReadOnly && (mount.isLocalData() || mount.IsShareVolume())
-			}
-			if mayRun && t.NodeID != nodeID && slices.ContainsFunc(other.Mounts, writes) {
-				return other.Name, m.nodeName(t.NodeID)
-			}
+	at := m.place(d, s.MountOf(d).Options, nodeID)
+	at.IsShared = true // even if the swarm has not noted that
+	for _, u := range m.UsersOf(at) {
+		if u.Writes && u.Runs && u.NodeID != nodeID {
+			return u.Service, m.nodeName(u.NodeID)
 		}
 	}
 	return "", ""
-}
-
-// place returns a name that begins with the place of each mount that contains this one.
-func (m Mount) place(source string) string {
-	if strings.Contains(m.Options["device"], "{{") {
-		return source + "/"
-	}
-	return path.Clean(cmp.Or(m.Options["device"], source)) + "/"
 }
 
 // TiedData returns the data of the service with this name that a task finds on one node only.

@@ -3,7 +3,6 @@ package workload
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -192,6 +191,8 @@ type use struct {
 	Placed
 	Data
 	isWritten, isStored bool
+	// place has no node, because all uses are compared on their common host.
+	place Place
 }
 
 func (p *sharingPlan) usesOn(nodeID string) (all []use) {
@@ -208,19 +209,10 @@ func (p *sharingPlan) usesOn(nodeID string) (all []use) {
 				continue
 			}
 			isWritten := slices.ContainsFunc(s.MountsOf(d), func(m Mount) bool { return !m.ReadOnly })
-			all = append(all, use{placed, d, isWritten, slices.Contains(p.stored[placed], d)})
+			all = append(all, use{placed, d, isWritten, slices.Contains(p.stored[placed], d), p.m.PlaceOf(s.Name, "", d)})
 		}
 	}
 	return all
-}
-
-func (u use) overlaps(other use) bool {
-	if u.Kind != Bind || other.Kind != Bind {
-		return u.Data == other.Data
-	}
-	one := path.Clean(u.Source) + "/"
-	two := path.Clean(other.Source) + "/"
-	return strings.HasPrefix(one, two) || strings.HasPrefix(two, one)
 }
 
 // divideData gives each volume and path of a host to the first node that has it.
@@ -244,7 +236,7 @@ func (p *sharingPlan) checkPair(earlier, u use) {
 	switch {
 	case s.Global && earlier.Service == u.Service:
 		p.leaveOut(u.Service, u.NodeID, "a global service has one task on a host, which gets the data of "+first)
-	case !u.overlaps(earlier):
+	case !u.place.Overlaps(earlier.place):
 	case u.Kind == Bind && !u.isStored && !earlier.isStored: // the operator supplies it, or mounts it
 	case !u.isWritten && !earlier.isWritten:
 		p.conflict("Services on %s and on %s read the %s. Their host gets the newest copy.", first, p.m.nodeName(u.NodeID), u.Data)
@@ -260,7 +252,7 @@ func (p *sharingPlan) leaveOutSharers(uses []use) {
 		before = len(p.LeftOut)
 		for _, lost := range uses {
 			for _, u := range uses {
-				if slices.Contains(p.LeftOut, lost.Placed) && u.overlaps(lost) {
+				if slices.Contains(p.LeftOut, lost.Placed) && u.place.Overlaps(lost.place) {
 					p.leaveOut(u.Service, u.NodeID, fmt.Sprintf("it shares its %s with %s", u.Data, ParseSubject(lost.Service).Describe()))
 				}
 			}

@@ -70,18 +70,25 @@ func (x *Inventory) addShares(all []*volumes.Backup) {
 		}
 	}
 	for d, backups := range byData {
-		users := slices.DeleteFunc(slices.Clone(x.Services), func(s *Service) bool { return !x.BelongsToShare(s, d) })
-		for _, s := range users {
+		for _, s := range x.Services {
+			if !x.BelongsToShare(s, d) {
+				continue
+			}
 			if usable := x.usableBackups(s, d, backups); len(usable) > 0 {
-				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(users, usable[0].Started)}
+				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(x.Model.PlaceOf(s.Name, "", d), usable[0].Started)}
 			}
 		}
 	}
 }
 
-func (x *Inventory) isRestoredSince(users []*Service, since time.Time) bool {
+// isRestoredSince reports whether a service has been restored that mounts all of a place, under any name.
+func (x *Inventory) isRestoredSince(at workload.Place, since time.Time) bool {
 	return slices.ContainsFunc(x.Model.Policy().Runs.Restored, func(note workload.Restored) bool {
-		return note.At.After(since) && slices.ContainsFunc(users, func(s *Service) bool { return s.Name == note.Service })
+		if !note.At.After(since) {
+			return false
+		}
+		s := cmp.Or(x.Service(note.Service), &Service{})
+		return s.MountOf(at.Data).Source != "" || x.Model.PlacesOf(s.Name, note.NodeID, s.LocalData()...).Contain(at)
 	})
 }
 
@@ -89,6 +96,9 @@ func (x *Inventory) isRestoredSince(users []*Service, since time.Time) bool {
 func (x *Inventory) usableBackups(s *Service, d workload.Data, all []*volumes.Backup) []*volumes.Backup {
 	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return b.Service != s.Name || x.isForeign(s, b) })
 	if s.Policy == nil || s.Policy.Method == workload.Dump || len(s.Policy.Choose([]workload.Data{d})) == 0 {
+		return own
+	}
+	if p, _ := cmp.Or(own...).Part(d); p.Ambiguous {
 		return own
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool {

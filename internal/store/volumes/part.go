@@ -36,6 +36,8 @@ type Part struct {
 	LiveDatabase bool   `json:"live_database,omitempty"`
 	// Shared means that the path is on a file system that other nodes have too.
 	Shared bool `json:"shared,omitempty"`
+	// Ambiguous means that the nodes may have different shares under this name, so that no other copy replaces this one.
+	Ambiguous bool `json:"ambiguous,omitempty"`
 	// Nested means that the snapshot is the copy of a directory above Path.
 	Nested bool `json:"nested,omitempty"`
 	// File is true if a single file was mounted.
@@ -69,6 +71,10 @@ type Measurement struct {
 	DatabaseLogsAsBefore Amount  `json:"database_logs_as_before,omitzero"`
 	// DatabaseCreated is when the oldest file of a database was created, if that is known.
 	DatabaseCreated time.Time `json:"database_created,omitzero"`
+	// Servers identifies the directories of database servers. An identity changes when its directory is initialized again.
+	Servers []string `json:"servers,omitempty"`
+	// Modified is the newest modification time of a file.
+	Modified time.Time `json:"modified,omitzero"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.
 	Allocated int64 `json:"allocated,omitempty"`
 	Owner     Owner `json:"owner,omitzero"`

@@ -19,7 +19,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -31,20 +30,6 @@ const (
 	pausedFile = "volume-paused.json"
 	pauseLock  = "volume-paused.lock"
 )
-
-// writers returns the containers that can write to the sources, apart from those that have mounted
-// the whole host in order to watch it.
-func (w *worker) writers(ctx context.Context, sources []source) ([]engine.Container, error) {
-	writes := func(m engine.ContainerMount) bool {
-		path, err := resolve(m.Path)
-		return m.Writable && slices.ContainsFunc(sources, func(s source) bool {
-			return (s.Kind == workload.Volume && m.Volume == s.Source) ||
-				(err == nil && (volumes.IsWithin(path, s.path) || (volumes.IsWithin(s.path, path) && !workload.IsSystemPath(m.Path))))
-		})
-	}
-	all, err := w.Engine.Containers(ctx)
-	return slices.DeleteFunc(all, func(c engine.Container) bool { return !slices.ContainsFunc(c.Mounts, writes) }), err
-}
 
 // whilePaused runs work while the writers of the sources are paused. If this process is killed, its
 // guard resumes them. If that is killed too, the agent or the next backup does.

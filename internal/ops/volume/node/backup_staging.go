@@ -12,8 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -61,18 +59,13 @@ func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []
 // is encrypted if the data is and can use reflinks, and it is out of the reach of the services. If a share has no such
 // directory that root can write to, the copy is in the state directory.
 func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id string) (dirs []string, err error) {
-	containers, err := b.Engine.Containers(ctx)
+	users, table, err := b.runningUsers(ctx)
 	if err != nil {
 		return nil, err
 	}
 	isExposed := func(dir string) bool {
 		return slices.ContainsFunc(roots, func(root source) bool { return volumes.IsWithin(dir, root.path) }) ||
-			slices.ContainsFunc(containers, func(c engine.Container) bool {
-				return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
-					path, err := resolve(m.Path)
-					return err == nil && volumes.IsWithin(dir, path) && !workload.IsSystemPath(m.Path)
-				})
-			})
+			slices.ContainsFunc(users, func(u user) bool { return u.place.contains(table.placeOf(dir)) && !u.isWatcher() })
 	}
 	for n, root := range roots {
 		inState := statePath(b.Host, stagedDir)

@@ -203,6 +203,9 @@ func (s *leftoverSearch) inspect(l *Leftover) (isData bool, err error) {
 		if l.Path, err = resolve(l.Path); err != nil {
 			return false, err
 		}
+		if s.mounts.at(l.Path).kind == "autofs" {
+			s.mounts = append(s.mounts, mountAt(l.Path))
+		}
 	}
 	exports, _ := os.ReadFile(exportsFile) // most hosts export nothing
 	isExported := filepath.IsAbs(l.Path) && !s.isOnShare(l.Path) && exportedShare(string(exports), s.mounts, l.Path) != share{}
@@ -225,7 +228,8 @@ func (s *leftoverSearch) inspect(l *Leftover) (isData bool, err error) {
 	l.Containers = s.outsideUsers(l)
 	hasMount := s.mounts.at(l.Path).point == l.Path || len(s.mounts.inside(l.Path)) > 0
 	belongsToHost := l.DataRoot == "" && (systemDirectory.MatchString(l.Path) || s.touchesOwn(l.Path))
-	l.IsMovable = l.IsMovable && !isExported && !hasMount && !belongsToHost && len(l.Containers) == 0
+	isLocal := workload.IsLocalFileSystem(s.mounts.at(l.Path).kind) && !isExported
+	l.IsMovable = l.IsMovable && isLocal && !hasMount && !belongsToHost && len(l.Containers) == 0
 	return len(l.Services) > 0 || len(l.Containers) == 0, nil
 }
 
@@ -244,7 +248,7 @@ func (s *leftoverSearch) touchesOwn(path string) bool {
 
 func (s *leftoverSearch) outsideUsers(l *Leftover) (names []string) {
 	uses := func(m engine.ContainerMount) bool {
-		return m.Volume == l.Source || volumes.IsWithin(m.Path, l.Source) || volumes.IsWithin(m.Path, l.Path)
+		return m.Volume == l.Source || volumes.IsWithin(m.Path, l.Source) || s.mounts.placeOf(l.Path).contains(s.mounts.placeOf(m.Path))
 	}
 	for _, c := range s.outside {
 		if slices.ContainsFunc(c.Mounts, uses) {

@@ -10,7 +10,11 @@ import (
 )
 
 // mountEntry shows the directory root of a file system at point. export names that file system on its server.
-type mountEntry struct{ device, root, point, kind, export string }
+type mountEntry struct {
+	device, root, point, kind, export string
+	// source and options are those of mount(8).
+	source, options string
+}
 
 // inner returns the path in the file system for a path at or below the mount point.
 func (m mountEntry) inner(path string) string { return filepath.Join(m.root, path[len(m.point):]) }
@@ -33,7 +37,7 @@ func parseMounts(text string) (table mountTable) {
 		if len(a) < 5 || len(b) < 2 {
 			continue
 		}
-		m := mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], exportOf(unescape(b[1]))}
+		m := mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], exportOf(unescape(b[1])), unescape(b[1]), strings.TrimSpace(b[len(b)-1])}
 		if m.kind == "nfs" || m.kind == "nfs4" { // all exports of a server's disk show the same device, and the root "/"
 			m.root = filepath.Join("/", m.export, m.root)
 			m.export = ""
@@ -41,6 +45,15 @@ func parseMounts(text string) (table mountTable) {
 		table = append(table, m)
 	}
 	return table
+}
+
+// mountAt returns the mount that has a path without symbolic links.
+func mountAt(path string) mountEntry {
+	if m := readMounts().at(path); m.kind != "autofs" {
+		return m
+	}
+	_, _ = os.Stat(path + "/.") // only a lookup inside an idle automount mounts it
+	return readMounts().at(path)
 }
 
 // at returns the mount that has a path.

@@ -144,7 +144,7 @@ func (w *worker) checkTaskBind(ctx context.Context, m Mount, path string) error 
 	switch {
 	case isSystem || workload.IsHostPath(path):
 		return fmt.Errorf("it has files of the system, of Docker or of swarmdr, and %w", ErrNotAllowed)
-	case !m.ChosenShare && isOnMountedShare(path):
+	case !m.ChosenShare && workload.IsSharedFileSystem(mountAt(path).kind):
 		return fmt.Errorf("it is on a shared file system, and %w", ErrNotAllowed)
 	}
 	return nil

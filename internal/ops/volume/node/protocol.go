@@ -158,6 +158,15 @@ type Mount struct {
 	Uncovered bool `json:"uncovered,omitempty"`
 }
 
+// MarshalJSON leaves out the fields of a record that a node does not need, and that release 340655fe would refuse.
+func (m Mount) MarshalJSON() ([]byte, error) {
+	type plain Mount
+	m.Ambiguous = false
+	m.Modified = time.Time{}
+	m.Servers = nil
+	return json.Marshal(plain(m))
+}
+
 // Result is the answer to a request. It contains no secrets, apart from CommandOutput.
 type Result struct {
 	// Repository is the path of the restic repository in a store, and Key is its encrypted password.

@@ -156,7 +156,7 @@ func (w *worker) check(ctx context.Context) error {
 		return c.ServiceID == w.ServiceID || slices.Contains(w.ToStop, c.ServiceID)
 	})
 	targets = slices.DeleteFunc(targets, w.skips)
-	if err := checkUnused(others, targets); err != nil {
+	if err := w.checkUnused(ctx, others, targets); err != nil {
 		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
 	}
 	if err := w.checkSpaceFor(ctx, targets); err != nil {
@@ -228,7 +228,7 @@ func (w *worker) restore(ctx context.Context) error {
 		}
 	}
 	// The manager has stopped the tasks, but their containers may take a while to exit.
-	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
+	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return w.checkUnused(ctx, all, targets) }); err != nil {
 		return err
 	}
 	for _, t := range targets {
@@ -271,29 +271,6 @@ func nest(targets []target) []target {
 		}
 	}
 	return targets
-}
-
-func checkUnused(containers []engine.Container, targets []target) error {
-	for _, c := range containers {
-		for _, t := range targets {
-			if slices.ContainsFunc(c.Mounts, t.isUsedBy) {
-				return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
-			}
-		}
-	}
-	return nil
-}
-
-// isUsedBy is also true for a mount inside the target, which would keep the old directory, and for one above it that can
-// write to it. A mount of the host's system only watches.
-func (t target) isUsedBy(m engine.ContainerMount) bool {
-	path, _ := resolve(m.Path) // it may be gone
-	path = cmp.Or(path, m.Path)
-	isInside := volumes.IsWithin(path, t.path) && !isWithinAny(path, t.others)
-	isAbove := m.Writable && volumes.IsWithin(t.path, path) && !workload.IsSystemPath(m.Path)
-	isComplete := t.resumed && !t.repeats && !pathExists(t.stagingDir())
-	isTarget := m.Volume == t.Source || m.Path == t.Source
-	return isTarget || isInside || (isAbove && !isComplete)
 }
 
 // awaitContainers waits until obstacle returns nil for the running containers.
@@ -347,7 +324,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		if err == nil { // a container may have started during the download
 			var containers []engine.Container
 			containers, err = w.Engine.Containers(ctx)
-			err = cmp.Or(err, checkUnused(containers, []target{t}))
+			err = cmp.Or(err, w.checkUnused(ctx, containers, []target{t}))
 		}
 		if err != nil {
 			return errors.Join(err, durable.Remove(t.stagingDir()))

@@ -11,22 +11,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // canPrefetch reports whether the files of t can be downloaded while its tasks run. restic must not write where
 // a container could redirect it with a symbolic link, so it needs a place beside the mount that none can reach.
-func (t target) canPrefetch(containers []engine.Container) bool {
+func (t target) canPrefetch(users []user, table mountTable) bool {
 	parent := filepath.Dir(t.path)
-	isReachable := slices.ContainsFunc(containers, func(c engine.Container) bool {
-		return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
-			path, _ := resolve(m.Path) // it may be gone
-			return m.Writable && volumes.IsWithin(parent, path)
-		})
-	})
+	isReachable := slices.ContainsFunc(users, func(u user) bool { return u.Writable && u.place.contains(table.placeOf(parent)) })
 	isFreshDirRestore := t.HasFiles() && t.path != "" && !t.resumed && !t.File
 	isExposed := (t.onHost && isReachable) || t.isOnShare() // the containers of other nodes are unknown
 	return isFreshDirRestore && !isMountPoint(t.path) && pathExists(parent) && !isExposed
@@ -38,7 +31,7 @@ func (w *worker) fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	containers, err := w.Engine.Containers(ctx)
+	users, table, err := w.runningUsers(ctx)
 	if err != nil {
 		return err
 	}
@@ -52,7 +45,7 @@ func (w *worker) fetch(ctx context.Context) error {
 		}
 	}
 	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
-		if !t.canPrefetch(containers) {
+		if !t.canPrefetch(users, table) {
 			continue
 		}
 		if err := w.forgetPrefetched(t, j); err != nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,18 +21,54 @@ import (
 type share struct {
 	// name is Found.Share, and identity is Found.Shared.
 	name, identity string
+	// server and export are as in workload.SharedData.
+	server, export string
+	// isDeclared means that the type of the file system does not show whether it is shared.
+	isDeclared bool
 }
 
 func (l location) isOnShare() bool { return l.share.name != "" }
 
-// mountedShare returns the share that is mounted at or above a path without symbolic links.
+// mountedShare returns the share that is mounted at or above a path without symbolic links. It includes the mounts that only
+// the policy can declare as shares.
 func mountedShare(path string) share {
-	_, _ = os.Stat(path + "/.") // only a lookup inside an idle automount mounts it
-	m := readMounts().at(path)
-	if !workload.IsSharedFileSystem(m.kind) {
+	switch m := mountAt(path); {
+	case workload.IsSharedFileSystem(m.kind):
+		found := share{name: m.point, identity: identify(m.kind, filepath.Join("/", m.export, m.inner(path)), path)}
+		if slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3"}, m.kind) {
+			found.server, _ = workload.ParseExport(m.source, m.options)
+		}
+		if found.server != "" {
+			found.export = filepath.Join("/", m.export, m.root)
+		}
+		return found
+	case workload.IsLocalFileSystem(m.kind), m.kind == "autofs", len(m.point) <= len("/"):
 		return share{}
+	default:
+		return share{name: m.point, identity: identifyDeclared(m.point, path), isDeclared: true}
 	}
-	return share{m.point, identify(m.kind, filepath.Join("/", m.export, m.inner(path)), path)}
+}
+
+// identifyDeclared does not use the source of the mount, because the guests of two hosts may have the same tag for different
+// disks. It uses the inode number and a time of change, which no copy preserves. It takes the oldest time that it finds, since
+// that is the least likely to change while the nodes answer.
+func identifyDeclared(point, path string) string {
+	const maxEntries = 100
+	var own unix.Stat_t
+	_ = unix.Stat(path, &own) // a missing path differs from each one that exists
+	oldest := own.Ctim.Nano()
+	names := []string{point}
+	entries, _ := readDir(path, maxEntries) // it may be a file
+	for _, e := range entries {
+		names = append(names, filepath.Join(path, e.Name()))
+	}
+	for _, name := range names {
+		var st unix.Stat_t
+		if unix.Lstat(name, &st) == nil {
+			oldest = min(oldest, st.Ctim.Nano())
+		}
+	}
+	return digest(fmt.Sprint(own.Ino, " ", oldest))
 }
 
 func isOnMountedShare(path string) bool { return mountedShare(path) != share{} }
@@ -72,7 +109,7 @@ func exportedShare(exports string, table mountTable, path string) share {
 			if name != path {
 				export = table.at(path).point
 			}
-			return share{export, identify("nfs", name, path)}
+			return share{name: export, identity: identify("nfs", name, path)}
 		}
 	}
 	return share{}
@@ -81,12 +118,15 @@ func exportedShare(exports string, table mountTable, path string) share {
 // findShare returns the share of a path of the host. It fails if m belongs on a share, but the path is on none.
 func findShare(m Mount, path string) (share, error) {
 	found := mountedShare(path)
+	if !m.Shared && found.isDeclared && !m.ChosenShare {
+		return share{}, nil
+	}
 	if !m.Shared {
 		return found, nil
 	}
-	if found == (share{}) {
+	if found == (share{}) || found.isDeclared {
 		exports, _ := os.ReadFile(exportsFile) // most hosts export nothing
-		found = exportedShare(string(exports), readMounts(), path)
+		found = cmp.Or(exportedShare(string(exports), readMounts(), path), found)
 	}
 	if found == (share{}) {
 		return found, notMounted(m)

@@ -99,7 +99,8 @@ func (l *location) mountVolume(ctx context.Context, name string, v *engine.Volum
 		}
 	}
 	l.path = path
-	l.share = share{name, mountedShare(path).identity}
+	l.share = mountedShare(path)
+	l.share.name = name
 	return nil
 }
 

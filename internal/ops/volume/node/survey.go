@@ -28,6 +28,10 @@ type Found struct {
 	Shared string `json:"shared,omitempty"`
 	// Share is workload.SharedData.Share. Earlier releases set only Shared.
 	Share string `json:"share,omitempty"`
+	// Server and Export are as in workload.SharedData. Declared means that only the policy calls the file system a share.
+	Server   string `json:"server,omitempty"`
+	Export   string `json:"export,omitempty"`
+	Declared bool   `json:"declared,omitempty"`
 	// Size is in bytes. SearchTruncated means that the search has stopped before it had seen all files.
 	Size            int64      `json:"size,omitempty"`
 	SearchTruncated bool       `json:"larger,omitempty"`
@@ -103,7 +107,10 @@ func (w *worker) survey(ctx context.Context) error {
 		for _, d := range all {
 			m.Data = d
 			s, err := w.findSource(ctx, m, containers)
-			f := Found{Data: d, Failure: newFailure(err), OnHost: s.onHost, Share: s.share.name, Shared: s.share.identity}
+			f := Found{
+				Data: d, Failure: newFailure(err), OnHost: s.onHost,
+				Share: s.share.name, Shared: s.share.identity, Server: s.share.server, Export: s.share.export, Declared: s.share.isDeclared,
+			}
 			if err == nil {
 				has, _ := hasData(s.path, s.own...) // the copy reports an error
 				f.Path = s.path

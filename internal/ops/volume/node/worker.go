@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -75,6 +76,8 @@ type worker struct {
 	// hasState means that the request may write to the state directory.
 	hasState  bool
 	isPausing atomic.Bool
+	// usedVolumes has the *engine.Volume of each name that hostPath has asked for.
+	usedVolumes sync.Map
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
@@ -298,7 +301,8 @@ func (l *location) locateInDataRoot(m Mount, v *engine.Volume) (err error) {
 	l.volumeDir = filepath.Dir(v.Mountpoint)
 	l.path, err = resolve(v.Mountpoint)
 	if workload.IsShareVolume(l.options) {
-		l.share = share{m.Source, mountedShare(l.path).identity}
+		l.share = mountedShare(l.path)
+		l.share.name = m.Source
 	}
 	return err
 }

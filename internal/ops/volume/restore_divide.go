@@ -1,0 +1,138 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// claim is a place with the step that fills it.
+type claim struct {
+	workload.Place
+	step *Step
+}
+
+// divide gives each place to one step. A step leaves the places of other steps alone, also inside its own.
+// It divides either the shared mounts of all nodes, or the other mounts of one node. Earlier runs have restored taken.
+func divide(steps []*Step, taken workload.Places, shared bool) {
+	claims, covered := dropSuperseded(chooseOwners(steps, taken, shared))
+	for _, at := range taken {
+		claims = append(claims, claim{Place: at})
+	}
+	for _, step := range steps {
+		var all, others workload.Places
+		for _, c := range claims {
+			all = append(all, c.Place)
+			if c.step != step {
+				others = append(others, c.Place)
+			}
+		}
+		for _, f := range step.fills {
+			f.leaveTo(others, func(m node.Mount) bool {
+				at := step.place(m.Data)
+				isTaken := slices.ContainsFunc(others, at.Is) || slices.ContainsFunc(covered, at.Is) || (m.Uncovered && all.Contain(at))
+				return m.Shared == shared && isTaken
+			})
+		}
+	}
+}
+
+// leaveTo delegates some mounts, and keeps the node from writing to the places of other steps.
+func (f *fill) leaveTo(others workload.Places, isDelegated func(node.Mount) bool) {
+	own, delegated := splitMounts(f.request.Mounts, isDelegated)
+	f.request.Mounts = own
+	f.delegated = append(f.delegated, delegated...)
+	for _, m := range delegated {
+		if m.ByHand && m.Shared { // this node must still create the volume
+			m.Uncovered = true
+			f.request.Mounts = append(f.request.Mounts, m)
+		}
+	}
+	for _, at := range others {
+		if at.Path != "" {
+			f.request.Except = append(f.request.Except, workload.Data{Kind: workload.Bind, Source: at.Path})
+		}
+	}
+	slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
+}
+
+// chooseOwners prefers the step that loads a dump into a place, and then the one with the newest copy, unless that is only a
+// live copy of a database.
+func chooseOwners(steps []*Step, taken workload.Places, shared bool) (claims []claim) {
+	type offer struct {
+		claim
+		started time.Time
+		isLive  bool
+	}
+	var offers, best []offer
+	for _, step := range steps {
+		for _, f := range step.fills {
+			for _, m := range f.request.Mounts {
+				if at := step.place(m.Data); m.Shared == shared && !m.Uncovered && !slices.ContainsFunc(taken, at.Is) {
+					offers = append(offers, offer{claim{at, step}, f.backup.Started, m.LiveDatabase})
+				}
+			}
+		}
+	}
+	replaces := func(o, old offer) bool {
+		if o.step.service.Finished != old.step.service.Finished { // only a hold lets an interrupted restore continue
+			return old.step.service.Finished
+		}
+		return o.step.loads(o.Data) || (!old.step.loads(old.Data) && (!o.isLive || old.isLive))
+	}
+	slices.SortStableFunc(offers, func(a, b offer) int { return a.started.Compare(b.started) })
+	for _, o := range offers {
+		if i := slices.IndexFunc(best, func(old offer) bool { return old.Is(o.Place) }); i < 0 {
+			best = append(best, o)
+		} else if replaces(o, best[i]) {
+			best[i] = o
+		}
+	}
+	for _, o := range best {
+		claims = append(claims, o.claim)
+	}
+	return claims
+}
+
+// dropSuperseded separates the paths that come with a newer copy of the nearest path above them.
+func dropSuperseded(claims []claim) (kept []claim, dropped workload.Places) {
+	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(a.Path, b.Path) })
+	for _, c := range claims {
+		nearest, isInside := find(kept, func(above claim) bool { return above.Contains(c.Place) })
+		if isInside && nearest.step.supersedes(nearest.Data, c.step, c.Data) {
+			c.step.noteSuperseded(c.Data, nearest.step)
+			dropped = append(dropped, c.Place)
+		} else {
+			kept = slices.Insert(kept, 0, c)
+		}
+	}
+	return kept, dropped
+}
+
+// supersedes reports whether the copy of outer in s replaces the older copy of d, a path inside outer, in the step
+// inner. The mounts of a database stay together while their service gets backups. So do the mounts of any other
+// point-in-time copy, unless s is from a later run.
+func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) bool {
+	if s == inner || outer == d || s.loads(outer) || inner.loads(d) || !s.Backup.Started.After(inner.Backup.Finished) {
+		return false
+	}
+	p, _ := s.Backup.Part(outer)
+	hasDatabase := slices.ContainsFunc(inner.Backup.Parts, func(own volumes.Part) bool { return own.Database != "" })
+	mustMatch := hasDatabase || (inner.Backup.Instant && s.Backup.Run == inner.Backup.Run)
+	if mustMatch && (inner.service.Requested() || p.LiveDatabase) {
+		return false
+	}
+	return s.Backup.HasWhole(p, d)
+}
+
+func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
+	text := fmt.Sprintf("The %s comes from the newer backup of %s.", d, describeTarget(newer.service))
+	if !slices.Contains(s.Superseded, text) {
+		s.Superseded = append(s.Superseded, text)
+	}
+}
