@@ -7,7 +7,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -48,79 +47,6 @@ func (v planScreen) describeRestores(h recovery.MappedHost) string {
 		return "none; its data stays"
 	}
 	return "none"
-}
-
-// summarizeDataLoss returns the age of the oldest data that is restored, and the data that is not restored.
-func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
-	if _, err := v.Evidence.Requirements(); err != nil {
-		return []string{"It is not known which data is lost, because the services cannot be read."}
-	}
-	var restored, onShares, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
-	for _, f := range v.Fates() {
-		name := f.Service + " on " + f.Home.Hostname
-		switch f.Action {
-		case workload.Restore:
-			if v.restoresOnlyShares(f) {
-				onShares = appendOnce(onShares, f.Service)
-				continue
-			}
-			restored = appendOnce(restored, f.Service)
-			if f.Replaces {
-				replaced = append(replaced, describeMoved(f))
-			}
-		case workload.StayHeld:
-			lacking = append(lacking, name)
-		case workload.CheckOnReturn:
-			if len(f.Unchecked) > 0 {
-				unchecked = append(unchecked, name)
-			}
-		case workload.LeaveInBackup:
-			unplaced = append(unplaced, name)
-		case workload.ReportMove:
-			if f.Backup == "" {
-				movedWithoutBackup = appendOnce(movedWithoutBackup, f.Service+" on "+f.MovedFrom)
-			} else {
-				moved = append(moved, describeMoved(f))
-			}
-		case workload.Keep:
-		}
-	}
-	if len(restored) > 0 {
-		certain := slices.DeleteFunc(slices.Clone(v.Services.Restores), func(r recovery.DataBackup) bool {
-			return slices.Contains(onShares, r.Service) && !slices.Contains(restored, r.Service)
-		})
-		oldest := slices.MinFunc(certain, func(a, b recovery.DataBackup) int { return a.Started.Compare(b.Started) })
-		backups := words.Plural(len(restored), "its backup of ", "their backups. The oldest, of "+oldest.Service+", is from ")
-		lines = append(lines, "What "+b.list(restored)+" wrote after "+backups+timeAndAge(oldest.Started)+".")
-	}
-	add := func(format string, names []string) {
-		if len(names) > 0 {
-			lines = append(lines, fmt.Sprintf(format, b.list(names)))
-		}
-	}
-	add("Only if the share has lost its files: what %s wrote after the last backup.", onShares)
-	add("The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.", lacking)
-	add("The data of %s, unless the host returns with it. This plan has no usable backup of that data.", unchecked)
-	add("The plan does not restore the data of %s. If such a host is lost, name a new one for it.", unplaced)
-	add("The run stops %s, and keeps the present data beside the restored data.", replaced)
-	add("Swarm runs %s without the earlier data. Only --keep-old restores it.", moved)
-	add("The data of %s. Swarm has started each of these services elsewhere without it, and this plan has no usable backup. Keep the old disks.", movedWithoutBackup)
-	return lines
-}
-
-// restoresOnlyShares reports whether all data of a planned restore is on shares, whose files the run would keep.
-func (v planScreen) restoresOnlyShares(fate workload.Fate) bool {
-	isLocal := func(p volumes.Part) bool { return !p.Shared }
-	return slices.ContainsFunc(v.Volumes, func(f volume.Forecast) bool {
-		return f.Restores && f.Backup.Name() == fate.Backup && len(f.Backup.Parts) > 0 && !slices.ContainsFunc(f.Backup.Parts, isLocal)
-	})
-}
-
-func describeMoved(f workload.Fate) string {
-	if f.MovedAt.IsZero() {
-		return f.Service + " (on " + f.Home.Hostname + ")"
-	}
-	return f.Service + " (on " + f.Home.Hostname + " since " + units.Time(f.MovedAt) + ")"
 }
 
 // flagFor returns the flag that names the new host of a node.
@@ -218,7 +144,7 @@ func (v planScreen) printBackups(b *sheet) {
 			}
 			for _, part := range f.Backup.Parts {
 				if part.Shared && !slices.Contains(f.Kept, part.Data) {
-					cautions = append(cautions, remarkOn(f.Service, "The "+part.Data.String()+" is on a share, and is restored only if it has no files."))
+					cautions = append(cautions, remarkOn(f.Service, "The "+part.Data.String()+" is on a share, and is restored only if it has lost its files."))
 				}
 				if part.Kind == workload.Bind { // a forged backup could name any path, so all are shown
 					paths = appendOnce(paths, part.Source+" on "+f.Hostname)

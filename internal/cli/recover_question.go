@@ -254,7 +254,7 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 	return nil, d.err
 }
 
-// askKeepOld reports whether the operator wants the backups of the services that run without the data of a lost node.
+// askKeepOld reports whether the operator wants the backups of the services that have other files in place of their data.
 func (d *hostDialog) askKeepOld(p *recovery.Plan) bool {
 	var moved []string
 	for _, f := range p.Fates() {
@@ -262,11 +262,18 @@ func (d *hostDialog) askKeepOld(p *recovery.Plan) bool {
 			moved = append(moved, describeMoved(f))
 		}
 	}
-	if len(moved) == 0 {
+	facts := ""
+	if len(moved) > 0 {
+		facts = "Swarm runs " + words.List(moved) + " without the earlier data. "
+	}
+	if names := servicesWithOtherFiles(p); len(names) > 0 && !p.KeepOld {
+		facts += "The present files of " + words.List(names) + " may be incomplete or outdated. "
+	}
+	if facts == "" {
 		return false
 	}
 	fmt.Fprintln(d.s.Err)
-	if !d.agrees("Swarm runs " + sanitize.Text(words.List(moved)) + " without the earlier data. Restore the backup, and keep the present data beside it?") {
+	if !d.agrees(sanitize.Text(facts) + "Restore the backup, and keep the present data beside it?") {
 		return false
 	}
 	d.set("keep-old", "true")

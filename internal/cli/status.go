@@ -120,7 +120,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	if services, err := r.Services(); err != nil {
 		summary.ServicesError = err.Error()
 	} else {
-		summary.Services = new(services.Summary())
+		summary.Services = new(services.WithLeftData(r.Data.LeftData()).Summary())
 	}
 	if unfinished != nil {
 		summary.Status = max(summary.Status, quorum.StatusWarning)

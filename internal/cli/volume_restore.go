@@ -155,7 +155,7 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 			field("Isolates", "While the dump is loaded, the service has no networks and no published ports.")
 		}
 		for _, d := range step.Present {
-			if o.restore.KeepOld && !slices.Contains(step.KeptShares, d) {
+			if o.restore.KeepOld && !slices.Contains(step.Kept, d) {
 				field("Keeps", "The current data in "+d.String()+" is renamed and kept.")
 			} else {
 				field("Keeps", "The current data in "+d.String()+" stays in place of the backup.")

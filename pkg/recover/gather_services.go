@@ -68,7 +68,37 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, own) })
 	}
 	wg.Wait()
+	for i, h := range hosts {
+		if h.newDisk {
+			e.distrustFiles(&e.Hosts[i], needs[h.nodeID])
+		}
+	}
 	return ctx.Err()
+}
+
+// distrustFiles lets the DataRestorer decide about the files on a new host that may not be the data, before a service starts on
+// them. These are the files on a share that has lost others, and a copy that may be older than a retirement.
+func (e *Evidence) distrustFiles(h *HostNeeds, needs []workload.Requirement) {
+	services := e.services.Services()
+	shares := e.shareChecks()
+	for _, r := range needs {
+		if slices.Contains(h.Missing, r) || slices.Contains(h.Unchecked, r) {
+			continue
+		}
+		s, _ := find(services, func(s workload.Service) bool { return s.Name == r.Service })
+		hold, _ := s.Hold()
+		isRetired := slices.ContainsFunc(hold.Missing, func(home workload.Home) bool { return home.Stopped && home.NodeID == h.NodeID })
+		i := slices.IndexFunc(e.backups, func(b DataBackup) bool {
+			return b.Service == r.Service && b.NodeID == h.NodeID && slices.Contains(b.localData(), r.Data)
+		})
+		switch {
+		case slices.ContainsFunc(shares, func(c ShareCheck) bool { return c.Data == r.Data && c.State.IsLost() }):
+			h.Missing = append(h.Missing, r)
+		case isRetired && i >= 0:
+			h.Unchecked = append(h.Unchecked, r)
+			e.backups[i].Final = true
+		}
+	}
 }
 
 // idleData returns what the backups of services without tasks have for a host, unless it has that node's disk.

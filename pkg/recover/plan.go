@@ -58,6 +58,7 @@ type PlanOptions struct {
 	Addresses map[string]string
 	// KeepOld restores the services that Swarm has started elsewhere, without the data of a lost node. Their present
 	// data is renamed and kept.
+	// The same applies to a share that has lost most of its files, and to outdated files on a new host after a retirement.
 	KeepOld bool
 	// PatchedEngine declares that Docker Engine can send a large raft snapshot, whatever its version.
 	PatchedEngine bool

@@ -37,8 +37,11 @@ type DataBackup struct {
 	// Restored means that the run has restored the backup. Kept is a sentence on why that was not needed.
 	Restored bool   `json:"restored,omitempty"`
 	Kept     string `json:"kept,omitempty"`
-	// Local may be nil. A journal omits it.
-	Local *LocalData `json:"-"`
+	// Final means that a retirement has stopped the service before this backup, and that its new host has files already.
+	Final bool `json:"final,omitempty"`
+	// Local and Shares may be nil. A journal omits them.
+	Local  *LocalData   `json:"-"`
+	Shares *ShareChecks `json:"-"`
 }
 
 func (b DataBackup) placed() workload.Placed {
@@ -80,7 +83,8 @@ func (p *Plan) planData() {
 		}
 	}
 	s.Moved = append(s.Moved, p.unrecordedMoves(fates)...)
-	if slices.ContainsFunc(slices.Concat(s.Restores, s.Images, s.Moved), func(b DataBackup) bool { return b.Name != "" }) {
+	s.Shares = p.Evidence.shareChecks()
+	if len(s.Shares) > 0 || slices.ContainsFunc(slices.Concat(s.Restores, s.Images, s.Moved), func(b DataBackup) bool { return b.Name != "" }) {
 		p.Steps = append(p.Steps, restoreDataStep)
 	}
 	if outside := p.Evidence.services.Policy().Runs.Outside; len(outside) > 0 && p.Evidence.Snapshot != nil {
@@ -96,19 +100,32 @@ func (p *Plan) mayNeedImage(b DataBackup) bool {
 	return isMapped && (isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil)
 }
 
-// unrecordedMoves returns the moves from lost nodes that only the tasks show. A good backup from after a move has
-// settled that move.
+// unrecordedMoves returns the moves from lost nodes that only the tasks show.
 func (p *Plan) unrecordedMoves(fates workload.Fates) (moved []DataBackup) {
-	for _, m := range p.Services.Model.Moves() {
+	for _, m := range p.Evidence.unsettledMoves() {
 		hasData := slices.Contains([]workload.DataAction{workload.Keep, workload.CheckOnReturn}, fates.Of(m.Service, m.NodeID).Action)
-		isSettled := slices.ContainsFunc(p.Evidence.backups, func(b DataBackup) bool {
-			return b.Image == "" && b.placed() == m.Placed && b.Started.After(m.Since)
-		})
-		if hasData && !isSettled && !m.From.Ready && p.isLost(m.From.ID) {
+		if hasData && !m.From.Ready && p.isLost(m.From.ID) {
 			moved = append(moved, DataBackup{Service: m.Service, NodeID: m.NodeID, MovedFrom: m.From.ID, Started: m.Since})
 		}
 	}
 	return moved
+}
+
+// unsettledMoves returns the moves that have led away from the data, unless the backups know better. They do if they are from after the
+// move, or if the service still gets them.
+func (e *Evidence) unsettledMoves() (all []workload.Move) {
+	services := e.services.DataServices()
+	for _, m := range e.services.Moves() {
+		s, _ := find(services, func(s workload.DataService) bool { return s.Name == m.Service })
+		isDecided := slices.ContainsFunc(e.backups, func(b DataBackup) bool {
+			return b.Image == "" && b.placed() == m.Placed && (s.Requested() || b.Started.After(m.Since))
+		})
+		isSame := func(other workload.Move) bool { return other.Placed == m.Placed && other.From.ID == m.From.ID }
+		if !isDecided && slices.ContainsFunc(e.services.Strays(m.Service), isSame) {
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // openRestores returns the restores that were neither done nor found needless.

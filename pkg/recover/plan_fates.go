@@ -70,7 +70,7 @@ func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) work
 	needsBackup := (f.Held && hasHost) || isIdleOnLostNode
 	hasMoved := p.isLost(b.MovedFrom) && !p.removes(at.NodeID)
 	switch {
-	case p.isOnIntactShare(f, hasHost):
+	case p.leavesToShare(f, hasHost):
 		f.Action = workload.Keep
 	case needsBackup && f.Backup != "" && !isOmitted:
 		f.Action = workload.Restore

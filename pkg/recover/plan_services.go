@@ -28,6 +28,8 @@ type ServicePlan struct {
 	// Moved are the backups of services that Swarm has started elsewhere, without the data of a lost node. They may
 	// have written new data, so the run only reports them.
 	Moved []DataBackup `json:"moved,omitempty"`
+	// Shares is the data on shares that is not known to be intact. The run looks again, and restores what is lost.
+	Shares ShareChecks `json:"shares,omitempty"`
 	// Images are the backups of images that the hosts load, unless they have an image with that name.
 	Images []DataBackup `json:"images,omitempty"`
 	// Renamings are the constraints that follow new host names, and Pinned has them unchanged, by service ID.

@@ -2,18 +2,55 @@ package recover
 
 import (
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
+
+// ShareCheck describes the data of a service on a share, which is lost or could not be checked.
+type ShareCheck struct {
+	Service string             `json:"service"`
+	Data    workload.Data      `json:"data"`
+	State   workload.DataState `json:"state"`
+	// Started is the time of its last good copy.
+	Started time.Time `json:"started"`
+}
+
+// ShareChecks are no part of a token, because a share may be mounted or filled between the plan and the run.
+type ShareChecks []ShareCheck
+
+// Of returns the checks for the service with this name.
+func (all ShareChecks) Of(service string) (own ShareChecks) {
+	for _, c := range all {
+		if c.Service == service {
+			own = append(own, c)
+		}
+	}
+	return own
+}
+
+// HasLoss reports whether any of the data is known to be lost.
+func (all ShareChecks) HasLoss() bool {
+	return slices.ContainsFunc(all, func(c ShareCheck) bool { return c.State.IsLost() })
+}
+
+func (e *Evidence) shareChecks() (all ShareChecks) {
+	for _, b := range e.backups {
+		if b.Shares != nil && len(all.Of(b.Service)) == 0 {
+			all = append(all, *b.Shares...)
+		}
+	}
+	return all
+}
 
 // hasOnlySharedData is false for the plan of a journal, which has no model.
 func (e *Evidence) hasOnlySharedData(service string) bool {
 	return e.services != nil && e.services.HasService(service) && len(e.services.TiedData(service)) == 0
 }
 
-// isOnIntactShare reports whether the loss of a node has not touched the data of a service. With no survivor and no
-// host to look from, the share may be lost too.
-func (p *Plan) isOnIntactShare(f workload.Fate, hasHost bool) bool {
+// leavesToShare reports whether the host of a node needs nothing for a service, because all its data is on shares.
+// ServicePlan.Shares covers their loss. With no survivor and no host, nothing could restore them.
+func (p *Plan) leavesToShare(f workload.Fate, hasHost bool) bool {
 	isRestoring := slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == f.Service && len(g.Restoring) > 0 })
 	switch {
 	case !p.Evidence.hasOnlySharedData(f.Service), isRestoring, len(f.Missing)+len(f.Unchecked) > 0:

@@ -195,7 +195,7 @@ func (e *Evidence) servicesWithData(nodeID string, needs []workload.Requirement)
 		}
 	}
 	if e.services != nil {
-		for _, m := range e.services.Moves() {
+		for _, m := range e.unsettledMoves() {
 			if m.From.ID == nodeID && !m.From.Ready {
 				names = append(names, m.Service)
 			}

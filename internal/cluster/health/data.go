@@ -190,6 +190,19 @@ func (d *DataBackups) All() []DataBackup {
 	return d.Services
 }
 
+// LeftData returns the argument for workload.Model.WithLeftData, so that all screens agree with the findings. It has each service
+// that has or requests backups. d may be nil.
+func (d *DataBackups) LeftData() map[string]workload.LeftData {
+	all := map[string]workload.LeftData{}
+	for _, b := range d.All() {
+		isKnown := b.Requested || b.MovedFrom != "" || !b.At.IsZero()
+		if isKnown && all[b.Service].Hostname == "" {
+			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.MoveRemedy}
+		}
+	}
+	return all
+}
+
 // Oldest returns, for each service, the node whose backup is suspect, missing or the oldest.
 func Oldest(all []DataBackup) (oldest []DataBackup) {
 	for _, b := range all {

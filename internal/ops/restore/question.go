@@ -84,7 +84,9 @@ func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o 
 		q.OwnAddress = own.Addr().String()
 	}
 	hasKey := t.Kit() != nil || len(o.Snapshot.Identities.Files) > 0
-	q.NeedsKit = !hasKey && slices.ContainsFunc(q.Nodes, func(n recovery.OldNode) bool { return t.data.HasBackupsFor(n.NodeID) })
+	hasBackups := slices.ContainsFunc(q.Nodes, func(n recovery.OldNode) bool { return t.data.HasBackupsFor(n.NodeID) })
+	hasLostShare := len(e.LostNodes()) > 0 && t.data.HasLostShare()
+	q.NeedsKit = !hasKey && (hasBackups || hasLostShare)
 	if !q.NeedsKit && len(q.Open()) == 0 {
 		return nil
 	}

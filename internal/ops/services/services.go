@@ -78,14 +78,9 @@ func (r *Report) addDataBackups(ctx context.Context, h *host.Host, model *worklo
 	ctx, cancel := context.WithTimeout(ctx, dataTimeout)
 	defer cancel()
 	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), model, nil)
+	r.Services = slices.DeleteFunc(model.WithLeftData(d.LeftData()).Needs(), func(n workload.Need) bool { return !r.has(n.Name) })
 	r.DataBackups = slices.DeleteFunc(d.Services, func(b health.DataBackup) bool { return !r.has(b.Service) })
 	r.DataBackupsError = d.Error
-	for _, b := range r.DataBackups {
-		if b.MovedFrom != "" {
-			i := slices.IndexFunc(r.Services, func(n workload.Need) bool { return n.Name == b.Service })
-			r.Services[i].SetMove(b.MovedFrom, b.MoveRemedy)
-		}
-	}
 }
 
 func (r *Report) has(service string) bool {

@@ -56,10 +56,10 @@ func backupsBeforeReplacement(ctx context.Context, h *host.Host, v *replacement.
 }
 
 // readOrAbandon returns even if read hangs in a system call, as it does on a share whose server is gone.
-func readOrAbandon[T any](ctx context.Context, read func(context.Context) ([]T, error)) ([]T, error) {
+func readOrAbandon[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, leftoverTimeout)
 	defer cancel()
-	var found []T
+	var found, none T
 	done := make(chan error, 1)
 	go func() {
 		var err error
@@ -70,6 +70,6 @@ func readOrAbandon[T any](ctx context.Context, read func(context.Context) ([]T, 
 	case err := <-done:
 		return found, err
 	case <-time.After(leftoverTimeout + time.Second):
-		return nil, errors.New("a file system does not answer")
+		return none, errors.New("a file system does not answer")
 	}
 }

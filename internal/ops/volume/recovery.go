@@ -27,6 +27,9 @@ type Recovery struct {
 
 	index     *volumes.Index
 	forecasts []Forecast
+	shares    map[string]recovery.ShareChecks
+	// viewer, if set, replaces all hosts that look at the shares.
+	viewer viewer
 }
 
 // Forecast is what a recovery does for the data of one service on one node that has a backup.
@@ -70,6 +73,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	}
 	r.index = index
 	r.forecasts = nil
+	r.shares = r.checkShares(ctx, e, inv)
 	problems := map[string]error{} // a hardware key may ask for a touch each time
 	problem := func(b *volumes.Backup) error {
 		key := b.Signer + b.Repository
@@ -108,6 +112,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 				f.movedFrom = inv.MovedFrom(s, it)
 			}
 			b := recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Started: f.Backup.Started, Stopped: !isHome, MovedFrom: f.movedFrom}
+			b.Shares = new(r.shares[s.Name])
 			switch {
 			case !isStopped && !isHome:
 				f.isUnused = true
@@ -197,7 +202,8 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 // to the caller.
 func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
-	r.keepsShares = true
+	r.isRecovery = true
+	r.replacesLost = p.KeepOld
 	if len(r.inventory.Services)+len(p.Services.Images)+len(p.Services.Restores) == 0 {
 		return nil, nil
 	}
@@ -224,10 +230,12 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 			r.settle(&chosen[i], nodeIDs[b.NodeID])
 		}
 	}
+	for _, step := range steps {
+		step.missing = r.stillMissing(p, fates, nodeIDs, step.node.ID)
+		step.isFinal = promises[step].Final
+	}
 	r.prepare(ctx, steps)
-	steps = slices.DeleteFunc(steps, func(s *Step) bool {
-		return r.keepsPresent(s, promises[s], r.stillMissing(p, fates, nodeIDs, s.node.ID))
-	})
+	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })
 	r.switchImagesForDumps(ctx, p, steps)
 	problems = append(problems, r.keepPromises(ctx, steps, promises)...)
 	isGuarded := func(s *inventory.Service) bool {
@@ -235,6 +243,12 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	}
 	if len(moved) > 0 {
 		failed, err := r.replaceMoved(ctx, moved, nodeIDs, isGuarded)
+		if problems = append(problems, failed...); err != nil {
+			return problems, err
+		}
+	}
+	if len(p.Services.Shares) > 0 {
+		failed, err := r.recoverShares(ctx, p, isGuarded)
 		if problems = append(problems, failed...); err != nil {
 			return problems, err
 		}
@@ -256,7 +270,9 @@ func (r *restorer) keepPromises(ctx context.Context, steps []*Step, promises map
 	r.carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
 	for _, step := range steps {
-		step.fulfill(promises[step])
+		if promise := promises[step]; promise != nil {
+			step.fulfill(promise)
+		}
 		if step.err != nil {
 			problems = append(problems, r.holdFailed(ctx, step))
 			continue

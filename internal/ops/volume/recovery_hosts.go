@@ -3,7 +3,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -40,15 +39,7 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 	return func(further ...node.Mount) (node.Result, error) {
 		request := request
 		request.Mounts = slices.Concat(further, request.Mounts)
-		text, err := json.Marshal(request)
-		if err != nil {
-			return node.Result{}, err
-		}
-		result, err := callAsRoot(ctx, r.Host, dockerHost, text, func(string) {})
-		if err != nil {
-			return node.Result{}, err
-		}
-		return node.ParseResult(result)
+		return r.asRoot(dockerHost)(ctx, request)
 	}, nil
 }
 

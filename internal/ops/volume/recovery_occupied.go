@@ -24,11 +24,14 @@ func replaceAdvice(service, hostname string, at time.Time) string {
 }
 
 func (r *restorer) remedyFor(failed *Step) string {
+	if errors.Is(failed.err, ErrNoIdentity) {
+		return "Repeat this command with --kit FILE."
+	}
 	if !errors.Is(failed.err, node.ErrHasData) {
 		return "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`."
 	}
 	accept := fmt.Sprintf(" Only if the present files are right, run `swarmdr services release %s`.", sanitize.ShellWord(failed.Service))
-	if failed.isIdleWithData() {
+	if failed.isIdleWithData() || failed.Stops {
 		accept = acceptAdvice(failed.Service)
 	}
 	return replaceAdvice(failed.Service, failed.Hostname, r.At) + accept + " Then repeat this command."
@@ -39,7 +42,6 @@ func acceptAdvice(service string) string {
 }
 
 // replaceMoved restores the services that run without the data of a lost node, and keeps what they have written since.
-// It releases the running services that the recovery itself has not held.
 func (r *restorer) replaceMoved(ctx context.Context, moved []*recovery.DataBackup, nodeIDs map[string]string,
 	isGuarded func(*inventory.Service) bool,
 ) ([]recovery.Problem, error) {
@@ -56,6 +58,13 @@ func (r *restorer) replaceMoved(ctx context.Context, moved []*recovery.DataBacku
 			promises[step] = b
 		}
 	}
+	return r.restoreRunning(ctx, steps, promises, isGuarded)
+}
+
+// restoreRunning carries out the steps of services that the recovery itself may not have held, and releases those.
+func (r *restorer) restoreRunning(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup,
+	isGuarded func(*inventory.Service) bool,
+) ([]recovery.Problem, error) {
 	r.prepare(ctx, steps)
 	if err := r.prefetch(ctx, steps); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package volume
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -62,33 +61,17 @@ func (s *Step) isIdleWithData() bool {
 	return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
 }
 
-// keepsPresent reports whether the files that a prepared step has found make it needless, and then settles its promise.
-// It fails a step that would keep other files in place of missing data.
-func (r *restorer) keepsPresent(step *Step, promise *recovery.DataBackup, missing []workload.Data) bool {
-	occupied, isOccupied := step.findOccupied(missing)
-	if isOccupied && step.err == nil {
-		step.err = fmt.Errorf("%s is not empty, and %w", occupied, node.ErrHasData)
-	}
+// settleIdle reports whether a service without tasks needs no restore because of the files that its prepared step has found.
+func (r *restorer) settleIdle(step *Step, promise *recovery.DataBackup) bool {
 	if !step.isIdleWithData() {
 		return false
 	}
 	r.settle(promise, step.node.ID)
-	if !isOccupied && !promise.Restored {
-		promise.Kept = workload.DescribeKept(step.Hostname, step.Present)
+	if !errors.As(step.err, new(wrongFilesError)) && !promise.Restored {
+		step.Done = true
+		step.fulfill(promise)
 	}
 	return promise.Restored || promise.Kept != ""
-}
-
-func (s *Step) findOccupied(missing []workload.Data) (workload.Data, bool) {
-	for _, f := range s.fills {
-		for _, m := range f.request.Mounts {
-			hasOwnDisk := m.Shared || slices.Contains(s.attached, m.Data) || (!m.ByHand && len(m.Options) > 0)
-			if !hasOwnDisk && slices.Contains(s.Present, m.Data) && slices.Contains(missing, m.Data) {
-				return m.Data, true
-			}
-		}
-	}
-	return workload.Data{}, false
 }
 
 // stillMissing returns the data that the plan has promised for a node, and that no restore has supplied since.

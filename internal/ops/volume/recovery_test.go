@@ -37,6 +37,7 @@ func TestRestores(t *testing.T) {
 func (w *world) loseAll(mapping map[string]string, edits ...func(*recovery.Plan)) func() []recovery.Problem {
 	model := w.inventory().Model
 	r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
+	r.viewer = w.open().viewerOn(w.state.Nodes[0].ID)
 	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.cluster
 	chosen, err := r.Choose(w.Context(), &p.Evidence, model)

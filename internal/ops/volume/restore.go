@@ -83,8 +83,8 @@ type restorer struct {
 	steps    []*Step
 	// sharers wait for those steps.
 	sharers []sharer
-	// keepsShares means that data on a share is restored only if it has no files, even with KeepOld.
-	keepsShares bool
+	// replacesLost is KeepOld for the files that a recovery knows not to be the data.
+	isRecovery, replacesLost bool
 	// isTrial means that the swarm is the sandbox of a drill.
 	isTrial bool
 	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
@@ -153,6 +153,9 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 			if step.hasShares() && step.keepsShares {
 				actions = append(actions, "keep shares")
 			}
+			if step.restoring.OnlyLost && !step.keepsShares {
+				actions = append(actions, "only lost data")
+			}
 			if r.isForeign() {
 				actions = append(actions, s.ID)
 			}
@@ -194,13 +197,13 @@ func (s *Step) isRecordedIn(hold workload.Hold) bool {
 func (r *restorer) needsConfirmation(s *Step) bool {
 	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
 	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
-	movesData := r.KeepOld && len(s.Present) > len(s.KeptShares)
+	movesData := r.KeepOld && len(s.Present) > len(s.Kept)
 	return isForeign || interrupts || movesData || s.Skipped != nil
 }
 
 // noteRestored records the finished steps in the swarm, so that status knows of them, and an agent backs them up soon.
 func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
-	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done })
+	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done || s.isNeedless() })
 	if len(done) == 0 || r.IntoVolume != "" {
 		return
 	}

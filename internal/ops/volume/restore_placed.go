@@ -64,12 +64,12 @@ func (r *restorer) isPlaced(at workload.Place, steps []*Step) bool {
 func (s *Step) hasFound(at workload.Place) bool { return s.places(s.Present...).Contain(at) }
 
 // reclaimKept takes back the delegated mounts that no other step will fill, because existing data is in its way.
-func (s *Step) reclaimKept(all []*Step, keepOld bool) (found bool) {
+func (s *Step) reclaimKept(all []*Step) (found bool) {
 	isKept := func(m node.Mount) bool {
 		at := s.place(m.Data)
 		willFill := func(other *Step) bool { return slices.ContainsFunc(other.places(other.writes()...), at.Is) }
 		keeps := func(other *Step) bool {
-			return other.places(other.KeptShares...).Contain(at) || (!keepOld && other.hasFound(at))
+			return other.places(other.Kept...).Contain(at) || (other.hasFound(at) && !other.places(other.writes()...).Contain(at))
 		}
 		others := s.neighbors(m, all)
 		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)

@@ -37,7 +37,8 @@ type Step struct {
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
 	// otherwise left as it is.
 	Present []workload.Data `json:"present,omitempty"`
-	// KeptShares is the part of Present that is on a share, and is left as it is even with RestoreOptions.KeepOld.
+	// Kept is the part of Present that is left as it is even with RestoreOptions.KeepOld. KeptShares is on shares.
+	Kept       []workload.Data `json:"kept,omitempty"`
 	KeptShares []workload.Data `json:"kept_shares,omitempty"`
 	// Isolates means that the service has no networks and no published ports while its dump is loaded.
 	Isolates bool `json:"isolates,omitempty"`
@@ -66,9 +67,17 @@ type Step struct {
 	placed []workload.Data
 	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
 	attached []workload.Data
-	// shared is the data that is on a share. keepsShares means that it is restored only where it has no files.
+	// shared is the data that is on a share. keepsShares means that it is restored only if it is lost.
 	shared      []workload.Data
 	keepsShares bool
+	// states is the result of look, and may be nil. lost is the data whose loss that look or the backups show.
+	states map[workload.Data]workload.DataState
+	lost   []workload.Data
+	// missing and isFinal are what the plan of a recovery knows. See workload.MountFacts.
+	missing []workload.Data
+	isFinal bool
+	// isResumed means that the hold of the service has this restore already.
+	isResumed bool
 	// isIntact means that no mount is empty for which the backup has data.
 	isIntact bool
 	// names is the argument with which Backup was renamed.
@@ -115,8 +124,8 @@ func (s *Step) String() string {
 	}
 	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
 		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
-	} else if s.Done && len(s.KeptShares) > 0 {
-		text += fmt.Sprintf(" The existing data in %s was kept, because it is on a share.", listData(s.KeptShares))
+	} else if s.Done && len(s.Kept) > 0 {
+		text += fmt.Sprintf(" The existing data in %s was kept.", listData(s.Kept))
 	}
 	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions, s.Warnings), " ")
 }
@@ -311,8 +320,11 @@ func (r *restorer) newStep(s *inventory.Service, home workload.Home, target work
 	}
 	step.restoring = workload.Restoring{ID: volumes.NewRestoreID(b), From: home.NodeID, To: target.ID, Backup: b.Name()}
 	hold, _ := s.Hold()
-	if old, ok := find(hold.Restoring, func(old workload.Restoring) bool { old.ID = step.restoring.ID; return old == step.restoring }); ok {
-		step.restoring = old
+	for _, old := range hold.Restoring {
+		if old.From == home.NodeID && old.To == target.ID && old.Backup == b.Name() {
+			step.restoring = old
+			step.isResumed = true
+		}
 	}
 	return step
 }

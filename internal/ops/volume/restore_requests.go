@@ -43,7 +43,7 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 		}
 	}
 	steps = pending(steps)
-	keepsShares := r.keepsShares || len(r.Workers) > 0 || slices.ContainsFunc(steps, r.followsMove)
+	keepsShares := r.isRecovery || len(r.Workers) > 0 || slices.ContainsFunc(steps, r.followsMove)
 	for _, step := range steps {
 		step.keepsShares = keepsShares
 		step.err = r.addFills(ctx, step, steps)
@@ -53,11 +53,20 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		divide(onNode, r.restoredOn(onNode[0].node.ID), false)
 		for _, step := range onNode {
+			step.err = r.look(ctx, step)
+		}
+	})
+	if !r.isRecovery {
+		r.limitToLoss(steps)
+	}
+	steps = pending(steps)
+	eachGroup(steps, nodeOf, func(onNode []*Step) {
+		for _, step := range onNode {
 			step.err = r.check(ctx, step)
 		}
 	})
 	for _, step := range steps {
-		if step.reclaimKept(steps, r.KeepOld) {
+		if step.reclaimKept(steps) {
 			step.err = r.check(ctx, step)
 		}
 	}
@@ -69,12 +78,12 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	r.noteHolds(pending(steps))
 }
 
-// isNeedless reports whether a service that waits for nothing has all its data on shares that are kept.
+// isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
 func (s *Step) isNeedless() bool {
 	hasWork := slices.ContainsFunc(s.fills, func(f *fill) bool {
 		return len(f.delegated) > 0 || slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
 	})
-	return len(s.KeptShares) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
+	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
 }
 
 func (r *restorer) restoredOn(nodeID string) (all workload.Places) {
@@ -193,7 +202,9 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 	request.ServiceID = step.service.ID
 	request.Method = cmp.Or(request.Method, b.Method)
 	request.Timeout = r.Wait
-	request.Repository, request.Snapshots, request.RestoreID, request.KeepOld = b.Repository, b.SnapshotIDs(), step.restoring.ID, r.KeepOld
+	request.Repository = b.Repository
+	request.Snapshots = b.SnapshotIDs()
+	request.RestoreID = step.restoring.ID
 	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
 		return err
 	}
@@ -209,78 +220,6 @@ func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err erro
 
 func (s *Step) loads(d workload.Data) bool {
 	return s.isDump() && volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
-}
-
-// ErrIncomplete means that a service needs data that is neither in its backup nor on the node.
-var ErrIncomplete = errors.New("it is neither in the backup nor on the node")
-
-// check refuses a restore that would leave the service without some data, or would do nothing.
-func (r *restorer) check(ctx context.Context, step *Step) error {
-	var covered, blocked, attached, elsewhere []workload.Data
-	lacksData := false
-	step.Present = nil
-	for _, f := range step.fills {
-		if err := r.keepShares(ctx, step, f); err != nil {
-			return err
-		}
-		if _, err := r.checkMounted(ctx, step.node, f.delegated); err != nil {
-			return err
-		}
-		for _, m := range f.delegated {
-			if m.Shared {
-				elsewhere = append(elsewhere, m.Data)
-			}
-		}
-		request := f.request
-		request.Op = node.Check
-		request.Password = ""
-		request.Command = nil
-		if step.Backup.Image != nil {
-			request.Images = map[string]string{step.service.ID: step.service.Image}
-		}
-		result, err := r.call(ctx, step.node, request, func(string) {})
-		if request.ToStop = r.usersOf(step); err != nil && len(request.ToStop) > 0 { // an earlier release refuses this field
-			result, err = r.call(ctx, step.node, request, func(string) {})
-		}
-		if err != nil {
-			return err
-		}
-		attached = append(attached, result.Attached...)
-		image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
-		step.startsSlowly = step.needsSlowStart(image)
-		step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
-		for _, m := range request.Mounts {
-			present := slices.Contains(result.Present, m.Data)
-			switch {
-			case m.Uncovered && !present && !m.ByHand:
-				return fmt.Errorf("the service needs %s, but %w", m.Data, ErrIncomplete)
-			case m.Uncovered:
-			case present:
-				step.Present = append(step.Present, m.Data)
-				covered = append(covered, m.Data)
-			default:
-				lacksData = lacksData || m.Files > 0 || step.loads(m.Data)
-				covered = append(covered, m.Data)
-			}
-		}
-	}
-	step.attached = attached
-	step.isIntact = !lacksData
-	surviving := slices.Concat(step.KeptShares, elsewhere)
-	if !r.KeepOld {
-		blocked = step.Present
-		surviving = append(surviving, attached...)
-	}
-	step.keepSurvivingDatabase(surviving)
-	step.Present = slices.Concat(step.Present, step.KeptShares)
-	if d, found := find(step.KeptShares, step.loads); found {
-		return fmt.Errorf("the dump would also replace %s, which is on a share and has files: move them elsewhere first", d)
-	}
-	doesNothing := len(blocked) == len(covered) && len(attached)+len(elsewhere) == 0
-	if d, found := find(blocked, func(d workload.Data) bool { return doesNothing || step.loads(d) }); found {
-		return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
-	}
-	return nil
 }
 
 // restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded

@@ -44,7 +44,7 @@ func (s *Step) parts() []workload.Data {
 	if s.fills == nil && s.Done {
 		return slices.Clone(s.placed)
 	}
-	all := slices.Concat(s.sharedWrites(), s.KeptShares)
+	all := slices.Concat(s.sharedWrites(), s.Kept)
 	for _, p := range s.Backup.Parts {
 		all = append(all, p.Data)
 	}

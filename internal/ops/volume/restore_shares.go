@@ -55,27 +55,6 @@ func (r *restorer) followsMove(step *Step) bool {
 	return step.node.ID != step.home.NodeID || (it != nil && r.inventory.MovedFrom(step.service, it) != "")
 }
 
-// keepShares takes the shared mounts that have files out of a fill. The files of an interrupted run of the same
-// restore do not count.
-func (r *restorer) keepShares(ctx context.Context, step *Step, f *fill) error {
-	_, shared := splitMounts(f.request.Mounts, func(m node.Mount) bool { return m.Shared && !m.Uncovered })
-	if !step.keepsShares || len(shared) == 0 {
-		return nil
-	}
-	request := node.Request{Op: node.Check, ServiceID: step.service.ID, Mounts: shared, RestoreID: f.request.RestoreID, Except: f.request.Except}
-	result, err := r.call(ctx, step.node, request, func(string) {})
-	if err != nil {
-		return err
-	}
-	for i, m := range f.request.Mounts {
-		if slices.Contains(result.Present, m.Data) {
-			f.request.Mounts[i].Uncovered = true
-			step.KeptShares = append(step.KeptShares, m.Data)
-		}
-	}
-	return nil
-}
-
 // checkMounted fails if a node lacks the share of one of the mounts, which another node fills. It returns those with files.
 func (r *restorer) checkMounted(ctx context.Context, n workload.Node, mounts []node.Mount) (present []workload.Data, err error) {
 	_, shared := splitMounts(mounts, func(m node.Mount) bool { return m.Shared })

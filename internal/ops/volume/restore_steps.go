@@ -263,7 +263,7 @@ func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
 		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
 		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
-		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !r.KeepOld && err == nil {
+		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
 		if err != nil {

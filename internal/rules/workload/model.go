@@ -23,6 +23,8 @@ type Model struct {
 	lineage  Lineage
 	// recorded has the settings of the newest backups, by Subject.String. See WithRecorded.
 	recorded map[string]*Recorded
+	// left is the argument of WithLeftData.
+	left map[string]LeftData
 	// replacedBy has the ID of the node with each ReplacesLabel.
 	replacedBy map[string]string
 }

@@ -107,9 +107,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 	if len(tied) > 0 {
 		n.DataNodes = m.nodeNames(homes)
 		n.addPinRisk(s, tied)
-		if moves := m.strays(s); len(moves) > 0 {
-			n.SetMove(moves[0].From.Name(), m.ReturnRemedy(s.Name, moves[0].From.ID))
-		}
+	}
+	if left := m.leftBehind(s); left.Hostname != "" {
+		n.SetMove(left.Hostname, left.Remedy)
 	}
 	if !n.Has(IsHeld) {
 		n.addPlacementRisks(s, matching, len(m.nodes))
@@ -121,8 +121,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 	return n
 }
 
-// SetMove states that the service has left its data on a host. The backups may know that better than the tasks.
-// remedy is the result of Model.ReturnRemedy.
+// SetMove states that the service has left its data on a host. remedy is the result of Model.ReturnRemedy.
 func (n *Need) SetMove(from, remedy string) {
 	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == DataLeftBehind })
 	at := 0

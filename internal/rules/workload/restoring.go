@@ -12,6 +12,8 @@ type Restoring struct {
 	To   string `json:"to"`
 	// Backup is the name of the backup.
 	Backup string `json:"backup"`
+	// OnlyLost means that the restore leaves the intact pieces of the service's data alone.
+	OnlyLost bool `json:"only_lost,omitempty"`
 }
 
 // IsRestoring reports whether a restore from or to a node has not finished.

@@ -32,6 +32,29 @@ func (m *Model) strays(s *service) []Move {
 	})
 }
 
+// LeftData names the host on which a service has left its data. It is zero if the service has its data.
+type LeftData struct {
+	Hostname string
+	// Remedy is the result of Model.ReturnRemedy.
+	Remedy string
+}
+
+// WithLeftData returns a model whose Needs ignore the moves in the tasks of these services. The backups know better, because
+// the first task of a service that was deployed again may have had an empty volume.
+func (m *Model) WithLeftData(byService map[string]LeftData) *Model {
+	with := *m
+	with.left = byService
+	return &with
+}
+
+func (m *Model) leftBehind(s *service) LeftData {
+	left, isKnown := m.left[s.Name]
+	if moves := m.Strays(s.Name); !isKnown && len(moves) > 0 {
+		return LeftData{moves[0].From.Name(), m.ReturnRemedy(s.Name, moves[0].From.ID)}
+	}
+	return left
+}
+
 // origin returns the ID of the node on which the data of a slot was last restored or accepted, or else first written.
 func (m *Model) origin(s *service, current slot) string {
 	for _, note := range slices.Backward(m.policy.Runs.Restored) {

@@ -159,6 +159,7 @@ func (s *Service) comparePart(was past, b *volumes.Backup, p volumes.Part) (doub
 	if !was.isRestored && s.shares[p.Data] == nil { // each node describes a share differently
 		add(volumes.Replaced, replaced(old, p))
 	}
+	add(volumes.Replaced, s.initializedAgain(was, b, p))
 	add(shrinkKind(old), shrunk(was.base, b, p))
 	return doubts
 }
@@ -256,4 +257,18 @@ func replaced(old, p volumes.Part) string {
 		return fmt.Sprintf("%s was removed and created again", p.Data)
 	}
 	return ""
+}
+
+// initializedAgain describes a database server whose directory is not the one of the last good copy, or returns "". The size
+// does not show that, because an empty server may have more bytes than all the lost rows.
+func (s *Service) initializedAgain(was past, b *volumes.Backup, p volumes.Part) string {
+	old, _ := was.base.Part(p.Data)
+	isNew := slices.ContainsFunc(old.Servers, func(id string) bool { return !slices.Contains(p.Servers, id) })
+	if len(old.Servers) == 0 && old.Database == p.Database && !old.DatabaseCreated.IsZero() { // from an earlier release
+		isNew = p.DatabaseCreated.After(old.DatabaseCreated) && p.DatabaseCreated.After(was.base.Finished)
+	}
+	if !isNew || len(p.Servers) == 0 || was.isRestored || s.wasRestoredSince(b.NodeID, p.Data, was.base.Started) {
+		return ""
+	}
+	return fmt.Sprintf("%s has a database server that was initialized again", p.Data)
 }

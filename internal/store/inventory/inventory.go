@@ -5,6 +5,7 @@
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
 //	compare*.go                  whether a new backup is suspect
+//	state.go                     whether the files on a node are still those of a backup
 //	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets
@@ -39,7 +40,8 @@ type Service struct {
 	// Items are its Homes, followed by the other nodes that have its data.
 	Items []*Item
 
-	shares map[workload.Data]*shareHistory
+	shares    map[workload.Data]*shareHistory
+	inventory *Inventory
 }
 
 // Item is the data of one service on one node.
@@ -74,7 +76,7 @@ func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
 	}
 	x.Model = withRecordedShares(model, newest).WithRecorded(recorded)
 	for _, d := range x.Model.DataServices() {
-		x.Services = append(x.Services, &Service{DataService: d, shares: map[workload.Data]*shareHistory{}})
+		x.Services = append(x.Services, &Service{DataService: d, shares: map[workload.Data]*shareHistory{}, inventory: x})
 	}
 	x.addShares(newest)
 	for _, s := range x.Services {

@@ -75,21 +75,28 @@ func (x *Inventory) addShares(all []*volumes.Backup) {
 				continue
 			}
 			if usable := x.usableBackups(s, d, backups); len(usable) > 0 {
-				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(x.Model.PlaceOf(s.Name, "", d), usable[0].Started)}
+				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(x.Model.PlaceOf(s.Name, "", d), usable[0].Started, workload.Place.Contains)}
 			}
 		}
 	}
 }
 
-// isRestoredSince reports whether a service has been restored that mounts all of a place, under any name.
-func (x *Inventory) isRestoredSince(at workload.Place, since time.Time) bool {
-	return slices.ContainsFunc(x.Model.Policy().Runs.Restored, func(note workload.Restored) bool {
+// isRestoredSince reports whether a service has been restored that has a mount in some relation to a place, under any name.
+func (x *Inventory) isRestoredSince(at workload.Place, since time.Time, relates func(mount, at workload.Place) bool) bool {
+	for _, note := range x.Model.Policy().Runs.Restored {
 		if !note.At.After(since) {
-			return false
+			continue
 		}
 		s := cmp.Or(x.Service(note.Service), &Service{})
-		return s.MountOf(at.Data).Source != "" || x.Model.PlacesOf(s.Name, note.NodeID, s.LocalData()...).Contain(at)
-	})
+		data := s.LocalData()
+		if s.MountOf(at.Data).Source != "" { // its spec may have a template
+			data = append(data, at.Data)
+		}
+		if slices.ContainsFunc(x.Model.PlacesOf(s.Name, note.NodeID, data...), func(mount workload.Place) bool { return relates(mount, at) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // usableBackups returns those backups of shared data that count for a service. Within a run, its own ones win.

@@ -285,19 +285,14 @@ func (b *backup) measure(live time.Time) error {
 	}
 	for i, s := range b.sources {
 		s.databases = b.sources[max(rootOf(b.sources, s), 0)].databases
-		t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), b.ExcludeFiles...))
+		m, err := s.measure(live, b.ExcludeFiles)
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
-		m := volumes.Measurement{
-			Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Owner: ownerOf(s.path),
-			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path], WAL: t.wal,
-		}
-		m.Transient = new(t.transient)
-		m.DatabaseLogs = new(t.databaseLogs)
-		m.DatabaseCreated = s.databaseCreated()
+		m.Restore = restores[s.path]
 		if b.ExcludedBefore != nil {
-			if t, err = tally(s.path, append(s.ownPatterns(), *b.ExcludedBefore...)...); err != nil {
+			t, err := tally(s.path, append(s.ownPatterns(), *b.ExcludedBefore...)...)
+			if err != nil {
 				return fmt.Errorf("measure %s: %w", s.Data, err)
 			}
 			m.AsBefore = &volumes.Amount{Files: t.files, Size: t.size}

@@ -20,8 +20,21 @@ type totals struct {
 	files, size, allocated int64
 	// changed counts the files and directories that have changed since a time.
 	changed int64
+	// modified is the newest modification time of a regular file, in whole seconds, because a copy may lose the rest.
+	modified time.Time
 	// wal is PostgreSQL's log, and databaseLogs are the logs of other databases. No file is in two of these amounts.
 	wal, databaseLogs, transient volumes.Amount
+}
+
+// measure describes the files that the patterns do not exclude. If live is not zero, it is when a live copy began.
+func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, error) {
+	t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), exclude...))
+	return volumes.Measurement{
+		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified,
+		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs,
+		Owner: ownerOf(s.path), FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir),
+		DatabaseCreated: s.databaseCreated(),
+	}, err
 }
 
 // tally skips what is removed meanwhile, and what the patterns exclude.
@@ -31,6 +44,7 @@ func tally(path string, exclude ...string) (totals, error) {
 
 // tallyWith also counts the transient files, and the changes after since, unless that is zero.
 func tallyWith(path string, since time.Time, isTransient func(path string) bool, exclude []string) (t totals, err error) {
+	tomorrow := time.Now().Add(24 * time.Hour) // a time in the future would hide all later writes
 	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
 		if name != path && workload.MatchesFile(exclude, name[len(path)+1:]) {
 			if e.IsDir() {
@@ -51,6 +65,9 @@ func tallyWith(path string, since time.Time, isTransient func(path string) bool,
 		t.allocated += st.Blocks * 512
 		if !info.IsDir() {
 			t.files, t.size = t.files+1, t.size+info.Size()
+		}
+		if at := info.ModTime().UTC().Truncate(time.Second); info.Mode().IsRegular() && at.After(t.modified) && at.Before(tomorrow) {
+			t.modified = at
 		}
 		if !info.IsDir() && isWAL(name) {
 			t.wal.Files++

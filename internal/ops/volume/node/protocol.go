@@ -195,7 +195,9 @@ type Result struct {
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
-	// Attached are those among them whose disk has survived, so that the restore only creates their volume.
+	// Measured describes the files of the mounts, if a Check or an Inspect names no backup. It may lack any mount.
+	Measured []volumes.Part `json:"measured,omitempty"`
+	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.
 	Placed []workload.Data `json:"placed,omitzero"`

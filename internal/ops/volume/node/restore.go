@@ -98,8 +98,8 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 			return t, err
 		}
 	}
-	if t.path != "" && !m.Uncovered {
-		if t.own, err = w.ownInside(t.location); err != nil {
+	if t.path != "" {
+		if t.own, err = w.ownInside(t.location); err != nil && !m.Uncovered {
 			return t, err
 		}
 		t.own = append(t.own, w.linksToOwn(t.path)...)
@@ -145,8 +145,12 @@ func (w *worker) check(ctx context.Context) error {
 		return err
 	}
 	targets, err := w.findTargets(ctx, j)
-	if err != nil || len(w.Snapshots) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(w.Snapshots) == 0 {
+		w.measureFound(targets)
+		return nil
 	}
 	others, err := w.Engine.Containers(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config/document"
@@ -25,21 +26,25 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 			w.result.Obstacles = append(w.result.Obstacles, newFailure(err))
 		}
 	}
-	var targets []target
+	var targets, shares []target
 	for _, m := range w.Mounts {
 		if m.Shared {
-			empty, err := w.inspectShare(ctx, m)
+			found, err := w.inspectShare(ctx, m)
 			note(err)
-			targets = append(targets, empty...)
+			shares = append(shares, found...)
 			continue
 		}
 		t := target{Mount: m, location: location{path: m.Source}}
 		if m.Kind == workload.Volume {
 			t.path = filepath.Join(cmp.Or(w.DataRoot, "/var/lib/docker"), "volumes", m.Source)
 		}
+		t.present, _ = hasData(t.path) // the restore reports what it cannot read
 		targets = append(targets, t)
 	}
+	// Present files may be kept, so only the restore checks the space for replacing them.
+	targets = slices.DeleteFunc(slices.Concat(targets, shares), func(t target) bool { return t.present })
 	if w.Backend == nil {
+		w.measureFound(shares)
 		note(w.checkSpace(targets))
 		return nil
 	}
@@ -58,7 +63,7 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	return nil
 }
 
-// inspectShare returns no target for a share that has files, because a recovery keeps them.
+// inspectShare returns no target for a share that it cannot read.
 func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 	if m.Kind == workload.Volume && len(m.Options) == 0 { // only dockerd knows where it is
 		return nil, nil
@@ -69,14 +74,20 @@ func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 	} else if errors.Is(err, ErrNotMounted) {
 		return nil, fmt.Errorf("%s: %w", m.Data, err)
 	}
-	has, readErr := hasData(l.path, oldInside(l.path)...)
-	if has {
+	t := target{Mount: m, location: l}
+	if err == nil {
+		t.own, err = w.ownInside(l)
+	}
+	if err == nil {
+		t.present, err = hasData(l.path, t.own...)
+	}
+	if err != nil {
+		return nil, nil //nolint:nilerr // the restore reports what root may not read
+	}
+	if t.present {
 		w.result.Present = append(w.result.Present, m.Data)
 	}
-	if isEmpty := !has && err == nil && readErr == nil; !isEmpty { // the restore reports what root may not read
-		return nil, nil
-	}
-	return []target{{Mount: m, location: l}}, nil
+	return []target{t}, nil
 }
 
 // outermostTargets returns the targets that are not inside another target. It omits volumes that do not exist yet.
