@@ -2,6 +2,7 @@ package volume
 
 import (
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -10,20 +11,28 @@ import (
 // releasedShare has the backups that 123fe1a0 has made of a GlusterFS. Their node w1 is not in the swarm of the test.
 const releasedShare = "../../../testfixtures/volumes/123fe1a0/"
 
+// releasedTakeover has the backups that 340655fe has made of a GlusterFS. After beforeTakeover, the shared files of blog
+// were deleted, blog was scaled to 0, and mailer on w1 copied the empty directory twice.
+const releasedTakeover = "../../../testfixtures/volumes/340655fe/"
+
+var beforeTakeover = time.Date(2027, 1, 1, 23, 33, 4, 0, time.UTC)
+
 func TestShareOfRelease(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*testing.T){}
-	for name, test := range map[string]func(*world){
-		"in place": testReleasedShareInPlace, "files": testReleasedShareFiles, "failover": testReleasedFailover,
-	} {
+	for name, test := range map[string]func(*world){"files": testReleasedShareFiles, "failover": testReleasedFailover} {
 		tests[name] = func(t *testing.T) { test(newWorldWithStore(t, releasedShare)) }
 	}
+	for name, fixture := range map[string]string{"in place": releasedShare, "in place after takeover": releasedTakeover} {
+		tests[name] = func(t *testing.T) { testReleasedShareInPlace(newWorldWithStore(t, fixture), fixture) }
+	}
+	tests["files before takeover"] = func(t *testing.T) { testFilesBeforeTakeover(newWorldWithStore(t, releasedTakeover)) }
 	concurrently(t, tests)
 }
 
-func (w *world) wantReleasedShare(dir, recorded string) {
+func (w *world) wantReleasedShare(dir, fixture, recorded string) {
 	w.Helper()
-	want := nodetest.Files(w.T, releasedShare+"files/"+recorded)
+	want := nodetest.Files(w.T, fixture+"files/"+recorded)
 	if len(want) == 0 {
 		w.Fatalf("the fixture has no files of %s", recorded)
 	}
@@ -31,7 +40,7 @@ func (w *world) wantReleasedShare(dir, recorded string) {
 }
 
 // testReleasedShareInPlace uses the volume, because its directory need not be the recorded one.
-func testReleasedShareInPlace(w *world) {
+func testReleasedShareInPlace(w *world, fixture string) {
 	dir := w.sharedDirectory()
 	w.empty(dir)
 	mount := volumeAt("wiki", "/data")
@@ -40,7 +49,7 @@ func testReleasedShareInPlace(w *world) {
 	require.NoError(w, err)
 	w.deploy("wiki", labels("=true"), mount)
 	w.mustRestore("wiki", releasedOptions)
-	w.wantReleasedShare(dir, "wiki")
+	w.wantReleasedShare(dir, fixture, "wiki")
 }
 
 func testReleasedShareFiles(w *world) {
@@ -53,7 +62,7 @@ func testReleasedShareFiles(w *world) {
 		dir := w.TempDir()
 		_, err = f.Extract(w.Context(), dir, w.progress)
 		require.NoError(w, err)
-		w.wantReleasedShare(dir+"/data", recorded)
+		w.wantReleasedShare(dir+"/data", releasedShare, recorded)
 	}
 }
 
@@ -69,4 +78,16 @@ func testReleasedFailover(w *world) {
 	if step.Backup.Hostname != "m1" || step.Skipped != nil {
 		w.Errorf("got the step: %s", step)
 	}
+}
+
+func testFilesBeforeTakeover(w *world) {
+	o := w.releasedOptions()
+	o.At = beforeTakeover
+	f, err := ReadFiles(w.Context(), w.host, "blog", nil, o)
+	require.NoError(w, err)
+	dir := w.TempDir()
+	_, err = f.Extract(w.Context(), dir, w.progress)
+	require.NoError(w, err)
+	w.wantReleasedShare(dir+"/data", releasedTakeover, "blog")
+	w.wantReleasedShare(dir+"/own", releasedTakeover, "settings")
 }
