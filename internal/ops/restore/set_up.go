@@ -47,7 +47,7 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 	case h.IsHere():
 		return run.SetUpHere(ctx, &j.Plan, settings)
 	case h.Worker && settings == nil:
-		run.Progress(h.Name + " had no backups of data, so its host needs no setup")
+		run.Progress(fmt.Sprintf("%s had no backups of data, so its host is not set up. If %s should make backups, run `swarmdr setup --store URL` there.", h.Name, h))
 		return nil
 	}
 	input, err := json.Marshal(settings)
@@ -73,7 +73,7 @@ func credentialsAdvice(h recovery.MappedHost) string {
 	return fmt.Sprintf("Run `swarmdr setup --store URL --credentials-file FILE` on %s with credentials of its own, or add --share-credentials to give it the managers' credentials", h)
 }
 
-// settingsFor returns nil if the old node had no backups of data. A worker gets its own old stores, or the managers'
+// settingsFor returns nil if the old node had no data with backups. A worker gets its own old stores, or the managers'
 // stores if they need no credentials or the user has asked for that.
 func (t *Target) settingsFor(ctx context.Context, p *recovery.Plan, h recovery.MappedHost, o Options) (*volumes.NodeSettings, error) {
 	s, err := t.oldSettings(ctx, p, h)
