@@ -6,6 +6,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // releasedShare has the backups that 123fe1a0 has made of a GlusterFS. Their node w1 is not in the swarm of the test.
@@ -27,6 +29,7 @@ func TestShareOfRelease(t *testing.T) {
 		tests[name] = func(t *testing.T) { testReleasedShareInPlace(newWorldWithStore(t, fixture), fixture) }
 	}
 	tests["files before takeover"] = func(t *testing.T) { testFilesBeforeTakeover(newWorldWithStore(t, releasedTakeover)) }
+	tests["last good copy"] = func(t *testing.T) { testLastGoodAfterTakeover(newWorldWithStore(t, releasedTakeover)) }
 	concurrently(t, tests)
 }
 
@@ -90,4 +93,21 @@ func testFilesBeforeTakeover(w *world) {
 	require.NoError(w, err)
 	w.wantReleasedShare(dir+"/data", releasedTakeover, "blog")
 	w.wantReleasedShare(dir+"/own", releasedTakeover, "settings")
+}
+
+// The release has called this copy gone, and would have expired it.
+func testLastGoodAfterTakeover(w *world) {
+	all := w.backups("blog")
+	first := all[len(all)-1]
+	part, _ := find(first.Parts, func(p volumes.Part) bool { return p.Shared })
+	w.setPolicy(workload.AllData, PolicyChange{})
+	w.deploy("blog", nil, bindAt(part.Source, "/data"))
+	w.deploy("mailer", nil, bindAt(part.Source, "/data"))
+	inv := w.inventory()
+	if b := inv.Service("mailer").SharedBackup(part.Data); b == nil || b.Name() != first.Name() {
+		w.Errorf("the mailer would get %v", b)
+	}
+	if kept := inv.LastGoodCopies(all); len(kept) != 1 || len(kept[first]) != 2 {
+		w.Errorf("the retention would keep %v", kept)
+	}
 }

@@ -21,6 +21,8 @@ import (
 type fill struct {
 	backup  *volumes.Backup
 	request node.Request
+	// names is the argument with which backup was renamed.
+	names map[workload.Data]workload.Data
 	// delegated are the mounts that divide has left to other steps, or to an earlier run.
 	delegated []node.Mount
 }
@@ -108,17 +110,18 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 	if s.Policy != nil {
 		wanted = s.Policy.Choose(wanted)
 	}
-	step.fills = []*fill{{backup: b}}
+	step.fills = []*fill{{backup: b, names: step.names}}
 	for _, d := range step.data(all) {
-		from := r.sourceOf(step, d, all)
+		source := r.sourceOf(step, d, all)
+		from := source.backup
 		part, covered := from.Part(d)
 		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
 		if !covered && (!slices.Contains(wanted, d) || wasLeftOut) {
 			continue
 		}
-		f, found := find(step.fills, func(f *fill) bool { return f.backup.Name() == from.Name() })
+		f, found := find(step.fills, func(f *fill) bool { return f.backup.Name() == from.Name() && maps.Equal(f.names, source.names) })
 		if !found {
-			f = &fill{backup: from}
+			f = source
 			step.fills = append(step.fills, f)
 		}
 		m := r.mountFor(s, part, slices.Contains(step.shared, d))
@@ -169,8 +172,8 @@ func (s *Step) data(all []*Step) []workload.Data {
 	return needed
 }
 
-// sourceOf returns the backup of the node on which a replica has last used its data.
-func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.Backup {
+// sourceOf returns an empty fill for the backup of the node on which a replica has last used its data.
+func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 	if step.names == nil && slices.Contains(step.shared, d) {
 		return r.sharedSource(step, d)
 	}
@@ -190,7 +193,7 @@ func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *volumes.B
 			best = other.Backup
 		}
 	}
-	return best
+	return &fill{backup: best, names: step.names}
 }
 
 // setSource completes the request of a fill for its backup.

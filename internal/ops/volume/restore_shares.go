@@ -33,17 +33,23 @@ func (s *Step) sharedWrites() []workload.Data {
 	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.shared, d) })
 }
 
-// sharedSource returns the newest good copy of shared data, whichever node has made it. The files beside a dump stay with it.
-func (r *restorer) sharedSource(step *Step, d workload.Data) *volumes.Backup {
-	own := step.Backup
-	newest := step.service.SharedBackup(d)
-	if newest == nil || newest.Dump != "" {
-		return own
+// sharedSource returns the newest good copy of shared data, whichever node has made it, under whichever name. The files beside a
+// dump stay with it, and so does a volume with its recorded options.
+func (r *restorer) sharedSource(step *Step, d workload.Data) *fill {
+	best := step.Backup
+	p, isCovered := best.Part(d)
+	if isCovered && (p.Ambiguous || r.From != "" || step.isDump()) {
+		return &fill{backup: best}
 	}
-	if p, found := own.Part(d); found && (p.Ambiguous || r.From != "" || step.isDump() || !newest.Started.After(own.Started)) {
-		return own
+	if newest := step.service.SharedBackup(d); newest != nil && newest.Dump == "" && (!isCovered || newest.Started.After(best.Started)) {
+		best = newest
 	}
-	return newest
+	_, hasOptions := best.VolumeOptions[d.Source]
+	if other, alias := r.inventory.NewerAlias(step.service, d, best); other != nil && best.Covers(d) && !hasOptions {
+		names := map[workload.Data]workload.Data{alias: d}
+		return &fill{backup: other.Renamed(names), names: names}
+	}
+	return &fill{backup: best}
 }
 
 // followsMove reports whether a step brings local data to the node to which its service has moved, or will move.

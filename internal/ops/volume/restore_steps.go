@@ -303,7 +303,7 @@ func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volume
 
 func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {
 	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
-	b = b.Renamed(step.names)
+	b = b.Renamed(f.names)
 	f.backup = b
 	for i, m := range f.request.Mounts {
 		f.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs

@@ -67,3 +67,31 @@ func TestRestoredLiveCopyMayLackChangedFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestServerInitializedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		change    func(f *fixture, old, now *volumes.Part)
+		isSuspect bool
+	}{
+		"wiped":            {func(_ *fixture, _, _ *volumes.Part) {}, true},
+		"restarted":        {func(_ *fixture, old, now *volumes.Part) { now.Servers = old.Servers }, false},
+		"a second server":  {func(_ *fixture, _, now *volumes.Part) { now.Servers = []string{"new", "old"} }, false},
+		"restored":         {func(_ *fixture, _, now *volumes.Part) { now.Restore = "id@name" }, false},
+		"recovered":        {func(f *fixture, _, _ *volumes.Part) { f.Policy.Runs.NoteRestored("db", "n1", hour(2)) }, false},
+		"restored earlier": {func(f *fixture, _, _ *volumes.Part) { f.Policy.Runs.NoteRestored("db", "n1", hour(0)) }, true},
+		"an earlier node":  {func(_ *fixture, _, now *volumes.Part) { now.Servers = nil }, false},
+		"upgraded":         {func(_ *fixture, old, now *volumes.Part) { old.Servers, now.DatabaseCreated = nil, day }, false},
+		"upgraded, wiped":  {func(_ *fixture, old, _ *volumes.Part) { old.Servers = nil }, true},
+	} {
+		f := newFixture()
+		next := newFixture().backUp(f.Nodes[0], 3)
+		f.backup.Parts[0].Measurement = volumes.Measurement{Files: 1000, Size: 60e6, FileSystem: "disk", Servers: []string{"old"}, DatabaseCreated: day}
+		next.Parts[0].Measurement = volumes.Measurement{Files: 990, Size: 40e6, FileSystem: "disk", Servers: []string{"new"}, DatabaseCreated: hour(2)}
+		c.change(f, &f.backup.Parts[0], &next.Parts[0])
+		s := f.inventory().Service("db")
+		s.Compare(s.Items[0], next, func(string) *volumes.Backup { return nil })
+		if (len(next.Suspect) > 0) != c.isSuspect {
+			t.Errorf("%s: got the doubts %q", name, next.Suspect)
+		}
+	}
+}

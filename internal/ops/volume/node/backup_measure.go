@@ -33,7 +33,7 @@ func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, 
 		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified,
 		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs,
 		Owner: ownerOf(s.path), FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir),
-		DatabaseCreated: s.databaseCreated(),
+		DatabaseCreated: s.databaseCreated(), Servers: serverIdentities(s.path, s.own),
 	}, err
 }
 
