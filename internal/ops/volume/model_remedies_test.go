@@ -63,6 +63,11 @@ func (m *model) followRemedies() {
 			}
 		}
 	}
+	for _, f := range m.movesInServices() {
+		if !m.Failed() && m.inventory().Service(f.subject).Requested() {
+			m.Errorf("status has no finding, but services says about %s: %s", f.subject, f.text)
+		}
+	}
 }
 
 var quotedCommand = regexp.MustCompile("`([^`]+)`")

@@ -35,7 +35,7 @@ var (
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
-// each task has its own data, also on a host with another name and ID.
+// each task has its own data, also on a host with another name and ID. A shareModel has histories and rules of its own.
 func TestModel(t *testing.T) {
 	seeds := slices.Concat(modelSeeds, regressionSeeds)
 	if *seedCount > 0 {
@@ -48,7 +48,11 @@ func TestModel(t *testing.T) {
 	for _, seed := range seeds {
 		tests[fmt.Sprint(seed)] = func(t *testing.T) {
 			t.Logf("to repeat: go test ./internal/ops/volume -run TestModel -seed %d -seeds 1 -v", seed)
-			newModel(t, seed).run()
+			if seed >= firstShareSeed {
+				newShareModel(t, seed).run()
+			} else {
+				newModel(t, seed).run()
+			}
 		}
 	}
 	concurrently(t, tests)

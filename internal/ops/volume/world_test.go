@@ -51,6 +51,8 @@ type world struct {
 	elapsed time.Duration
 	// problems are those of the recovery that has made this copy.
 	problems []recovery.Problem
+	// onStep, if set, is called while a node waits at a step.
+	onStep func(string)
 }
 
 func newWorld(t *testing.T, nodes ...string) *world {
@@ -172,6 +174,10 @@ func (w *world) startTask(s workload.Service, slot int, nodeID string) workload.
 		if m.Type == workload.Volume {
 			one.Volume, one.Path = dataOf(m, slot).Source, m.Subpath
 		}
+		if workload.BoundDirectory(m.Options) != "" {
+			_, err := w.nodes[nodeID].CreateVolume(w.Context(), one.Volume, m.Options)
+			require.NoError(w, err)
+		}
 		mounts = append(mounts, one)
 	}
 	w.nodes[nodeID].Run(t.ID, s.ID, mounts...)
@@ -265,6 +271,9 @@ func (w *world) open() *swarm {
 	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
 		return w.nodes[n.ID].Send(ctx, request, func(step string) {
 			w.writeBusyFiles(step)
+			if w.onStep != nil {
+				w.onStep(step)
+			}
 			onStep(step)
 		})
 	}
