@@ -153,8 +153,8 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 			if step.hasShares() && step.keepsShares {
 				actions = append(actions, "keep shares")
 			}
-			if step.restoring.OnlyLost && !step.keepsShares {
-				actions = append(actions, "only lost data")
+			if len(step.Kept) > 0 && !step.keepsShares {
+				actions = append(actions, "keep "+listData(step.Kept))
 			}
 			if r.isForeign() {
 				actions = append(actions, s.ID)

@@ -138,10 +138,22 @@ func (s *Step) describeDestination() string {
 	return describe(s.Service, s.Hostname)
 }
 
-// source returns Backup with the names that its data had when it was made.
+// source returns Backup with the names that its data had when it was made. It omits the parts that are kept, unless all are.
 func (s *Step) source() *volumes.Backup {
 	if s.names == nil {
-		return s.Backup
+		restored := *s.Backup
+		restored.Parts = nil
+		for _, p := range s.Backup.Parts {
+			if slices.Contains(s.Kept, p.Data) {
+				restored.Bytes = max(restored.Bytes-p.Size, restored.DumpBytes)
+			} else {
+				restored.Parts = append(restored.Parts, p)
+			}
+		}
+		if len(restored.Parts) == 0 {
+			return s.Backup
+		}
+		return &restored
 	}
 	original := map[workload.Data]workload.Data{}
 	for before, after := range s.names {
@@ -157,7 +169,7 @@ func Cautions(b, skipped *volumes.Backup) []string {
 		return b.Cautions()
 	}
 	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, run `swarmdr volume restore %s --suspect --keep-old --kit FILE`.",
-		b.Hostname, units.Time(skipped.Finished), strings.Join(skipped.Suspect, "; "), b.Service))
+		b.Hostname, units.Time(skipped.Finished), strings.Join(skipped.Suspect, "; "), skipped.Service))
 }
 
 func listData(all []workload.Data) string {

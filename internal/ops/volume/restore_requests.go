@@ -75,9 +75,21 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	for _, step := range pending(steps) {
 		step.err = r.checkRemoteUsers(ctx, step)
 		step.Done = step.isNeedless()
+		step.noteOtherSources()
 		step.Stops = step.Stops && !step.Done
 	}
 	r.noteHolds(pending(steps))
+}
+
+// noteOtherSources names the shared data that the step restores from another backup than its own.
+func (s *Step) noteOtherSources() {
+	for _, f := range s.fills[1:] {
+		for _, m := range f.request.Mounts {
+			if m.Shared && !m.Uncovered {
+				s.Superseded = append(s.Superseded, fmt.Sprintf("The backup of %s is the one that %s made at %s.", m.Data, f.backup.Hostname, units.Time(f.backup.Finished)))
+			}
+		}
+	}
 }
 
 // isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
@@ -127,9 +139,6 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 		m := r.mountFor(s, part, slices.Contains(step.shared, d))
 		m.Uncovered = !covered
 		f.request.Mounts = append(f.request.Mounts, m)
-		if m.Shared && from != b {
-			step.Superseded = append(step.Superseded, fmt.Sprintf("The backup of %s is the one that %s made at %s.", d, from.Hostname, units.Time(from.Finished)))
-		}
 		step.Copies = step.Copies || (covered && !m.Shared && !slices.Contains(itemOf(s, step.home).Data, d))
 	}
 	if err := checkService(step); err != nil {

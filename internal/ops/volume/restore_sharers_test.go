@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -32,24 +34,55 @@ func TestRestoreWithOtherUsers(t *testing.T) {
 func TestRestoreWithOtherUsersContinues(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	tests := map[string]func(*testing.T){}
-	for updates := range int32(34) {
-		tests[fmt.Sprint(updates)] = func(t *testing.T) {
-			w := newWorld(t, "n1", "n2")
-			dir := w.deployOnShare()
-			w.write(dir, files{"photo": "damaged"})
-			o := w.confirmedOptions()
-			r := w.open().newRestorer(w.Context(), o)
-			editor := &failingEditor{world: w}
-			editor.left.Store(updates)
-			r.editor = editor
-			if _, err := r.restore(w.Context(), "app"); err != nil {
-				w.mustRestore("app", o)
+	for name, c := range map[string]struct {
+		deploy  func(*world) string
+		updates int32
+	}{
+		"share": {(*world).deployOnShare, 34}, "stopped": {(*world).deployStoppedWithUser, 22}, "alias": {(*world).deployWithAlias, 24},
+	} {
+		for updates := range c.updates {
+			tests[fmt.Sprint(name, " ", updates)] = func(t *testing.T) {
+				w := newWorld(t, "n1", "n2")
+				dir := c.deploy(w)
+				w.write(dir, files{"photo": "damaged"})
+				o := w.confirmedOptions()
+				r := w.open().newRestorer(w.Context(), o)
+				editor := &failingEditor{world: w}
+				editor.left.Store(updates)
+				r.editor = editor
+				if _, err := r.restore(w.Context(), "app"); err != nil {
+					_, err = w.restore("app", o)
+					// Once the share is back, the token must not confirm a second restore, which would replace the volume too.
+					if name != "alias" || !errors.Is(err, ErrUnconfirmed) {
+						require.NoError(w, err)
+					}
+				}
+				w.want(dir, photos)
+				w.wantAllReleased()
 			}
-			w.want(dir, photos)
-			w.wantAllReleased()
 		}
 	}
 	concurrently(t, tests)
+}
+
+func (w *world) deployStoppedWithUser() (dir string) {
+	dir = w.deployApp()
+	w.deploy("web", nil, volumeAt("uploads", "/data"), volumeAt("cache", "/cache"))
+	w.scale("app", 0)
+	return dir
+}
+
+// deployWithAlias gives app a volume of its own. On n2, cron writes to the directory above its share, under another name.
+func (w *world) deployWithAlias() (dir string) {
+	dir = w.sharedDirectory()
+	w.deploy("app", labels("=true"), bindAt(dir, "/data"), volumeAt("own", "/own"))
+	w.write(w.nodes["n1"].VolumeDir("own"), photos)
+	alias := volumeAt("all", "/all")
+	alias.Options = map[string]string{"type": "none", "o": "bind", "device": filepath.Dir(dir)}
+	w.preferred = "n2"
+	w.deploy("cron", nil, alias)
+	w.backUp("")
+	return dir
 }
 
 type failingEditor struct {
@@ -109,10 +142,13 @@ func (w *world) wantAllReleased() {
 }
 
 // sharedDirectory returns a directory with photos that all nodes see on a GlusterFS.
-func (w *world) sharedDirectory() string {
+func (w *world) sharedDirectory() string { return w.mountedDirectory("glusterfs") }
+
+// mountedDirectory imitates a type of file system with bindfs.
+func (w *world) mountedDirectory(kind string) string {
 	tier.NeedRoot(w.T)
 	point := w.TempDir()
-	if out, err := exec.Command("bindfs", "-o", "subtype=glusterfs,fsname=server:/gv0", w.TempDir(), point).CombinedOutput(); err != nil {
+	if out, err := exec.Command("bindfs", "-o", "subtype="+kind+",fsname=server:/gv0", w.TempDir(), point).CombinedOutput(); err != nil {
 		tier.Missing(w.T, fmt.Sprintf("bindfs does not work: %v: %s", err, out))
 	}
 	w.Cleanup(func() { syscall.Unmount(point, syscall.MNT_DETACH) })
@@ -207,12 +243,15 @@ func testLostShare(w *world) {
 	w.wantAllReleased()
 }
 
+// newerPhoto has the size of the one in the backup, so that it does not look like a loss.
+var newerPhoto = strings.ToUpper(photos["photo"])
+
 func testIntactShare(w *world) {
 	tables := w.sharedDirectory()
 	w.write(tables, files{"rows": "old"})
 	w.deploy("db", dumpLabels(".dump.mounts=/db"), bindAt(tables, "/db"))
 	dir := w.deployOnShare()
-	newer := files{"photo": "newer", "rows": "newer"}
+	newer := files{"photo": newerPhoto, "rows": "newer"}
 	w.write(tables, newer)
 	w.write(dir, newer)
 	w.mustRecover(w.loseAll(renamed))
@@ -230,12 +269,12 @@ func testMoveKeepsShare(w *world) {
 	w.write(w.nodes["n1"].VolumeDir("own"), files{"rows": "all"})
 	w.backUp("")
 	w.restart("app", "n2")
-	w.write(dir, files{"photo": "newer"})
+	w.write(dir, files{"photo": newerPhoto})
 	w.write(w.nodes["n2"].VolumeDir("own"), files{"rows": "none"})
 	if step := w.mustRestore("app", RestoreOptions{KeepOld: true}); len(step.KeptShares) != 1 || len(step.Holds) > 0 {
 		w.Errorf("the step keeps %v, and holds %v", step.KeptShares, step.Holds)
 	}
-	w.want(dir, files{"photo": "newer"})
+	w.want(dir, files{"photo": newerPhoto})
 	w.want(w.nodes["n2"].VolumeDir("own"), files{"rows": "all"})
 }
 

@@ -96,3 +96,13 @@ func TestSystemDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLocalDisksAreMovable(t *testing.T) {
+	for kind, want := range map[string]bool{"ext4": true, "virtiofs": false, "fuse.mergerfs": false} {
+		s := leftoverSearch{mounts: mountTable{{point: "/", kind: kind}}}
+		l := Leftover{Path: t.TempDir(), IsMovable: true}
+		if isData, err := s.inspect(&l); !isData || err != nil || l.IsMovable != want {
+			t.Errorf("%s: got %+v, %v", kind, l, err)
+		}
+	}
+}
