@@ -20,6 +20,9 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	}
 	var restored, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
 	for _, f := range v.Fates() {
+		if v.lacksOnlyLostShares(f) {
+			continue
+		}
 		name := f.Service + " on " + f.Home.Hostname
 		switch f.Action {
 		case workload.Restore:
@@ -67,6 +70,20 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	return lines
 }
 
+// lacksOnlyLostShares reports whether summarizeShares covers all the data that a service lacks.
+func (v planScreen) lacksOnlyLostShares(f workload.Fate) bool {
+	lacking := slices.Concat(f.Missing, f.Unchecked)
+	if len(lacking) == 0 || f.Action == workload.Restore || f.Action == workload.ReportMove {
+		return false
+	}
+	for _, d := range lacking {
+		if !slices.ContainsFunc(v.Services.Shares.Of(f.Service), func(c recovery.ShareCheck) bool { return c.Data == d && c.State.IsLost() }) {
+			return false
+		}
+	}
+	return true
+}
+
 // restoresLocalData is false if a planned restore has only shares, or mounts that were empty beside those that the host has.
 func (v planScreen) restoresLocalData(fate workload.Fate) bool {
 	i := slices.IndexFunc(v.Volumes, func(f volume.Forecast) bool {
@@ -102,18 +119,18 @@ func (v planScreen) summarizeShares(b *sheet) (lines []string) {
 		}
 	}
 	if len(lost) > 0 {
-		lines = append(lines, fmt.Sprintf("What %s wrote to a share after the backup of %s. The share has lost the files of %s. Restoring them needs the kit, and stops their services.",
+		lines = append(lines, fmt.Sprintf("What %s wrote to a share after the backup of %s. The share has lost the files of %s. With the kit, the run stops these services and restores the files.",
 			b.list(lost), timeAndAge(oldest), b.list(paths)))
 	}
 	if len(unchecked) > 0 {
 		lines = append(lines, fmt.Sprintf("Only if the share has lost its files: what %s wrote after the last backup. The plan could not check that share, so the run does.", b.list(unchecked)))
 	}
 	if names := servicesWithOtherFiles(v.Plan); len(names) > 0 {
-		outcome := "Only --keep-old replaces them."
+		outcome := "The run replaces them only with --keep-old."
 		if v.KeepOld {
-			outcome = "Unless they match it, the run keeps them beside the restored data."
+			outcome = "If they differ from the backup, the run restores it, and keeps them under another name."
 		}
-		lines = append(lines, fmt.Sprintf("The backup of %s would meet other files. %s", b.list(names), outcome))
+		lines = append(lines, fmt.Sprintf("The present files of %s may be incomplete or outdated. %s", b.list(names), outcome))
 	}
 	return lines
 }

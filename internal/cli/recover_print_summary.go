@@ -101,7 +101,7 @@ func summarizeAction(p *recovery.Plan) string {
 		add("join", joined)
 	}
 	add("replace", lostWorkers(p))
-	if p.Services != nil && len(p.Services.Restores) > 0 {
+	if p.Services != nil && (len(p.Services.Restores) > 0 || p.Services.Shares.HasLoss()) {
 		parts = append(parts, "restore the data")
 	}
 	if hasStep(p, recovery.StepSetUp) {
