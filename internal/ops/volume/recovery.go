@@ -234,6 +234,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		step.missing = r.stillMissing(p, fates, nodeIDs, step.node.ID)
 		step.isFinal = promises[step].Final
 	}
+	steps = append(steps, r.heldShareSteps(ctx, p, nodeIDs)...)
 	r.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })
 	r.switchImagesForDumps(ctx, p, steps)

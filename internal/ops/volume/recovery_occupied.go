@@ -25,7 +25,7 @@ func replaceAdvice(service, hostname string, at time.Time) string {
 
 func (r *restorer) remedyFor(failed *Step) string {
 	if errors.Is(failed.err, ErrNoIdentity) {
-		return "Repeat this command with --kit FILE."
+		return "Repeat this command with --kit FILE. If the kit has no identity, add --identity FILE."
 	}
 	if !errors.Is(failed.err, node.ErrHasData) {
 		return "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`."

@@ -165,6 +165,21 @@ func (s *swarm) viewerOn(nodeID string) viewer {
 	}
 }
 
+// heldShareSteps returns the steps for the held services that have all their data on shares, of which one is lost. A plan without
+// the kit promises them no backup, so they would stay held after a repeated run has restored the share for its other users.
+func (r *restorer) heldShareSteps(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (steps []*Step) {
+	for _, b := range r.chooseNow(nodeIDs) {
+		isPromised := slices.ContainsFunc(p.Services.Restores, func(other recovery.DataBackup) bool { return other.Service == b.Service })
+		if isPromised || !p.Services.Shares.Of(b.Service).HasLoss() || len(r.inventory.Model.TiedData(b.Service)) > 0 {
+			continue
+		}
+		if step := r.recoveryStep(ctx, p, b, nodeIDs[b.NodeID]); step != nil && step.home.Awaited && len(step.service.Homes) > 0 {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
 // recoverShares restores the lost shares of the services for which the plan has no other restore, and no move.
 func (r *restorer) recoverShares(ctx context.Context, p *recovery.Plan, isGuarded func(*inventory.Service) bool) (problems []recovery.Problem, err error) {
 	if err := r.refresh(ctx); err != nil {
