@@ -31,7 +31,7 @@ type shareRig struct {
 // TestGlusterFS takes one swarm through the losses of shared storage. Each step builds on the one before.
 func TestGlusterFS(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	tier.NeedCommands(t, "glusterd", "glusterfs")
+	tier.NeedCommands(t, "glusterd", "glusterfs", "script", "ssh", "sshd")
 	r := newShareRig(t)
 	for _, step := range []struct {
 		name string
@@ -44,6 +44,9 @@ func TestGlusterFS(t *testing.T) {
 		{"store not mounted", testStoreNotMounted},
 		{"share not mounted", testShareNotMounted},
 		{"lost share", testLostShare},
+		{"lost with its node", testShareLostWithNode},
+		{"run without keep-old", testShareLostWithoutKeepOld},
+		{"run without kit", testShareLostWithoutKit},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			inner := r
@@ -55,7 +58,7 @@ func TestGlusterFS(t *testing.T) {
 
 func newShareRig(t *testing.T) shareRig {
 	r := shareRig{VolumeRig: newFastRig(t, lab.Options{Managers: 1, Workers: 1}), written: map[string]map[string]string{}}
-	r.server = startGluster(r.VolumeRig, "data", "spare", "backups")
+	r.server = startGluster(r.VolumeRig, "data", "spare", "spare2", "spare3", "spare4", "backups")
 	r.share = r.server.newMountPoint("share")
 	r.storeShare = r.server.newMountPoint("backups")
 	r.app = r.share + "/app"
@@ -76,6 +79,9 @@ func newShareRig(t *testing.T) shareRig {
 	r.agents = r.Agents()
 	return r
 }
+
+// kit contains the identity, unlike the kit of a setup with --recipient.
+func (r shareRig) kit() string { return r.Dir + "/full-kit.txt" }
 
 func (r shareRig) mount(name, dir string) { r.Succeed("m1", r.server.mountCommand(name, dir)) }
 
@@ -138,6 +144,7 @@ func testShareChoice(r shareRig) {
 	setup := "swarmdr setup --no-agent --volumes all --store file://" + r.storeShare + "/store"
 	fromSetup := r.Succeed("m1", setup+" --new-kit kit.txt --recipient "+r.Recipient+" 2>&1")
 	r.Succeed("w1", setup)
+	r.Must("kit", "create", "--new-anchor", "--identity", r.Identity(), "--out", r.kit())
 	r.agents.StartAgent("w1")
 	r.Must("volume", "policy", "--exclude", "image:"+lab.TaskImage)
 	r.Shell("m1", "swarmdr volume backup")
@@ -179,21 +186,25 @@ func testShareLostFiles(r shareRig) {
 	r.WantFiles(strings.TrimSpace(r.Succeed("m1", "ls -d "+r.site+".swarmdr-old-*")), damaged)
 }
 
-func testShareLostNode(r shareRig) {
-	r.WantReleased("app", "w1")
-	r.write()
-	before := r.ListFiles(r.share)
+// loseWorker leaves an empty host in the place of w1.
+func (r shareRig) loseWorker() {
 	r.agents.EndAgent("w1", syscall.SIGTERM)
 	r.Kill("w1")
 	r.Lose([]string{"w1"})
 	r.LoseVolumes("w1")
 	r.Start("w1")
+}
+
+func testShareLostNode(r shareRig) {
+	r.WantReleased("app", "w1")
+	r.write()
+	before := r.ListFiles(r.share)
+	r.loseWorker()
 	r.awaitOn("app", "m1")
 
 	flags := []string{"--identity", r.Identity(), "--no-setup", "--keep-old", "--worker", "w1=" + r.Node("w1").DockerHost()}
-	// A plan cannot look into a path of a host that it reaches only through Docker's socket.
-	plan := r.Must(append([]string{"recover", "plan"}, flags...)...)
-	if !strings.Contains(plan, "Only if the share has lost its files: what cron wrote") || strings.Contains(plan, r.app) || strings.Contains(plan, "volume restore") {
+	plan := r.Succeed("m1", "swarmdr recover plan "+strings.Join(flags, " "))
+	if !strings.Contains(plan, "No loss is known") || strings.Contains(plan, "share has lost") || strings.Contains(plan, r.app) || strings.Contains(plan, "volume restore") {
 		r.Errorf("the plan takes the share for lost:\n%s", plan)
 	}
 	r.Must(e2e.RecoverRun(r.Plan("m1", flags).Token, flags)...)
