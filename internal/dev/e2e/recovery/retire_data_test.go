@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -78,6 +79,62 @@ func TestMoveUnderWrites(t *testing.T) {
 		t.Logf("compared %d rows of %s with those on %s", strings.Count(acked[old], "\n"), old, now)
 		if spec := v.Succeed("w3", "docker service inspect --format '{{json .Spec}}' on-"+old); strings.Contains(spec, "swarmdr.data.") {
 			t.Errorf("a service is still held: %s", spec)
+		}
+	}
+}
+
+// TestMoveOntoCopies moves the manager to w2, which has an exact copy of its volume. The worker w1 moves to w3, which has an older copy.
+func TestMoveOntoCopies(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Run("remedy", func(t *testing.T) { testMoveOntoCopies(t, false) })
+	t.Run("keep-old", func(t *testing.T) { testMoveOntoCopies(t, true) })
+}
+
+func testMoveOntoCopies(t *testing.T, keepOld bool) {
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 3})
+	for _, spare := range []string{"w2", "w3"} {
+		v.Leave(spare)
+		v.Succeed("m1", "docker node rm --force "+spare)
+	}
+	retire := startWriters(v, v.Node("w2").Address.String(), "m1", "w1")
+	kit := filepath.Join(v.Dir, "kit.txt")
+	v.Must("kit", "create", "--identity", v.Identity(), "--out", kit)
+	rows := func(old, node string) string { return v.Read(filepath.Join(v.VolumeDir(node, "on-"+old), "rows")) }
+	copyVolume := func(old, now string) {
+		v.Succeed(now, fmt.Sprintf("docker volume create on-%s && cp -a %s/. %s", old, v.VolumeDir(old, "on-"+old), v.VolumeDir(now, "on-"+old)))
+	}
+	copyVolume("w1", "w3")
+	older := rows("w1", "w3")
+	out := v.Must(retire...)
+	copyVolume("m1", "w2")
+
+	flags := printedCommand(strings.ReplaceAll(out, "KITFILE", kit), "swarmdr recover plan ")
+	flags = append(flags, "--no-setup", "--worker", "w1="+v.Node("w3").DockerHost())
+	if keepOld {
+		flags = append(flags, "--keep-old")
+	}
+	t.Log(v.On("w2", append([]string{"recover", "plan"}, flags...)...))
+	run := "swarmdr " + strings.Join(e2e.RecoverRun(v.Plan("w2", flags).Token, flags), " ")
+	if !keepOld {
+		out, code := v.Shell("w2", run)
+		if code != 8 || !strings.Contains(out, "on-w1 has other files") || strings.Contains(out, "on-m1 has other files") || rows("w1", "w3") != older {
+			t.Fatalf("the run must report only the older copy, and leave it alone; it exits with code %d", code)
+		}
+		v.Agents().StartAgent("w3")
+		remedy := strings.Replace(regexp.MustCompile("swarmdr volume restore [^`]*").FindString(out), "FILE", kit, 1)
+		out, _ = v.Shell("w2", remedy+" 2>&1")
+		v.Succeed("w2", remedy+regexp.MustCompile(` --confirm [\w-]+`).FindString(out))
+	}
+	v.Succeed("w2", run)
+	for old, now := range map[string]string{"m1": "w2", "w1": "w3"} {
+		v.WaitFor("new rows on "+now, func() bool { return len(rows(old, now)) > len(rows(old, old)) })
+		if !strings.HasPrefix(rows(old, now), rows(old, old)) {
+			t.Errorf("%s lacks rows that %s has written", now, old)
+		}
+	}
+	for node, want := range map[string]string{"w2": "", "w3": older} {
+		if got := v.Succeed(node, "find "+v.Node(node).DataRoot()+"/volumes -path '*swarmdr-old*/rows' -exec cat {} +"); got != want {
+			t.Errorf("the renamed copy on %s has %q, want %q", node, got, want)
 		}
 	}
 }
