@@ -143,10 +143,7 @@ func (v planScreen) printBackups(b *sheet) {
 				b.fieldf("Restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
 			}
 			for _, part := range f.Backup.Parts {
-				if part.Shared && !slices.Contains(f.Kept, part.Data) {
-					cautions = append(cautions, remarkOn(f.Service, "The "+part.Data.String()+" is on a share, and is restored only if it has lost its files."))
-				}
-				if part.Kind == workload.Bind { // a forged backup could name any path, so all are shown
+				if part.Kind == workload.Bind && !v.isOnShare(f.Service, part.Data) { // a forged backup could name any path, so all are shown
 					paths = appendOnce(paths, part.Source+" on "+f.Hostname)
 				}
 			}
@@ -172,6 +169,11 @@ func (v planScreen) printBackups(b *sheet) {
 			unused = append(unused, remark{text, before, f.Service, "."})
 		}
 	}
+	for _, c := range v.Services.Shares {
+		if c.Data.Kind == workload.Bind && c.State.IsLost() {
+			paths = appendOnce(paths, c.Data.Source+" on its share")
+		}
+	}
 	if len(paths) > 0 && !b.verbose {
 		b.field("Restore", "The run writes to "+words.List(paths)+".")
 	}
@@ -180,6 +182,10 @@ func (v planScreen) printBackups(b *sheet) {
 		b.fieldf("Backups", "The plan uses the newest backups that had finished by %s.", units.Time(v.at))
 	}
 	b.remarks("Warning", cautions)
+}
+
+func (v planScreen) isOnShare(service string, d workload.Data) bool {
+	return v.Services.Model != nil && v.Services.Model.IsShared(service, d)
 }
 
 // printConstraints lists the constraints that follow a new host name or node ID.
