@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -102,23 +103,19 @@ func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past b
 	return withoutFailed(all)
 }
 
-// queryAll queries the stores concurrently and records their errors. It abandons a request after the
-// timeout, because a request to a hanging network share cannot be canceled.
+// queryAll queries the stores concurrently and records their errors.
 func queryAll(ctx context.Context, all []Candidate, ask func(context.Context, *Candidate) error) {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
 	var waiting sync.WaitGroup
 	for i, c := range all {
-		answer := make(chan Candidate, 1)
-		go func() {
-			c.err = ask(ctx, &c)
-			answer <- c
-		}()
 		waiting.Go(func() {
-			select {
-			case all[i] = <-answer:
-			case <-ctx.Done():
-				all[i].err = fmt.Errorf("%s did not respond within %s", all[i].config.URL, compareTimeout)
+			ctx, cancel := context.WithTimeoutCause(ctx, compareTimeout, fmt.Errorf("%s did not respond within %s", c.config.URL, compareTimeout))
+			defer cancel()
+			answer, err := await.OrAbandon(ctx, func(ctx context.Context) (*Candidate, error) { return &c, ask(ctx, &c) })
+			if answer != nil {
+				all[i] = *answer
+			}
+			if all[i].err = err; err != nil && ctx.Err() != nil {
+				all[i].err = context.Cause(ctx)
 			}
 		})
 	}

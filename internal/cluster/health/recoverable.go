@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -170,5 +171,8 @@ func (c *storeCheck) compareContent(s *quorum.Store, t *delta.Timeline, log *liv
 // file system. Any other file system is assumed to outlive the host.
 func isOnHost(url, swarmDir string) bool {
 	dir, ok := strings.CutPrefix(url, "file://")
-	return ok && (sameDevice(dir, swarmDir) == nil || sameDevice(dir, "/") == nil)
+	if !ok || mounts.Read().Of(dir).MayBlock() {
+		return false
+	}
+	return sameDevice(dir, swarmDir) == nil || sameDevice(dir, "/") == nil
 }

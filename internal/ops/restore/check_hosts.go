@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -218,6 +219,8 @@ func (c *hostCheck) checkPrograms(ctx context.Context) {
 		remedy := "Make that file system larger."
 		if errors.Is(f.Err(), restic.ErrUnusable) {
 			remedy = resticRemedy(login)
+		} else if errors.Is(f.Err(), mounts.ErrBlocked) {
+			remedy = "Start its server, or mount an empty share there if it is lost."
 		} else if errors.Is(f.Err(), node.ErrUnreadable) {
 			remedy = "Check its route and firewall to the store. A directory must be mounted at the same path."
 		}

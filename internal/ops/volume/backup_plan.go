@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -55,9 +56,14 @@ func (j *job) warnf(format string, args ...any) {
 }
 
 func (j *job) omit(d workload.Data, cause error) {
-	if o := (volumes.Omission{Data: d, Reason: cause.Error()}); !slices.Contains(j.template.Omitted, o) {
+	if o := (volumes.Omission{Data: d, Reason: cause.Error(), Unavailable: isUnavailable(cause)}); !slices.Contains(j.template.Omitted, o) {
 		j.template.Omitted, j.gaps = append(j.template.Omitted, o), errors.Join(j.gaps, fmt.Errorf("%s is not backed up: %w", d, cause))
 	}
+}
+
+// isUnavailable reports whether a node cannot reach a share.
+func isUnavailable(err error) bool {
+	return errors.Is(err, node.ErrNotMounted) || errors.Is(err, mounts.ErrBlocked)
 }
 
 // plan completes the inventory, and returns the jobs. Those that cannot begin have an error.
@@ -163,7 +169,7 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 			j.mounts[d] = sourceMount(r.inventory.Model, s.Service, d)
 		}
 	}
-	if len(j.found) == 0 && (errors.Is(j.gaps, errNotChosen) || errors.Is(j.gaps, node.ErrNotMounted)) {
+	if len(j.found) == 0 && (errors.Is(j.gaps, errNotChosen) || isUnavailable(j.gaps)) {
 		return j.gaps // the data is not lost
 	} else if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)

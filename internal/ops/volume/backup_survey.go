@@ -14,13 +14,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // A node without known data may have no agent, so it gets less time for its survey.
 const (
 	surveyTimeout      = 5 * time.Minute
-	otherSurveyTimeout = 20 * time.Second
+	otherSurveyTimeout = mounts.Timeout + 10*time.Second
 )
 
 // survey is what a node really has.
@@ -100,7 +101,8 @@ func (r *backupRun) addFound(s *inventory.Service, surveys map[string]*survey) {
 			patterns, allowed := r.inventory.Model.DataOn(s.Name, n.ID)
 			for _, pattern := range s.Policy.Choose(patterns) {
 				for _, f := range surveys[n.ID].Found {
-					if !pattern.Matches(f.Data) || errors.Is(f.Err(), node.ErrAbsent) || errors.Is(r.refusal(s, f), node.ErrNotMounted) {
+					isUnseen := errors.Is(f.Err(), node.ErrAbsent) || errors.Is(f.Err(), mounts.ErrBlocked)
+					if !pattern.Matches(f.Data) || isUnseen || errors.Is(r.refusal(s, f), node.ErrNotMounted) {
 						continue
 					}
 					if counts(n, f, pattern != f.Data, allowed) {
@@ -148,7 +150,8 @@ var errNoData = errors.New("the service has no task, and no node has its data")
 func (r *backupRun) notFound(surveys map[string]*survey) error {
 	var unasked []string
 	for _, n := range r.nodes {
-		if surveys[n.ID].err != nil {
+		isBlocked := func(f node.Found) bool { return errors.Is(f.Err(), mounts.ErrBlocked) }
+		if surveys[n.ID].err != nil || slices.ContainsFunc(surveys[n.ID].Found, isBlocked) {
 			unasked = append(unasked, n.Name())
 		}
 	}

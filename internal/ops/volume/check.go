@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 const checkTimeout = 5 * time.Second
@@ -67,6 +68,9 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
+	if len(result.Blocked) > 0 {
+		r.Blocked = s.confirmBlocked(ctx, n, result.Blocked)
+	}
 	if r.NoAgent {
 		r.AgentRemedy = s.agentRemedy(n, err)
 	}
@@ -79,4 +83,15 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 		r.Outside[c.Name] = c.Data
 	}
 	return r
+}
+
+// confirmBlocked gives the slow mounts of a node the time in which a disk spins up, even after the deadline of the check.
+func (s *swarm) confirmBlocked(ctx context.Context, n workload.Node, slow []string) []string {
+	longer, cancel := context.WithTimeout(context.WithoutCancel(ctx), mounts.Timeout+checkTimeout)
+	defer cancel()
+	result, err := s.call(longer, n, node.Request{Op: node.Check, Timeout: mounts.Timeout}, func(string) {})
+	if err != nil && !errors.Is(err, restic.ErrUnusable) {
+		return slow
+	}
+	return result.Blocked
 }

@@ -10,12 +10,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// leftoverTimeout applies to the stores, and again to dockerd and the disk.
-const leftoverTimeout = 15 * time.Second
+// readTimeout leaves a node the time to name a mount that blocks.
+const readTimeout = mounts.Timeout + 5*time.Second
 
 // Leftovers is the data of services on a replaced host.
 type Leftovers struct {
@@ -57,19 +59,7 @@ func backupsBeforeReplacement(ctx context.Context, h *host.Host, v *replacement.
 
 // readOrAbandon returns even if read hangs in a system call, as it does on a share whose server is gone.
 func readOrAbandon[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, leftoverTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, readTimeout, errors.New("a host or a file system does not answer"))
 	defer cancel()
-	var found, none T
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		found, err = read(ctx)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return found, err
-	case <-time.After(leftoverTimeout + time.Second):
-		return none, errors.New("a file system does not answer")
-	}
+	return await.OrAbandon(ctx, read)
 }

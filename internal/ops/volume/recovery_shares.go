@@ -74,7 +74,7 @@ func lookAtShares(ctx context.Context, view viewer, pieces []*sharedPiece) (fail
 		for _, p := range group {
 			p.state = stateIn(result, p.service, p.backup, "", p.mount.Data)
 		}
-		if f, found := find(result.Obstacles, func(f node.Failure) bool { return errors.Is(f.Err(), node.ErrNotMounted) }); found {
+		if f, found := find(result.Obstacles, func(f node.Failure) bool { return isUnavailable(f.Err()) }); found {
 			failed = f.Err()
 		}
 	}
@@ -197,7 +197,7 @@ func (r *restorer) recoverShares(ctx context.Context, p *recovery.Plan, isGuarde
 		switch {
 		case step != nil:
 			steps = append(steps, step)
-		case err != nil && (checks.HasLoss() || errors.Is(err, node.ErrNotMounted)):
+		case err != nil && (checks.HasLoss() || isUnavailable(err)):
 			problems = append(problems, recovery.Problem{Service: s.Name, Reason: fmt.Sprintf("Its data on a share was neither checked nor restored: %v.", err)})
 		case err != nil:
 			r.Progress(fmt.Sprintf("warning: the data of service %s on a share was not checked: %v. The next backup checks it.", s.Name, err))

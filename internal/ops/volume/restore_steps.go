@@ -32,6 +32,9 @@ func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
 		step.untouched = true
 		step.err = r.holdSharers(ctx, step)
 	}
+	for _, own := range groupBy(begun, serviceOf) {
+		r.stage(ctx, own)
+	}
 	r.restoreFiles(ctx, begun, steps)
 	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
 	r.finishFiles(ctx, r.steps, true)
@@ -215,101 +218,6 @@ func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
 		return r.renewTasks(ctx, steps[i].service, steps[i].Isolates, steps[i].unchecked)
 	}
 	return nil
-}
-
-// prefetch downloads the files for the tasks that a restore will stop. After an error, it removes them again.
-func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
-	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops && len(s.Holds) == 0 })
-	eachGroup(running, nodeOf, func(onNode []*Step) {
-		for _, step := range onNode {
-			for _, f := range step.fills {
-				if step.err == nil && len(f.request.Mounts) > 0 {
-					_, step.err = r.ask(ctx, step, f, node.Fetch)
-				}
-			}
-		}
-	})
-	failed := errorOf(running)
-	for _, step := range running {
-		if failed != nil {
-			r.discard(ctx, step)
-		}
-	}
-	return failed
-}
-
-func (r *restorer) discard(ctx context.Context, step *Step) {
-	for _, f := range step.fills {
-		_, _ = r.ask(context.WithoutCancel(ctx), step, f, node.Discard) // the next restore replaces what is left
-	}
-}
-
-func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
-	if err := r.beginSharers(ctx, step); err != nil {
-		return err
-	}
-	if len(step.sharedWrites()) > 0 {
-		r.shareMutex.Lock()
-		defer r.shareMutex.Unlock()
-		if err := r.awaitRemoteUsers(ctx, step); err != nil {
-			return err
-		}
-	}
-	for _, f := range step.fills {
-		if len(f.request.Mounts) == 0 {
-			continue
-		}
-		result, err := r.ask(ctx, step, f, node.Restore)
-		step.untouched = step.untouched && result.Untouched
-		step.OldPaths = append(step.OldPaths, result.OldPaths...)
-		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
-		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
-			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
-		}
-		if err != nil {
-			return err
-		}
-		if err := step.notePlaced(f, result); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// ask tries the backup's copies in the other stores if restic cannot read the first.
-func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (result node.Result, err error) {
-	try := func() error {
-		request := f.request
-		request.Op = op
-		result, err = r.call(ctx, step.node, request, step.report)
-		return err
-	}
-	if !errors.Is(try(), node.ErrUnreadable) || op == node.Load {
-		return result, err
-	}
-	for _, b := range r.otherCopies(ctx, f.backup) {
-		if r.switchTo(ctx, step, f, b, err) != nil || !errors.Is(try(), node.ErrUnreadable) {
-			break
-		}
-	}
-	return result, err
-}
-
-func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
-	r.mutex.Lock()
-	defer r.mutex.Unlock()
-	return slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(other *volumes.Backup) bool { return other.Store.URL() == b.Store.URL() })
-}
-
-func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {
-	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
-	b = b.Renamed(f.names)
-	f.backup = b
-	for i, m := range f.request.Mounts {
-		f.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
-		f.request.Mounts[i].Shared = m.Shared
-	}
-	return r.setSource(ctx, step, f)
 }
 
 // finishFiles ends the steps without a dump whose data is complete. Unless isLast, it leaves those that share

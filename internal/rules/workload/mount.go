@@ -100,15 +100,6 @@ func IsSharedFileSystem(kind string) bool {
 	}, strings.TrimPrefix(kind, "fuse."))
 }
 
-// IsLocalFileSystem reports whether a file system of this type is known to belong to one host. A type that is neither local
-// nor shared, such as virtiofs, 9p or mergerfs, can be both.
-func IsLocalFileSystem(kind string) bool {
-	return slices.Contains([]string{
-		"ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "bcachefs", "f2fs", "jfs", "reiserfs", "nilfs2", "ubifs",
-		"vfat", "exfat", "ntfs", "ntfs3", "fuseblk", "overlay", "tmpfs", "ramfs", "rootfs", "squashfs",
-	}, kind)
-}
-
 // IsSystemPath reports whether every host has the path, and a container mounts it to see the
 // host that it runs on, as a proxy or a monitoring agent does.
 func IsSystemPath(name string) bool {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -23,6 +24,10 @@ var _ snapshot.Checker = (*Store)(nil)
 func (s *Store) Check(ctx context.Context) snapshot.Report {
 	var r snapshot.Report
 	err := s.Ready(ctx)
+	if errors.Is(err, mounts.ErrBlocked) {
+		r.Fail("mounted", err.Error(), "check its server, and the network to it")
+		return r
+	}
 	if errors.Is(err, ErrStaleMount) {
 		r.Fail("mounted", err.Error(), "mount the disk, then run `systemctl restart swarmdr`")
 		return r
@@ -37,10 +42,16 @@ func (s *Store) Check(ctx context.Context) snapshot.Report {
 	}
 	r.OK("sync", "a file and its directory were synced")
 	r = append(r, snapshot.Probe(ctx, s, "check-"+rand.Text())...)
-	s.checkSpace(&r)
-	s.checkMode(&r)
-	s.checkMemory(&r)
-	return r
+	disk, err := ask(ctx, s, func() (disk snapshot.Report, _ error) {
+		s.checkSpace(&disk)
+		s.checkMode(&disk)
+		s.checkMemory(&disk)
+		return disk, nil
+	})
+	if err != nil {
+		r.Warn("disk", err.Error(), "")
+	}
+	return append(r, disk...)
 }
 
 func (s *Store) checkSpace(r *snapshot.Report) {

@@ -13,8 +13,10 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -22,6 +24,7 @@ import (
 type Store struct {
 	dir    string
 	record string // file with the path of the mount marker, or empty; see RememberIn
+	known  atomic.Pointer[knownMount]
 }
 
 var _ snapshot.Store = (*Store)(nil)
@@ -34,7 +37,9 @@ func (s *Store) URL() string { return "file://" + s.dir }
 
 // Ready implements snapshot.Store: it creates the directory, writes a small
 // object like Put, and removes it.
-func (s *Store) Ready(context.Context) error {
+func (s *Store) Ready(ctx context.Context) error { return s.do(ctx, s.tryWrite) }
+
+func (s *Store) tryWrite() error {
 	if err := s.checkMounted(); err != nil {
 		return err
 	}
@@ -50,7 +55,9 @@ func (s *Store) Ready(context.Context) error {
 
 // Free returns the free space of the store in bytes. Call Ready first, which
 // creates the directory.
-func (s *Store) Free() (uint64, error) { return durable.Free(s.dir) }
+func (s *Store) Free() (uint64, error) {
+	return ask(context.Background(), s, func() (uint64, error) { return durable.Free(s.dir) })
+}
 
 // Put implements snapshot.Store.
 func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error) error {
@@ -58,13 +65,13 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 	if err != nil {
 		return err
 	}
-	if err := s.checkMounted(); err != nil {
+	if err := s.do(ctx, s.checkMounted); err != nil {
 		return fmt.Errorf("put %s: %w", name, err)
 	}
-	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
+	if err := s.do(ctx, func() error { return durable.MkdirAll(filepath.Dir(path)) }); err != nil {
 		return fmt.Errorf("put %s: %w", name, err)
 	}
-	err = durable.CreateFile(path, 0o600, func(w io.Writer) error {
+	err = s.create(ctx, path, func(w io.Writer) error {
 		return fill(contextWriter{ctx, w})
 	})
 	if errors.Is(err, fs.ErrExist) {
@@ -74,11 +81,22 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 }
 
 // Get implements snapshot.Store.
-func (s *Store) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (s *Store) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	path, err := s.path(name)
 	if err != nil {
 		return nil, err
 	}
+	f, err := ask(ctx, s, func() (*os.File, error) { return s.open(name, path) })
+	if err != nil {
+		return nil, err
+	}
+	if m := s.mount(); m.MayBlock() {
+		return &guardedFile{ctx: ctx, mount: m, file: f}, nil
+	}
+	return f, nil
+}
+
+func (s *Store) open(name, path string) (*os.File, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, cmp.Or(s.checkNotBare(), notExist(name))
@@ -95,18 +113,23 @@ func (s *Store) Get(_ context.Context, name string) (io.ReadCloser, error) {
 func notExist(name string) error { return fmt.Errorf("get %s: %w", name, snapshot.ErrNotExist) }
 
 // Delete implements snapshot.Store.
-func (s *Store) Delete(_ context.Context, name string) error {
+func (s *Store) Delete(ctx context.Context, name string) error {
 	path, err := s.path(name)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(s.checkHostMount(), s.checkNotBare()); err != nil {
-		return fmt.Errorf("delete %s: %w", name, err)
-	}
-	if info, err := os.Lstat(path); err == nil && info.IsDir() {
-		return nil
-	}
-	return durable.RemoveFile(path)
+	return s.mount().Do(ctx, mounts.Timeout, func(ctx context.Context) error {
+		if err := cmp.Or(s.checkHostMount(), s.checkNotBare()); err != nil {
+			return fmt.Errorf("delete %s: %w", name, err)
+		}
+		if info, err := os.Lstat(path); err == nil && info.IsDir() {
+			return nil
+		}
+		if mounts.IsAbandoned(ctx) { // the reason for the removal may be hours old
+			return nil
+		}
+		return durable.RemoveFile(path)
+	})
 }
 
 // isOurs reports whether a file is internal to the store rather than an object.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -22,11 +23,14 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Obje
 
 // ListAfter implements snapshot.RangeLister. It reads only the directories that
 // can hold such names, and skips objects that are deleted meanwhile.
-func (s *Store) ListAfter(_ context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
+func (s *Store) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
-		err := cmp.Or(s.checkHostMount(), s.checkNotBare())
+		err := s.do(ctx, func() error { return cmp.Or(s.checkHostMount(), s.checkNotBare()) })
+		if err == nil { // a listing from the cache of the client would hide that the server is gone
+			err = cmp.Or(mounts.Table{s.mount()}.Check(ctx, mounts.Timeout)...)
+		}
 		if err == nil {
-			err = listing{s.dir, prefix, after, yield}.walk("")
+			err = listing{s, prefix, after, yield}.walk(ctx, "")
 		}
 		if err != nil && !errors.Is(err, fs.SkipAll) {
 			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", s.URL(), err))
@@ -35,22 +39,23 @@ func (s *Store) ListAfter(_ context.Context, prefix, after string) iter.Seq2[sna
 }
 
 type listing struct {
-	root, prefix, after string
-	yield               func(snapshot.Object, error) bool
+	store         *Store
+	prefix, after string
+	yield         func(snapshot.Object, error) bool
 }
 
 // walk yields the objects below dir, which is empty or ends with a slash. It
 // returns fs.SkipAll when the caller has stopped.
-func (l listing) walk(dir string) error {
-	names, err := l.names(dir)
+func (l listing) walk(ctx context.Context, dir string) error {
+	names, err := ask(ctx, l.store, func() ([]string, error) { return l.names(dir) })
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, name := range names {
 		if strings.HasSuffix(name, "/") {
-			err = l.walk(name)
+			err = l.walk(ctx, name)
 		} else {
-			err = l.yieldFile(name)
+			err = l.yieldFile(ctx, name)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -62,7 +67,7 @@ func (l listing) walk(dir string) error {
 // names returns the relevant entries of dir, sorted. Directories end with a slash, because '-' and '.'
 // sort before it.
 func (l listing) names(dir string) ([]string, error) {
-	f, err := os.Open(filepath.Join(l.root, dir))
+	f, err := os.Open(filepath.Join(l.store.dir, dir))
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +92,8 @@ func (l listing) mayContain(dir string) bool {
 		(dir > l.after || strings.HasPrefix(l.after, dir))
 }
 
-func (l listing) yieldFile(name string) error {
-	info, err := os.Lstat(filepath.Join(l.root, name))
+func (l listing) yieldFile(ctx context.Context, name string) error {
+	info, err := ask(ctx, l.store, func() (fs.FileInfo, error) { return os.Lstat(filepath.Join(l.store.dir, name)) })
 	if err == nil && !l.yield(snapshot.Object{Name: name, Size: info.Size(), Modified: info.ModTime()}, nil) {
 		return fs.SkipAll
 	}

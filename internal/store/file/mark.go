@@ -1,6 +1,7 @@
 package file
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -107,6 +108,6 @@ func (s *Store) HasMountMarker(mark string) bool {
 	if !strings.HasPrefix(mark, markerPrefix) || mark != filepath.Base(mark) {
 		return false
 	}
-	_, err := os.Lstat(filepath.Join(s.dir, mark))
+	_, err := ask(context.Background(), s, func() (fs.FileInfo, error) { return os.Lstat(filepath.Join(s.dir, mark)) })
 	return err == nil
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // ErrStaleMount is returned if the directory is on another file system for this process than for
@@ -28,8 +30,7 @@ func (s *Store) checkHostMount() error {
 		return nil
 	}
 	host, _ := os.ReadFile("/proc/1/mountinfo")
-	own, _ := os.ReadFile("/proc/self/mountinfo")
-	return compareMounts(parseMounts(string(own)), parseMounts(string(host)), resolve(s.dir))
+	return compareMounts(mounts.Read(), mounts.Parse(string(host)), resolve(s.dir))
 }
 
 // resolve follows the symbolic links in the part of a path that exists.
@@ -43,72 +44,34 @@ func resolve(path string) string {
 	return path
 }
 
-func compareMounts(own, host mounts, dir string) error {
-	ours, okOurs := own.at(dir)
-	theirs, okTheirs := host.at(dir)
-	ourRoot, _ := own.at("/")
-	theirRoot, _ := host.at("/")
+func compareMounts(own, host mounts.Table, dir string) error {
+	ours, okOurs := own.At(dir)
+	theirs, okTheirs := host.At(dir)
+	ourRoot, _ := own.At("/")
+	theirRoot, _ := host.At("/")
 	switch {
-	case !okOurs || !okTheirs || ours.place(dir) == theirs.place(dir):
+	case !okOurs || !okTheirs || placeOf(ours, dir) == placeOf(theirs, dir):
 		return nil
-	case ourRoot.place("/") != theirRoot.place("/"): // in a chroot, the same path is another directory
+	case placeOf(ourRoot, "/") != placeOf(theirRoot, "/"): // in a chroot, the same path is another directory
 		return nil
-	case !own.pins(ours): // a container's volume or BindPaths=, which differ on purpose
+	case !isPinned(own, ours): // a container's volume or BindPaths=, which differ on purpose
 		return nil
-	case theirs.kind == "autofs" && !strings.HasPrefix(ours.source, "/dev/"): // an idle share, which would be remounted on access
+	case theirs.Kind == "autofs" && !strings.HasPrefix(ours.Source, "/dev/"): // an idle share, which would be remounted on access
 		return nil
 	}
 	return fmt.Errorf("%w: %s is on %s (device %s) for the service, but on %s (device %s) for the host",
-		ErrStaleMount, dir, ours.source, ours.device, theirs.source, theirs.device)
+		ErrStaleMount, dir, ours.Source, ours.Device, theirs.Source, theirs.Device)
 }
 
-// mount is a line of mountinfo, see proc_pid_mountinfo(5).
-type mount struct{ id, parent, device, root, point, kind, source string }
+// placeOf returns the device, and the path on it, for a path that m contains.
+func placeOf(m mounts.Mount, path string) string {
+	return m.Device + filepath.Join(m.Root, strings.TrimPrefix(path, m.Point))
+}
 
-type mounts []mount
-
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
-
-func parseMounts(mountinfo string) (all mounts) {
-	for line := range strings.Lines(mountinfo) {
-		first, rest, _ := strings.Cut(line, " - ")
-		if a, b := strings.Split(first, " "), strings.Split(rest, " "); len(a) > 4 && len(b) > 1 {
-			all = append(all, mount{a[0], a[1], a[2], unescape(a[3]), unescape(a[4]), b[0], unescape(b[1])})
-		}
+// isPinned reports whether m is, or has, a bind mount of a directory onto itself.
+func isPinned(all mounts.Table, m mounts.Mount) bool {
+	isBindOf := func(bind, below mounts.Mount) bool {
+		return bind.ID != below.ID && below.Contains(bind.Point) && placeOf(below, bind.Point) == placeOf(bind, bind.Point)
 	}
-	return all
-}
-
-func (m mount) contains(path string) bool {
-	return m.point == "/" || path == m.point || strings.HasPrefix(path, m.point+"/")
-}
-
-// place returns the device, and the path on it, for a path that m contains.
-func (m mount) place(path string) string {
-	return m.device + filepath.Join(m.root, strings.TrimPrefix(path, m.point))
-}
-
-// at returns the mount in which a lookup of path ends. Of two mounts with one parent, the one with
-// the shorter mount point covers the other.
-func (all mounts) at(path string) (top mount, ok bool) {
-	onPath := slices.DeleteFunc(slices.Clone(all), func(m mount) bool { return !m.contains(path) })
-	slices.SortStableFunc(onPath, func(a, b mount) int { return len(a.point) - len(b.point) })
-	if len(onPath) == 0 || onPath[0].point != "/" {
-		return mount{}, false
-	}
-	top = onPath[0]
-	for range onPath {
-		if i := slices.IndexFunc(onPath, func(m mount) bool { return m.parent == top.id && m.id != top.id }); i >= 0 {
-			top = onPath[i]
-		}
-	}
-	return top, true
-}
-
-// pins reports whether m is, or has, a bind mount of a directory onto itself.
-func (all mounts) pins(m mount) bool {
-	isBindOf := func(bind, below mount) bool {
-		return bind.id != below.id && below.contains(bind.point) && below.place(bind.point) == bind.place(bind.point)
-	}
-	return slices.ContainsFunc(all, func(other mount) bool { return isBindOf(m, other) || isBindOf(other, m) })
+	return slices.ContainsFunc(all, func(other mounts.Mount) bool { return isBindOf(m, other) || isBindOf(other, m) })
 }

@@ -3,6 +3,8 @@ package file
 import (
 	"errors"
 	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 func TestCompareMounts(t *testing.T) {
@@ -36,7 +38,7 @@ func TestCompareMounts(t *testing.T) {
 		"automounted share idle":  {root + share, root + autofs, false},
 		"the host is hidden":      {root + old + bind, "", false},
 	} {
-		err := compareMounts(parseMounts(c.own), parseMounts(c.host), "/mnt/my disk/swarm")
+		err := compareMounts(mounts.Parse(c.own), mounts.Parse(c.host), "/mnt/my disk/swarm")
 		if errors.Is(err, ErrStaleMount) != c.stale {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -172,7 +172,7 @@ func shrinkKind(old volumes.Part) volumes.DoubtKind {
 }
 
 func (s *Service) changedMethod(it *Item, good, b *volumes.Backup) []volumes.Doubt {
-	hasHandedOver := slices.ContainsFunc(good.Parts, func(p volumes.Part) bool { return p.Database != "" && s.isCopiedElsewhere(it, b, p.Data) })
+	hasHandedOver := slices.ContainsFunc(good.Parts, func(p volumes.Part) bool { return p.Database != "" && s.isLeftToShare(it, b, p.Data) })
 	if good.Method == workload.Live || b.Method != workload.Live || good.Service != b.Service || hasHandedOver {
 		return nil
 	}
@@ -235,7 +235,7 @@ func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (doubts []volumes
 		return nil
 	}
 	for _, old := range good.Parts {
-		isLeftOut := slices.Contains(b.Excluded, old.Data) || slices.Contains(it.superseded, old.Data) || s.isCopiedElsewhere(it, b, old.Data)
+		isLeftOut := slices.Contains(b.Excluded, old.Data) || slices.Contains(it.superseded, old.Data) || s.isLeftToShare(it, b, old.Data)
 		if b.Covers(old.Data) || isLeftOut || !s.compares(old) {
 			continue
 		}

@@ -207,9 +207,11 @@ func (x *Inventory) namesAsLastGood(s *Service, b *volumes.Backup, d workload.Da
 	return slices.ContainsFunc(x.newest[s.Name], func(own *volumes.Backup) bool { return slices.Contains(own.LastGood, named) })
 }
 
-// isCopiedElsewhere reports whether a new backup of an item leaves shared data to another node.
-func (s *Service) isCopiedElsewhere(it *Item, b *volumes.Backup, d workload.Data) bool {
-	return s.shares[d] != nil && (!slices.Contains(it.Data, d) || slices.Contains(b.Excluded, d))
+// isLeftToShare reports whether a new backup of an item lacks data whose history belongs to a share. Another node copies it, or the
+// share is unavailable. Neither is a reason to doubt the other parts.
+func (s *Service) isLeftToShare(it *Item, b *volumes.Backup, d workload.Data) bool {
+	isOmitted := !b.Covers(d) && slices.ContainsFunc(b.Omitted, func(o volumes.Omission) bool { return o.Data == d && o.Unavailable })
+	return s.shares[d] != nil && (isOmitted || !slices.Contains(it.Data, d) || slices.Contains(b.Excluded, d))
 }
 
 // addBorrowed gives a stopped service the shared data that only the backups of another service have.

@@ -103,6 +103,8 @@ type NodeReport struct {
 	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
 	// node has found no database.
 	Anonymous, Plain map[string][]string
+	// Blocked has a clause for each mount of a container that does not answer.
+	Blocked []string
 	// Outside has the data that would be missed of each container outside the swarm, by name.
 	Outside map[string][]workload.Data
 }

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -25,6 +26,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/relay"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // ErrUnusable means that restic is missing or too old.
@@ -210,6 +213,13 @@ func (r *Repository) passRepository(cmd *exec.Cmd, via *relay.Relay) error {
 }
 
 func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) error {
+	var store mounts.Mount
+	if filepath.IsAbs(r.Backend.URL) {
+		store = mounts.Read().Of(r.String())
+	}
+	if err := cmp.Or(mounts.Table{store}.Check(ctx, mounts.Timeout)...); err != nil {
+		return err
+	}
 	cmd := exec.CommandContext(ctx, r.Program.Path)
 	defer func() {
 		for _, f := range cmd.ExtraFiles {
@@ -245,7 +255,7 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 		if c.reportsWritten && r.Progress != nil {
 			defer r.reportWritten(cmd.Process.Pid)()
 		}
-		err = cmd.Wait()
+		err = waitOrKill(ctx, cmd, store)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -254,6 +264,20 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, explain(message.String(), via))
 	}
 	return nil
+}
+
+// waitOrKill kills restic if the mount of its store blocks, so that it changes nothing when that returns. The kernel may keep the
+// dead process until then, to write back its files.
+func waitOrKill(ctx context.Context, cmd *exec.Cmd, store mounts.Mount) error {
+	wait := sync.OnceValue(cmd.Wait)
+	err := store.Do(ctx, mounts.TransferTimeout, func(context.Context) error { return wait() })
+	if errors.Is(err, mounts.ErrBlocked) {
+		_ = cmd.Process.Kill() // it may have exited
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_, _ = await.OrAbandon(ctx, func(context.Context) (any, error) { return nil, wait() }) // err is the cause
+	}
+	return err
 }
 
 // withSystemRoots adds the system's certificates to a CA file, because --cacert replaces them.

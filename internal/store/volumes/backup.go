@@ -148,6 +148,8 @@ const WholeMount = "."
 type Omission struct {
 	workload.Data
 	Reason string `json:"reason"`
+	// Unavailable means that its share was blocked or not mounted, so that nothing is known about the data.
+	Unavailable bool `json:"unavailable,omitempty"`
 }
 
 func (o Omission) String() string { return o.Data.String() + " is not backed up: " + o.Reason }

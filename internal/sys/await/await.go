@@ -38,3 +38,26 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 }
+
+// OrAbandon returns the result of work, or the cause of ctx if work is still running a second after the end of ctx. It is for
+// work that may hang on an unknown mount. Abandoned work goes on, so it must not use the caller's variables.
+func OrAbandon[T any](ctx context.Context, work func(context.Context) (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = work(ctx)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return result, err
+	case <-time.After(time.Second):
+		return none, context.Cause(ctx)
+	}
+}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -155,14 +157,27 @@ func (n Node) replaceStaged(record string, dirs []string) error {
 	return durable.WriteJSON(statePath(n.Host, record), dirs)
 }
 
-// eachAbandoned calls work for the record of each staged copy whose backup was killed.
+// eachAbandoned calls work for the record of each staged copy whose backup was killed. A copy on a blocked mount
+// waits for a later call.
 func (n Node) eachAbandoned(work func(record string) error) (failed error) {
 	for _, record := range n.stateFiles(stagedRecords) {
 		if lock, err := tryLock(statePath(n.Host, lockOf(record)), durable.LockFile); err == nil {
-			failed = errors.Join(failed, work(record), lock.Close())
+			if n.isReachable(record) {
+				failed = errors.Join(failed, work(record))
+			}
+			failed = errors.Join(failed, lock.Close())
 		}
 	}
 	return failed
+}
+
+func (n Node) isReachable(record string) bool {
+	dirs, _ := durable.ReadJSON[[]string](statePath(n.Host, record), "staged copies") // removeStaged reports the error
+	var used mounts.Table
+	for _, dir := range *cmp.Or(dirs, new([]string)) {
+		used = append(used, mounts.Read().Of(dir))
+	}
+	return len(used.Check(context.Background(), mounts.GlanceTimeout)) == 0
 }
 
 func (n Node) removeAbandoned() error { return n.eachAbandoned(n.removeStaged) }

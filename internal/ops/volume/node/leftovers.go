@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // lastWriteTimeout bounds the search in all data together.
@@ -228,7 +229,7 @@ func (s *leftoverSearch) inspect(l *Leftover) (isData bool, err error) {
 	l.Containers = s.outsideUsers(l)
 	hasMount := s.mounts.at(l.Path).point == l.Path || len(s.mounts.inside(l.Path)) > 0
 	belongsToHost := l.DataRoot == "" && (systemDirectory.MatchString(l.Path) || s.touchesOwn(l.Path))
-	isLocal := workload.IsLocalFileSystem(s.mounts.at(l.Path).kind) && !isExported
+	isLocal := mounts.IsLocal(s.mounts.at(l.Path).kind) && !isExported
 	l.IsMovable = l.IsMovable && isLocal && !hasMount && !belongsToHost && len(l.Containers) == 0
 	return len(l.Services) > 0 || len(l.Containers) == 0, nil
 }

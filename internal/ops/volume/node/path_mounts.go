@@ -4,9 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // mountEntry shows the directory root of a file system at point. export names that file system on its server.
@@ -19,25 +19,15 @@ type mountEntry struct {
 // inner returns the path in the file system for a path at or below the mount point.
 func (m mountEntry) inner(path string) string { return filepath.Join(m.root, path[len(m.point):]) }
 
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
-
 // mountTable has the mounts of this process, the later ones last.
 type mountTable []mountEntry
 
 // readMounts returns an empty table if the kernel's cannot be read.
-func readMounts() mountTable {
-	text, _ := os.ReadFile("/proc/self/mountinfo")
-	return parseMounts(string(text))
-}
+func readMounts() mountTable { return newMountTable(mounts.Read()) }
 
-func parseMounts(text string) (table mountTable) {
-	for line := range strings.Lines(text) {
-		first, rest, _ := strings.Cut(line, " - ")
-		a, b := strings.Split(first, " "), strings.Split(rest, " ")
-		if len(a) < 5 || len(b) < 2 {
-			continue
-		}
-		m := mountEntry{a[2], unescape(a[3]), unescape(a[4]), b[0], exportOf(unescape(b[1])), unescape(b[1]), strings.TrimSpace(b[len(b)-1])}
+func newMountTable(all mounts.Table) (table mountTable) {
+	for _, one := range all {
+		m := mountEntry{one.Device, one.Root, one.Point, one.Kind, exportOf(one.Source), one.Source, one.Options}
 		if m.kind == "nfs" || m.kind == "nfs4" { // all exports of a server's disk show the same device, and the root "/"
 			m.root = filepath.Join("/", m.export, m.root)
 			m.export = ""

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // The caches of restic in the state directory.
@@ -51,9 +52,10 @@ func (w *worker) ownInside(l location) (inside []string, err error) {
 	if l.isOnShare() {
 		inside = oldInside(path)
 	}
-	table := readMounts()
+	all := mounts.Read()
+	table := newMountTable(all)
 	for _, dir := range w.ownDirs() {
-		resolved, err := resolve(dir)
+		resolved, err := resolveOther(all, dir)
 		if err != nil { // nothing can be stored there
 			continue
 		}
@@ -71,9 +73,11 @@ func (w *worker) ownInside(l location) (inside []string, err error) {
 
 // linksToOwn returns the symbolic links inside path through which swarmdr reaches its own files.
 func (w *worker) linksToOwn(path string) (inside []string) {
-	table := readMounts()
+	all := mounts.Read()
+	table := newMountTable(all)
 	for _, dir := range w.ownDirs() {
-		for _, link := range linksOn(dir) {
+		links, _ := glance(all, dir, func(dir string) ([]string, error) { return linksOn(dir), nil })
+		for _, link := range links {
 			inside = append(inside, table.namesOf(link)...)
 		}
 	}

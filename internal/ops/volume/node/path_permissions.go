@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -42,8 +43,9 @@ func (w *worker) checkAllowed(ctx context.Context, m Mount, l location) error {
 		return err
 	}
 	isListed := false
+	table := mounts.Read()
 	for _, dir := range w.Host.Config.Volumes.BindPaths {
-		if resolved, err := resolve(dir); err != nil || !volumes.IsWithin(l.path, resolved) {
+		if resolved, err := resolveOther(table, dir); err != nil || !volumes.IsWithin(l.path, resolved) {
 			continue
 		}
 		if !w.mayBeRedirected(dir, containers) {
@@ -122,8 +124,9 @@ func (w *worker) mayBeRedirected(entry string, containers []engine.Container) bo
 			}
 		}
 	}
+	table := mounts.Read()
 	return slices.ContainsFunc(reachable, func(dir string) bool {
-		dir, err := resolve(dir)
+		dir, err := resolveOther(table, dir)
 		return err == nil && containsAny(dir, links)
 	})
 }

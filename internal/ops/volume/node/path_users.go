@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // place is where a path leads on this host, whichever links, bind mounts and volumes give it other names.
@@ -44,13 +45,14 @@ func (u user) isWatcher() bool { return u.Volume == "" && workload.IsSystemPath(
 
 // users resolves the mounts of containers. The table resolves the paths that are compared with them.
 func (w *worker) users(ctx context.Context, containers []engine.Container) (all []user, table mountTable, err error) {
+	before := mounts.Read()
 	for _, c := range containers {
 		for _, m := range c.Mounts {
 			path, err := w.hostPath(ctx, m)
 			if err != nil {
 				return nil, nil, err
 			}
-			resolved, _ := resolve(path) // it may be gone
+			resolved, _ := resolveOther(before, path) // it may be gone
 			all = append(all, user{m, c, place{path: cmp.Or(resolved, path)}})
 		}
 	}

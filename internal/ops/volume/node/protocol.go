@@ -34,7 +34,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -68,6 +70,8 @@ const (
 	// Discard removes them.
 	Fetch   Op = "fetch"
 	Discard Op = "discard"
+	// Stage downloads the other files for a Restore, once the tasks have stopped. It changes no data, and Discard removes them too.
+	Stage Op = "stage"
 	// Restore fills the mounts that are empty. For a dump, it leaves them empty.
 	Restore Op = "restore"
 	// Load waits for the task, and feeds the dump to its restore command.
@@ -191,6 +195,8 @@ type Result struct {
 	Images  []volumes.FoundImage `json:"images,omitempty"`
 	Outside []Container          `json:"outside,omitempty"`
 	Machine string               `json:"machine,omitempty"`
+	// Blocked has a clause for each mount of a container that has not answered in time.
+	Blocked []string `json:"blocked,omitempty"`
 	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
@@ -279,7 +285,7 @@ var (
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
 	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong, "link-not-allowed": ErrLinkNotAllowed,
-	"not-mounted": ErrNotMounted,
+	"not-mounted": ErrNotMounted, "blocked": mounts.ErrBlocked,
 }
 
 type remoteError struct {
@@ -348,7 +354,14 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		}
 	}
 	in.Close()
-	switch err := cmd.Wait(); {
+	if result != nil { // the kernel may keep the process until a blocked mount has taken its last writes
+		exit, cancel := context.WithTimeout(context.WithoutCancel(ctx), exitTimeout)
+		defer cancel()
+		_, _ = await.OrAbandon(exit, func(context.Context) (any, error) { return nil, cmd.Wait() })
+	} else {
+		err = cmd.Wait()
+	}
+	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case result != nil:
@@ -378,14 +391,15 @@ func (n Node) Serve(ctx context.Context, in *bufio.Reader, out io.Writer) error 
 	}
 	requests := json.NewDecoder(in)
 	requests.DisallowUnknownFields()
-	err := requests.Decode(&w.Request)
-	if err != nil { // the error may quote a secret
-		err = errors.New("the request is not understood: install the same version of swarmdr on both hosts")
+	var answer Result
+	if requests.Decode(&w.Request) != nil { // the error may quote a secret
+		answer.Error = "the request is not understood: install the same version of swarmdr on both hosts"
 	} else {
 		go func() { _, _ = io.Copy(io.Discard, in); cancel() }()
-		err = w.run(ctx)
+		answer = w.runWatched(ctx)
 	}
-	w.result.Failure = newFailure(err)
-	result, _ := json.Marshal(w.result) // it has only strings and numbers
+	result, _ := json.Marshal(answer) // it has only strings and numbers
+	mutex.Lock()
+	defer mutex.Unlock()
 	return lines.Encode(line{Result: result})
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -18,13 +17,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // journal maps each path to the last restore that has taken it over. From then on, the path
 // contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
 // to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
-// It has a volumeKey for each volume that a restore has created on existing data.
+// It has a volumeKey for each volume that a restore has created on existing data, and maps each complete
+// stagingDir that is not yet in use to its stagedValue.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
@@ -105,8 +106,9 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 		t.own = append(t.own, w.linksToOwn(t.path)...)
 		t.others = slices.Clone(t.own)
 	}
+	table := mounts.Read()
 	for _, d := range w.Except {
-		if inner, err := resolve(d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
+		if inner, err := resolveOther(table, d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
 			t.others = append(t.others, inner)
 			t.emptied = append(t.emptied, inner[len(t.path)+1:])
 		}
@@ -209,6 +211,7 @@ func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, 
 	return targets, j, err
 }
 
+// restore changes no mount before the files of all are staged, apart from those inside others. For Stage, it ends there.
 func (w *worker) restore(ctx context.Context) error {
 	targets, j, err := w.lockTargets(ctx)
 	if err != nil {
@@ -233,6 +236,9 @@ func (w *worker) restore(ctx context.Context) error {
 	}
 	// The manager has stopped the tasks, but their containers may take a while to exit.
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return w.checkUnused(ctx, all, targets) }); err != nil {
+		return err
+	}
+	if err := w.stageAll(ctx, targets, j); err != nil || w.Op == Stage {
 		return err
 	}
 	for _, t := range targets {
@@ -305,40 +311,23 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if err := t.checkStillMounted(t.Data); err != nil {
 		return err
 	}
-	if t.path == "" {
-		v, err := w.Engine.CreateVolume(ctx, t.Source, t.Options)
-		if err != nil {
-			return err
-		}
-		if t.path, err = resolve(v.Mountpoint); err != nil {
-			return err
-		}
-	}
 	if old := j[w.oldKey(t)]; old != "" {
 		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if t.resumed && !t.repeats {
 		return t.moveIntoPlace()
 	}
-	if err := os.MkdirAll(t.parentOfStaging(), 0o755); err != nil {
+	if err := w.stageOnce(ctx, t, j); err != nil {
 		return err
 	}
-	if t.HasFiles() {
-		err := w.stage(ctx, t)
-		if err == nil { // a container may have started during the download
-			var containers []engine.Container
-			containers, err = w.Engine.Containers(ctx)
-			err = cmp.Or(err, w.checkUnused(ctx, containers, []target{t}))
-		}
-		if err != nil {
-			return errors.Join(err, durable.Remove(t.stagingDir()))
-		}
+	if err := w.checkStillUnused(ctx, []target{t}); err != nil {
+		return errors.Join(err, w.unstage(t, j))
 	}
 	// After an interrupted load, the directory has part of the dump, and whatever clients have written.
 	if has, err := hasData(t.path, t.others...); err != nil {
 		return err
 	} else if has && !w.KeepOld && !t.resumed {
-		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), durable.Remove(t.stagingDir()))
+		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), w.unstage(t, j))
 	} else if has {
 		if err := w.keepOld(t, j); err != nil {
 			return err
@@ -346,6 +335,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	}
 	w.result.Untouched = false
 	j[t.path] = w.RestoreID
+	delete(j, t.stagingDir())
 	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -37,6 +38,10 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 		t := target{Mount: m, location: location{path: m.Source}}
 		if m.Kind == workload.Volume {
 			t.path = filepath.Join(cmp.Or(w.DataRoot, "/var/lib/docker"), "volumes", m.Source)
+		}
+		if err := w.needed.add(ctx, t.path); err != nil {
+			note(err)
+			continue
 		}
 		t.present, _ = hasData(t.path) // the restore reports what it cannot read
 		targets = append(targets, t)
@@ -71,7 +76,7 @@ func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 	l, err := w.locate(ctx, m)
 	if errors.Is(err, ErrNotMounted) && l.onHost { // without a swarm, the policy cannot be changed
 		return nil, fmt.Errorf("%s: %w. Mount the share on that host, or an empty one if it is lost", m.Data, ErrNotMounted)
-	} else if errors.Is(err, ErrNotMounted) {
+	} else if errors.Is(err, ErrNotMounted) || errors.Is(err, mounts.ErrBlocked) {
 		return nil, fmt.Errorf("%s: %w", m.Data, err)
 	}
 	t := target{Mount: m, location: l}

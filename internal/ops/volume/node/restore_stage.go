@@ -65,6 +65,9 @@ func (w *worker) fetch(ctx context.Context) error {
 func (w *worker) discard(ctx context.Context) error {
 	targets, j, err := w.lockTargets(ctx)
 	for _, t := range targets {
+		if j[t.stagingDir()] == w.stagedValue(t) {
+			err = errors.Join(err, w.unstage(t, j))
+		}
 		if t.path == "" || t.File {
 			continue
 		}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -42,7 +44,7 @@ func mountedShare(path string) share {
 			found.export = filepath.Join("/", m.export, m.root)
 		}
 		return found
-	case workload.IsLocalFileSystem(m.kind), m.kind == "autofs", len(m.point) <= len("/"):
+	case mounts.IsLocal(m.kind), m.kind == "autofs", len(m.point) <= len("/"):
 		return share{}
 	default:
 		return share{name: m.point, identity: identifyDeclared(m.point, path), isDeclared: true}
@@ -102,7 +104,7 @@ func exportedShare(exports string, table mountTable, path string) share {
 	for _, name := range table.namesOf(path) {
 		for line := range strings.Lines(exports) {
 			export, _, _ := strings.Cut(line, "\t")
-			export = unescape(export)
+			export = mounts.Unescape(export)
 			if export == "/" || !volumes.IsWithin(name, export) { // the root would include each bare mount point
 				continue
 			}
@@ -143,14 +145,20 @@ func notMounted(m Mount) error {
 }
 
 // locateOnHost completes the location of a path that is not Docker's own.
-func (l *location) locateOnHost(m Mount, path string) (err error) {
+func (w *worker) locateOnHost(ctx context.Context, l *location, m Mount, path string) (err error) {
 	l.onHost = true
 	l.named = filepath.Clean(path)
+	if err := w.needed.add(ctx, path); err != nil {
+		return err
+	}
 	l.path, err = resolve(path)
 	if err != nil && m.Shared && !errors.Is(err, fs.ErrPermission) { // its client has died, or its automount has failed
 		return fmt.Errorf("%w (%v). Mount the share on that host again", ErrNotMounted, err)
 	}
 	if err != nil {
+		return err
+	}
+	if err := w.needed.add(ctx, l.path); err != nil { // a link or an automount may have led to other mounts
 		return err
 	}
 	l.share, err = findShare(m, l.path)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 func TestExportOf(t *testing.T) {
@@ -45,10 +47,10 @@ func TestMountArguments(t *testing.T) {
 
 // A store in one export must not hide the files with its name in another.
 func TestExportsOfOneDisk(t *testing.T) {
-	table := parseMounts(`30 1 0:50 / /nfs/store rw - nfs4 nas:/srv/store rw
+	table := newMountTable(mounts.Parse(`30 1 0:50 / /nfs/store rw - nfs4 nas:/srv/store rw
 31 1 0:50 / /nfs/data rw - nfs4 nas:/srv/data rw
 32 1 0:50 / /nfs/all rw - nfs4 nas:/srv rw
-`)
+`))
 	if got, want := table.namesOf("/nfs/store/swarm"), []string{"/nfs/store/swarm", "/nfs/all/store/swarm"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // Found is a mount of a survey. Its Failure explains why it cannot be backed up.
@@ -97,14 +99,9 @@ func (w *worker) survey(ctx context.Context) error {
 		return err
 	}
 	w.result.Machine = w.identifyMachine(ctx)
+	w.noteBlocked(ctx, containers) // the waits for several mounts then overlap
 	for _, m := range w.Mounts {
-		all := expandSlots(m.Data, names)
-		if len(all) == 0 && m.Shared && m.Kind == workload.Bind { // a bare mount point has no slots either
-			if _, err := w.locate(ctx, m); errors.Is(err, ErrNotMounted) {
-				all = append(all, m.Data)
-			}
-		}
-		for _, d := range all {
+		for _, d := range w.slotsOf(ctx, m, names) {
 			m.Data = d
 			s, err := w.findSource(ctx, m, containers)
 			f := Found{
@@ -127,6 +124,7 @@ func (w *worker) survey(ctx context.Context) error {
 
 func (w *worker) describeContainers(ctx context.Context) error {
 	containers, err := w.Engine.Containers(ctx)
+	w.noteBlocked(ctx, containers)
 	for _, c := range containers {
 		if c.ServiceID == "" {
 			w.result.Outside = append(w.result.Outside, Container{c.Name, w.lastingData(ctx, c)})
@@ -153,6 +151,20 @@ func (w *worker) lastingData(ctx context.Context, c engine.Container) []workload
 		return nil
 	}
 	return data
+}
+
+// slotsOf returns the data of a mount with its slots expanded, or as it is if its share cannot show them.
+func (w *worker) slotsOf(ctx context.Context, m Mount, volumeNames []string) []workload.Data {
+	if m.Kind == workload.Bind && w.needed.add(ctx, m.Source) != nil {
+		return []workload.Data{m.Data}
+	}
+	all := expandSlots(m.Data, volumeNames)
+	if len(all) == 0 && m.Shared && m.Kind == workload.Bind { // a bare mount point has no slots either
+		if _, err := w.locate(ctx, m); errors.Is(err, ErrNotMounted) {
+			return []workload.Data{m.Data}
+		}
+	}
+	return all
 }
 
 // expandSlots replaces workload.AnySlot by each number for which the data exists.
@@ -201,7 +213,7 @@ func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, er
 	}
 	state, err := w.Engine.ContainerState(ctx, c.ID)
 	for _, m := range c.Mounts {
-		if state.Root != "" && m.Volume == "" && isStale(state.Root, m) {
+		if m.Volume == "" && state.Root != "" && w.hasFound(m.Path) && isStale(ctx, state.Root, m) {
 			task.Stale = append(task.Stale, m.Target)
 		}
 	}
@@ -209,10 +221,20 @@ func (w *worker) describeTask(ctx context.Context, c engine.Container) (Task, er
 	return task, err
 }
 
+// hasFound reports whether the survey has a path without a failure. Any other one may block.
+func (w *worker) hasFound(path string) bool {
+	return slices.ContainsFunc(w.result.Found, func(f Found) bool { return filepath.Clean(f.Source) == filepath.Clean(path) && f.Err() == nil })
+}
+
 // isStale is true if a directory was replaced on the host, or a disk was mounted on it, after the
 // container had started. It is false if it cannot tell, as for a target behind an absolute link.
-func isStale(containerRoot string, m engine.ContainerMount) bool {
-	inside := statInside(containerRoot, m.Target)
+func isStale(ctx context.Context, containerRoot string, m engine.ContainerMount) bool {
+	ctx, cancel := context.WithTimeoutCause(ctx, mounts.Timeout, mounts.ErrBlocked)
+	defer cancel()
+	inside, err := await.OrAbandon(ctx, func(context.Context) (os.FileInfo, error) { return statInside(containerRoot, m.Target), nil })
+	if err != nil { // the container still has a dead mount that the host has replaced
+		return true
+	}
 	outside, err := os.Stat(m.Path)
 	return inside != nil && err == nil && inside.IsDir() && !os.SameFile(inside, outside)
 }

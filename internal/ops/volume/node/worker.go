@@ -21,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
@@ -78,6 +79,7 @@ type worker struct {
 	isPausing atomic.Bool
 	// usedVolumes has the *engine.Volume of each name that hostPath has asked for.
 	usedVolumes sync.Map
+	needed      neededMounts
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
@@ -110,7 +112,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	}
 	do := map[Op]func(context.Context) error{
 		Backup: w.backUp, Verify: w.verify, Forget: w.forget, Fetch: w.fetch, Discard: w.discard, Restore: w.restore, Load: w.load,
-		LoadImage: w.loadImage, Repair: w.repair,
+		LoadImage: w.loadImage, Repair: w.repair, Stage: w.restore,
 	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
@@ -130,6 +132,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 	}()
 	return do(ctx)
 }
+
+// IsUnknownOp reports whether a node of an earlier release has refused an operation.
+func IsUnknownOp(err error) bool { return strings.HasPrefix(errlist.Text(err), "unknown operation ") }
 
 // The locks in the state directory. Only a prune and a repair need the repositories for themselves.
 const (
@@ -266,7 +271,7 @@ func (w *worker) volume(ctx context.Context, name string) (*engine.Volume, error
 
 func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 	if m.Kind != workload.Volume {
-		err = l.locateOnHost(m, m.Source)
+		err = w.locateOnHost(ctx, &l, m, m.Source)
 		return l, err
 	}
 	v, err := w.volume(ctx, m.Source)
@@ -280,11 +285,18 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 	if v != nil {
 		l.options = v.Options
 	}
+	if v != nil && workload.BoundDirectory(l.options) == "" { // Docker may have mounted a share there
+		if err := w.needed.add(ctx, v.Mountpoint); err != nil {
+			return l, err
+		}
+	}
 	switch {
 	case workload.BoundDirectory(l.options) != "":
-		err = l.locateOnHost(m, l.options["device"])
+		err = w.locateOnHost(ctx, &l, m, l.options["device"])
 	case m.Shared && workload.IsShareVolume(l.options):
-		err = l.mountVolume(ctx, m.Source, v)
+		if err = l.mountVolume(ctx, m.Source, v); err == nil {
+			err = w.needed.add(ctx, l.path)
+		}
 	case m.Shared:
 		err = notMounted(m)
 	default:

@@ -1,0 +1,60 @@
+package mounts_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+)
+
+func TestOfFollowsOnlyLocalLinks(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Symlink("/nas/films", dir+"/link"))
+	table := mounts.Parse("1 0 8:1 / / rw - ext4 /dev/a rw\n2 1 0:40 / /nas rw - autofs systemd rw\n3 2 0:50 / /nas rw - nfs4 nas:/ rw\n")
+	for path, want := range map[string]string{dir + "/link/new": "nfs4", "/nas": "nfs4", "/nasty": "ext4", dir: "ext4"} {
+		if m := table.Of(path); m.Kind != want || m.MayBlock() != (want == "nfs4") {
+			t.Errorf("%s is on %+v, want %s", path, m, want)
+		}
+	}
+	if below := table.Below("/"); len(below) != 1 || below[0].Kind != "nfs4" {
+		t.Errorf("got the inner mounts %+v", below)
+	}
+}
+
+func TestBlockedCallsDoNotPileUp(t *testing.T) {
+	tier.Need(t, tier.Quick)
+	nas := nastest.Start(t)
+	m := mounts.Read().Of(nas.Dir)
+	var begun, wanted atomic.Int32
+	work := func(ctx context.Context) error {
+		begun.Add(1)
+		_, err := os.ReadDir(nas.Dir)
+		if !mounts.IsAbandoned(ctx) {
+			wanted.Add(1)
+		}
+		return err
+	}
+	nas.SwitchOff()
+	before := runtime.NumGoroutine()
+	for range 100 {
+		if err := m.Do(t.Context(), mounts.GlanceTimeout, work); !errors.Is(err, mounts.ErrBlocked) || !strings.Contains(err.Error(), nas.Dir) {
+			t.Fatalf("got the error %v", err)
+		}
+	}
+	if added := runtime.NumGoroutine() - before; added > 2 || begun.Load() != 1 {
+		t.Errorf("%d calls have begun, and %d goroutines are left", begun.Load(), added)
+	}
+	nas.SwitchOn()
+	require.NoError(t, m.Do(t.Context(), mounts.TransferTimeout, work))
+	if wanted.Load() != 1 {
+		t.Errorf("%d calls have gone on, want only the last", wanted.Load())
+	}
+}
