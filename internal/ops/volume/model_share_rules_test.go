@@ -17,7 +17,11 @@ func (m *shareModel) checkLastGoodCopies() {
 		if !s.Requested() {
 			continue
 		}
-		if b := s.SharedBackup(d); b == nil || b.Damaged || m.shareIn[b.Name()] < max(m.savedAs[d], 1) {
+		want := max(m.savedAs[d], 1)
+		if len(s.Constraints) > 0 { // it may not take the newer copy of a node on which it may not run
+			want = max(m.savedBy[s.Name], 1)
+		}
+		if b := s.SharedBackup(d); b == nil || b.Damaged || m.shareIn[b.Name()] < want {
 			m.Errorf("the last good copy of %s is gone for %s, which would get %v", d, s.Name, b)
 		}
 	}

@@ -27,8 +27,10 @@ type shareModel struct {
 	// version is the number of the last write. saved has the highest number in a good backup, by the result of pieceOf.
 	version int
 	saved   map[string]int
-	// savedAs is the same for each name of dir. shareIn has the number of dir in each backup, by the backup's name.
+	// savedAs is the same for each name of dir, and savedBy for each service that has copied it.
 	savedAs map[workload.Data]int
+	savedBy map[string]int
+	// shareIn has the number of dir in each backup, by the backup's name.
 	shareIn map[string]int
 	// hint is the remedy that the last backup has printed.
 	hint string
@@ -37,7 +39,7 @@ type shareModel struct {
 const sharePiece = "share"
 
 func newShareModel(t *testing.T, seed uint64) *shareModel {
-	m := &shareModel{model: newModel(t, seed), saved: map[string]int{}, savedAs: map[workload.Data]int{}, shareIn: map[string]int{}}
+	m := &shareModel{model: newModel(t, seed), saved: map[string]int{}, savedAs: map[workload.Data]int{}, savedBy: map[string]int{}, shareIn: map[string]int{}}
 	m.dir = m.sharedDirectory()
 	m.empty(m.dir)
 	m.onStep = m.checkUnused
@@ -192,6 +194,9 @@ func (m *shareModel) noteVersions(b *volumes.Backup) {
 			m.Errorf("%s is lost, but its backup %s is good", p.Data, b.Name())
 		}
 		m.saved[piece] = max(m.saved[piece], version)
-		m.savedAs[p.Data] = version
+		if piece == sharePiece {
+			m.savedAs[p.Data] = version
+			m.savedBy[b.Service] = version
+		}
 	}
 }

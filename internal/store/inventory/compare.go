@@ -30,7 +30,7 @@ func (it *Item) NoteUsage(b *volumes.Backup, begun time.Time) {
 		if !p.Idle {
 			p.UsedUntil = b.Started
 		}
-		if !p.Idle && (!found || old.Idle) {
+		if !p.Idle && (!found || old.Idle || showsMove(it.Backup)) { // the service may have been back on its data meanwhile
 			p.UsedSince = begun.UTC()
 		}
 		b.Parts[i] = p

@@ -124,7 +124,7 @@ func (x *Inventory) itemsToAssess(s *Service) []*Item {
 func (x *Inventory) asSettled(s *Service, it *Item) *Item {
 	at := x.Model.Policy().Runs.RestoredAt(s.Name, it.NodeID)
 	isRestored := !at.IsZero() && (it.Backup == nil || !it.Backup.Started.After(at))
-	isAccepted := s.hasOnlyEndedDoubts(it)
+	isAccepted := s.hasOnlyEndedDoubts(it) && !s.hasLeftData(it)
 	if it.isOnShare {
 		isRestored = slices.ContainsFunc(it.Data, func(d workload.Data) bool { return s.shares[d] != nil && s.shares[d].isRestored })
 	}

@@ -285,7 +285,7 @@ func (x *Inventory) findLeft(s *Service, it *Item) (left *volumes.Backup) {
 			other := x.LastGood(b)
 			p, _ := b.Usage(d)
 			isInUseThere := there != nil && slices.Contains(there.InUse, d)
-			hasOtherBackup := other != nil && other != it.Good
+			hasOtherBackup := other != nil && (other != it.Good || !showsMove(it.Backup))
 			if there == it || isInUseThere || !hasOtherBackup || x.isSuperseded(s, b, d) {
 				continue
 			}

@@ -17,7 +17,7 @@ func (x *Inventory) addMove(c *Coverage, s *Service, it *Item) {
 	switch {
 	case it.Left != nil:
 		from = workload.Node{ID: it.Left.NodeID, Hostname: it.Left.Hostname}
-	case it.Good != nil && slices.ContainsFunc(it.Backup.AllDoubts(), isMove):
+	case it.Good != nil && showsMove(it.Backup):
 		from = workload.Node{ID: it.Good.NodeID, Hostname: it.Good.Hostname}
 	default:
 		from = x.moveWithoutBackup(s, it).From
@@ -61,7 +61,10 @@ func (x *Inventory) CompareFirst(s *Service, it *Item, b *volumes.Backup) {
 	}
 }
 
-func isMove(doubt volumes.Doubt) bool { return doubt.Kind == volumes.Moved }
+// showsMove reports whether a move has made a backup suspect. b may be nil.
+func showsMove(b *volumes.Backup) bool {
+	return slices.ContainsFunc(b.AllDoubts(), func(doubt volumes.Doubt) bool { return doubt.Kind == volumes.Moved })
+}
 
 // moveDoubts returns a doubt for each local part of b. It takes two host names.
 func (s *Service) moveDoubts(b *volumes.Backup, from, to string) (doubts []volumes.Doubt) {
