@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -85,11 +87,11 @@ func namesServer(url string) bool {
 	return at.EndpointInURL
 }
 
-// followLinks resolves the path of a directory. It is not for configured stores, which may be
-// shares that hang.
+// followLinks resolves the path of a directory. It leaves a path on a share as it is if that does not answer.
 func followLinks(c config.Store) config.Store {
 	if dir, ok := strings.CutPrefix(c.Location(), "file://"); ok {
-		if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		resolve := func(context.Context) (string, error) { return filepath.EvalSymlinks(dir) }
+		if resolved, err := mounts.Call(context.Background(), mounts.Read().Of(dir), mounts.Timeout, resolve); err == nil {
 			c.URL = (&url.URL{Scheme: "file", Path: resolved}).String()
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // HostWarnings is a check for config.Warnings. It finds the files and programs that this host lacks. These
@@ -39,6 +40,9 @@ func HostWarnings(c *config.Config, warn func(field, text string)) {
 		warn("volumes.restic", c.Volumes.Restic+" is not a program on this host. Install restic, or correct the path.")
 	}
 	for i, dir := range c.Volumes.BindPaths {
+		if mounts.Read().Of(dir).MayBlock() { // the agent must start while a NAS is off
+			continue
+		}
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && !c.Volumes.TaskBinds { // setup copies the paths of other managers
 			warn(fmt.Sprintf("volumes.bind_paths[%d]", i), dir+" does not exist on this host. Create the directory, or correct the path.")
 		}

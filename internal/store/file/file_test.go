@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
@@ -17,6 +19,12 @@ func TestConformance(t *testing.T) {
 	snapshottest.Run(t, func(t *testing.T) snapshot.Store {
 		return file.New(filepath.Join(t.TempDir(), "not", "there", "yet"))
 	})
+}
+
+// On a share, each call takes another way.
+func TestConformanceOnShare(t *testing.T) {
+	tier.Need(t, tier.Quick)
+	snapshottest.Run(t, func(t *testing.T) snapshot.Store { return file.New(nastest.Start(t).Dir + "/store") })
 }
 
 func TestNamesStayInside(t *testing.T) {
