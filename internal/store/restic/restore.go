@@ -7,18 +7,24 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // SELinuxLabel is the extended attribute that every file has on a host with SELinux.
 const SELinuxLabel = "security.selinux"
 
+// NFS4ACL is the extended attribute that every file has on NFS 4, if the server supports ACLs.
+const NFS4ACL = "system.nfs4_acl"
+
+// imposedAttributes are those that a target adds to each file, and refuses to remove.
+var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "system.nfs4_sacl"}
+
 // Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
 // empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
 // read access to the store.
 //
-// A file without an SELinux label in the snapshot keeps the label that it inherits from dir. Since 0.17, restic
-// tries to remove that label, which SELinux forbids. Excluding the attribute from the start would drop the
-// labels of the snapshots that have them.
+// A file keeps the imposedAttributes that the snapshot lacks, although restic tries to remove them since 0.17.
+// Excluding them from the start would drop the labels and ACLs of the snapshots that have them.
 func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	common := []string{"restore", "--no-lock", "--target", dir}
 	for _, path := range only {
@@ -28,12 +34,16 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 		common = append(common, "--sparse")
 	}
 	args := func(flags ...string) []string { return slices.Concat(common, flags, []string{"--", id}) }
-	keptLabels, err := r.restore(ctx, args("--quiet", fmt.Sprint("--verify=", verify)), !verify)
-	if err != nil || !keptLabels {
+	keptImposed, err := r.restore(ctx, args("--quiet", fmt.Sprint("--verify=", verify)), !verify)
+	if err != nil || !keptImposed {
 		return err
 	}
 	if r.Program.atLeast("0.18") { // restic reports only the first error of a file, so set the metadata again
-		_, err = r.restore(ctx, args("--quiet", "--overwrite=if-changed", "--exclude-xattr", SELinuxLabel), !verify)
+		flags := []string{"--quiet", "--overwrite=if-changed"}
+		for _, name := range imposedAttributes {
+			flags = append(flags, "--exclude-xattr", name)
+		}
+		_, err = r.restore(ctx, args(flags...), !verify)
 	}
 	if err != nil || !verify {
 		return err
@@ -43,14 +53,15 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 
 // restic goes on after an error with one file, and prints the number of these errors at its end.
 var (
-	ownerError = regexp.MustCompile(`^ignoring error for (/.*?): (?:Lchown: )?lchown /`)
-	labelError = regexp.MustCompile(`(?s)^ignoring error for /.*: xattr\.LRemove .* security\.selinux: permission denied$`)
+	ownerError   = regexp.MustCompile(`^ignoring error for (/.*?): (?:Lchown: )?lchown /`)
+	imposedError = regexp.MustCompile(`(?s)^ignoring error for /.*: xattr\.LRemove .* (?:` + strings.Join(imposedAttributes, "|") +
+		`): (?:permission denied|operation not permitted|invalid argument)$`)
 	fileError  = regexp.MustCompile(`^ignoring error for `)
 	errorTotal = regexp.MustCompile(`^Fatal: There were (\d+) errors`)
 )
 
 // restore runs restic once. It succeeds if all errors are harmless.
-func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners bool) (keptLabels bool, err error) {
+func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners bool) (keptImposed bool, err error) {
 	const maxMessage = 16 << 10 // it has the path twice
 	harmless := 0
 	allAreHarmless := false
@@ -70,8 +81,8 @@ func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners b
 		switch {
 		case total != nil:
 			allAreHarmless = string(total[1]) == fmt.Sprint(harmless)
-		case labelError.Match(message):
-			keptLabels = true
+		case imposedError.Match(message):
+			keptImposed = true
 			fallthrough
 		case owner != nil && mayLoseOwners && r.MayLoseOwner != nil && r.MayLoseOwner(string(owner[1])):
 			harmless++
@@ -81,11 +92,11 @@ func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners b
 	err = r.runReading(ctx, call{args: args, errs: errs, reportsWritten: true})
 	switch {
 	case allAreHarmless, ctx.Err() != nil:
-		return keptLabels, context.Cause(ctx)
-	case err != nil && keptLabels && other != nil: // err has only the first lines, which may all be about labels
+		return keptImposed, context.Cause(ctx)
+	case err != nil && keptImposed && other != nil: // err has only the first lines, which may all be harmless
 		return true, fmt.Errorf("restic restore: %s", explain(string(other), nil))
 	}
-	return keptLabels, err
+	return keptImposed, err
 }
 
 // compare runs a dry run of a restore, which reads the existing files, and fails if that would write any data.

@@ -64,3 +64,23 @@ func TestRestoreUnderSELinux(t *testing.T) {
 		})
 	}
 }
+
+// A script prints restic's messages, because only a real NFS mount causes them.
+func TestRestoreKeepsImposedAttributes(t *testing.T) {
+	for message, isHarmless := range map[string]bool{
+		"LRemove /to/mnt system.nfs4_acl: invalid argument":          true,
+		"LRemove /to/mnt security.selinux: permission denied":        true,
+		"LRemove /to/mnt system.nfs4_acl: input/output error":        false,
+		"LRemove /to/mnt system.posix_acl_access: permission denied": false,
+		"LSet /to/mnt system.nfs4_acl: invalid argument":             false,
+	} {
+		path := script(t, `case "$*" in *"--exclude-xattr system.nfs4_acl"*) exit; esac
+printf 'ignoring error for /mnt: xattr.`+message+`\nFatal: There were 1 errors\n' >&2; exit 1`)
+		for _, version := range []string{"0.17.3", "0.18.1"} {
+			r := restic.Repository{Program: restic.Program{Path: path, Version: version}}
+			if err := r.Restore(t.Context(), "id", nil, "/to", false); (err == nil) != isHarmless {
+				t.Errorf("%s with restic %s: got %v", message, version, err)
+			}
+		}
+	}
+}
