@@ -78,6 +78,8 @@ type Measurement struct {
 	// Allocated is the disk space in bytes. Owner describes the top directory.
 	Allocated int64 `json:"allocated,omitempty"`
 	Owner     Owner `json:"owner,omitzero"`
+	// ACLs counts the files and directories with an ACL that says more than their mode. Earlier versions have not measured it.
+	ACLs int64 `json:"acls,omitempty"`
 	// Changed counts the files and directories that have changed during a live copy.
 	Changed int64 `json:"changed,omitempty"`
 	// FileSystem identifies the file system, and Created is when Docker created the volume.

@@ -89,6 +89,9 @@ func (in *instant) withLocalCopies(ctx context.Context, upload func([]*localCopy
 		if err := l.writeKept(); err != nil {
 			return err
 		}
+		if l.lacksACLs() {
+			in.warnings = append(in.warnings, fmt.Sprintf(uncopiedACLsWarning, l.Data))
+		}
 	}
 	return upload(all)
 }

@@ -20,6 +20,8 @@ type totals struct {
 	files, size, allocated int64
 	// changed counts the files and directories that have changed since a time.
 	changed int64
+	// acls counts the files and directories for which hasACL is true.
+	acls int64
 	// modified is the newest modification time of a regular file, in whole seconds, because a copy may lose the rest.
 	modified time.Time
 	// wal is PostgreSQL's log, and databaseLogs are the logs of other databases. No file is in two of these amounts.
@@ -30,7 +32,7 @@ type totals struct {
 func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, error) {
 	t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), exclude...))
 	return volumes.Measurement{
-		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified,
+		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified, ACLs: t.acls,
 		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs,
 		Owner: ownerOf(s.path), FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir),
 		DatabaseCreated: s.databaseCreated(), Servers: serverIdentities(s.path, s.own),
@@ -78,6 +80,9 @@ func tallyWith(path string, since time.Time, isTransient func(path string) bool,
 		} else if info.Mode().IsRegular() && isDatabaseLog(name) {
 			t.databaseLogs.Files++
 			t.databaseLogs.Size += info.Size() - pendingGrowth(name)
+		}
+		if hasACL(name) {
+			t.acls++
 		}
 		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
 			t.changed++

@@ -206,6 +206,7 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		if err := restorePart(ctx, r, t.Part, dir); err != nil {
 			return err
 		}
+		w.warnOfLostACLs(t, dir)
 		return t.checkInnerSpace(dir)
 	})
 }
