@@ -38,8 +38,12 @@ await() {
 
 const (
 	// A database may share its variables with its clients. They must not lead a command to another server.
+	// In Bitnami's image only postgres is a superuser. Its password has a variable of its own if there is another user.
 	postgresLogin = shellFunctions + `unset PGHOST PGHOSTADDR PGSERVICE PGSERVICEFILE PGDATABASE PGOPTIONS PGTARGETSESSIONATTRS
 PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
+[ -n "$PGUSER$PGPASSWORD" ] || PGUSER=$(setting POSTGRESQL_USERNAME POSTGRESQL_USER) PGPASSWORD=$(setting POSTGRESQL_PASSWORD)
+superuser_password=$(setting POSTGRESQL_POSTGRES_PASSWORD POSTGRES_POSTGRES_PASSWORD)
+[ -z "$superuser_password" ] || { [ "${PGUSER:-postgres}" = postgres ] && [ -n "$PGPASSWORD" ]; } || PGUSER=postgres PGPASSWORD=$superuser_password
 export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 `
 	// The new server has the superuser already, which can be neither dropped nor created.

@@ -84,7 +84,7 @@ func (w *worker) openSession(ctx context.Context, containerID string, server *po
 	}
 	if err := s.ask("SELECT 1", new(int)); err != nil {
 		s.end()
-		return nil, fmt.Errorf("log in with POSTGRES_USER and POSTGRES_PASSWORD, or their _FILE forms: %w", err)
+		return nil, fmt.Errorf("log in with POSTGRES_USER and POSTGRES_PASSWORD, or their _FILE forms (Bitnami: POSTGRESQL_POSTGRES_PASSWORD): %w", err)
 	}
 	return s, nil
 }
