@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -113,13 +114,28 @@ func mountShare(ctx context.Context, options map[string]string, path string) err
 		return err
 	}
 	done := make(chan error, 1)
-	go func() { done <- unix.Mount(options["device"], path, strings.ToLower(options["type"]), flags, data) }()
+	go func() { done <- unix.Mount(mountDevice(options), path, strings.ToLower(options["type"]), flags, data) }()
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// mountDevice decodes escapes such as %20 where Docker does: in a CIFS device whose host name it resolves.
+func mountDevice(options map[string]string) string {
+	raw := options["device"]
+	resolvesAddr := slices.ContainsFunc(strings.Split(options["o"], ","), func(option string) bool {
+		addr, isAddr := strings.CutPrefix(option, "addr=")
+		return isAddr && net.ParseIP(addr).To4() == nil
+	})
+	host, _, _ := strings.Cut(strings.TrimPrefix(raw, "//"), "/")
+	decoded, err := url.PathUnescape(raw)
+	if err != nil || options["type"] != "cifs" || resolvesAddr || net.ParseIP(host) != nil {
+		return raw
+	}
+	return decoded
 }
 
 // genericOptions are those that Docker turns into flags of mount(2), and that a file system would refuse.
