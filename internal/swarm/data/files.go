@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // StagingName is the directory inside a mount into which a restore downloads.
@@ -14,8 +15,23 @@ const StagingName = ".swarmdr-restore"
 // LostAndFound is the directory that a new file system has.
 const LostAndFound = "lost+found"
 
-// IsData is false for the directory entries that a new file system or an interrupted restore has.
-func IsData(name string) bool { return name != StagingName && name != LostAndFound }
+// DeletedOnNFS is the pattern of the names under which Linux keeps a deleted file on NFS while it is open.
+// Such a file cannot be renamed on that client, and stays if the client dies.
+var DeletedOnNFS = ".nfs" + strings.Repeat("[0-9a-f]", 24)
+
+// IsDeletedOnNFS reports whether the last element of a path matches DeletedOnNFS.
+func IsDeletedOnNFS(path string) bool {
+	if !strings.Contains(path, ".nfs") { // Match would parse the whole pattern for each file
+		return false
+	}
+	matches, _ := filepath.Match(DeletedOnNFS, filepath.Base(path)) // the pattern is valid
+	return matches
+}
+
+// IsData is false for the directory entries that a new file system, an interrupted restore or an NFS client leaves.
+func IsData(name string) bool {
+	return name != StagingName && name != LostAndFound && !IsDeletedOnNFS(name)
+}
 
 // Exists reports whether a path is a file, or has one below it. Directories alone are no data, because
 // provisioning and Docker create them for their mounts. Nor are the paths in except, which must have no
@@ -30,7 +46,7 @@ func Exists(path string, except ...string) (found bool, err error) {
 			return err
 		case slices.Contains(except, name) && e.IsDir():
 			return fs.SkipDir
-		case slices.Contains(except, name):
+		case slices.Contains(except, name), !e.IsDir() && IsDeletedOnNFS(name):
 		case !e.IsDir():
 			found = true
 			return fs.SkipAll
@@ -46,7 +62,7 @@ func Exists(path string, except ...string) (found bool, err error) {
 // path must be absolute.
 func ExistsCommand(path string) []string {
 	return []string{
-		"env", "LC_ALL=C", "find", "-H", path, "!", "-type", "d", "-print", "-quit",
+		"env", "LC_ALL=C", "find", "-H", path, "-name", DeletedOnNFS, "-prune", "-o", "!", "-type", "d", "-print", "-quit",
 		"-o", "(", "-name", StagingName, "-o", "-name", LostAndFound, ")", "-prune",
 	}
 }

@@ -22,7 +22,9 @@ func TestExists(t *testing.T) {
 		"mkdir -p p/a/b; ln -s /missing p/a/b/link":                                   true,
 		"mkdir -p p/lost+found; >p/lost+found/orphan":                                 false,
 		"mkdir -p p/disk/lost+found p/.swarmdr-restore/a; >p/.swarmdr-restore/a/half": false,
-		"mkdir -p p/lost+found; >p/rows":                                              true,
+		"mkdir -p p/a; >p/a/.nfs00000000000a01f300000001":                             false,
+		"mkdir p; >p/.nfsrc":             true,
+		"mkdir -p p/lost+found; >p/rows": true,
 	} {
 		dir := t.TempDir()
 		prepare := exec.Command("sh", "-ec", script)

@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // JournalSuffixes lead from the path of a database to its files.
@@ -76,7 +77,7 @@ func (s source) isInDatabase(path string) bool {
 func (s source) list() (listing, error) { return list(s.path, s.excludes) }
 
 func (s source) excludes(path string) bool {
-	return slices.Contains(s.own, path) || s.withholds(path) || (s.matches(path) && !s.isInDatabase(path))
+	return slices.Contains(s.own, path) || s.withholds(path) || data.IsDeletedOnNFS(path) || (s.matches(path) && !s.isInDatabase(path))
 }
 
 func (s source) withholds(path string) bool {
@@ -102,5 +103,6 @@ func (s source) files() restic.Files {
 		files.Exclude = append(files.Exclude, restic.Literal(path))
 	}
 	files.Exclude = append(files.Exclude, s.withheld...)
+	files.Exclude = append(files.Exclude, data.DeletedOnNFS)
 	return files
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // totals describe a file or a directory with its contents.
@@ -48,7 +49,7 @@ func tally(path string, exclude ...string) (totals, error) {
 func tallyWith(path string, since time.Time, isTransient func(path string) bool, exclude []string) (t totals, err error) {
 	tomorrow := time.Now().Add(24 * time.Hour) // a time in the future would hide all later writes
 	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
-		if name != path && workload.MatchesFile(exclude, name[len(path)+1:]) {
+		if name != path && (data.IsDeletedOnNFS(name) || workload.MatchesFile(exclude, name[len(path)+1:])) {
 			if e.IsDir() {
 				return fs.SkipDir
 			}

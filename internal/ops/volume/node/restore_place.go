@@ -115,6 +115,8 @@ func moveAside(path, old string, kept []string) error {
 		inner := filepath.Join(path, name)
 		switch {
 		case err != nil, slices.Contains(kept, inner):
+		case data.IsDeletedOnNFS(name):
+			_ = os.Rename(inner, filepath.Join(old, name)) // it is busy while it is open, and then disappears
 		case containsAny(inner, kept):
 			err = moveAside(inner, filepath.Join(old, name), kept)
 		default:
@@ -192,7 +194,7 @@ func merge(from, to string) error {
 		return err
 	}
 	var rest []string
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, data.IsDeletedOnNFS) { // backups of earlier versions have them
 		source := filepath.Join(from, name)
 		target := filepath.Join(to, name)
 		if exists := pathExists(target); !exists || !isDir(source) || !isDir(target) {
