@@ -45,6 +45,7 @@ func (m *model) runCopy() {
 	}
 	before := m.backups("")
 	m.withCopy(map[string]string{"n1": "n1", "n2": "n2", "n3": "n3"}, func(c *world) {
+		c.activateNodes() // a service of a drained node could not be released
 		c.releaseRestored()
 		for _, name := range m.names {
 			for _, t := range c.running(name) {

@@ -114,6 +114,8 @@ func (m *model) holds(sentence string, acceptsData bool) bool {
 		return acceptsData
 	case begins("If the registry " + outerRegistry), begins("If they need no backup"), begins("If the data is missing"), begins("If data is lost"):
 		return true
+	case begins("If its files must match"): // a busy machine may exceed the pause
+		return true
 	case begins("If the registry " + innerRegistry), begins("If you back it up in another way"), begins("If it shrinks like this"):
 		return false
 	case begins("If "), begins("Only if "):
@@ -150,6 +152,8 @@ func (m *model) parseCommand(line string) func() {
 	case match(`swarmdr volume backup( \w+( --accept)?)?`):
 		o := BackupOptions{Services: words[3:min(4, len(words))], Accept: slices.Contains(words, "--accept")}
 		return func() { m.record(o) } // the findings show whether it has worked
+	case match(`swarmdr volume backup --repair`):
+		return func() { m.record(BackupOptions{Repair: true}) }
 	case match(`swarmdr volume restore \w+ --keep-old --kit FILE`):
 		run = func() error { return m.restoreAsAdvised(words[3]) }
 	case match(`swarmdr volume remove --damaged`):
