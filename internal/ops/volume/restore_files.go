@@ -104,7 +104,6 @@ func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
 		result, err := r.ask(ctx, step, f, node.Restore)
 		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
-		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
@@ -124,6 +123,7 @@ func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (re
 		request := f.request
 		request.Op = op
 		result, err = r.call(ctx, step.node, request, step.report)
+		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		return err
 	}
 	if !errors.Is(try(), node.ErrUnreadable) || op == node.Load {

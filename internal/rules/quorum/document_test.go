@@ -177,7 +177,7 @@ func codeSections() []codeSection {
 			{CodeAnonymous, mild, "A task has files in an anonymous volume. A warning if they include a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
-			{CodeDataNode, warning, "A node with service data cannot be checked, or the services cannot be listed."},
+			{CodeDataNode, warning, "A node with service data cannot be checked, one of its mounts does not answer, or the services cannot be listed."},
 			{CodeRestic, warning, "restic is missing or unusable on a node with service data."},
 		}},
 	}

@@ -71,9 +71,5 @@ func (w *worker) warnOfLostACLs(t target, dir string) {
 	if got.acls > 0 && got.acls+later >= t.ACLs {
 		return
 	}
-	warning := fmt.Sprintf(lostACLsWarning, t.Data, t.ACLs, got.acls)
-	if w.Op == Fetch { // the manager shows only its steps
-		w.step("%s", warning)
-	}
-	w.result.RestoreWarnings = append(w.result.RestoreWarnings, warning)
+	w.result.RestoreWarnings = append(w.result.RestoreWarnings, fmt.Sprintf(lostACLsWarning, t.Data, t.ACLs, got.acls))
 }
