@@ -149,7 +149,7 @@ func printRetirePlan(b *strings.Builder, r *dockerd.Retirement, flags string) {
 func printDataToCopy(b *strings.Builder, r *dockerd.Retirement) {
 	if r.BacksUpData {
 		b.WriteString("  The recovery restores the data that has backups. Do not copy that data by hand.\n")
-		b.WriteString("  If a new host has an older copy, move it away, because a recovery keeps the files that it finds.\n")
+		b.WriteString("  If a new host has an older copy, move it away, or add --keep-old to the recovery.\n")
 	}
 	if len(r.Data) == 0 {
 		b.WriteString("  Nothing needs to be copied from this host.\n")

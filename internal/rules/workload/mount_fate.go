@@ -83,10 +83,10 @@ func DecideMount(f MountFacts) MountFate {
 		return KeepUnchanged
 	case f.KeepOld:
 		return Replace
-	case f.State == Depleted:
-		return IsDepleted
 	case f.IsFinal:
 		return IsOutdated
+	case f.State == Depleted:
+		return IsDepleted
 	case f.WasMissing:
 		return IsOccupied
 	}

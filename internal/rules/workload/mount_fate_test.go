@@ -24,6 +24,7 @@ func TestDecideMount(t *testing.T) {
 		"unchecked missing":             IsOccupied,
 		"unchanged final missing":       KeepUnchanged,
 		"intact final":                  IsOutdated,
+		"depleted final":                IsOutdated,
 		"unchecked final":               IsOutdated,
 		"intact final missing keep-old": Replace,
 	} {
