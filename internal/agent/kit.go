@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -58,7 +59,7 @@ func updateKit(ctx context.Context, h *host.Host) (Observed, error) {
 func InspectKit(ctx context.Context, h *host.Host, r *health.Records) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	state, err := kitsync.Inspect(ctx, h, kitsync.Options{})
+	state, err := await.OrAbandon(ctx, func(ctx context.Context) (*kitsync.State, error) { return kitsync.Inspect(ctx, h, kitsync.Options{}) })
 	if err != nil {
 		slog.Info("cannot inspect the recovery kit", "err", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -335,7 +336,7 @@ func (h inspector) checkPath(ctx context.Context, path string) presence {
 }
 
 // isEmptyDir is NamedDaemon.IsEmptyDir for this host.
-func isEmptyDir(_ context.Context, path string) (bool, error) {
-	has, err := data.Exists(path)
+func isEmptyDir(ctx context.Context, path string) (bool, error) {
+	has, err := mounts.Call(ctx, mounts.Read().Of(path), mounts.Timeout, func(context.Context) (bool, error) { return data.Exists(path) })
 	return !has && err == nil, err
 }

@@ -54,13 +54,13 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	return r, err
 }
 
-// RefreshTimeout bounds Refresh, which may wait for an unreachable store.
+// RefreshTimeout bounds Refresh, which may wait for an unreachable store. A store on a silent mount adds that mount's time.
 const RefreshTimeout = 10 * time.Second
 
 // Refresh brings the agent's report up to date: its list of snapshots may be minutes old.
 // It works without an agent too, and fails only if the voters are unknown.
 func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error) {
-	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
+	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout+spinUpTime(ctx, h))
 	defer cancel()
 	now, err := Gather(ctx, h, records)
 	if err != nil && now.Quorum.Voters == 0 {

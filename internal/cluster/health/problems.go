@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
@@ -39,7 +40,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	}
 	switch {
 	case r.SnapshotsError != "":
-		add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", r.SnapshotsError)
+		add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", strings.ReplaceAll(r.SnapshotsError, "\n", "; "))
 	case r.Data != nil && r.Data.Error != "":
 		add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", r.Data.Error)
 	}

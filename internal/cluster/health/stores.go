@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -47,6 +49,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 		if l.store.OldKey != "" && kitsync.KeepsKey(ctx, h, c.cluster, l.store.OldKey) {
 			l.store.OldKey = ""
 		}
+		l.store.OnHost = l.store.OnHost && failed == nil
 		r.Stores = append(r.Stores, l.store)
 	}
 	if failed != nil {
@@ -66,6 +69,22 @@ func openStores(h *host.Host) (stores []snapshot.Store, trusted []string, err er
 	}
 	trusted, err = h.TrustedSigners()
 	return stores, trusted, err
+}
+
+// spinUpTime returns the time to allow for a store on a mount that does not answer at once, or 0. Without it, the wait for
+// that mount would use up the time of dockerd and of the other stores.
+func spinUpTime(ctx context.Context, h *host.Host) time.Duration {
+	stores, _ := h.Stores() // the caller meets the error again
+	var used mounts.Table
+	for _, s := range stores {
+		if dir, ok := strings.CutPrefix(s.URL(), "file://"); ok {
+			used = append(used, mounts.Read().Of(dir))
+		}
+	}
+	if len(used.Check(ctx, mounts.GlanceTimeout)) == 0 {
+		return 0
+	}
+	return mounts.Timeout
 }
 
 // UploadTimeout is how long the upload of a snapshot may take before that is a warning.

@@ -24,7 +24,7 @@ type Store struct {
 	Until time.Time `json:"until,omitzero"`
 	// Empty means that the store has no good snapshot of the cluster.
 	Empty bool `json:"empty,omitempty"`
-	// OnHost means that the store is a directory on this manager's disk.
+	// OnHost means that the store is a directory on this manager's disk. It is not set while another store cannot be read.
 	OnHost bool `json:"on_host,omitempty"`
 	// Recovered means that the store has no snapshot since the swarm was recovered.
 	Recovered bool `json:"recovered,omitempty"`
