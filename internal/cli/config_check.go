@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -98,7 +99,7 @@ func runConfigCheck(s *terminal.Streams, o *configOptions) error {
 	if found, ok := errors.AsType[*config.Error](err); ok {
 		answer.Problems = found.Problems
 	} else {
-		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.HostWarnings)...)
+		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.HostWarnings, setup.UnitWarnings)...)
 	}
 	if err := answer.print(s, o.json()); err != nil {
 		return err
@@ -143,7 +144,7 @@ func configWarnings(h *host.Host) []config.Problem {
 	if err != nil {
 		return nil
 	}
-	return config.Warnings(path, text, configcheck.HostWarnings)
+	return config.Warnings(path, text, configcheck.HostWarnings, setup.UnitWarnings)
 }
 
 // configChecks are the checks of a configuration for an agent.

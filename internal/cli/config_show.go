@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -52,7 +53,7 @@ func runConfigShow(s *terminal.Streams, o *configOptions) error {
 	if shown.Settings, err = config.Settings(shown.File, text); err != nil {
 		return host.UsageError{Err: err}
 	}
-	shown.Warnings = append([]config.Problem{}, config.Warnings(shown.File, text, configcheck.HostWarnings)...)
+	shown.Warnings = append([]config.Problem{}, config.Warnings(shown.File, text, configcheck.HostWarnings, setup.UnitWarnings)...)
 	if o.json() {
 		return terminal.WriteJSON(s.Out, shown)
 	}

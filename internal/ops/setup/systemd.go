@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/schedules"
 )
 
@@ -69,7 +69,7 @@ func (s systemd) addUnits(p *Plan, configPath string) error {
 	if !s.existsIn(unitName, unitDir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system") {
 		p.Files = append(p.Files, File{Path: filepath.Join(s.root, unitDir, unitName), Kind: Unit, data: []byte(schedules.AgentUnit)})
 	}
-	if lines := dropIn(p.Config, configPath); lines != "" || s.existsIn(dropInPath, "/") {
+	if lines := dropIn(p.Config, configPath, mounts.Read()); lines != "" || s.existsIn(dropInPath, "/") {
 		p.Files = append(p.Files, File{Path: filepath.Join(s.root, dropInPath), Kind: Unit, data: []byte(dropInHead + lines)})
 	}
 	return nil
@@ -97,9 +97,7 @@ func isBelow(path, dir string) bool { return strings.HasPrefix(filepath.Clean(pa
 func writableDirs(cfg config.Config) []string {
 	dirs := []string{cfg.StateDir, cfg.Spool.Dir}
 	for _, s := range cfg.Stores {
-		if u, err := url.Parse(s.URL); err == nil && u.Scheme == "file" {
-			dirs = append(dirs, u.Path)
-		}
+		dirs = append(dirs, storeDir(s))
 	}
 	if cfg.FollowUnlockKey && filepath.IsAbs(cfg.UnlockKeyFile) {
 		dirs = append(dirs, filepath.Dir(cfg.UnlockKeyFile))
@@ -110,7 +108,7 @@ func writableDirs(cfg config.Config) []string {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" || isBelow(dir, "/var/lib/swarmdr") })
 }
 
-func dropIn(cfg config.Config, configPath string) string {
+func dropIn(cfg config.Config, configPath string, table mounts.Table) string {
 	var b strings.Builder
 	line := func(key, value string) {
 		fmt.Fprintf(&b, "%s=%s\n", key, quoteForUnit(value))
@@ -118,9 +116,7 @@ func dropIn(cfg config.Config, configPath string) string {
 	if configPath != config.DefaultPath {
 		line("Environment", "SWARMDR_CONFIG="+configPath)
 	}
-	for _, dir := range writableDirs(cfg) {
-		line("ReadWritePaths", "-"+dir)
-	}
+	b.WriteString(writableLines(cfg, table))
 	if slices.ContainsFunc(writableDirs(cfg), belongsToOtherUser) {
 		b.WriteString("# One of them belongs to another user.\nCapabilityBoundingSet=CAP_DAC_OVERRIDE\n")
 	}
