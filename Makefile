@@ -84,12 +84,13 @@ e2e: build setup $(NFPM)
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
 # data and a store on NFS, and requests through the routing mesh after two recoveries.
-SUBJECTS ?= systemd drills data recovery
+# Each subject gets a guest of its own. It is FOLDER[:TEST[/SUBTEST]], such as data:TestGuestNAS/outage.
+SUBJECTS ?= systemd drills data data:TestGuestNAS recovery
 guest: build
 	@testfixtures/setup.sh guest
 	set -e; for subject in $(SUBJECTS); do \
-		$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e/$$subject; \
-		testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test; \
+		$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e/$${subject%%:*}; \
+		testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test $$(echo $$subject | cut -s -d: -f2); \
 	done
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for

@@ -6,7 +6,7 @@
 #   race     a C compiler, for the race detector
 #   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
 #            browser, rclone, rpm, databases, GlusterFS, qemu-user
-#   guest    for make guest: QEMU
+#   guest    for make guest: QEMU and a current restic
 #
 # It starts and enables no service, and removes no package. Its last line names whatever it could
 # not install. That is a failure only if CI is set.
@@ -151,6 +151,8 @@ database() { # NAME PACKAGE...
 	! have micromamba || provide "$1" from_conda "${@:2}"
 }
 
+current_restic() { provide restic newer_than_debian github.com/restic/restic/cmd/restic 0.18.1; }
+
 other_engines() {
 	[ -d "$engines" ] || progress "fetching and building other Docker Engine versions"
 	./engines.sh "$engines"
@@ -225,12 +227,15 @@ for what in "$@"; do
 		try "other Docker Engine versions" other_engines
 		provide minio compile github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
 		provide rclone newer_than_debian github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
-		provide restic newer_than_debian github.com/restic/restic/cmd/restic 0.18.1
+		current_restic
 		database etcd etcd=3.4.16
 		database mongodb mongodb=5.3.2 # later versions have no client
 		database mysql mysql-server=9.6 mysql-client=9.6
 		for version in 13 14 15 16 17 18; do database "postgresql-$version" "postgresql=$version"; done
 		provide toxiproxy-server compile github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
+		;;
+	guest)
+		current_restic
 		;;
 	esac
 done

@@ -5,13 +5,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// guestFunctions are available to each line of TestGuest. describe prints the bytes, owners and modes that the server has.
+// guestFunctions are available to each line of inGuest. describe prints the bytes, owners and modes that the server has.
 const guestFunctions = `cd /root
 export_dir() { mkdir -p /srv/$1 && exportfs -o rw,async,no_subtree_check,$2 127.0.0.1:/srv/$1; }
 mount_dir() { mkdir -p /nfs/$1 && mount -t nfs -o vers=$2 127.0.0.1:/srv/$1 /nfs/$1; }
@@ -22,6 +23,8 @@ restore() {
 	swarmdr volume restore --kit kit.txt "$@" 2>&1 | tee plan
 	token=$(grep -oE -m1 -- '--confirm [a-z0-9]+' plan) && swarmdr volume restore --kit kit.txt "$@" $token
 }
+await() { end=$(($(date +%s) + $1)); shift; until "$@"; do [ $(date +%s) -lt $end ] || return; sleep 3; done; }
+blocks() { timeout -s KILL 5 stat $1 >/dev/null; [ $? = 137 ]; }
 mounters() { grep -ls swarmdr-shares/files /proc/[0-9]*/mounts | cut -d/ -f3 | grep .; }
 refuses() { words=$1; shift; "$@" >out 2>&1; code=$?; cat out; [ $code != 0 ] && tr -s '\n ' ' ' <out | grep -q "$words"; }
 `
@@ -96,8 +99,9 @@ func TestGuest(t *testing.T) {
 func inGuest(t *testing.T, lines ...string) {
 	t.Helper()
 	for _, line := range lines {
+		began := time.Now()
 		out, err := exec.Command("sh", "-c", guestFunctions+line).CombinedOutput()
-		t.Logf("%s\n%s", line, out)
+		t.Logf("%s (%.0f s)\n%s", line, time.Since(began).Seconds(), out)
 		require.NoError(t, err)
 	}
 }
