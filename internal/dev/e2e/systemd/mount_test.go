@@ -49,3 +49,40 @@ func TestBackupDiskIsSwapped(t *testing.T) {
 	shell("mount --bind /disks/a /mnt/backup")
 	backup("mounted after the start", 0, "", "a a b")
 }
+
+// TestAgentStartsWhileTheStoreBlocks has a current systemd. A stopped bindfs stands for the server, because NFS needs
+// the kernel of `make guest`.
+func TestAgentStartsWhileTheStoreBlocks(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	tier.NeedCommands(t, "bindfs")
+	t.Parallel()
+	h := agentHost{newHost(t)}
+	h.binds = []string{"/dev/fuse"}
+	h.boot(t)
+	h.awaitDocker(t)
+	copyFile(t, program(t), h.path("/usr/local/bin/swarmdr"))
+	here(t, "sh", "-c", `cp $(command -v bindfs) $(ldd $(command -v bindfs) | grep -o '/[^ ]*libfuse[^ ]*') "$0"`, h.path("/opt"))
+	h.follow(t, "systemctl --version | head -1",
+		"docker swarm init --advertise-addr 127.0.0.1 >/dev/null",
+		"mkdir /srv/export /srv/share /mnt/backup",
+		"systemd-run --unit nas --service-type forking --setenv LD_LIBRARY_PATH=/opt /opt/bindfs -o attr_timeout=0,entry_timeout=0 /srv/export /srv/share",
+		"mount --bind /srv/share /mnt/backup",
+		"swarmdr setup --store file:///mnt/backup/swarm --new-kit kit.txt")
+	const (
+		dropIn         = "/etc/systemd/system/swarmdr.service.d/setup.conf"
+		backUp         = "swarmdr agent run hot"
+		restartBlocked = "systemctl kill --signal STOP nas; timeout 80 systemctl restart swarmdr; code=$?; systemctl kill --signal CONT nas; [ $code = 0 ]"
+	)
+	t.Log("the drop-in of an earlier release")
+	h.follow(t, `sed -i 's,"-/mnt","-/mnt/backup/swarm",' `+dropIn+" && systemctl daemon-reload",
+		`swarmdr status 2>&1 | tr -s '\n ' ' ' | grep -o 'The agent cannot start.*swarmdr setup'`,
+		"swarmdr setup && swarmdr config check >out && ! grep 'cannot start' out", restartBlocked, backUp)
+	t.Log("a share that is mounted after the start")
+	h.follow(t, "umount /mnt/backup", "! "+backUp, restartBlocked, "mount --bind /srv/share /mnt/backup", backUp)
+	t.Log("a share directly below the root, behind a link")
+	h.follow(t, "systemctl stop swarmdr && umount /mnt/backup && mv /mnt/backup /nas && ln -s /nas /mnt/backup",
+		"mount --bind /srv/share /nas && swarmdr setup", restartBlocked, backUp)
+	for _, dir := range []string{"/etc", "/usr", "/var", "/run"} {
+		h.follow(t, "touch /proc/$(systemctl show --value --property MainPID swarmdr)/root"+dir+"/file 2>&1 | grep Read-only")
+	}
+}
