@@ -6,6 +6,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -88,6 +89,12 @@ func resolveOther(table mounts.Table, path string) (string, error) {
 		return filepath.Clean(path), nil
 	}
 	return resolved, err
+}
+
+// mountsOfVolume returns what dockerd has mounted for a volume. Docker 20.10 reads a volume's creation time there, so it can
+// neither inspect nor list the volume while that mount blocks.
+func mountsOfVolume(name string) mounts.Table {
+	return slices.DeleteFunc(mounts.Read(), func(m mounts.Mount) bool { return !strings.HasSuffix(m.Point, "/volumes/"+name+"/_data") })
 }
 
 // noteBlocked sets Result.Blocked for the mounts of containers. Only a Check without mounts waits for its Timeout.

@@ -79,6 +79,9 @@ func (w *worker) hostPath(ctx context.Context, m engine.ContainerMount) (string,
 	}
 	known, found := w.usedVolumes.Load(m.Volume)
 	if !found {
+		if own := mountsOfVolume(m.Volume); len(own.Check(ctx, mounts.GlanceTimeout)) > 0 {
+			return own[0].Point, nil
+		}
 		v, err := w.Engine.Volume(ctx, m.Volume)
 		if err != nil || v == nil {
 			return m.Path, err

@@ -94,7 +94,7 @@ func (w *worker) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	names, err := w.Engine.VolumeNames(ctx)
+	names, err := w.namesForSlots(ctx)
 	if err != nil {
 		return err
 	}
@@ -151,6 +151,16 @@ func (w *worker) lastingData(ctx context.Context, c engine.Container) []workload
 		return nil
 	}
 	return data
+}
+
+// namesForSlots lists the volumes only if slotsOf needs them, because the list can block: see mountsOfVolume.
+func (w *worker) namesForSlots(ctx context.Context) ([]string, error) {
+	for _, m := range w.Mounts {
+		if m.Kind != workload.Bind && strings.Contains(m.Source, workload.AnySlot) {
+			return w.Engine.VolumeNames(ctx)
+		}
+	}
+	return nil, nil
 }
 
 // slotsOf returns the data of a mount with its slots expanded, or as it is if its share cannot show them.

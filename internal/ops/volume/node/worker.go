@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
@@ -265,6 +266,9 @@ type location struct {
 func (w *worker) volume(ctx context.Context, name string) (*engine.Volume, error) {
 	if w.Op == Inspect {
 		return nil, nil
+	}
+	if blocked := mountsOfVolume(name).Check(ctx, mounts.Timeout); len(blocked) > 0 {
+		return nil, blocked[0]
 	}
 	return w.Engine.Volume(ctx, name)
 }
