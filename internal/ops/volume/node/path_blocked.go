@@ -100,6 +100,8 @@ func mountsOfVolume(name string) mounts.Table {
 // noteBlocked sets Result.Blocked for the mounts of containers. Only a Check without mounts waits for its Timeout.
 func (w *worker) noteBlocked(ctx context.Context, containers []engine.Container) {
 	table := mounts.Read()
+	ofVolumes := slices.DeleteFunc(slices.Clone(table), func(m mounts.Mount) bool { return filepath.Base(m.Point) != "_data" })
+	ofVolumes.Check(ctx, mounts.GlanceTimeout) // or hostPath would wait for one after another
 	var used mounts.Table
 	for _, c := range containers {
 		for _, m := range c.Mounts {
