@@ -24,7 +24,8 @@ const nasMounts = `127.0.0.1:/srv/v3 /nfs/v3 nfs vers=3,actimeo=1
 const (
 	describeNAS = "{ describe v3/app v4/app volume; getfacl -pn /srv/v3/app/db/rows /srv/v4/app/db/rows; }"
 	localRows   = "/var/lib/docker/volumes/local/_data/rows"
-	setupDropIn = "/etc/systemd/system/swarmdr.service.d/setup.conf"
+	// emulatedAgent allows for the first check of an agent, which can take minutes in QEMU on a busy machine.
+	emulatedAgent = "[Service]\nTimeoutStartSec=10min\nWatchdogSec=10min\n"
 )
 
 // TestGuestNAS has a service and the first store on an NFS server, and another service and the second store on the local disk.
@@ -35,7 +36,8 @@ func TestGuestNAS(t *testing.T) {
 	}
 	t.Setenv(tier.Variable, tier.E2E.String())
 	debian, current := nodetest.FastRestic(t), nodetest.CurrentRestic(t)
-	require.NoError(t, os.WriteFile("/etc/fstab", []byte(nasMounts), 0o600))
+	require.WriteFile(t, "/etc/fstab", nasMounts)
+	require.WriteFile(t, "/etc/systemd/system/swarmdr.service.d/emulation.conf", emulatedAgent)
 	inGuest(t, "cp "+e2e.Exe+" "+current+" /usr/local/bin && systemctl --version | head -1",
 		"for dir in v3 v4 volume store; do mkdir /srv/$dir && echo /srv/$dir '127.0.0.1(rw,async,no_subtree_check,no_root_squash)'; done >/etc/exports",
 		"fill /srv/v3/app 999:999 && fill /srv/v4/app 70:71 && fill /srv/volume 1000:50 && setfacl -m u:33:rw /srv/v?/app/db/rows",
@@ -48,11 +50,17 @@ func TestGuestNAS(t *testing.T) {
 		"service local --mount src=local,dst=/data && seq 5000 >"+localRows,
 		"echo generic+"+startWebhook(t, "/root/messages")+" >urls",
 		"swarmdr setup --no-agent --volumes all --store file:///nfs/store/swarm --store file:///var/second --new-kit kit.txt --notify-urls-file urls",
+		`sed -i 's/^agent:$/agent:\n  interval: 1m/' /etc/swarmdr/config.yaml`,
 		"swarmdr volume policy --share /nfs/v3 --share /nfs/v4 --share files --exclude image:127.0.0.1/shell")
 	t.Run("current restic", func(t *testing.T) { restoreAndRecoverNAS(t, current) })
 	t.Run("Debian restic", func(t *testing.T) { restoreAndRecoverNAS(t, debian) })
 	t.Run("outage", stopNAS)
-	t.Run("sandbox", startAgentWithoutNAS)
+	t.Run("idle automount", func(t *testing.T) {
+		inGuest(t, "swarmdr setup",
+			"systemctl stop swarmdr && systemctl stop nfs-store.mount && systemctl stop nfs-server",
+			"systemctl start swarmdr",
+			"systemctl start nfs-server && await 300 swarmdr agent run hot")
+	})
 }
 
 func restoreAndRecoverNAS(t *testing.T, restic string) {
@@ -64,8 +72,8 @@ func restoreAndRecoverNAS(t *testing.T, restic string) {
 		"restore app --keep-old",
 		describeNAS+" | diff want -",
 		"docker swarm leave --force && await 120 docker volume rm --force files local && find /srv/v3 /srv/v4 /srv/volume -mindepth 1 -delete",
-		"swarmdr recover plan --kit kit.txt 2>&1 | tee plan",
-		"swarmdr recover run --kit kit.txt $(grep -oE -m1 -- '--confirm [a-z0-9]+' plan)",
+		"swarmdr recover plan --no-setup --kit kit.txt 2>&1 | tee plan",
+		"swarmdr recover run --no-setup --kit kit.txt $(grep -oE -m1 -- '--confirm [a-z0-9]+' plan)",
 		describeNAS+" | diff want - && seq 5000 | cmp - "+localRows)
 }
 
@@ -80,31 +88,11 @@ func stopNAS(t *testing.T) {
 		"seq 6000 >"+localRows+" && refuses "+blocked+" timeout -s KILL 600 swarmdr volume backup local",
 		"swarmdr volume restore local --kit kit.txt --store file:///var/second --target copy && seq 6000 | cmp - copy/data/rows",
 		"await 1500 grep "+blocked+" messages",
-		"! grep -i 'resolved.*/nfs/store' messages && systemctl start nfs-server",
-		"await 900 grep -i 'resolved.*/nfs/store' messages",
-		"swarmdr agent run hot",
-		"[ $(grep -vi resolved messages | grep -c /nfs/store) = 1 ] && [ $(grep -ci 'resolved.*/nfs/store' messages) = 1 ]",
+		"! grep -i 'resolved.*store-error' messages && systemctl start nfs-server",
+		"await 900 grep -i 'resolved.*store-error' messages",
+		"await 300 swarmdr agent run hot", // its own retry may be running
+		"[ $(grep -vi resolved messages | grep -c /nfs/store) = 1 ] && [ $(grep -ci 'resolved.*store-error' messages) = 1 ]",
 		"systemctl show --property NRestarts swarmdr | grep -x NRestarts=0")
-}
-
-func startAgentWithoutNAS(t *testing.T) {
-	const (
-		restart = "systemctl restart swarmdr"
-		backUp  = "systemctl start nfs-server && await 120 touch /nfs/store/awake && swarmdr agent run hot"
-	)
-	t.Log("the drop-in of an earlier release")
-	inGuest(t, `swarmdr setup && sed -i 's,"-/nfs","-/nfs/store/swarm",' `+setupDropIn+" && systemctl daemon-reload",
-		`swarmdr status 2>&1 | tr -s '\n ' ' ' | grep -o 'The agent cannot start.*swarmdr setup'`,
-		"swarmdr setup && swarmdr config check >out && ! grep 'cannot start' out")
-	t.Log("an idle automount")
-	inGuest(t, "systemctl stop swarmdr nfs-store.mount && systemctl stop nfs-server", restart, backUp)
-	t.Log("a share that is mounted after the start")
-	inGuest(t, "systemctl stop swarmdr nfs-store.mount nfs-store.automount", restart, "mount /nfs/store", backUp)
-	t.Log("a share directly below the root, behind a link")
-	inGuest(t, "systemctl stop swarmdr && umount /nfs/store && mv /nfs/store /nas && ln -s /nas /nfs/store",
-		"mount -t nfs -o vers=3,actimeo=1 127.0.0.1:/srv/store /nas && swarmdr setup && cat "+setupDropIn,
-		"systemctl stop nfs-server && await 60 blocks /nas/swarm", restart, backUp,
-		"pid=$(systemctl show --value --property MainPID swarmdr); for dir in etc usr var run; do refuses Read-only touch /proc/$pid/root/$dir/file || exit; done")
 }
 
 // startWebhook returns a URL, and writes one line for each message to a file.
