@@ -37,7 +37,7 @@ func serverIdentities(dir string, except []string) (all []string) {
 	if err != nil {
 		return nil
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	queue := []string{"."}
 	for i := 0; i < min(len(queue), maxServerDirs); i++ {
 		id, isServer := serverIdentity(root, queue[i])
