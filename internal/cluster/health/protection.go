@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -87,7 +88,8 @@ func (a *assessment) findNode(n NodeReport) {
 	}
 	switch {
 	case n.Err == nil && len(n.Blocked) > 0:
-		add(quorum.CodeDataNode, "on %s, %s. Check its server, and the network to it. The backups of all other data continue", n.Name(), words.List(n.Blocked))
+		add(quorum.CodeDataNode, "on %s, %s. Check the file server, and the network to it. The backups of all other data continue",
+			n.Name(), strings.Join(n.Blocked, "; "))
 	case n.Err == nil || len(services) == 0:
 	case !n.Ready && !n.Manager:
 		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan` on a manager",

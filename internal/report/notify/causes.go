@@ -7,14 +7,17 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// explains extends Report.Explains to the failing schedules, whose subject is their command here.
+// explains extends Report.Explains to blocked mounts, and to the failing schedules, whose subject is their command here.
 func explains(r *health.Report, cause, f finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
 	runs := func(command string) bool { return strings.HasPrefix(cause.subject+" ", command+" ") }
 	switch {
+	case cause.code == quorum.CodeStore && f.code == quorum.CodeDataNode: // one NAS usually has both
+		return mounts.NamesBlocked(cause.text) && mounts.NamesBlocked(f.text)
 	case cause.code != quorum.CodeSchedule:
 		return r.Explains(quorum.Finding{Code: cause.code, Subject: cause.subject}, quorum.Finding{Code: f.code, Subject: f.subject})
 	case cause.isStoreFailure && health.IsHealedByBackup(f.code):

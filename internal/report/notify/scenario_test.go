@@ -19,7 +19,7 @@ import (
 // TestScenarios runs the files in testdata. Each line of a case is a report:
 //
 //	TIME quorum=STATUS fail=NAME:RUNS missed=NAME:SLOTS runs=NAME disk=HOST bad=NAME stale=HOURS churn=ELECTIONS
-//	  warning=CODE many=COUNT retried=NAME:RUNS fresh=NAME listed=no replaced=CLUSTER successor=HOST agents=a,b*,c!
+//	  warning=CODE blocked=CODE many=COUNT retried=NAME:RUNS fresh=NAME listed=no replaced=CLUSTER successor=HOST agents=a,b*,c!
 //	restart
 //	on KIND,…
 //
@@ -111,6 +111,8 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeLost, Status: quorum.StatusCritical, Text: "not told twice"})
 	case "warning":
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: value})
+	case "blocked":
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: "the mount /" + value + " does not answer"})
 	case "fail":
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Failures: n, Last: &health.Run{Exit: 6, Error: "store: no room"}})
 	case "missed":
