@@ -23,7 +23,7 @@ const nasMounts = `127.0.0.1:/srv/v3 /nfs/v3 nfs vers=3,actimeo=1
 
 const (
 	describeNAS = "{ describe v3/app v4/app volume; getfacl -pn /srv/v3/app/db/rows /srv/v4/app/db/rows; }"
-	localRows   = "/var/lib/docker/volumes/local/_data/rows"
+	localRows   = "/var/lib/docker/volumes/local1/_data/rows"
 	// emulatedAgent allows for the first check of an agent, which can take minutes in QEMU on a busy machine.
 	emulatedAgent = "[Service]\nTimeoutStartSec=10min\nWatchdogSec=10min\n"
 )
@@ -47,7 +47,7 @@ func TestGuestNAS(t *testing.T) {
 		`tar -ch /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*\.so[^ ]*') | docker import - 127.0.0.1/shell`,
 		"service app --mount type=bind,src=/nfs/v3/app,dst=/v3 --mount type=bind,src=/nfs/v4/app,dst=/v4 "+
 			`--mount 'src=files,dst=/volume,volume-opt=type=nfs,volume-opt=device=:/srv/volume,"volume-opt=o=addr=127.0.0.1,nfsvers=4.2,actimeo=1"'`,
-		"service local --mount src=local,dst=/data && seq 5000 >"+localRows,
+		"service local --mount src=local{{.Task.Slot}},dst=/data && seq 5000 >"+localRows,
 		"echo generic+"+startWebhook(t, "/root/messages")+" >urls",
 		"swarmdr setup --no-agent --volumes all --store file:///nfs/store/swarm --store file:///var/second --new-kit kit.txt --notify-urls-file urls",
 		`sed -i 's/^agent:$/agent:\n  interval: 1m/' /etc/swarmdr/config.yaml`,
@@ -71,7 +71,7 @@ func restoreAndRecoverNAS(t *testing.T, restic string) {
 		"echo damaged | tee "+rows+" && chown 0:0 "+rows+" && setfacl -b "+rows,
 		"restore app --keep-old",
 		describeNAS+" | diff want -",
-		"docker swarm leave --force && await 120 docker volume rm --force files local && find /srv/v3 /srv/v4 /srv/volume -mindepth 1 -delete",
+		"docker swarm leave --force && await 120 docker volume rm --force files local1 && find /srv/v3 /srv/v4 /srv/volume -mindepth 1 -delete",
 		"swarmdr recover plan --no-setup --kit kit.txt 2>&1 | tee plan",
 		"swarmdr recover run --no-setup --kit kit.txt $(grep -oE -m1 -- '--confirm [a-z0-9]+' plan)",
 		describeNAS+" | diff want - && seq 5000 | cmp - "+localRows)
@@ -86,12 +86,13 @@ func stopNAS(t *testing.T) {
 		"systemctl restart swarmdr",
 		"refuses "+blocked+" timeout -s KILL 300 swarmdr status",
 		"seq 6000 >"+localRows+" && refuses "+blocked+" timeout -s KILL 600 swarmdr volume backup local",
-		"swarmdr volume restore local --kit kit.txt --store file:///var/second --target copy && seq 6000 | cmp - copy/data/rows",
+		"swarmdr volume restore local --kit kit.txt --store file:///var/second --target copy && seq 6000 | cmp - $(find copy -name rows | grep . || echo none)",
 		"await 1500 grep "+blocked+" messages",
 		"! grep -i 'resolved.*store-error' messages && systemctl start nfs-server",
 		"await 900 grep -i 'resolved.*store-error' messages",
 		"await 300 swarmdr agent run hot", // its own retry may be running
 		"[ $(grep -vi resolved messages | grep -c /nfs/store) = 1 ] && [ $(grep -ci 'resolved.*store-error' messages) = 1 ]",
+		"! grep -viE 'resolved|/nfs/store|disk is slow' messages", // the emulated disk is slow
 		"systemctl show --property NRestarts swarmdr | grep -x NRestarts=0")
 }
 

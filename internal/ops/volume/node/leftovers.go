@@ -157,7 +157,7 @@ func (s *leftoverSearch) addContainers(ctx context.Context, docker LeftoverSourc
 var anonymousVolume = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 func (s *leftoverSearch) addVolumes(ctx context.Context, docker LeftoverSource) error {
-	names, err := docker.VolumeNames(ctx)
+	names, err := volumeNames(ctx, docker.VolumeNames)
 	if err != nil {
 		for d, l := range s.found {
 			l.Path = cmp.Or(l.Path, filepath.Join(s.dataRoot, "volumes", d.Source, "_data"))
@@ -166,6 +166,10 @@ func (s *leftoverSearch) addVolumes(ctx context.Context, docker LeftoverSource) 
 	}
 	var skipped error
 	for _, name := range slices.DeleteFunc(names, anonymousVolume.MatchString) {
+		if len(mountsOfVolume(name).Check(ctx, mounts.GlanceTimeout)) > 0 {
+			s.at(workload.Data{Kind: workload.Volume, Source: name}).IsShared = true
+			continue
+		}
 		v, err := docker.Volume(ctx, name)
 		if err != nil {
 			return err

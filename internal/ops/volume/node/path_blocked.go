@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -97,11 +99,35 @@ func mountsOfVolume(name string) mounts.Table {
 	return slices.DeleteFunc(mounts.Read(), func(m mounts.Mount) bool { return !strings.HasSuffix(m.Point, "/volumes/"+name+"/_data") })
 }
 
+var isVolumeData = regexp.MustCompile(`/volumes/[^/]+/_data$`).MatchString
+
+// blockedVolumes returns the mounts of volumes that do not answer at once.
+func blockedVolumes(ctx context.Context) mounts.Table {
+	all := slices.DeleteFunc(mounts.Read(), func(m mounts.Mount) bool { return !isVolumeData(m.Point) })
+	all.Check(ctx, mounts.GlanceTimeout) // so that the waits overlap
+	return slices.DeleteFunc(all, func(m mounts.Mount) bool { return len(mounts.Table{m}.Check(ctx, mounts.GlanceTimeout)) == 0 })
+}
+
+// volumeNames calls list, unless that could block. It then reads the directory of the local volumes.
+func volumeNames(ctx context.Context, list func(context.Context) ([]string, error)) ([]string, error) {
+	blocked := blockedVolumes(ctx)
+	if len(blocked) == 0 {
+		return list(ctx)
+	}
+	entries, err := os.ReadDir(filepath.Join(blocked[0].Point, "../.."))
+	var names []string
+	for _, entry := range entries {
+		if entry.IsDir() {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, err
+}
+
 // noteBlocked sets Result.Blocked for the mounts of containers. Only a Check without mounts waits for its Timeout.
 func (w *worker) noteBlocked(ctx context.Context, containers []engine.Container) {
 	table := mounts.Read()
-	ofVolumes := slices.DeleteFunc(slices.Clone(table), func(m mounts.Mount) bool { return filepath.Base(m.Point) != "_data" })
-	ofVolumes.Check(ctx, mounts.GlanceTimeout) // or hostPath would wait for one after another
+	blockedVolumes(ctx) // or hostPath would wait for one after another
 	var used mounts.Table
 	for _, c := range containers {
 		for _, m := range c.Mounts {

@@ -153,11 +153,11 @@ func (w *worker) lastingData(ctx context.Context, c engine.Container) []workload
 	return data
 }
 
-// namesForSlots lists the volumes only if slotsOf needs them, because the list can block: see mountsOfVolume.
+// namesForSlots lists the volumes only if slotsOf needs them.
 func (w *worker) namesForSlots(ctx context.Context) ([]string, error) {
 	for _, m := range w.Mounts {
 		if m.Kind != workload.Bind && strings.Contains(m.Source, workload.AnySlot) {
-			return w.Engine.VolumeNames(ctx)
+			return volumeNames(ctx, w.Engine.VolumeNames)
 		}
 	}
 	return nil, nil
