@@ -5,7 +5,7 @@
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
 //	compare*.go                  whether a new backup is suspect
-//	state.go                     whether the files on a node are still those of a backup
+//	state.go                     whether the files on a node still match a backup
 //	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// LastGoodCopies returns those of the backups that must stay, because they have the last good copy of shared data in their
+// LastGoodCopies returns the backups that must stay, because they have the last good copy of shared data in their
 // store. The values name the services that want this data. Such a copy may be in an old backup of any service, since the
 // copying passes from one to another.
 func (x *Inventory) LastGoodCopies(all []*volumes.Backup) map[*volumes.Backup][]string {

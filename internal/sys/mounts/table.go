@@ -11,7 +11,7 @@ import (
 // Mount is a line of mountinfo, see proc_pid_mountinfo(5). It shows the directory Root of a file system at Point.
 type Mount struct {
 	ID, Parent, Device, Root, Point, Kind, Source string
-	// Options are those of the file system.
+	// Options are the options of the file system.
 	Options string
 }
 

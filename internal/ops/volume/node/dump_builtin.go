@@ -43,7 +43,10 @@ const (
 PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
 [ -n "$PGUSER$PGPASSWORD" ] || PGUSER=$(setting POSTGRESQL_USERNAME POSTGRESQL_USER) PGPASSWORD=$(setting POSTGRESQL_PASSWORD)
 superuser_password=$(setting POSTGRESQL_POSTGRES_PASSWORD POSTGRES_POSTGRES_PASSWORD)
-[ -z "$superuser_password" ] || { [ "${PGUSER:-postgres}" = postgres ] && [ -n "$PGPASSWORD" ]; } || PGUSER=postgres PGPASSWORD=$superuser_password
+has_superuser() { [ "${PGUSER:-postgres}" = postgres ] && [ -n "$PGPASSWORD" ]; }
+if [ -n "$superuser_password" ] && ! has_superuser; then
+	PGUSER=postgres PGPASSWORD=$superuser_password
+fi
 export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 `
 	// The new server has the superuser already, which can be neither dropped nor created.

@@ -12,7 +12,7 @@ import (
 // mountEntry shows the directory root of a file system at point. export names that file system on its server.
 type mountEntry struct {
 	device, root, point, kind, export string
-	// source and options are those of mount(8).
+	// source and options are as for mount(8).
 	source, options string
 }
 
