@@ -23,15 +23,15 @@ import (
 // The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
 // be slow and the state of a swarm may take hundreds of MB.
 const (
-	topicStore    = "store"    // the newest snapshots in the stores, the spool, and the backups of data
-	topicChanges  = "changes"  // the latest changes in the log
-	topicRoots    = "roots"    // the CA certificates in the log
-	topicVoters   = "voters"   // the voters in the log
-	topicKit      = "kit"      // updates and reports the records of the recovery kit
-	topicCauses   = "causes"   // why this manager is down, or would be after a restart
-	topicStanding = "standing" // whether this host was replaced
-	topicRestart  = "restart"  // not a query: restarts a dockerd without overlay networks
-	topicSandbox  = "sandbox"  // not a query: restarts the agent with access to the current data root
+	topicStore    = "store"        // the newest snapshots in the stores, the spool, and the backups of data
+	topicChanges  = "changes"      // the latest changes in the log
+	topicRoots    = "roots"        // the CA certificates in the log
+	topicVoters   = "voters"       // the voters in the log
+	topicKit      = "kit"          // updates and reports the records of the recovery kit
+	topicCauses   = "causes"       // why this manager is down, or would be after a restart
+	topicStanding = standing.Topic // whether this host was replaced
+	topicRestart  = "restart"      // not a query: restarts a dockerd without overlay networks
+	topicSandbox  = "sandbox"      // not a query: restarts the agent with access to the current data root
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
 	TopicRuns = "runs"
@@ -93,7 +93,7 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 	case topicCauses:
 		return queryCauses(ctx, h)
 	case topicStanding:
-		return Observed{Standing: new(standing.Check(ctx, h, standingStoreTimeout))}, nil
+		return Observed{Standing: new(standing.Check(ctx, h, standing.QueryStoreTimeout))}, nil
 	case topicRestart:
 		return Observed{}, restartForOverlay(ctx, h)
 	case topicSandbox:

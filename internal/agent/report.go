@@ -2,7 +2,6 @@ package agent
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -24,13 +23,13 @@ func (w *watcher) report() *health.Report {
 	if v := w.a.sentry.current().Verdict; v != nil && !v.IsProvisional {
 		r.Replaced = v
 	}
+	r.DemotedBy = w.a.sentry.current().DemotedBy
 	r.Local.Returned = w.a.returned.findings()
 	r.Autopilot = w.a.pilot.Status()
 	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes
 	if !errors.Is(w.failure, errDemoted) {
 		r.Local.Shipping = w.a.shippingHealth()
 	} else if w.a.config().Autopilot.Managers == 0 { // a spare needs the key
-		r.Local.Hostname, _ = os.Hostname()
 		r.Local.Causes = slices.Concat(r.Local.Causes, health.FindKeyOnWorker(w.a.host()))
 	}
 	if store.ServicesError != "" {

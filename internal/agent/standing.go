@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -13,28 +14,29 @@ import (
 )
 
 const (
-	// standingStoreTimeout allows for a slow store. Work waits only for standing.Timeout.
-	standingStoreTimeout = time.Minute
 	// The pause between two decisions grows with the time since the last change, within these limits.
 	minDecisionPause = 15 * time.Second
 	maxSilentPause   = 5 * time.Minute
 	maxDecisionPause = time.Hour
 	// A longer delay between two rounds means that the machine was suspended.
 	maxRoundDelay = 30 * time.Second
+	// rewindTimeout is how long a rewind may keep a manager out of its swarm without an alarm.
+	rewindTimeout = 10 * time.Minute
 )
 
 // sentry records when this host is part of a working swarm, and decides after each silence whether it was replaced.
 // Only run uses the fields from record on.
 type sentry struct {
 	a        *Agent
+	started  time.Time
 	requests chan chan struct{}
 	// latest is nil until the first round has ended.
 	latest atomic.Pointer[standing.Record]
 	// ended is when the last round ended.
 	ended atomic.Pointer[time.Time]
 
-	record           standing.Record
-	changed, decided time.Time
+	record                   standing.Record
+	changed, decided, listed time.Time
 	// listing is the last observation of the stores, and reached is when one last answered.
 	listing *observation
 	reached time.Time
@@ -43,7 +45,7 @@ type sentry struct {
 
 func newSentry(a *Agent) *sentry {
 	now := time.Now()
-	return &sentry{a: a, requests: make(chan chan struct{}, 16), record: standing.Read(a.initial.StateDir), changed: now, reached: now}
+	return &sentry{a: a, started: now, requests: make(chan chan struct{}, 16), record: standing.Read(a.initial.StateDir), changed: now, reached: now}
 }
 
 // current returns the record without waiting.
@@ -58,6 +60,19 @@ func (s *sentry) isReplaced() bool { return s.current().Verdict != nil }
 
 // hasDecided is false while the first decision may yet hide the other problems of this host.
 func (s *sentry) hasDecided() bool { return s.latest.Load() != nil || s.isSettled() }
+
+// mayBeRewound reports whether this manager runs a rewind, or has just left its swarm while the agent was running. The other
+// managers of a rewind do that, and cannot ask anybody without a certificate. After any other departure, its peers raise the alarm.
+func (s *sentry) mayBeRewound() bool {
+	seen := s.current().Presence.Seen
+	if seen.Before(s.started) || time.Since(seen) > rewindTimeout {
+		return false
+	}
+	if id, _ := standing.Node(s.a.dir); id == "" && len(s.a.roster.Peers()) > 1 {
+		return true
+	}
+	return standing.IsRewinding(s.a.initial.StateDir)
+}
 
 // isSettled reports whether nothing has happened since this host was last known to be in the real swarm.
 func (s *sentry) isSettled() bool {
@@ -160,11 +175,9 @@ func (s *sentry) watchManager(ctx context.Context, isRequested bool) {
 	switch {
 	case isSilent, !works, r.Verdict != nil:
 		mayEnd := works && r.Verdict == nil && s.listing.err == nil
-		isConfirmed = (isRequested || mayEnd || s.isDue(maxSilentPause)) && s.decide(ctx)
+		isConfirmed = (isRequested || mayEnd || s.isDue(maxSilentPause)) && s.decideOrCutOff(ctx)
 	case isCutOff:
-		if isConfirmed = s.decide(ctx); !isConfirmed {
-			r.Presence = r.Presence.CutOff(s.reached)
-		}
+		isConfirmed = s.decideOrCutOff(ctx)
 	case r.Timeline.ID == "", len(r.Presence.Suspect(time.Now())) > 0:
 		if s.isDue(maxDecisionPause) {
 			s.decide(ctx)
@@ -173,8 +186,27 @@ func (s *sentry) watchManager(ctx context.Context, isRequested bool) {
 	if works && isConfirmed && r.Verdict == nil {
 		r.Presence = r.Presence.SeenAt(report.At.Round(0))
 		r.Term = report.Local.Term
+		s.rememberListing(ctx)
 	}
 	s.save()
+}
+
+func (s *sentry) decideOrCutOff(ctx context.Context) (isConfirmed bool) {
+	begin := time.Now().Round(0)
+	if isConfirmed = s.decide(ctx); isConfirmed {
+		s.reached = begin
+	} else {
+		s.record.Presence = s.record.Presence.CutOff(s.reached, begin)
+	}
+	return isConfirmed
+}
+
+// rememberListing does for a manager what each decision does for a worker.
+func (s *sentry) rememberListing(ctx context.Context) {
+	if time.Since(s.listed) >= s.pause(maxSilentPause) {
+		s.listed = time.Now()
+		s.record.Listing = cmp.Or(standing.AskSwarm(ctx, s.a.client, s.record.NodeID).Listing, s.record.Listing)
+	}
 }
 
 // isWorking is false during a cold backup too. That silence is too short to be kept.
@@ -197,13 +229,17 @@ func (s *sentry) isDue(maxPause time.Duration) bool {
 	if v := s.record.Verdict; v != nil && v.IsRemoved { // see returnTimeout
 		maxPause = minDecisionPause
 	}
-	return time.Since(s.decided) >= min(max(time.Since(s.changed)/10, minDecisionPause), maxPause)
+	return time.Since(s.decided) >= s.pause(maxPause)
+}
+
+func (s *sentry) pause(maxPause time.Duration) time.Duration {
+	return min(max(time.Since(s.changed)/10, minDecisionPause), maxPause)
 }
 
 // decide returns standing.Result.IsConfirmed.
 func (s *sentry) decide(ctx context.Context) (isConfirmed bool) {
 	s.save() // the child reads it
-	answer, _, err := s.a.program.query(ctx, 2*standingStoreTimeout, topicStanding)
+	answer, _, err := s.a.program.query(ctx, standing.QueryTimeout, topicStanding)
 	s.decided = time.Now()
 	if err != nil || answer.Standing == nil {
 		s.a.log.Debug("cannot decide whether this host was replaced", "err", err)
@@ -236,7 +272,7 @@ func (s *sentry) publish(before standing.Record) {
 		trySend(s.a.shipping.changed)
 		s.a.kit.wake()
 	}
-	if isFirst || v != before.Verdict {
+	if isFirst || v != before.Verdict || s.record.DemotedBy != before.DemotedBy {
 		s.a.watcher.wake()
 	}
 }

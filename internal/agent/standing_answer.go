@@ -32,11 +32,12 @@ func (a *Agent) AnswerStanding(ctx context.Context, r rpc.StandingRequest) repla
 		answer.Presence = own.Presence.Interrupted()
 	}
 	answer.Accepted = standing.Accepted(a.initial.StateDir)
+	answer.Refuted = own.Refuted
 	answer.Anchor = a.config().Kit.Anchor
 	answer.IsRecovering = standing.IsRecovering(a.initial.StateDir)
 	answer.Replaced = own.Verdict.Recovery()
 	if r.Alarm != "" && answer.Membership == replacement.Removed && !answer.IsRecovering {
-		a.returned.add(r)
+		a.returned.add(r.NodeID, health.FindReturned(r.Alarm, r.IP, answer.Successor != ""))
 		a.watcher.wake()
 	}
 	return answer
@@ -53,13 +54,13 @@ type returnedHost struct {
 	seen time.Time
 }
 
-func (h *returnedHosts) add(r rpc.StandingRequest) {
+func (h *returnedHosts) add(nodeID string, f quorum.Finding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byNode == nil {
 		h.byNode = map[string]returnedHost{}
 	}
-	h.byNode[r.NodeID] = returnedHost{health.FindReturned(r.Alarm, r.IP), time.Now()}
+	h.byNode[nodeID] = returnedHost{f, time.Now()}
 }
 
 func (h *returnedHosts) findings() (all []quorum.Finding) {

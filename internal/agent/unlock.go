@@ -76,12 +76,17 @@ func (a *Agent) unlockIfSafe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkBallots(a.collectBallots(ctx)); err != nil {
-		return err
+	refusal := checkBallots(a.collectBallots(ctx))
+	isRefused := func() bool { return refusal != nil && a.sentry.current().DemotedBy == "" } // a demoted manager gets no votes
+	if isRefused() {
+		return refusal
 	}
 	// A recovery may begin on this host while we wait for the votes and the stores.
 	if err := cmp.Or(a.sentry.check(ctx), a.checkMayUnlock()); err != nil {
 		return err
+	}
+	if isRefused() {
+		return refusal
 	}
 	return a.client.Unlock(ctx, key.Reveal())
 }

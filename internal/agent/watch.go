@@ -117,6 +117,9 @@ func (w *watcher) check(ctx context.Context) {
 	}
 	if err != nil {
 		local, _ := w.checker.local(ctx) // empty after an error
+		if local.Hostname == "" {
+			local.Hostname, _ = os.Hostname()
+		}
 		w.result = health.Result{Local: local, Quorum: unknownQuorum(err)}
 		return
 	}
@@ -192,7 +195,7 @@ func (w *watcher) publish() {
 	hasDecided := w.a.sentry.hasDecided()
 	r := w.report()
 	w.a.newest.Store(r)
-	if hasDecided {
+	if hasDecided && (r.Quorum.Status == quorum.StatusOK.String() || !w.a.sentry.mayBeRewound()) {
 		w.a.notifier.update(r)
 	}
 	w.moveTextfile(w.a.config().Metrics.Textfile)

@@ -97,7 +97,7 @@ func recoveryHints() []hintEntry {
 		{restore.ErrMoved, exitRefused, "to go back without a loss, retire the new host and restore here. To discard its changes, run `swarmdr recover rollback` there, or wipe it, and then add --discard-newer here"},
 		{restore.ErrServiceHeld, exitRefused, "release it before the retirement. `swarmdr services` shows how"},
 		{volume.ErrStillWriting, exitRefused, "stop a container outside the swarm with `docker stop` on its host, or let a job finish. Then plan the retirement again"},
-		{replacement.ErrReplaced, exitRefused, "run `swarmdr status` on this host for the next steps"},
+		{replacement.ErrReplaced, exitRefused, "run `swarmdr status` on that host for the next steps"},
 		{dockerd.ErrRetired, exitRefused, "back up on the new host"},
 		{restore.ErrManagerAlive, exitRefused, "recover on that manager, without --snapshot"},
 		{recovery.ErrRevivable, exitRefused, "start and unlock them to restore the quorum. To discard a manager's log instead, add --fenced NAME. To recover the only manager of a swarm anyway, add --method"},

@@ -37,7 +37,8 @@ killed.
 
 A manager that was down when the key was rotated is locked with the older key.
 
-On a host that was replaced while it was lost, the command refuses: see "swarmdr status".
+If one of the hosts was replaced or removed, the command unlocks none: see "swarmdr status"
+on that host. It can check another host only through an ssh:// address, and warns otherwise.
 ` + exitHelp,
 		Example: `  swarmdr key unlock --unlock-key-file /root/unlock.key
   swarmdr key unlock --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3

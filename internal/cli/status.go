@@ -90,8 +90,8 @@ Exit codes, the same as for quorum:
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
 	record := standing.Read(h.Config.StateDir)
 	if record.Verdict != nil {
-		if err := o.reportReplaced(ctx, s, h); err != nil {
-			return err
+		if found := standing.Check(ctx, h, health.RefreshTimeout); found.Verdict != nil {
+			return printReplaced(ctx, s, h, found.Known, o.json())
 		}
 	}
 	unfinished := findUnfinished(s, h.Config.StateDir)
@@ -105,9 +105,11 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	r, err := health.Refresh(ctx, h, records)
 	hasStoppedAgent := record.NodeID != "" && !records.HasAgent()
 	if hasStoppedAgent || r.Local.State == string(engine.StateLocked) {
-		if err := o.reportReplaced(ctx, s, h); err != nil {
-			return err
+		found := standing.Check(ctx, h, health.RefreshTimeout)
+		if found.Verdict != nil {
+			return printReplaced(ctx, s, h, found.Known, o.json())
 		}
+		r.DemotedBy = found.DemotedBy
 	}
 	hasNoLog := err != nil || r.Local.Index == 0 // a demoted manager may still know the voters
 	if hasNoLog && isWorker(ctx, h) {
@@ -139,13 +141,4 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		return exitStatus{int(summary.Status)}
 	}
 	return err
-}
-
-// reportReplaced returns nil, and prints nothing, unless this host was replaced.
-func (o *statusOptions) reportReplaced(ctx context.Context, s *terminal.Streams, h *host.Host) error {
-	v := standing.Check(ctx, h, health.RefreshTimeout).Verdict
-	if v == nil {
-		return nil
-	}
-	return printReplaced(ctx, s, h, v, o.json())
 }

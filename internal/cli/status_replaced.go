@@ -4,23 +4,23 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// replacedReport is the status of a replaced host.
+// replacedReport is the status of a host that was replaced or removed.
 type replacedReport struct {
 	Status   quorum.Status        `json:"status"`
 	Problems []quorum.Finding     `json:"problems"`
@@ -32,12 +32,16 @@ type replacedReport struct {
 		Retire   []string `json:"retire"`
 		Rejoin   []string `json:"rejoin"`
 		Overrule []string `json:"overrule"`
+		// Return follows Rejoin, on a manager. It is empty unless the host has the current data.
+		Return []string `json:"return,omitempty"`
 	} `json:"commands"`
+	// listing is nil if the host does not remember its node.
+	listing *replacement.Listing
 }
 
 // printReplaced returns the exit status of a critical finding.
-func printReplaced(ctx context.Context, s *terminal.Streams, h *host.Host, v *replacement.Verdict, asJSON bool) (err error) {
-	r := newReplacedReport(v, volume.FindLeftovers(ctx, h, v))
+func printReplaced(ctx context.Context, s *terminal.Streams, h *host.Host, known standing.Known, asJSON bool) (err error) {
+	r := newReplacedReport(known, volume.FindLeftovers(ctx, h, known), engine.OperatorSSH())
 	if asJSON {
 		err = terminal.WriteJSON(s.Out, r)
 	} else {
@@ -49,118 +53,117 @@ func printReplaced(ctx context.Context, s *terminal.Streams, h *host.Host, v *re
 	return exitStatus{int(r.Status)}
 }
 
-func newReplacedReport(v *replacement.Verdict, found volume.Leftovers) *replacedReport {
-	r := &replacedReport{Status: quorum.StatusCritical, Replaced: v, Leftovers: found}
+func newReplacedReport(known standing.Known, found volume.Leftovers, ssh []string) *replacedReport {
+	v := known.Verdict
+	r := &replacedReport{Status: quorum.StatusCritical, Replaced: v, Leftovers: found, listing: known.Listing}
 	r.Problems = []quorum.Finding{{
 		Code: quorum.CodeHostReplaced, Status: r.Status, Subject: v.Hostname, Text: v.String() + ". " + v.DescribeRunning(), Runbook: "old-hosts-back",
 	}}
-	r.Commands.Copy = r.copyCommands()
+	r.Commands.Copy = r.copyCommands(ssh)
 	r.Commands.Retire = append(r.leaveCommands(), "systemctl disable --now swarmdr")
 	r.Commands.Rejoin = slices.Concat(r.leaveCommands(), r.renameCommands(), []string{
 		"docker info 2>&1 | grep -q 'Swarm: active' || docker swarm join --availability drain --token TOKEN MANAGER",
 		"swarmdr setup",
 	})
 	r.Commands.Overrule = []string{"swarmdr recover accept"}
+	if v.IsOnlyRemoved() && !slices.ContainsFunc(r.Data, isStale) {
+		r.Commands.Rejoin = append(r.Commands.Rejoin, "docker info --format 'NEWID is {{.Swarm.NodeID}}'")
+		r.Commands.Return = r.returnCommands()
+	}
 	return r
 }
 
-// leaveCommands spare a node with a new ID, whose vote the recovered swarm may need. A node that has stopped reports
-// no ID, and leaves its containers behind.
-func (r *replacedReport) leaveCommands() []string {
-	id := r.Replaced.NodeID
-	return []string{
-		"if docker info 2>&1 | grep -qE " + shellQuote("Swarm: locked|NodeID: ("+id+")?$") + "; then docker swarm leave --force; fi",
-		"f=" + shellQuote("label=com.docker.swarm.node.id="+id) +
-			`; docker ps -aq -f is-task=true -f $f | xargs -r docker rm -f 2>/dev/null; ! docker ps -q -f is-task=true -f $f | grep .`, // dockerd may be removing them too
-	}
-}
+func isStale(l node.Leftover) bool { return !l.IsShared && l.CurrentOn != "" }
 
-// oldName marks the copied and the renamed data.
-func (r *replacedReport) oldName() string { return fmt.Sprintf("old-%.6s", r.Replaced.NodeID) }
-
-func (r *replacedReport) copyCommands() []string {
-	var paths, containers []string
-	for _, l := range outermostLeftovers(r.Data, func(l node.Leftover) bool { return !l.IsShared }) {
-		paths = append(paths, shellQuote("."+strings.ReplaceAll(l.Path, `\`, `\\`))) // tar reads escapes in names
-		for _, name := range l.Containers {
-			containers = append(containers, shellQuote(name))
-		}
-	}
-	if len(paths) == 0 {
-		return []string{}
-	}
-	lines := r.leaveCommands()
-	if len(containers) > 0 {
-		slices.Sort(containers)
-		lines = append(lines, "docker stop "+strings.Join(slices.Compact(containers), " "))
-	}
-	extract := "d=$(sudo mktemp -d " + shellQuote("/var/lib/"+r.oldName()+".XXXX") + ") && sudo tar -C $d -xpf - && echo $d"
-	return append(lines, "tar -C / --numeric-owner -cSf - "+strings.Join(paths, " ")+" | ssh NEWHOST "+shellQuote(extract))
-}
-
-// renameCommands move a volume's files out of the volume, where `docker volume prune` would delete them.
-func (r *replacedReport) renameCommands() (lines []string) {
-	for _, l := range outermostLeftovers(r.Data, func(l node.Leftover) bool { return l.IsMovable }) {
-		if l.DataRoot == "" {
-			lines = append(lines, moveOnceCommand(l.Path, l.Path+"."+r.oldName()))
-			continue
-		}
-		kept := filepath.Join(l.DataRoot, l.Source+"."+r.oldName())
-		lines = append(lines, moveOnceCommand(l.Path, kept), removeMovedVolumeCommand(l))
-	}
-	return lines
-}
-
-func moveOnceCommand(from, to string) string {
-	return fmt.Sprintf(`d=%s; test -e "$d" || mv %s "$d"`, shellQuote(to), shellQuote(from))
-}
-
-// removeMovedVolumeCommand removes a local volume only while its data directory is missing. That spares a volume
-// whose files were not moved, and a new volume of the same name.
-func removeMovedVolumeCommand(l node.Leftover) string {
-	const format = `d=%s; if test -d "${d%%/*}" && ! test -e "$d"; then docker volume rm %s; fi`
-	return fmt.Sprintf(format, shellQuote(l.Path), shellQuote(l.Source))
-}
-
-// outermostLeftovers returns the chosen data, without the paths that lie inside other chosen data.
-func outermostLeftovers(all []node.Leftover, isChosen func(node.Leftover) bool) (outer []node.Leftover) {
-	for _, l := range slices.SortedStableFunc(slices.Values(all), func(a, b node.Leftover) int { return cmp.Compare(a.Path, b.Path) }) {
-		if isChosen(l) && !slices.ContainsFunc(outer, func(o node.Leftover) bool { return volumes.IsWithin(l.Path, o.Path) }) {
-			outer = append(outer, l)
-		}
-	}
-	return outer
+// instruction is a label, its text, and the commands below it.
+type instruction struct {
+	label, text string
+	commands    []string
 }
 
 func (r *replacedReport) text(screen terminal.Screen) string {
 	var b strings.Builder
-	field := func(label string, style terminal.Style, text string, commands ...string) {
+	field := func(label string, style terminal.Style, text string) {
 		b.WriteString(screen.Field(label, terminal.LabelWidth, style, text))
-		for _, line := range commands {
-			b.WriteString(terminal.Command(terminal.LabelWidth, line))
-		}
 	}
-	v := r.Replaced
 	field(r.Status.String(), terminal.Bad, r.Problems[0].Text)
 	field("Agent", terminal.Plain, "The agent does not unlock, back up, ship or expire. It stops no container.")
 	for _, text := range r.warnings() {
 		field("warning", terminal.Warning, text)
 	}
 	b.WriteString("\n" + r.table(screen) + "\n")
-	field("To do", terminal.Plain, "As root on this host, and never on its successor, copy the data if you need it. Then retire or rejoin the host. "+
-		"Each of these leaves the old swarm for good, which stops its tasks here. See `swarmdr runbook "+r.Problems[0].Runbook+"`.")
-	if len(r.Commands.Copy) > 0 {
-		field("Copy", terminal.Plain, "Copy the data into a new directory on NEWHOST, which runs the recovered service:", r.Commands.Copy...)
+	for _, i := range r.instructions() {
+		field(i.label, terminal.Plain, i.text)
+		for _, line := range stopAtError(i.commands) {
+			b.WriteString(terminal.Command(terminal.LabelWidth, line))
+		}
 	}
-	field("Retire", terminal.Plain, "Keep the data, and take this host out of service:", r.Commands.Retire...)
+	return b.String()
+}
+
+// instructions puts the choice that cannot be taken back after any doubt.
+func (r *replacedReport) instructions() []instruction {
+	const (
+		shell = "Use a root shell on this host (`sudo -s`). See `swarmdr runbook old-hosts-back`."
+		leave = "copy the data if you need it. Then retire or rejoin this host, and never its successor. Each of these leaves the old swarm for good, " +
+			"which stops its tasks here. " + shell
+	)
+	v := r.Replaced
+	retire := instruction{"Retire", "Keep the data, and take this host out of service:", r.Commands.Retire}
+	exits := slices.Concat(r.copyInstructions(), []instruction{retire}, r.rejoinInstructions())
+	switch {
+	case len(r.Commands.Return) > 0:
+		return slices.Concat([]instruction{{"To do", r.describeCurrent() + " " + shell, nil}}, r.rejoinInstructions(), []instruction{retire})
+	case v.IsRemoved:
+		overrule := instruction{"Overrule", "Only if this host's swarm is the real one, and the host has not left it:", r.Commands.Overrule}
+		return slices.Concat([]instruction{{"To do", "First " + leave, nil}}, exits, []instruction{overrule})
+	}
+	return append([]instruction{
+		{"To do", "Which swarm is the real one? Only the backups show this recovery, and no manager confirms it. Check whether " + v.By + " runs your services.", nil},
+		{"Overrule", "If the recovery was a rehearsal or was given up, stop the swarm of " + v.By + ". Then let this host continue:", r.Commands.Overrule},
+		{"Otherwise", "If the swarm of " + v.By + " is the real one, " + leave, nil},
+	}, exits...)
+}
+
+func (r *replacedReport) describeCurrent() string {
+	if r.StoreError != "" {
+		return "This disk has the current data, unless somebody has restored it on another node. To bring its services back to it, follow Rejoin and Return."
+	}
+	return "This disk has the current data: no backup shows that the swarm has it elsewhere. To bring its services back to it, follow Rejoin and Return."
+}
+
+func (r *replacedReport) copyInstructions() []instruction {
+	if len(r.Commands.Copy) == 0 {
+		return nil
+	}
+	text := "Copy the data into a new directory on NEWHOST, which runs the recovered service:"
+	if excluded := r.list(func(l node.Leftover) bool { return !l.IsShared && l.IsExcluded }); excluded != "" {
+		text = "This omits what the backups exclude: " + excluded + ". " + text
+	}
+	return []instruction{{"Copy", text, r.Commands.Copy}}
+}
+
+func (r *replacedReport) rejoinInstructions() []instruction {
+	v := r.Replaced
 	role := "manager"
 	if v.IsWorker {
 		role = "worker"
 	}
-	field("Rejoin", terminal.Plain, fmt.Sprintf("Rename the stale data, and join as a drained node. `docker swarm join-token %s` on %s in the recovered swarm prints TOKEN and MANAGER:", role, v.By), r.Commands.Rejoin...)
-	field("", terminal.Plain, r.describeActivation())
-	field("Overrule", terminal.Plain, "Only if this host's swarm is the real one, and the host has not left it:", r.Commands.Overrule...)
-	return b.String()
+	action := "Keep all data in place"
+	if slices.ContainsFunc(r.Data, r.isRenamed) {
+		action = "Rename the stale data"
+	}
+	text := fmt.Sprintf("%s, and join as a drained node. `docker swarm join-token %s` on %s prints TOKEN and MANAGER:", action, role, v.By)
+	rejoin := instruction{"Rejoin", text, r.Commands.Rejoin}
+	if len(r.Commands.Return) == 0 {
+		return []instruction{rejoin, {"", r.describeActivation(), nil}}
+	}
+	text = "Then, on " + v.By + ", give the new node the old node's labels and constraints:"
+	if r.listing == nil {
+		text = "The old node's labels are not known, so add them yourself. " + text
+	}
+	check := "`swarmdr status` on " + v.By + " then names each service that still waits, and shows how to send back one that has moved away."
+	return []instruction{rejoin, {"Return", text, r.Commands.Return}, {"", check, nil}}
 }
 
 func (r *replacedReport) warnings() (all []string) {
@@ -172,7 +175,7 @@ func (r *replacedReport) warnings() (all []string) {
 		all = append(all, "If the recovery has kept this worker and its data, use `swarmdr recover worker` instead of the commands below.")
 	}
 	if shared := r.list(func(l node.Leftover) bool { return l.IsShared && l.HasWriter }); shared != "" {
-		all = append(all, "Tasks on this host can write to shared storage that the recovered swarm may use too: "+shared+". Retire this host now. It can rejoin later.")
+		all = append(all, "Tasks on this host can write to shared storage that the swarm of "+v.By+" may use too: "+shared+". If that swarm runs, retire this host now. It can rejoin later.")
 	}
 	if r.StoreError != "" {
 		all = append(all, "The backups cannot be read, so the list may be incomplete: "+r.StoreError)
@@ -185,8 +188,14 @@ func (r *replacedReport) warnings() (all []string) {
 
 func (r *replacedReport) describeActivation() string {
 	text := "The node gets no tasks until you activate it, as the runbook shows. Do that only if no other node has its host name, and no stale data is left in place."
-	if left := r.list(func(l node.Leftover) bool { return !l.IsShared && !l.IsMovable }); left != "" {
-		text += " These commands do not rename " + left + "."
+	if left := r.list(func(l node.Leftover) bool { return isStale(l) && !r.isRenamed(l) }); left != "" {
+		text += " Stale, but not safe to rename: " + left + "."
+	}
+	if left := r.list(func(l node.Leftover) bool { return !l.IsShared && !isStale(l) }); left != "" {
+		text += " Not renamed, because this may be the only copy: " + left + "."
+	}
+	if shared := r.list(func(l node.Leftover) bool { return l.IsShared }); shared != "" {
+		text += " Not renamed, because it is shared: " + shared + "."
 	}
 	return text
 }
@@ -212,10 +221,11 @@ func (r *replacedReport) table(screen terminal.Screen) string {
 	if r.StoreError != "" {
 		noBackup = "unknown"
 	}
-	rows := [][]string{{"DATA ON THIS DISK", "LAST WRITE", "LAST BACKUP", "SERVICE"}}
+	rows := [][]string{{"DATA ON THIS DISK", "LAST WRITE", "LAST BACKUP", "NOW ON", "SERVICE"}}
 	for _, l := range r.Data {
 		if !l.IsShared {
-			rows = append(rows, []string{l.String(), format(l.LastWrite, "unknown"), format(l.LastBackup, noBackup), cmp.Or(strings.Join(l.Services, ", "), "unknown")})
+			services := cmp.Or(strings.Join(l.Services, ", "), "unknown")
+			rows = append(rows, []string{l.String(), format(l.LastWrite, "unknown"), format(l.LastBackup, noBackup), cmp.Or(l.CurrentOn, "-"), services})
 		}
 	}
 	if len(rows) == 1 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
@@ -19,11 +20,16 @@ import (
 )
 
 func leftoverPath(path string) node.Leftover {
-	return node.Leftover{Data: workload.Data{Kind: workload.Bind, Source: path}, Path: path, IsMovable: true}
+	return node.Leftover{Data: workload.Data{Kind: workload.Bind, Source: path}, Path: path, IsMovable: true, CurrentOn: "n1"}
 }
 
 func leftoverVolume(dataRoot, name string) node.Leftover {
-	return node.Leftover{Data: workload.Data{Kind: workload.Volume, Source: name}, Path: dataRoot + "/volumes/" + name + "/_data", DataRoot: dataRoot, IsMovable: true}
+	return node.Leftover{Data: workload.Data{Kind: workload.Volume, Source: name}, Path: dataRoot + "/volumes/" + name + "/_data", DataRoot: dataRoot, IsMovable: true, CurrentOn: "n1"}
+}
+
+func reportOf(v *replacement.Verdict, found volume.Leftovers) *replacedReport {
+	known := standing.Known{Verdict: v, Listing: &replacement.Listing{Labels: map[string]string{"disk": "fast ssd"}}}
+	return newReplacedReport(known, found, []string{"ssh"})
 }
 
 func TestReplacedScreen(t *testing.T) {
@@ -33,17 +39,24 @@ func TestReplacedScreen(t *testing.T) {
 	db.Services = []string{"shop_db"}
 	db.LastWrite = lost
 	db.LastBackup = lost.Add(-14 * time.Minute)
-	r := newReplacedReport(v, volume.Leftovers{Data: []node.Leftover{leftoverPath("/srv/uploads"), db}})
+	r := reportOf(v, volume.Leftovers{Data: []node.Leftover{leftoverPath("/srv/uploads"), db}})
 	scenario.Golden(t, "testdata/screens/status-replaced.txt", r.text(terminal.Screen{Columns: 100}))
+
+	v.Recovered = time.Time{}
+	v.IsRemoved = true
+	v.Constraints = map[string][]string{"shop_db": {"node.id == " + v.NodeID}}
+	db.CurrentOn = ""
+	r = reportOf(v, volume.Leftovers{Data: []node.Leftover{db}})
+	scenario.Golden(t, "testdata/screens/status-removed.txt", r.text(terminal.Screen{Columns: 100}))
 }
 
 func TestReplacedWarnings(t *testing.T) {
 	share := node.Leftover{Data: workload.Data{Kind: workload.Bind, Source: "/mnt/nfs"}, IsShared: true, HasWriter: true}
 	fixed := leftoverPath("/etc/nginx")
 	fixed.IsMovable = false
-	r := newReplacedReport(&replacement.Verdict{IsWorker: true}, volume.Leftovers{Data: []node.Leftover{share, fixed}, StoreError: "denied"})
+	r := reportOf(&replacement.Verdict{IsWorker: true}, volume.Leftovers{Data: []node.Leftover{share, fixed}, StoreError: "denied"})
 	text := r.text(terminal.Screen{})
-	for _, want := range []string{"recover worker", "join-token worker", "may use too: path /mnt/nfs", "incomplete: denied", "do not rename path /etc/nginx"} {
+	for _, want := range []string{"recover worker", "join-token worker", "may use too: path /mnt/nfs", "incomplete: denied", "not safe to rename: path /etc/nginx"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -67,6 +80,7 @@ docker() {
 }
 ssh() { eval "$2"; }
 sudo() { if [ "$1" = mktemp ]; then mktemp -d copy.XXXX; else "$@"; fi; }
+df() { echo 2000; }
 swarmdr() { :; }
 systemctl() { :; }
 `
@@ -92,7 +106,7 @@ func TestReplacedCommandsCanBeRepeated(t *testing.T) {
 			require.NoError(t, os.WriteFile(l.Path+"/row", nil, 0o600))
 		}
 		require.NoError(t, os.WriteFile(dir+"/state", []byte(state+"\n"), 0o600))
-		c := newReplacedReport(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: data}).Commands
+		c := reportOf(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: data}).Commands
 		runOnReplacedHost(t, dir, slices.Concat(c.Copy, c.Copy, c.Retire, c.Retire, c.Rejoin, c.Rejoin))
 		calls, _ := os.ReadFile(dir + "/calls")
 		copies, _ := filepath.Glob(dir + "/copy.*")
@@ -111,7 +125,7 @@ func TestReplacedVolumeAfterAnInterruptedRejoin(t *testing.T) {
 	db := leftoverVolume(dir, "db")
 	require.NoError(t, os.MkdirAll(db.Path, 0o700))
 	require.NoError(t, os.Rename(db.Path, dir+"/db.old-abc"))
-	r := newReplacedReport(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: []node.Leftover{db}})
+	r := reportOf(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: []node.Leftover{db}})
 
 	runOnReplacedHost(t, dir, r.renameCommands())
 	if _, err := os.Stat(filepath.Dir(db.Path)); err == nil {
@@ -123,4 +137,29 @@ func TestReplacedVolumeAfterAnInterruptedRejoin(t *testing.T) {
 	if _, err := os.Stat(db.Path); err != nil {
 		t.Fatalf("the new volume of the same name was changed: %v", err)
 	}
+}
+
+func TestRejoinLeavesWhatIsNotKnownToBeStale(t *testing.T) {
+	only := leftoverPath("/srv/app/media")
+	only.CurrentOn = ""
+	r := reportOf(&replacement.Verdict{Recovered: time.Now()}, volume.Leftovers{Data: []node.Leftover{leftoverPath("/srv/app"), only}})
+	if lines := r.renameCommands(); len(lines) > 0 || !strings.Contains(r.text(terminal.Screen{}), "only copy: path /srv/app/media") {
+		t.Errorf("the screen is\n%s", r.text(terminal.Screen{}))
+	}
+}
+
+func TestCopyChecksBeforeItLeaves(t *testing.T) {
+	dir := t.TempDir()
+	media := leftoverPath(dir + "/app/[media]")
+	media.IsExcluded = true
+	require.WriteFile(t, media.Path+"/film", "")
+	require.WriteFile(t, dir+"/app/row", "")
+	require.WriteFile(t, dir+"/state", "Swarm: locked\n")
+	r := reportOf(&replacement.Verdict{NodeID: "abc"}, volume.Leftovers{Data: []node.Leftover{leftoverPath(dir + "/app"), media}})
+	pasted := strings.Join(stopAtError(r.Commands.Copy), "\n")
+
+	for _, fault := range []string{"ssh() { return 255; }", "sudo() { return 1; }", "df() { echo 1000; }"} {
+		runOnReplacedHost(t, dir, []string{fault + "\n" + pasted + "\ntest $? != 0 && ! test -e calls && ! ls -d copy.*"})
+	}
+	runOnReplacedHost(t, dir, []string{pasted, "grep leave calls", `test "$(find copy.* -type f -printf %f)" = row`})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
@@ -70,11 +71,27 @@ func FindReplaced(v *replacement.Verdict) (all quorum.Findings) {
 }
 
 // FindReturned is a manager's finding about a removed node.
-func FindReturned(hostname, ip string) quorum.Finding {
+func FindReturned(hostname, ip string, hasSuccessor bool) quorum.Finding {
+	fate := "removed"
+	if hasSuccessor {
+		fate = "replaced"
+	}
 	var all quorum.Findings
-	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was replaced, and is running again. The swarm gives it no tasks, but its disk may have "+
-		"writes that no backup has. Run `swarmdr status` on %s", hostname, oldHost(hostname, ip))
+	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was %s, and is running again. The swarm gives it no tasks, but its disk may have "+
+		"writes that no backup has. Run `swarmdr status` on %s", hostname, fate, oldHost(hostname, ip))
 	return all[0]
+}
+
+// IsLockedAfterDemotion reports whether an unlock is all that this host needs. That is then its only problem, because the
+// managers refuse its requests.
+func (r *Report) IsLockedAfterDemotion() bool {
+	return r.DemotedBy != "" && r.Local.State == string(engine.StateLocked)
+}
+
+func (r *Report) findDemoted() (all quorum.Findings) {
+	all.Add(quorum.StatusWarning, quorum.CodeLocked, r.Local.Hostname, "%s is locked, and was demoted while it was down. The swarm of %s still lists it. "+
+		"To let it take its present role, run `swarmdr key unlock`", r.Local.Hostname, r.DemotedBy)
+	return all
 }
 
 // oldHost adds the address, because the successor may have the same name.

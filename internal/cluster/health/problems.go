@@ -27,6 +27,9 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	if r.Replaced != nil {
 		return FindReplaced(r.Replaced)
 	}
+	if r.IsLockedAfterDemotion() {
+		return r.findDemoted()
+	}
 	all := slices.Clone(quorum.Findings(r.Quorum.Findings))
 	for i, f := range all {
 		if f.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup

@@ -45,6 +45,8 @@ type Report struct {
 	Autopilot *membership.Status `json:"autopilot,omitempty"`
 	// Replaced is set if this host was replaced. That is then its only problem.
 	Replaced *replacement.Verdict `json:"replaced,omitempty"`
+	// DemotedBy is the result of replacement.DemotedBy.
+	DemotedBy string `json:"-"`
 
 	// storesAreFresh means that Stores were read after Local.Shipping.
 	storesAreFresh bool

@@ -30,7 +30,13 @@ const (
 	managerTimeout = engineTimeout + 2*time.Second
 	// Timeout is how long an unlock or an operator waits for the stores.
 	Timeout = 20 * time.Second
+	// QueryStoreTimeout allows for a slow store in the query of Topic, and QueryTimeout limits that whole query.
+	QueryStoreTimeout = time.Minute
+	QueryTimeout      = 2 * QueryStoreTimeout
 )
+
+// Topic makes `swarmdr agent query` print the result of Check.
+const Topic = "standing"
 
 // Result is the result of Check.
 type Result struct {
@@ -47,6 +53,7 @@ type check struct {
 	client   *engine.Client
 	key      func() (unlock.Key, error)
 	cluster  string
+	logEnd   uint64
 	evidence replacement.Evidence
 }
 
@@ -54,6 +61,7 @@ type check struct {
 // left its swarm keeps its last verdict.
 func Check(ctx context.Context, h *host.Host, storeTimeout time.Duration) Result {
 	c := &check{Record: Read(h.Config.StateDir), host: h}
+	c.DemotedBy = ""
 	var err error
 	if c.client, err = h.Engine(); err != nil || !c.client.IsLocal() {
 		return Result{IsConfirmed: true} // the record is not about that dockerd
@@ -85,33 +93,41 @@ func (c *check) decide(ctx context.Context, storeTimeout time.Duration) (isConfi
 	c.Anchor = cmp.Or(c.host.Config.Kit.Anchor, c.Anchor)
 	hasLeader := c.inspectHost(ctx)
 	e.Managers = append(e.Managers, c.askManagers(ctx)...)
-	isRemoved := slices.ContainsFunc(e.Managers, func(a replacement.Answer) bool { return a.Membership == replacement.Removed })
 	confirming := slices.IndexFunc(e.Managers, replacement.Answer.Confirms)
 	switch v := replacement.Decide(*e); {
-	case v != nil && v.IsRemoved && isRemoved:
+	case v != nil && v.IsRemoved && c.hasLeaderIn(v.Timeline):
 	case v == nil && e.IsWorker && confirming >= 0:
 		c.Anchor = e.Managers[confirming].Anchor
+		c.Listing = e.Managers[confirming].Listing
 		c.setTimeline(e.Managers[confirming].Timeline)
 		isConfirmed = true
 	default:
 		isConfirmed = c.readStores(ctx, storeTimeout) && !e.IsWorker
 	}
-	if !hasLeader && e.Previous == nil && replacement.Decide(*e) != nil {
+	if !hasLeader && c.logEnd != c.ReplayedTo && replacement.Decide(*e) != nil {
 		c.readTimeline()
 	}
 	if c.Verdict = replacement.Decide(*e); c.Verdict != nil {
 		c.describeHost(c.Verdict)
 	}
+	c.Refuted = replacement.Refute(*e)
+	c.DemotedBy = replacement.DemotedBy(*e)
 	return isConfirmed
+}
+
+func (c *check) hasLeaderIn(timeline string) bool {
+	return slices.ContainsFunc(c.evidence.Managers, func(a replacement.Answer) bool { return a.Membership != "" && a.Timeline.ID == timeline })
 }
 
 func (c *check) inspectHost(ctx context.Context) (hasLeader bool) {
 	e := &c.evidence
 	stateDir := c.host.Config.StateDir
 	end, _ := raftlog.ReadEnd(os.DirFS(c.Dir), raftlog.End{}) // a worker has no log
+	c.logEnd = end.Index
 	e.HasLog = end.Index > 0
 	e.Timeline = cmp.Or(c.Timeline, workload.Lineage{}.Own())
 	e.Previous = c.Verdict
+	e.Refuted = c.Refuted
 	e.Accepted = Accepted(stateDir)
 	e.Overruled = overruledTimeline(stateDir, c.NodeID)
 	var own replacement.Answer
@@ -146,28 +162,9 @@ func (c *check) readTimeline() {
 		slog.Info("cannot read the timeline from the log", "err", err)
 		return
 	}
+	c.ReplayedTo = c.logEnd
 	t, _ := dir.LastRecovery()
 	c.setTimeline(workload.Fork{ID: cmp.Or(t.ID, snapshot.InitialTimeline), Started: t.Started})
-}
-
-// AskSwarm returns the membership of a node and the timeline. Both are empty unless the manager has a leader.
-func AskSwarm(ctx context.Context, client *engine.Client, nodeID string) replacement.Answer {
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-	defer cancel()
-	cluster, err := client.Cluster(ctx)
-	if err != nil {
-		return replacement.Answer{}
-	}
-	a := replacement.Answer{Membership: replacement.Member, Timeline: workload.ParseLineage(cluster.Labels).Own()}
-	switch node, err := client.FindNode(ctx, nodeID); {
-	case err != nil:
-		return replacement.Answer{}
-	case node == nil:
-		a.Membership = replacement.Removed
-	case node.Stale:
-		a.Membership = replacement.Stale
-	}
-	return a
 }
 
 // askManagers returns the answers, those from the newest timeline first.

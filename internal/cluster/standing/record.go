@@ -44,7 +44,14 @@ type Known struct {
 	// Managers are the last known raft addresses, which dockerd can forget.
 	Managers []string `json:"managers,omitempty"`
 	Anchor   string   `json:"anchor,omitempty"`
-	// Verdict is nil unless the host was replaced.
+	// ReplayedTo is the index at which the log has ended when Timeline was last read from it.
+	ReplayedTo uint64 `json:"replayed_to,omitempty"`
+	// Listing is nil until a manager has described this node.
+	Listing *replacement.Listing `json:"listing,omitempty"`
+	// Refuted and DemotedBy are the results of replacement.Refute and replacement.DemotedBy.
+	Refuted   []string `json:"refuted,omitempty"`
+	DemotedBy string   `json:"demoted_by,omitempty"`
+	// Verdict is nil unless the host was replaced or removed.
 	Verdict *replacement.Verdict `json:"verdict,omitempty"`
 }
 
@@ -102,6 +109,13 @@ func Overrule(stateDir string, v *replacement.Verdict) error {
 	return durable.WriteJSON(filepath.Join(stateDir, overruledFile), overruled{v.NodeID, v.Timeline, at})
 }
 
+// Accept rejects all recoveries until now.
+func Accept(stateDir string) error {
+	o := readFile[overruled](stateDir, overruledFile)
+	o.At = later(time.Now(), o.At)
+	return durable.WriteJSON(filepath.Join(stateDir, overruledFile), o)
+}
+
 // IsOverruled is false for a nil verdict.
 func IsOverruled(stateDir string, v *replacement.Verdict) bool {
 	return v != nil && overruledTimeline(stateDir, v.NodeID) == v.Timeline
@@ -114,7 +128,7 @@ func overruledTimeline(stateDir, nodeID string) string {
 	return ""
 }
 
-// Accepted returns when an operator has last overruled a verdict or rolled back a recovery on this host, or zero.
+// Accepted returns when an operator has last overruled a verdict, or undone a move or a recovery on this host, or zero.
 func Accepted(stateDir string) time.Time {
 	at := readFile[overruled](stateDir, overruledFile).At
 	if j, err := recovery.OpenJournal(stateDir); err == nil && j.Undo != nil {
@@ -127,6 +141,12 @@ func Accepted(stateDir string) time.Time {
 func IsRecovering(stateDir string) bool {
 	j, err := recovery.OpenJournal(stateDir)
 	return err == nil && j.IsRunning()
+}
+
+// IsRewinding reports whether a rewind is running on this host.
+func IsRewinding(stateDir string) bool {
+	j, err := recovery.OpenJournal(stateDir)
+	return err == nil && j.IsRunning() && j.Plan.Situation == recovery.Rewound
 }
 
 // isBeingRecovered reports whether a recovery has yet to decide what becomes of this host.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
@@ -67,7 +68,7 @@ func (c *check) readStore(ctx context.Context, store snapshot.Store) (found stor
 		return found, err
 	}
 	o := delta.HistoryOptions{Listed: recent, Period: delta.AllTime, Cache: map[snapshot.Name]*snapshot.Manifest{}}
-	if o.Trusted, err = c.signersOfKit(ctx, store); err != nil {
+	if o.Trusted, err = SignersOfKit(ctx, c.host, store, c.cluster, c.Anchor); err != nil {
 		return found, err
 	}
 	history, err := delta.ReadHistory(ctx, store, c.cluster, o)
@@ -89,14 +90,15 @@ func (c *check) readStore(ctx context.Context, store snapshot.Store) (found stor
 	return found, nil
 }
 
-// signersOfKit never returns an empty list, which would trust anybody.
-func (c *check) signersOfKit(ctx context.Context, store snapshot.Store) ([]string, error) {
-	ledger, err := kit.Read(ctx, store, c.cluster, c.Anchor)
+// SignersOfKit includes the managers of a recovered swarm, which this host has never met. It never returns an empty list, which
+// would trust anybody.
+func SignersOfKit(ctx context.Context, h *host.Host, store snapshot.Store, cluster, anchor string) ([]string, error) {
+	ledger, err := kit.Read(ctx, store, cluster, anchor)
 	if err != nil {
 		return nil, err
 	}
-	revoked, err := c.host.RevokedSigners()
-	return slices.DeleteFunc(ledger.Trusted(), func(s string) bool { return s != c.Anchor && slices.Contains(revoked, s) }), err
+	revoked, err := h.RevokedSigners()
+	return slices.DeleteFunc(ledger.Trusted(), func(s string) bool { return s != anchor && slices.Contains(revoked, s) }), err
 }
 
 func (c *check) isOwn(t *delta.Timeline) bool {

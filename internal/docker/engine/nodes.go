@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
@@ -18,6 +20,7 @@ type Node struct {
 	Hostname     string
 	State        string // ready, down, unknown, disconnected
 	Availability string // active, pause, drain
+	Labels       map[string]string
 
 	// These fields describe the node's raft member. They are zero if it has none.
 	Addr         string // host:port
@@ -53,6 +56,20 @@ func (c *Client) FindNode(ctx context.Context, nodeID string) (*Node, error) {
 	return nil, err
 }
 
+// ConstraintsOn returns the constraints that name a node ID, by the name of their service. It needs a leader.
+func (c *Client) ConstraintsOn(ctx context.Context, nodeID string) (map[string][]string, error) {
+	list, err := query(ctx, c, "list services", c.api.ServiceList, client.ServiceListOptions{})
+	found := map[string][]string{}
+	for _, s := range list.Items {
+		for _, constraint := range cmp.Or(s.Spec.TaskTemplate.Placement, &swarm.Placement{}).Constraints {
+			if (workload.Service{Constraints: []string{constraint}}).NamesNode(nodeID) {
+				found[s.Spec.Name] = append(found[s.Spec.Name], constraint)
+			}
+		}
+	}
+	return found, err
+}
+
 // Managers lists the managers, including stale nodes. It needs a leader.
 //
 // The list outlives the quorum. With two of three killed, it showed both as unreachable
@@ -78,6 +95,7 @@ func nodeOf(n swarm.Node) Node {
 		Hostname:     sanitize.Text(n.Description.Hostname),
 		State:        string(n.Status.State),
 		Availability: string(n.Spec.Availability),
+		Labels:       n.Spec.Labels,
 		Stale:        n.ManagerStatus == nil && n.Spec.Role == swarm.NodeRoleManager,
 	}
 	if m := n.ManagerStatus; m != nil {

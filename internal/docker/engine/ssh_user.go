@@ -37,13 +37,30 @@ func sshUsers() []sshUser {
 	}
 }
 
+// OperatorSSH returns the command with which a root shell runs ssh for the operator.
+func OperatorSSH() []string {
+	caller, err := user.LookupId(os.Getenv("SUDO_UID"))
+	if err != nil || caller.Uid == "0" || rootHasSSHFile(func(name string) bool { return strings.HasPrefix(name, "id_") }) {
+		return []string{"ssh"}
+	}
+	command := []string{"sudo", "-u", caller.Username}
+	if socket := callersAgent(caller.Uid, os.Getppid()); socket != "" {
+		command = append(command, "env", "SSH_AUTH_SOCK="+socket)
+	}
+	return append(command, "ssh")
+}
+
 func rootUsesSSH() bool {
+	return rootHasSSHFile(func(name string) bool { return !strings.HasPrefix(name, "authorized_keys") })
+}
+
+func rootHasSSHFile(matches func(name string) bool) bool {
 	root, err := user.LookupId("0")
 	if err != nil {
 		return true
 	}
 	files, _ := os.ReadDir(root.HomeDir + "/.ssh") // it may not exist
-	return slices.ContainsFunc(files, func(f os.DirEntry) bool { return !strings.HasPrefix(f.Name(), "authorized_keys") })
+	return slices.ContainsFunc(files, func(f os.DirEntry) bool { return matches(f.Name()) })
 }
 
 func (u sshUser) command(argv ...string) *exec.Cmd {

@@ -12,6 +12,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Volume is a volume on dockerd's host.
@@ -54,9 +56,9 @@ func (c *Client) CreateVolume(ctx context.Context, name string, options map[stri
 type Container struct {
 	ID, Name string
 	ImageID  string
-	// ServiceID and Service, its name, are empty unless the container belongs to a task.
-	ServiceID, Service string
-	Paused, Stopped    bool
+	// ServiceID, its name Service, and Stack are empty unless the container belongs to a task.
+	ServiceID, Service, Stack string
+	Paused, Stopped           bool
 	// Starting means that the container's health check has not passed yet.
 	Starting bool
 	// Connected means that it has a published port, or a network other than the default bridge.
@@ -94,6 +96,7 @@ func (c *Client) listContainers(ctx context.Context, o client.ContainerListOptio
 		if slices.Contains(item.Names, "/"+item.Labels["com.docker.swarm.task.name"]) {
 			one.ServiceID = item.Labels["com.docker.swarm.service.id"]
 			one.Service = item.Labels["com.docker.swarm.service.name"]
+			one.Stack = item.Labels[workload.StackLabel]
 		}
 		one.Stopped = item.State == container.StateExited || item.State == container.StateCreated || item.State == container.StateDead
 		one.Connected = slices.ContainsFunc(item.Ports, func(p container.PortSummary) bool { return p.PublicPort != 0 })

@@ -4,18 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Unlock sends this host's unlock key to all managers at once, and waits for them until the timeout.
-// If some managers stay locked, it returns both the outcomes and an error. On a replaced host it unlocks none, and
+// If some managers stay locked, it returns both the outcomes and an error. If one of them was replaced, it unlocks none, and
 // returns replacement.ErrReplaced.
 func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
 	key, err := h.UnlockKey(ctx)
@@ -36,12 +39,59 @@ func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.D
 			return nil, err
 		}
 	}
+	if err := refuseReplacedElsewhere(ctx, h, all); err != nil {
+		return nil, err
+	}
 	var targets []keyring.Target
 	for _, m := range all {
 		targets = append(targets, keyring.Target{Name: m.Name, Host: m.Client.Host(), Engine: m.Client})
 	}
 	outcomes := keyring.UnlockAll(ctx, targets, key, timeout)
 	return outcomes, stillLocked(outcomes)
+}
+
+// refuseReplacedElsewhere runs the check of a local unlock on each other host whose manager is locked.
+func refuseReplacedElsewhere(ctx context.Context, h *host.Host, all []host.Manager) error {
+	verdicts := make([]*replacement.Verdict, len(all))
+	errs := make([]error, len(all))
+	var wg sync.WaitGroup
+	for i, m := range all {
+		if !m.Client.IsLocal() {
+			wg.Go(func() { verdicts[i], errs[i] = askVerdict(ctx, m.Client) })
+		}
+	}
+	wg.Wait()
+	for i, m := range all {
+		if err := verdicts[i].Err(); err != nil {
+			return fmt.Errorf("unlock %s: %w", m.Target, err)
+		}
+		if errs[i] != nil {
+			h.Noticef("warning: cannot check whether the host at %s was replaced: %v", m.Target, errs[i])
+		}
+	}
+	return nil
+}
+
+func askVerdict(ctx context.Context, c *engine.Client) (*replacement.Verdict, error) {
+	quick, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	if status, _ := c.Status(quick); status.State != engine.StateLocked { // the unlock reports an error
+		return nil, nil
+	}
+	if !strings.HasPrefix(c.Host(), "ssh://") {
+		return nil, errors.New("that needs an ssh:// address")
+	}
+	var answer struct {
+		Standing standing.Result `json:"standing"`
+		Error    string          `json:"error"`
+	}
+	ctx, cancel = context.WithTimeout(ctx, standing.QueryTimeout)
+	defer cancel()
+	err := engine.RemoteSwarmdr(ctx, c.Host(), nil, &answer, "agent", "query", standing.Topic)
+	if answer.Error != "" {
+		err = errors.New(answer.Error)
+	}
+	return answer.Standing.Verdict, err
 }
 
 // awaitSnap waits for the socket of a snap that has just been started. Unlike docker.service, its

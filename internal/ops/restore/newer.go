@@ -38,11 +38,16 @@ func warnOfNewer(ctx context.Context, h *host.Host, p *recovery.Plan) {
 
 // newerIn returns "" if no snapshot in the store is ahead of the log.
 func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Contents) (string, error) {
-	store, err := h.OpenMounted(c)
+	trusted, err := h.TrustedSigners()
 	if err != nil {
 		return "", err
 	}
-	trusted, err := h.TrustedSigners()
+	return newerBy(ctx, h, c, trusted, log)
+}
+
+// newerBy is newerIn for other signers. Without any, it accepts each one.
+func newerBy(ctx context.Context, h *host.Host, c config.Store, trusted []string, log snapshot.Contents) (string, error) {
+	store, err := h.OpenMounted(c)
 	if err != nil {
 		return "", err
 	}

@@ -10,13 +10,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -207,11 +212,36 @@ func Unretire(ctx context.Context, h *host.Host, o UnretireOptions) (*dockerd.Re
 		if err := r.refuseMoved(ctx, o.Force); err != nil {
 			return nil, err
 		}
+		if err := standing.Accept(outage.StateDir); err != nil {
+			return nil, err
+		}
 	}
-	return r.Retirement, r.undo(ctx)
+	err = r.undo(ctx)
+	if o.Force && !exists(r.Kept) {
+		r.acceptTimeline(ctx)
+	}
+	return r.Retirement, err
 }
 
-// refuseMoved also checks the stores, because a locked or unreachable manager does not answer.
+// acceptTimeline keeps "latest" from meaning the backups of the new host.
+func (r retirer) acceptTimeline(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, standing.Timeout)
+	defer cancel()
+	var cluster engine.Cluster
+	client, err := r.host.Engine()
+	if err == nil {
+		cluster, err = client.Cluster(ctx)
+	}
+	if err == nil {
+		err = catalog.AcceptTimeline(ctx, r.host, r.ClusterID, workload.ParseLineage(cluster.Labels).Own().ID, "the move to "+r.To+" was undone")
+	}
+	if err != nil {
+		r.host.Noticef("warning: `latest` may still mean the backups of the new host: %v. Run `swarmdr status` when the stores answer.", err)
+	}
+}
+
+// refuseMoved also checks the stores, because a locked or unreachable manager does not answer. It accepts any signer,
+// because this host has never met the new one.
 func (r retirer) refuseMoved(ctx context.Context, force bool) error {
 	if a := probe.Peers(ctx, []string{r.To}, 0)[0].Answer; a.ClusterID == r.ClusterID {
 		return fmt.Errorf("%w: its manager answers at %s", ErrMoved, r.To)
@@ -223,8 +253,12 @@ func (r retirer) refuseMoved(ctx context.Context, force bool) error {
 	ctx, cancel := context.WithTimeout(ctx, storesTimeout)
 	defer cancel()
 	for _, c := range r.host.StoreConfigs() {
-		newer, err := newerIn(ctx, r.host, c, snapshot.Contents{ClusterID: r.ClusterID, Term: log.Term, Index: log.Index})
-		if err != nil {
+		newer, err := newerBy(ctx, r.host, c, nil, snapshot.Contents{ClusterID: r.ClusterID, Term: log.Term, Index: log.Index})
+		hasRival := errors.Is(err, delta.ErrSeveralTimelines)
+		if hasRival && !force {
+			return fmt.Errorf("%w: no manager answers at %s, but a store has backups from another copy of the swarm", ErrMoved, r.To)
+		}
+		if err != nil && !hasRival {
 			r.host.Noticef("warning: cannot check a store for backups from the new host: %v", err)
 		}
 		if newer != "" && !force {

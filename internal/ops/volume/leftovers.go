@@ -1,14 +1,18 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -27,34 +31,69 @@ type Leftovers struct {
 	DataError  string `json:"data_error,omitempty"`
 }
 
-// FindLeftovers returns what it can read in a bounded time. It needs no swarm, and writes nothing.
-func FindLeftovers(ctx context.Context, h *host.Host, v *replacement.Verdict) Leftovers {
-	backups, storeErr := readOrAbandon(ctx, func(ctx context.Context) ([]*volumes.Backup, error) { return backupsBeforeReplacement(ctx, h, v) })
+// FindLeftovers returns what it can read in a bounded time. known must have a verdict. It needs no swarm, and writes nothing.
+func FindLeftovers(ctx context.Context, h *host.Host, known standing.Known) Leftovers {
+	backups, storeErr := readOrAbandon(ctx, func(ctx context.Context) (inventory.Succession, error) { return readSuccession(ctx, h, known) })
 	data, dataErr := readOrAbandon(ctx, func(ctx context.Context) ([]node.Leftover, error) {
 		docker, err := h.Engine()
 		if err != nil {
 			return nil, err
 		}
-		return node.FindLeftovers(ctx, h, docker, backups)
+		return node.FindLeftovers(ctx, h, docker, backups.Own)
 	})
+	policy := workload.Policy{Exclude: cmp.Or(known.Listing, &replacement.Listing{}).Exclude}
+	for i, l := range data {
+		data[i].CurrentOn = backups.CurrentOn(l.Data)
+		data[i].IsExcluded = l.LastBackup.IsZero() && (l.IsExcluded || excludesLeftover(policy, l))
+	}
 	return Leftovers{append([]node.Leftover{}, data...), errlist.Text(storeErr), errlist.Text(dataErr)}
 }
 
-// backupsBeforeReplacement omits the later backups, because the successor may have the same node ID.
-func backupsBeforeReplacement(ctx context.Context, h *host.Host, v *replacement.Verdict) ([]*volumes.Backup, error) {
-	index, err := ReadIndex(ctx, h, v.ClusterID)
+// excludesLeftover covers the services that have no record, because all their data is excluded.
+func excludesLeftover(p workload.Policy, l node.Leftover) bool {
+	isWanted := func(u node.LeftoverUse) bool {
+		return !p.Excludes("service", u.Service) && !p.Excludes("stack", u.Stack) && !p.ExcludesTarget(u.Service, u.Target)
+	}
+	return p.ExcludesData(l.Data) || (len(l.Uses) > 0 && !slices.ContainsFunc(l.Uses, isWanted))
+}
+
+// readSuccession tells the host's backups by their time, because the successor may have the same node ID.
+func readSuccession(ctx context.Context, h *host.Host, known standing.Known) (s inventory.Succession, err error) {
+	v := known.Verdict
+	index, err := readIndexWithKitSigners(ctx, h, v.ClusterID, known.Anchor)
 	if err != nil {
-		return nil, err
+		return s, err
 	}
-	by := v.Recovered
-	if by.IsZero() && !v.Lost.IsZero() {
-		by = v.Lost.Add(time.Duration(h.Config.Agent.Interval))
+	if s.Own, err = index.Newest(ctx, "", v.Recovered); err != nil {
+		return s, err
 	}
-	all, err := index.Newest(ctx, "", by)
+	s.Own = slices.DeleteFunc(s.Own, func(b *volumes.Backup) bool {
+		return b.NodeID != v.NodeID || b.Lineage.Own().Started.After(known.Timeline.Started)
+	})
+	index.Follow(workload.Lineage{{ID: v.Timeline}}) // a rehearsal restores data too
+	s.Continued, err = index.Newest(ctx, "", time.Time{})
 	if incomplete := index.CheckComplete(); err == nil && errors.Is(incomplete, snapshot.ErrStore) {
 		err = errors.Unwrap(incomplete) // the outer text is about removals
 	}
-	return slices.DeleteFunc(all, func(b *volumes.Backup) bool { return b.NodeID != v.NodeID }), err
+	return s, err
+}
+
+func readIndexWithKitSigners(ctx context.Context, h *host.Host, cluster, anchor string) (*volumes.Index, error) {
+	stores, err := h.Stores()
+	if err != nil {
+		return nil, err
+	}
+	trusted, err := h.TrustedSigners()
+	if err != nil {
+		return nil, err
+	}
+	for _, store := range stores {
+		if anchor != "" {
+			signers, _ := standing.SignersOfKit(ctx, h, store, cluster, anchor) // the index reports a store that fails
+			trusted = append(trusted, signers...)
+		}
+	}
+	return volumes.Read(ctx, stores, cluster, trusted)
 }
 
 // readOrAbandon returns even if read hangs in a system call, as it does on a share whose server is gone.

@@ -38,9 +38,11 @@ const (
 // findings returns the warnings and the critical findings of a report. The schedules and the autopilot have messages
 // of their own.
 func findings(r *health.Report) []finding {
-	if r.Replaced != nil {
+	if r.Replaced != nil || r.IsLockedAfterDemotion() {
 		own := findingOf(r.Problems()[0])
-		own.kind = Quorum
+		if r.Replaced != nil {
+			own.kind = Quorum
+		}
 		own.swarm = false
 		return []finding{own}
 	}

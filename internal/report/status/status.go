@@ -81,6 +81,9 @@ func (s view) text(screen terminal.Screen) string {
 		return b.String()
 	}
 	verdict, next, others := s.problems()
+	if s.IsLockedAfterDemotion() { // the facts would come from its outdated log
+		return block(verdict) + "\n" + block(next, others)
+	}
 	blocks := []string{
 		block(verdict),
 		block(next),

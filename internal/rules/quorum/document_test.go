@@ -159,7 +159,7 @@ func codeSections() []codeSection {
 		}},
 		{"Outside `swarmdr quorum`", []codeRow{
 			{CodeCause, warning, "A manager's dockerd does not work, or would not after a restart. The text has the cause."},
-			{CodeHostReplaced, critical, "This host was replaced while it was lost, so its agent does no work. The managers warn of such a host if it has no notification URLs."},
+			{CodeHostReplaced, critical, "This host was replaced, or its node was removed, so its agent does no work. The managers warn of such a host if it has no notification URLs."},
 			{CodeUnfinished, warning, "A recovery or its rollback has stopped before its end, and is not running now."},
 			{CodeKeyOnWorker, warning, "A demoted manager still has the unlock key. Its own agent reports that, unless it has the autopilot configured, as a spare does."},
 			{CodeAgentDown, warning, "This manager has schedules, but its agent is unreachable. Only in `swarmdr status`."},

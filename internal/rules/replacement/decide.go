@@ -7,36 +7,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// Membership is how a swarm with a leader lists a node.
-type Membership string
-
-// The memberships. Only a manager with a leader knows one.
-const (
-	Member  Membership = "member"
-	Stale   Membership = "stale" // it has the role of a manager, but no vote
-	Removed Membership = "removed"
-)
-
-// Answer is what a manager of the same cluster ID knows about the host that asks, and about itself.
-type Answer struct {
-	Hostname   string        `json:"hostname"`
-	Membership Membership    `json:"membership,omitempty"`
-	Timeline   workload.Fork `json:"timeline"`
-	Presence   Presence      `json:"presence"`
-	// Accepted is as in Evidence.
-	Accepted time.Time `json:"accepted,omitzero"`
-	// Anchor is the public key of the recovery kit, which a worker learns in this way.
-	Anchor       string `json:"anchor,omitempty"`
-	IsRecovering bool   `json:"recovering,omitempty"`
-	// Replaced is set if the manager was replaced itself.
-	Replaced *Recovery `json:"replaced,omitempty"`
-}
-
-// Confirms reports whether the manager is part of the real swarm as far as it knows, and counts the host.
-func (a Answer) Confirms() bool {
-	return a.Membership == Member && a.Replaced == nil && !a.Presence.IsSilent()
-}
-
 // Recovery is a timeline that a recovery has begun.
 type Recovery struct {
 	workload.Fork
@@ -56,54 +26,103 @@ type Evidence struct {
 	Managers []Answer
 	// Recoveries are those in the stores that a signer of the kit has signed.
 	Recoveries []Recovery
-	// Accepted is when an operator has last chosen the host's timeline, or has rolled back a recovery from it.
+	// Accepted is when an operator has last chosen the host's timeline, or has undone a recovery or a move.
 	Accepted time.Time
+	// Refuted is the last result of Refute.
+	Refuted []string
 	// Overruled is the timeline whose managers the operator has declared to be wrong about this host.
 	Overruled string
-	// Previous is the last verdict, which lasts while its source does not answer. It may be nil.
+	// Previous is the last verdict, which lasts until there is proof against it. It may be nil.
 	Previous *Verdict
 }
 
-// Decide returns nil unless the evidence shows that the host was replaced. It leaves the description of the host to the caller.
+// Decide returns nil unless the evidence shows that the host was replaced or removed. It leaves the description of the
+// host to the caller.
 func Decide(e Evidence) *Verdict {
 	var v *Verdict
 	switch leading := e.leadingManager(); {
-	case leading != nil && !e.isCountedBy(*leading):
-		v = &Verdict{By: leading.Hostname, Timeline: leading.Timeline.ID, IsRemoved: true, Lost: e.Presence.Seen}
+	case leading != nil && e.isDeniedBy(*leading):
+		v = &Verdict{By: leading.Hostname, Timeline: leading.Timeline.ID, IsRemoved: true, Lost: e.Presence.Seen, Removal: leading.Removal}
 		if e.isLater(leading.Timeline) {
 			v.Recovered = leading.Timeline.Started
 		}
-	case leading != nil && e.isLater(leading.Timeline): // the recovery has kept this node
-		return nil
-	case leading != nil && e.IsWorker && leading.Confirms():
+	case leading != nil && e.isKeptBy(*leading):
 		return nil
 	default:
 		v = e.findRecovery()
 	}
-	if v != nil {
+	if v != nil && !e.Previous.isFinal() {
 		v.IsProvisional = slices.ContainsFunc(e.Managers, func(a Answer) bool { return a.IsRecovering })
 	}
 	return v
+}
+
+// DemotedBy names a manager of the host's own swarm that has taken the host's vote, and still lists its node. It returns ""
+// if there is none. dockerd takes its new role by itself once it is unlocked.
+func DemotedBy(e Evidence) string {
+	a := e.leadingManager()
+	if a == nil || a.Listing == nil || a.listsVoter() || a.IsRecovering || e.IsWorker || !e.HasLog || Decide(e) != nil {
+		return ""
+	}
+	return a.Hostname
+}
+
+// maxRefuted is far more than the recoveries within SuspectPeriod.
+const maxRefuted = 64
+
+// Refute returns the IDs of the recoveries that are known not to have replaced the host's swarm. The host must remember them,
+// because the manager that proves it may not answer later.
+func Refute(e Evidence) []string {
+	all := slices.Clone(e.Refuted)
+	for _, r := range e.knownRecoveries() {
+		if e.isLater(r.Fork) && e.isRefuted(r) && !slices.Contains(all, r.ID) {
+			all = append(all, r.ID)
+		}
+	}
+	return all[max(len(all)-maxRefuted, 0):]
 }
 
 func (e Evidence) isLater(t workload.Fork) bool {
 	return t.ID != e.Timeline.ID && t.Started.After(e.Timeline.Started)
 }
 
-func (e Evidence) isCountedBy(a Answer) bool {
-	return a.Membership == Member || (a.Membership == Stale && !e.HasLog)
+// isDeniedBy reports whether a manager's swarm continues without this host. In a later timeline, a successor may have the
+// host's node ID. A manager that has really joined that timeline has it in its own log.
+func (e Evidence) isDeniedBy(a Answer) bool {
+	switch {
+	case !a.listsNode():
+		return true
+	case !e.isLater(a.Timeline):
+		return false
+	case e.IsWorker:
+		return a.listsVoter()
+	}
+	return e.HasLog || (a.Membership == Member && e.Previous.isFinal())
+}
+
+// isKeptBy reports whether a manager that does not deny the host outweighs the stores.
+func (e Evidence) isKeptBy(a Answer) bool {
+	switch {
+	case e.Previous != nil && a.mayHaveMissed(*e.Previous.Recovery()):
+		return false
+	case e.isLater(a.Timeline):
+		return e.IsWorker || a.Membership == Stale
+	}
+	return e.IsWorker && a.Confirms()
 }
 
 // leadingManager returns a manager with a leader in the newest timeline, and prefers one that counts the host.
 func (e Evidence) leadingManager() (best *Answer) {
-	for _, a := range slices.Concat(e.Managers, e.previousRemoval()) {
+	previous := e.previousRemoval()
+	for _, a := range slices.Concat(e.Managers, previous) {
 		switch {
 		case a.Membership == "", a.Replaced != nil:
 		case a.Timeline.Started.Before(e.Timeline.Started):
-		case a.Timeline.ID == e.Overruled && !e.isCountedBy(a):
+		case a.Timeline.ID == e.Overruled && e.isDeniedBy(a):
+		case len(previous) > 0 && !e.isLater(a.Timeline) && a.listsNode() && a.Hostname != e.Previous.By: // it may be as old as this host
 		case best == nil, a.Timeline.Started.After(best.Timeline.Started):
 			best = &a
-		case a.Timeline.ID == best.Timeline.ID && e.isCountedBy(a) && !best.Confirms():
+		case a.Timeline.ID == best.Timeline.ID && !e.isDeniedBy(a) && !best.Confirms():
 			best = &a
 		}
 	}
@@ -113,14 +132,14 @@ func (e Evidence) leadingManager() (best *Answer) {
 func (e Evidence) previousRemoval() []Answer {
 	v := e.Previous
 	switch {
-	case v == nil, !v.IsRemoved, v.IsProvisional:
+	case !v.isFinal(), !v.IsRemoved:
 		return nil
 	case v.Recovered.IsZero():
-		return []Answer{{Hostname: v.By, Membership: Removed, Timeline: e.Timeline}}
+		return []Answer{{Hostname: v.By, Membership: Removed, Timeline: e.Timeline, Removal: v.Removal}}
 	case e.isAcceptedAfter(v.Recovered):
 		return nil
 	}
-	return []Answer{{Hostname: v.By, Membership: Removed, Timeline: v.Recovery().Fork}}
+	return []Answer{{Hostname: v.By, Membership: Removed, Timeline: v.Recovery().Fork, Removal: v.Removal}}
 }
 
 // findRecovery looks for the newest recovery that began while the whole swarm was silent.
@@ -130,8 +149,7 @@ func (e Evidence) findRecovery() (v *Verdict) {
 		switch {
 		case !wasSilent, !e.isLater(r.Fork):
 		case r.IsRehearsal && !silence.IsCutOff: // a swarm that was cut off has run too
-		case e.hasPeer(func(a Answer) bool { return a.Presence.wasPresent(r.Started) }):
-		case e.isAcceptedAfter(r.Started):
+		case e.isRefuted(r):
 		case v == nil, r.Started.After(v.Recovered):
 			v = &Verdict{By: r.Hostname, Timeline: r.ID, Recovered: r.Started, Lost: silence.From}
 		}
@@ -152,6 +170,11 @@ func (e Evidence) knownRecoveries() []Recovery {
 		add(a.Replaced)
 	}
 	return all
+}
+
+func (e Evidence) isRefuted(r Recovery) bool {
+	refutes := func(a Answer) bool { return a.Presence.wasPresent(r.Started) || slices.Contains(a.Refuted, r.ID) }
+	return slices.Contains(e.Refuted, r.ID) || e.hasPeer(refutes) || e.isAcceptedAfter(r.Started)
 }
 
 func (e Evidence) isAcceptedAfter(at time.Time) bool {

@@ -9,6 +9,8 @@ const (
 	// minSilence leaves out elections and restarts.
 	minSilence  = time.Minute
 	maxSilences = 32
+	// longCutOff tells a swarm that is cut off from a store that fails briefly.
+	longCutOff = 5 * time.Minute
 	// SuspectPeriod is how long after a silence the first backup of a recovery may still appear in a store.
 	SuspectPeriod = 7 * 24 * time.Hour
 )
@@ -42,9 +44,17 @@ func (p Presence) IsSilent() bool {
 // Interrupted begins a silence at the time when the host was last seen.
 func (p Presence) Interrupted() Presence { return p.with(Silence{From: p.Seen}) }
 
-// CutOff begins a silence at the time when a store last answered.
-func (p Presence) CutOff(from time.Time) Presence {
-	return p.with(Silence{From: later(from, p.Since), IsCutOff: true})
+// CutOff notes that no store answers now, and that one has last answered at reached. Nobody recovers a swarm because of a
+// short failure. So the silence includes the time before the failure was noticed only once it has lasted for minutes.
+func (p Presence) CutOff(reached, now time.Time) Presence {
+	if !p.IsSilent() {
+		return p.with(Silence{From: now, IsCutOff: true})
+	}
+	p.Silences = slices.Clone(p.Silences)
+	if s := &p.Silences[len(p.Silences)-1]; s.IsCutOff && now.Sub(s.From) >= longCutOff && reached.Before(s.From) {
+		s.From = later(reached, p.Since)
+	}
+	return p
 }
 
 func (p Presence) with(s Silence) Presence {

@@ -11,9 +11,9 @@ import (
 )
 
 // ErrReplaced refuses work on a host that has a Verdict.
-var ErrReplaced = errors.New("a replaced host must not run the swarm")
+var ErrReplaced = errors.New("the host must not run the swarm")
 
-// Verdict says that a host was replaced.
+// Verdict says that a swarm continues without a host, which was replaced or only removed.
 type Verdict struct {
 	// NodeID, ClusterID, Hostname and Addr describe the replaced host. Addr is an IP address, or empty.
 	NodeID    string `json:"node_id"`
@@ -28,23 +28,29 @@ type Verdict struct {
 	Timeline string `json:"timeline"`
 	// Recovered is when that timeline began. It is zero if the node was removed from a swarm that kept its quorum.
 	Recovered time.Time `json:"recovered,omitzero"`
-	// IsRemoved means that By has confirmed that it does not count the node. Otherwise a worker may still be a member.
+	// IsRemoved means that By has confirmed that it does not count the host. Otherwise only a store speaks against the host.
 	IsRemoved bool `json:"removed,omitempty"`
+	Removal
 	// IsProvisional means that the recovery is still running, and may be about to join this host again.
 	IsProvisional bool `json:"provisional,omitempty"`
 	// Running names the services and the other containers that run on the host. It is nil if dockerd does not answer.
 	Running []string `json:"running"`
 }
 
-// String says what has replaced the host, and when.
+// IsOnlyRemoved reports whether nothing is known to have taken the host's place.
+func (v *Verdict) IsOnlyRemoved() bool { return v.Recovered.IsZero() && v.Successor == "" }
+
+func (v *Verdict) isFinal() bool { return v != nil && !v.IsProvisional }
+
+// String says what has become of the host.
 func (v *Verdict) String() string {
 	switch {
-	case !v.Recovered.IsZero():
-		return fmt.Sprintf("%s was replaced: its swarm was recovered at %s, and continues on %s as timeline %s", v.Hostname, units.Time(v.Recovered), v.By, v.Timeline)
-	case v.Lost.IsZero():
-		return fmt.Sprintf("%s was replaced: the swarm of %s no longer counts it", v.Hostname, v.By)
+	case v.IsOnlyRemoved():
+		return fmt.Sprintf("%s was removed from the swarm of %s", v.Hostname, v.By)
+	case v.Recovered.IsZero():
+		return fmt.Sprintf("%s was replaced: %s has its place in the swarm of %s", v.Hostname, v.Successor, v.By)
 	}
-	return fmt.Sprintf("%s was replaced after %s: the swarm of %s no longer counts it", v.Hostname, units.Time(v.Lost), v.By)
+	return fmt.Sprintf("%s was replaced: its swarm was recovered at %s, and continues on %s as timeline %s", v.Hostname, units.Time(v.Recovered), v.By, v.Timeline)
 }
 
 // DescribeRunning returns a sentence about Running.

@@ -1,7 +1,6 @@
 package manual_test
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,10 +83,7 @@ func runbookRejoinOldHost(t *testing.T) {
 			})
 		})
 	}
-	if _, err := os.Stat(volume); err == nil {
-		t.Error("the stale volume is still in place")
-	}
-	r.Succeed("m1", "grep 'after the last backup' "+filepath.Join(volume, "../../../notes.old-*/row"))
+	r.Succeed("m1", "grep 'after the last backup' "+volume+"/row") // no backup has it, so this is the only copy
 	r.Succeed("w1", "docker node ls | grep 'm1 .*Drain'")
 	part(r, "Activate a host that has rejoined", nil)
 	r.Follow("Verify the result")

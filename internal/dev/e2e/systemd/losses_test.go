@@ -130,9 +130,9 @@ func (h agentHost) enableFirewall(t *testing.T, closedPort string) {
 }
 
 // setAutolock ends with a new snapshot of each manager.
-func (a *application) setAutolock(t *testing.T, isOn bool) {
-	a.hosts[0].follow(t, fmt.Sprintf("docker swarm update --autolock=%t >/dev/null", isOn))
-	for _, h := range a.hosts[:a.managers] {
+func (r *rack) setAutolock(t *testing.T, isOn bool) {
+	r.hosts[0].follow(t, fmt.Sprintf("docker swarm update --autolock=%t >/dev/null", isOn))
+	for _, h := range r.hosts[:r.managers] {
 		require.Until(t, "the node key follows the setting of autolock", func() bool {
 			_, key, err := swarmdir.ReadNodeKey(os.DirFS(h.path("/var/lib/docker/swarm")))
 			return err == nil && key.Locked == isOn

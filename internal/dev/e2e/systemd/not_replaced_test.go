@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,6 +25,7 @@ func TestNotReplaced(t *testing.T) {
 	s.runCase("an unreachable store", s.testUnreachableStore)
 	s.runCase("a rehearsal", s.testRehearsal)
 	s.runCase("a rollback", s.testRollback)
+	s.runCase("an undone move", s.testUndoneMove)
 	s.runCase("a real recovery", s.testRealRecovery)
 	s.runCase("a late store", s.testLateStore)
 	s.runCase("an unknown signer", s.testUnknownSigner)
@@ -105,6 +107,8 @@ func (s *onlyManager) reboot(t *testing.T) {
 	s.boot(t)
 }
 
+var confirmFlag = regexp.MustCompile(`--confirm \w+`)
+
 // recoverOnSpare recovers the swarm on a new host that has no route to m1. It returns the flag that confirms the plan.
 func (s *onlyManager) recoverOnSpare(t *testing.T, flags string) (spare agentHost, confirm string) {
 	s.moves[spareSlot]++
@@ -116,7 +120,7 @@ func (s *onlyManager) recoverOnSpare(t *testing.T, flags string) (spare agentHos
 	require.WriteFile(t, spare.path(kitPath), s.kit)
 	flags += " --kit " + kitPath + " --as m1 --fenced m1 --advertise-addr " + s.address(spareSlot)
 	plan := spare.follow(t, "ip route add unreachable "+s.address(0), "swarmdr recover plan"+flags)
-	confirm = regexp.MustCompile(`--confirm \w+`).FindString(plan)
+	confirm = confirmFlag.FindString(plan)
 	spare.follow(t, "swarmdr recover run "+confirm+flags)
 	return spare, confirm
 }
@@ -204,6 +208,21 @@ func (s *onlyManager) testRollback(t *testing.T) {
 	s.boot(t)
 }
 
+func (s *onlyManager) testUndoneMove(t *testing.T) {
+	retire := "swarmdr recover retire --new-addr 10.0.0.99 "
+	confirm := confirmFlag.FindString(s.m1.follow(t, retire))
+	s.m1.follow(t, retire+confirm)
+	s.recoverOnSpare(t, "")
+	s.removeSpare(t)
+	undo := "swarmdr recover retire --undo " + confirm
+	if out, code := s.m1.try(t, undo); code == 0 || !strings.Contains(out, "--discard-newer") {
+		t.Error("the undo has overlooked the new server's snapshot")
+	}
+	s.m1.follow(t, undo+" --discard-newer")
+	s.wantLatestBackup(t)
+	s.reboot(t)
+}
+
 func (s *onlyManager) testUnknownSigner(t *testing.T) {
 	s.switchOff(t, 0)
 	spare, _ := s.recoverOnSpare(t, " --no-setup")
@@ -228,7 +247,7 @@ func (s *onlyManager) testRealRecovery(t *testing.T) {
 
 	s.removeSpare(t)
 	for range 2 {
-		s.m1.follow(t, commandsBelow(t, screen, "Overrule")...)
+		s.m1.follow(t, commandsBelow(t, screen, "Overrule"))
 	}
 	s.awaitUnlocked(t)
 	s.reboot(t)
@@ -244,5 +263,5 @@ func (s *onlyManager) testLateStore(t *testing.T) {
 	s.wantNoWrites(t, s.address(0), begin)
 
 	s.removeSpare(t)
-	s.m1.follow(t, commandsBelow(t, screen, "Overrule")...)
+	s.m1.follow(t, commandsBelow(t, screen, "Overrule"))
 }

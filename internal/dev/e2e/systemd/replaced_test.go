@@ -51,6 +51,11 @@ func (h agentHost) findingCodes(t *testing.T) (codes []string) {
 // awaitReplaced returns the screen of status once the replacement is its only finding.
 func (h agentHost) awaitReplaced(t *testing.T) string {
 	t.Helper()
+	return h.awaitVerdict(t, wasReplaced)
+}
+
+func (h agentHost) awaitVerdict(t *testing.T, verdict string) string {
+	t.Helper()
 	isReplaced := isSoonTrue(func() bool { return slices.Equal(h.findingCodes(t), []string{"host-replaced"}) })
 	screen, code := h.try(t, "swarmdr status")
 	if !isReplaced {
@@ -59,7 +64,7 @@ func (h agentHost) awaitReplaced(t *testing.T) string {
 	if code != 2 {
 		t.Errorf("status exits with code %d, want 2", code)
 	}
-	wantContains(t, screen, wasReplaced)
+	wantContains(t, screen, verdict)
 	return screen
 }
 
@@ -82,12 +87,12 @@ func (h agentHost) showStanding(t *testing.T) {
 	}
 }
 
-// commandsBelow returns the commands that a screen prints below a label.
-func commandsBelow(t *testing.T, screen, label string) []string {
+// commandsBelow returns the commands that a screen prints below a label, as one pasted block.
+func commandsBelow(t *testing.T, screen, label string) string {
 	t.Helper()
 	block := regexp.MustCompile(fmt.Sprintf(`(?m)^%s  .*\n((?: {%d,}.*\n)+)`, label, terminal.LabelWidth+1)).FindStringSubmatch(screen + "\n")
 	if block == nil {
 		t.Fatalf("the screen has no commands below %q:\n%s", label, screen)
 	}
-	return commandLines(block[1])
+	return strings.Join(commandLines(block[1]), "\n")
 }

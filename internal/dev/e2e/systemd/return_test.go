@@ -148,7 +148,7 @@ func (a *application) copyUnsaved(t *testing.T, l loss, h oldHost) {
 	if l.noHosts {
 		successor = 0
 	}
-	out := h.follow(t, commandsBelow(t, strings.ReplaceAll(screen, "NEWHOST", "admin@"+a.address(successor)), "Copy")...)
+	out := h.follow(t, commandsBelow(t, strings.ReplaceAll(screen, "NEWHOST", "admin@"+a.address(successor)), "Copy"))
 	target := regexp.MustCompile(`(?m)^/var/lib/\S*old-\S+$`).FindString(out)
 	if target == "" {
 		t.Fatal("the commands do not print the directory of the copy")
@@ -168,7 +168,7 @@ func (h agentHost) describeFiles(t *testing.T, dir string) string {
 const runsNoTask = "! docker ps --quiet --filter label=com.docker.swarm.task.id | grep ."
 
 func (h oldHost) retire(t *testing.T) {
-	h.follow(t, commandsBelow(t, h.awaitReplaced(t), "Retire")...)
+	h.follow(t, commandsBelow(t, h.awaitReplaced(t), "Retire"))
 	h.follow(t, runsNoTask, "! systemctl is-active swarmdr", "! systemctl is-enabled swarmdr")
 	if h.dataDir != "" {
 		h.follow(t, "grep -rl "+h.unsaved+" "+h.dataDir)
@@ -179,12 +179,8 @@ func (h oldHost) retire(t *testing.T) {
 func (a *application) rejoin(t *testing.T, h oldHost) {
 	first := a.hosts[0]
 	screen := h.awaitReplaced(t)
-	wantContains(t, screen, "docker swarm join-token "+h.role)
-	token := first.must(t, "docker", "swarm", "join-token", "-q", h.role)
-	require.WriteFile(t, h.path("/root/token"), token) // the commands are logged
-	screen = strings.NewReplacer("TOKEN", "$(cat token)", "MANAGER", a.address(0)+":2377").Replace(screen)
 	defer a.removeNode(t, h.agentHost)
-	h.follow(t, commandsBelow(t, screen, "Rejoin")...)
+	a.followRejoin(t, h.agentHost, screen, h.role)
 
 	first.await(t, "the old host is a node", "docker node inspect --format '{{.Spec.Role}} {{.Status.State}}' "+h.nodeID(t)+" | grep -x '"+h.role+" ready'")
 	if !isSoonTrue(func() bool { return !slices.Contains(h.findingCodes(t), "host-replaced") }) {
@@ -197,6 +193,14 @@ func (a *application) rejoin(t *testing.T, h oldHost) {
 		h.follow(t, "swarmdr agent run hot")
 	}
 	a.wantUnchangedShop(t)
+}
+
+// followRejoin joins a host through the manager in slot 0, and returns the output.
+func (r *rack) followRejoin(t *testing.T, h agentHost, screen, role string) string {
+	wantContains(t, screen, "docker swarm join-token "+role)
+	require.WriteFile(t, h.path("/root/token"), r.hosts[0].must(t, "docker", "swarm", "join-token", "-q", role)) // the commands are logged
+	screen = strings.NewReplacer("TOKEN", "$(cat token)", "MANAGER", r.address(0)+":2377").Replace(screen)
+	return h.follow(t, commandsBelow(t, screen, "Rejoin"))
 }
 
 func (r *rack) removeNode(t *testing.T, h agentHost) {

@@ -39,11 +39,20 @@ type Leftover struct {
 	IsShared bool `json:"shared,omitempty"`
 	// HasWriter means that a running container can write to the data.
 	HasWriter bool `json:"has_writer,omitempty"`
+	// IsExcluded means that the backups leave the data out on purpose.
+	IsExcluded bool `json:"excluded,omitempty"`
+	// CurrentOn names the host on which the swarm is known to have the data now. Only then is this copy stale.
+	CurrentOn string `json:"current_on,omitempty"`
 	// IsMovable means that renaming Path affects only the services.
 	IsMovable bool `json:"movable"`
 	// DataRoot is Docker's data root, if the data is a volume inside it.
 	DataRoot string `json:"-"`
+	// Uses are the mounts of the remaining tasks.
+	Uses []LeftoverUse `json:"-"`
 }
+
+// LeftoverUse has the names by which a policy can exclude a mount.
+type LeftoverUse struct{ Service, Stack, Target string }
 
 // LeftoverSource is the dockerd of a replaced host.
 type LeftoverSource interface {
@@ -120,7 +129,7 @@ func (s *leftoverSearch) use(d workload.Data, service string) *Leftover {
 func (s *leftoverSearch) addBackups(backups []*volumes.Backup) {
 	for _, b := range backups {
 		for _, d := range b.Excluded {
-			s.use(d, b.Service)
+			s.use(d, b.Service).IsExcluded = true
 		}
 		for _, o := range b.Omitted {
 			s.use(o.Data, b.Service)
@@ -148,6 +157,7 @@ func (s *leftoverSearch) addContainers(ctx context.Context, docker LeftoverSourc
 				d = workload.Data{Kind: workload.Bind, Source: m.Path}
 			}
 			l := s.use(d, c.Service)
+			l.Uses = append(l.Uses, LeftoverUse{c.Service, c.Stack, m.Target})
 			l.HasWriter = l.HasWriter || (m.Writable && !c.Stopped)
 		}
 	}
