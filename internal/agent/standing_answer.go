@@ -37,8 +37,11 @@ func (a *Agent) AnswerStanding(ctx context.Context, r rpc.StandingRequest) repla
 	answer.IsRecovering = standing.IsRecovering(a.initial.StateDir)
 	answer.Replaced = own.Verdict.Recovery()
 	if r.Alarm != "" && answer.Membership == replacement.Removed && !answer.IsRecovering {
-		a.returned.add(r.NodeID, health.FindReturned(r.Alarm, r.IP, answer.Successor != ""))
+		a.returned.add(r, health.FindReturned(r.Alarm, r.IP, answer.Successor != ""))
 		a.watcher.wake()
+	}
+	if answer.Membership == replacement.Member {
+		a.returned.noteRejoined(r)
 	}
 	return answer
 }
@@ -51,16 +54,23 @@ type returnedHosts struct {
 
 type returnedHost struct {
 	quorum.Finding
+	ip   string
 	seen time.Time
 }
 
-func (h *returnedHosts) add(nodeID string, f quorum.Finding) {
+func (h *returnedHosts) add(r rpc.StandingRequest, f quorum.Finding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byNode == nil {
 		h.byNode = map[string]returnedHost{}
 	}
-	h.byNode[nodeID] = returnedHost{f, time.Now()}
+	h.byNode[r.NodeID] = returnedHost{f, r.IP, time.Now()}
+}
+
+func (h *returnedHosts) noteRejoined(member rpc.StandingRequest) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.byNode, func(_ string, one returnedHost) bool { return one.ip == member.IP && one.Subject == member.Alarm })
 }
 
 func (h *returnedHosts) findings() (all []quorum.Finding) {

@@ -134,11 +134,22 @@ func (s *rejoinRig) testRemoved(t *testing.T) {
 		_, id, _ := strings.Cut(s.followRejoin(t, w1, screen, "worker"), "NEWID is ")
 		m1.follow(t, strings.ReplaceAll(commandsBelow(t, screen, "Return"), "NEWID", strings.TrimSpace(id)))
 	}
-	w1.await(t, "db runs on its newest data", "docker exec $(docker ps -q --filter name=db) /busybox grep -x newest /data/row")
-	if out, _ := m1.try(t, "swarmdr status; swarmdr services"); strings.Contains(out, "moved") {
-		t.Error("db is said to have moved")
+	s.wantDBAtHome(t)
+
+	old := w1.nodeID(t) // Docker's own way keeps the old node
+	w1.follow(t, "docker swarm leave && docker swarm join --token $(cat token) "+s.address(0))
+	m1.follow(t, "docker node update --label-add 'disk=fast ssd' "+w1.nodeID(t), "docker service update --detach --constraint-rm node.id=="+old+" db")
+	s.wantDBAtHome(t)
+	m1.await(t, "the old node is removed", "docker node rm "+old)
+}
+
+func (s *rejoinRig) wantDBAtHome(t *testing.T) {
+	s.hosts[workerSlot].await(t, "db runs on its newest data", "docker exec $(docker ps -q --filter name=db) /busybox grep -x newest /data/row")
+	for _, command := range []string{"swarmdr status", "swarmdr volume backup", "swarmdr services"} {
+		if strings.Contains(s.hosts[0].follow(t, command), " moved") {
+			t.Error("db is said to have moved")
+		}
 	}
-	m1.follow(t, "swarmdr volume backup")
 }
 
 func (s *rejoinRig) testRewound(t *testing.T) {
