@@ -21,6 +21,12 @@ const (
 	maxNoteBytes = 1200
 )
 
+// mayBeStarting reports whether a database has a task so new that it may refuse logins for now. The agent then tries again.
+func (r *backupRun) mayBeStarting(service string) bool {
+	const startTime = 5 * time.Minute
+	return !r.inventory.Model.IsSteady(service, r.now().Add(-startTime))
+}
+
 // noteRun stores in the swarm the results that no backup record shows, so that all managers can report them.
 // hasExpired means that the retention has not failed.
 func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string]*survey, hasExpired bool) error {
@@ -35,6 +41,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		err := j.incompleteness()
 		isLasting := errors.Is(err, ErrTooLargeToPause) || errors.Is(err, node.ErrPauseTooLong) || failedAfterPause
 		if err != nil && (j.err != nil || isLasting) && j.service.Policy != nil {
+			isLasting = isLasting && (!failedAfterPause || !r.mayBeStarting(j.Service))
 			text := strings.ReplaceAll(err.Error(), "\n", "; ")
 			if j.Hostname != "" {
 				text = "on " + j.Hostname + ", " + text

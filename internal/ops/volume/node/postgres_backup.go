@@ -78,7 +78,7 @@ func (b *baseBackup) findServer(ctx context.Context) error {
 		return fmt.Errorf("a base backup needs exactly one running task of the service on the node, but there are %d", len(tasks))
 	}
 	b.task = tasks[0]
-	if b.server, err = findPostgres(outermost(b.sources)); err != nil {
+	if b.server, err = b.awaitPostgres(ctx, outermost(b.sources)); err != nil {
 		return err
 	}
 	if err := b.listAll(); err != nil {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,10 +13,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 // postgresServer is a running server, as its data directory describes it.
@@ -34,6 +38,24 @@ const (
 	labelFile   = "backup_label"
 	mapFile     = "tablespace_map"
 )
+
+var errStarting = errors.New("the server is starting, and accepts no connections yet")
+
+// awaitPostgres is findPostgres for a server that may be replaying its WAL, as after a restore.
+func (w *worker) awaitPostgres(ctx context.Context, roots []source) (*postgresServer, error) {
+	const timeout = 2 * time.Minute
+	report := sync.OnceFunc(func() { w.step("waiting for PostgreSQL to start") })
+	for begin := time.Now(); ; {
+		server, err := findPostgres(roots)
+		if !errors.Is(err, errStarting) || time.Since(begin) > timeout {
+			return server, err
+		}
+		report()
+		if err := await.Sleep(ctx, time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
 
 // findPostgres returns the only running server in the roots. It ignores the directories of stopped servers, which
 // an upgrade leaves behind.
@@ -65,10 +87,13 @@ func (s *postgresServer) readAddress() error {
 	if err != nil {
 		return err
 	}
-	const dirLine, portLine, socketLine, addressLine = 1, 3, 4, 5 // PostgreSQL's pidfile.h
+	const dirLine, portLine, socketLine, addressLine, statusLine = 1, 3, 4, 5, 7 // PostgreSQL's pidfile.h
 	lines := strings.Split(string(text), "\n")
 	if len(lines) <= addressLine || lines[socketLine]+lines[addressLine] == "" {
-		return errors.New("the server accepts no connections yet")
+		return errStarting
+	}
+	if len(lines) > statusLine && strings.TrimSpace(lines[statusLine]) == "starting" {
+		return errStarting
 	}
 	s.inner = lines[dirLine]
 	s.port = lines[portLine]
