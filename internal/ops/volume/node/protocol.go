@@ -201,6 +201,8 @@ type Result struct {
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
+	// Paths are where the mounts of a Check lead. A volume that does not exist has an empty one.
+	Paths []string `json:"paths,omitempty"`
 	// Measured describes the files of the mounts, if a Check or an Inspect names no backup. It may lack any mount.
 	Measured []volumes.Part `json:"measured,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.

@@ -21,26 +21,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// journal maps each path to the last restore that has taken it over. From then on, the path
-// contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
-// to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
-// It has a volumeKey for each volume that a restore has created on existing data, and maps each complete
-// stagingDir that is not yet in use to its stagedValue.
-type journal map[string]string
-
-const journalFile = "volume-restores.json"
-
-func (w *worker) oldKey(t target) string { return w.RestoreID + " " + t.path }
-
-func (w *worker) readJournal() (journal, error) {
-	all := journal{}
-	stored, err := durable.ReadJSON[journal](statePath(w.Host, journalFile), "restored paths")
-	if stored != nil {
-		maps.Copy(all, *stored)
-	}
-	return all, err
-}
-
 // target is a mount that a restore may write to.
 type target struct {
 	Mount
@@ -154,6 +134,9 @@ func (w *worker) check(ctx context.Context) error {
 		w.measureFound(targets)
 		return nil
 	}
+	for _, t := range targets {
+		w.result.Paths = append(w.result.Paths, t.path)
+	}
 	others, err := w.Engine.Containers(ctx)
 	if err != nil {
 		return err
@@ -198,15 +181,19 @@ func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
 
 // lockTargets begins a request that writes.
 func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, err error) {
-	if err := w.hold(ctx, restoreLock, durable.LockFile); err != nil {
+	if err := w.hold(ctx, restoreLock, durable.LockShared); err != nil {
 		return nil, nil, err
 	}
 	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
 		return nil, nil, err
 	}
+	if err := w.reserve(ctx); err != nil {
+		return nil, nil, err
+	}
 	if j, err = w.readJournal(); err != nil {
 		return nil, nil, err
 	}
+	w.savedJournal = maps.Clone(j)
 	targets, err = w.findTargets(ctx, j)
 	return targets, j, err
 }
@@ -229,6 +216,9 @@ func (w *worker) restore(ctx context.Context) error {
 		placed = append(placed, t.Data)
 	}
 	targets = nest(targets)
+	if err := w.checkSpaceFor(ctx, targets); err != nil { // other restores have used some since the check
+		return err
+	}
 	for _, t := range targets {
 		if err := w.tryShare(ctx, t); err != nil {
 			return err
@@ -336,7 +326,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	w.result.Untouched = false
 	j[t.path] = w.RestoreID
 	delete(j, t.stagingDir())
-	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+	if err := w.saveJournal(j); err != nil {
 		return err
 	}
 	if !t.HasFiles() {
@@ -359,7 +349,7 @@ func (w *worker) keepOld(t target, j journal) error {
 	}
 	if !t.resumed {
 		j[w.oldKey(t)] = old
-		if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+		if err := w.saveJournal(j); err != nil {
 			return err
 		}
 	}

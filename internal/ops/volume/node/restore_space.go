@@ -22,13 +22,24 @@ func (w *worker) checkSpaceFor(ctx context.Context, targets []target) error {
 		if t.path != "" {
 			continue
 		}
-		st, err := w.Engine.Status(ctx)
-		if err != nil {
+		var err error
+		if targets[i].path, err = w.futurePath(ctx, t.Source); err != nil {
 			return err
 		}
-		targets[i].path = filepath.Join(cmp.Or(st.DataRoot, "/var/lib/docker"), "volumes", t.Source)
 	}
 	return w.checkSpace(targets)
+}
+
+// futurePath returns the directory that a missing volume will get.
+func (w *worker) futurePath(ctx context.Context, volume string) (string, error) {
+	if w.dataRoot == "" {
+		st, err := w.Engine.Status(ctx)
+		if err != nil {
+			return "", err
+		}
+		w.dataRoot = cmp.Or(st.DataRoot, "/var/lib/docker")
+	}
+	return filepath.Join(w.dataRoot, "volumes", volume), nil
 }
 
 // checkSpace refuses if a file system has less free space than the targets on it need.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
@@ -55,7 +56,7 @@ func (w *worker) fetch(ctx context.Context) error {
 			return errors.Join(fmt.Errorf("restore %s: %w", t.Data, err), durable.Remove(t.prefetchDir()))
 		}
 		j[t.prefetchDir()] = t.Snapshot
-		if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+		if err := w.saveJournal(j); err != nil {
 			return err
 		}
 	}
@@ -85,7 +86,7 @@ func (w *worker) forgetPrefetched(t target, j journal) error {
 		return nil
 	}
 	delete(j, t.prefetchDir())
-	return durable.WriteJSON(statePath(w.Host, journalFile), j)
+	return w.saveJournal(j)
 }
 
 func (t target) prefetchDir() string { return t.path + data.StagingName }
@@ -190,8 +191,8 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		return err
 	}
 	// Without a cache, restic makes a request for each directory. It has only encrypted metadata.
-	r.CacheDir = statePath(w.Host, restoreCache)
-	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore removes it
+	r.CacheDir = filepath.Join(statePath(w.Host, restoreCache), strconv.Itoa(w.slot))
+	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore in this slot removes it
 	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
 	}

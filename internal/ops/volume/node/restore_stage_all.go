@@ -67,7 +67,7 @@ func (w *worker) stageOnce(ctx context.Context, t target, j journal) error {
 		return errors.Join(err, durable.Remove(t.stagingDir()))
 	}
 	j[t.stagingDir()] = w.stagedValue(t)
-	return durable.WriteJSON(statePath(w.Host, journalFile), j)
+	return w.saveJournal(j)
 }
 
 // unstage removes staged files, unless some of the old data has been moved for them. The journal forgets them first.
@@ -76,7 +76,7 @@ func (w *worker) unstage(t target, j journal) error {
 		return nil
 	}
 	delete(j, t.stagingDir())
-	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil || j[w.oldKey(t)] != "" {
+	if err := w.saveJournal(j); err != nil || j[w.oldKey(t)] != "" {
 		return err
 	}
 	return durable.Remove(t.stagingDir())

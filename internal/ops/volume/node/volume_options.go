@@ -8,7 +8,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 func encryptOptions(sources []source, password string) map[string]volumes.VolumeOptions {
@@ -63,7 +62,7 @@ func (w *worker) deviceError(t target) error {
 func (w *worker) createWithOptions(ctx context.Context, t target, j journal) error {
 	if t.present || t.onDevice {
 		j[w.volumeKey(t)] = t.Source
-		if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+		if err := w.saveJournal(j); err != nil {
 			return err
 		}
 	}

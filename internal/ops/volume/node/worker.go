@@ -73,6 +73,11 @@ type worker struct {
 	result  Result
 	// locks are released when the request ends.
 	locks []*os.File
+	// slot is the number of the request's reservation, and savedJournal is its journal at the last read or save.
+	slot         int
+	savedJournal journal
+	// dataRoot is empty until futurePath has asked for it.
+	dataRoot string
 	// proposes means that a path counts as mounted by a container.
 	proposes bool
 	// hasState means that the request may write to the state directory.
@@ -139,7 +144,8 @@ func IsUnknownOp(err error) bool { return strings.HasPrefix(errlist.Text(err), "
 
 // The locks in the state directory. Only a prune and a repair need the repositories for themselves.
 const (
-	restoreLock    = "volume.lock"
+	restoreLock    = "volume.lock" // release 340655fe takes it exclusively
+	journalLock    = "volume-locks/journal"
 	repositoryLock = "volume-repository.lock"
 	initLock       = "volume-init.lock"
 )
