@@ -163,6 +163,11 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 		}
 		fmt.Fprintln(s.Out)
 	}
+	for _, service := range volume.Redeployed(steps) {
+		field("Rollback", fmt.Sprintf("Before its last deployment, %s had the image %s. After this restore, Swarm cannot return to that. "+
+			"If that deployment was bad, first run `docker service rollback --detach %[1]s`", service.Name, service.PreviousImage))
+		fmt.Fprintln(s.Out)
+	}
 }
 
 func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volume.Step) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
@@ -101,6 +102,18 @@ func workloadNode(n swarm.Node) workload.Node {
 	}
 }
 
+// previousImage is empty after a rollback, which makes the rejected spec the previous one.
+func previousImage(s swarm.Service) string {
+	isRolledBack := s.UpdateStatus != nil && strings.HasPrefix(string(s.UpdateStatus.State), "rollback")
+	if isRolledBack || s.PreviousSpec == nil || s.PreviousSpec.TaskTemplate.ContainerSpec == nil || s.Spec.TaskTemplate.ContainerSpec == nil {
+		return ""
+	}
+	if image := s.PreviousSpec.TaskTemplate.ContainerSpec.Image; image != s.Spec.TaskTemplate.ContainerSpec.Image {
+		return image
+	}
+	return ""
+}
+
 func workloadService(s swarm.Service) workload.Service {
 	mode := s.Spec.Mode
 	task := s.Spec.TaskTemplate
@@ -117,6 +130,7 @@ func workloadService(s swarm.Service) workload.Service {
 		w.NoteEndedHold(workload.Service{Labels: old.Labels, Constraints: old.TaskTemplate.Placement.Constraints})
 	}
 	w.Uses = hostUses(task)
+	w.PreviousImage = previousImage(s)
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})

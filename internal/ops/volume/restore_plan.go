@@ -65,6 +65,8 @@ type Step struct {
 	label     string  // of the hold, for nodes
 	// placed is the data that the node has confirmed to be in place.
 	placed []workload.Data
+	// paths are node.Result.Paths.
+	paths []string
 	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
 	attached []workload.Data
 	// shared is the data that is on a share. keepsShares means that it is restored only if it is lost.
@@ -128,6 +130,20 @@ func (s *Step) String() string {
 		text += fmt.Sprintf(" The existing data in %s was kept.", listData(s.Kept))
 	}
 	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions, s.Warnings), " ")
+}
+
+// Redeployed returns the services that the steps hold, and whose last deployment has changed their image. Swarm keeps only one
+// previous spec, so they cannot be rolled back afterwards.
+func Redeployed(steps []*Step) []workload.Service {
+	if len(steps) == 0 || steps[0].model == nil {
+		return nil
+	}
+	return slices.DeleteFunc(steps[0].model.Services(), func(s workload.Service) bool {
+		holds := func(step *Step) bool {
+			return step.Service == s.Name || slices.ContainsFunc(step.Holds, func(user HeldUser) bool { return user.Service == s.Name })
+		}
+		return s.PreviousImage == "" || !slices.ContainsFunc(steps, holds)
+	})
 }
 
 // describeDestination names included data by its volume or path, because the user has not typed the name of its service.

@@ -103,6 +103,8 @@ type Service struct {
 	// is overridden with stop-first. Only the Docker API supplies these.
 	HealthCheck           string
 	SlowStart, StopsFirst bool
+	// PreviousImage is set if the last deployment has changed the image. Only the Docker API supplies it.
+	PreviousImage string `json:"-"`
 	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
 	// Docker API supplies it.
 	EndedHold *Hold
