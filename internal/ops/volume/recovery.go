@@ -210,8 +210,8 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	if err := r.readBackups(ctx, r.At); err != nil {
 		return nil, err
 	}
-	problems = r.recoverImages(ctx, p.Services.Images, nodeIDs)
-	problems = append(problems, r.movedProblems(ctx, p, nodeIDs)...)
+	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
+	problems = r.movedProblems(ctx, p, nodeIDs)
 	chosen := p.Services.Restores
 	if p.Services.Unchosen {
 		chosen = r.chooseNow(nodeIDs)
@@ -237,8 +237,8 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	steps = append(steps, r.heldShareSteps(ctx, p, nodeIDs)...)
 	r.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })
-	r.switchImagesForDumps(ctx, p, steps)
-	problems = append(problems, r.keepPromises(ctx, steps, promises)...)
+	r.carryOutBatches(ctx, p, images, steps)
+	problems = slices.Concat(imageProblems(images), problems, r.recordResults(ctx, steps, promises))
 	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
 	}
@@ -266,9 +266,8 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	return problems, nil
 }
 
-// keepPromises carries out prepared steps, and records their results.
-func (r *restorer) keepPromises(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup) (problems []recovery.Problem) {
-	r.carryOut(ctx, steps)
+// recordResults takes steps that have been carried out.
+func (r *restorer) recordResults(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup) (problems []recovery.Problem) {
 	r.noteRestored(ctx, steps)
 	for _, step := range steps {
 		if promise := promises[step]; promise != nil {
@@ -304,15 +303,17 @@ func (r *restorer) holdFailed(ctx context.Context, step *Step) recovery.Problem 
 	}
 }
 
-func (r *restorer) recoverImages(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (problems []recovery.Problem) {
-	var steps []*Step
+func (r *restorer) recoveredImageSteps(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (steps []*Step) {
 	for _, b := range chosen {
 		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
 			steps = append(steps, r.recoveredImageStep(ctx, s, n, b.Name))
 		}
 	}
-	r.loadImages(ctx, steps)
+	return steps
+}
+
+func imageProblems(steps []*Step) (problems []recovery.Problem) {
 	for _, step := range steps {
 		if step.err != nil {
 			problems = append(problems, recovery.Problem{Service: step.Service, Node: step.Hostname, Reason: fmt.Sprintf("Its image was not loaded on %s: %v.", step.Hostname, step.err)})

@@ -69,7 +69,8 @@ func (r *restorer) restoreRunning(ctx context.Context, steps []*Step, promises m
 	if err := r.prefetch(ctx, steps); err != nil {
 		return nil, err
 	}
-	problems := r.keepPromises(ctx, steps, promises)
+	r.carryOut(ctx, steps)
+	problems := r.recordResults(ctx, steps, promises)
 	return problems, r.releaseRestored(ctx, func(s *inventory.Service) bool {
 		return isGuarded(s) || len(r.inventory.Model.NodesOf(s.Name))+s.Replicas == 0
 	})

@@ -25,7 +25,7 @@ func TestRestores(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"recovery": testRecovery, "nested": testNested, "slots": testSlots, "failed dump": testFailedDump,
 		"earlier time": testEarlierTime, "failed download": testFailedDownload, "fresh disk": testFreshDisk, "by hand": testRestoreByHand,
-		"inspection": testInspection, "newer outer path": testNewerOuterPath, "mount point": testMountPoint,
+		"inspection": testInspection, "newer outer path": testNewerOuterPath, "mount point": testMountPoint, "slow volume": testSlowVolume,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}

@@ -89,14 +89,14 @@ type restorer struct {
 	isTrial bool
 	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
 	releasesStopped bool
-	// mutex guards the index while the nodes work.
-	mutex sync.Mutex
+	// images are the loads of images, also those of the other batches.
+	images *imageLoads
 	// shareMutex lets one node at a time write to shares, because one path may be inside another.
-	shareMutex sync.Mutex
+	shareMutex *sync.Mutex
 }
 
 func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
-	r := &restorer{RestoreOptions: o, swarm: s}
+	r := &restorer{RestoreOptions: o, swarm: s, images: &imageLoads{}, shareMutex: &sync.Mutex{}}
 	for _, other := range o.Hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
 			r.addLogin(st.NodeID, other.Client)

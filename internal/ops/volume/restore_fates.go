@@ -310,6 +310,7 @@ func (r *restorer) checkOnNode(ctx context.Context, step *Step, f *fill) (node.R
 	if err != nil {
 		return result, err
 	}
+	step.paths = append(step.paths, result.Paths...)
 	step.attached = append(step.attached, result.Attached...)
 	image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
 	step.startsSlowly = step.needsSlowStart(image)

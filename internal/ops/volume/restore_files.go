@@ -138,8 +138,8 @@ func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (re
 }
 
 func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
-	r.mutex.Lock()
-	defer r.mutex.Unlock()
+	r.indexMutex.Lock()
+	defer r.indexMutex.Unlock()
 	return slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(other *volumes.Backup) bool { return other.Store.URL() == b.Store.URL() })
 }
 

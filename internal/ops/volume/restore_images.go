@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -54,27 +55,48 @@ func (r *restorer) imageSteps(name string) (steps []*Step) {
 	return steps
 }
 
+// imageLoads coordinates concurrent calls of loadImages.
+type imageLoads struct {
+	// loaded has the images that some node lacked, and slots has a channel for each key of enter.
+	loaded, slots sync.Map
+}
+
+// enter waits until fewer than limit callers have that key.
+func (l *imageLoads) enter(key string, limit int) (leave func()) {
+	found, _ := l.slots.LoadOrStore(key, make(chan struct{}, limit))
+	slots := found.(chan struct{})
+	slots <- struct{}{}
+	return func() { <-slots }
+}
+
+// loadImage downloads an image only once for all services of a node.
+func (r *restorer) loadImage(ctx context.Context, step *Step) error {
+	tag, _, _ := strings.Cut(step.service.Image, "@")
+	defer r.images.enter(step.node.ID+" "+tag, 1)()
+	defer r.images.enter(step.node.ID, maxPerNode)()
+	f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image, Fingerprint: step.Backup.CheckedFingerprint()}}
+	if err := r.setSource(ctx, step, f); err != nil {
+		return err
+	}
+	result, err := r.ask(ctx, step, f, node.LoadImage)
+	if step.Done = err == nil && !result.Untouched; step.Done {
+		r.images.loaded.Store(step.service.Image, true)
+	}
+	return err
+}
+
 // loadImages loads the image of each step. It records an error in the step, or marks the step as done if its node
 // lacked the image.
 func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
-	var loaded sync.Map
 	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
-			f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image, Fingerprint: step.Backup.CheckedFingerprint()}}
-			if step.err = r.setSource(ctx, step, f); step.err != nil {
-				continue
-			}
-			result, err := r.ask(ctx, step, f, node.LoadImage)
-			step.err, step.Done = err, err == nil && !result.Untouched
-			if step.Done {
-				loaded.Store(step.service.Image, true)
-			}
+			step.err = r.loadImage(ctx, step)
 		}
 	})
 	// The restart policy may allow no task after those that have failed for lack of the image.
 	for _, need := range r.inventory.Model.Needs() {
 		own := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return s.Service != need.Name })
-		_, isNew := loaded.Load(need.Image)
+		_, isNew := r.images.loaded.Load(need.Image)
 		if !isNew || len(own) == 0 {
 			continue
 		}

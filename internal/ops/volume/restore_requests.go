@@ -54,18 +54,14 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 	divide(steps, restoredShares, true)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		divide(onNode, r.restoredOn(onNode[0].node.ID), false)
-		for _, step := range onNode {
-			step.err = r.look(ctx, step)
-		}
+		severalAtOnce(onNode, func(step *Step) { step.err = r.look(ctx, step) })
 	})
 	if !r.isRecovery {
 		r.limitToLoss(steps)
 	}
 	steps = pending(steps)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
-		for _, step := range onNode {
-			step.err = r.check(ctx, step)
-		}
+		severalAtOnce(onNode, func(step *Step) { step.err = r.check(ctx, step) })
 	})
 	for _, step := range steps {
 		if step.reclaimKept(steps) {
@@ -207,8 +203,8 @@ func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 
 // setSource completes the request of a fill for its backup.
 func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err error) {
-	r.mutex.Lock()
-	defer r.mutex.Unlock()
+	r.indexMutex.Lock()
+	defer r.indexMutex.Unlock()
 	b := f.backup
 	request := &f.request
 	request.ServiceID = step.service.ID

@@ -148,6 +148,22 @@ func eachGroup(steps []*Step, key func(*Step) string, work func([]*Step)) {
 	wg.Wait()
 }
 
+// maxPerNode is how many services a node restores at a time. The node also limits its processes of restic, by its memory.
+const maxPerNode = 4
+
+func severalAtOnce(onNode []*Step, work func(*Step)) {
+	slots := make(chan struct{}, maxPerNode)
+	var wg sync.WaitGroup
+	for _, step := range onNode {
+		slots <- struct{}{}
+		wg.Go(func() {
+			work(step)
+			<-slots
+		})
+	}
+	wg.Wait()
+}
+
 // hold keeps a service from running on the node of a home. edit is applied together with the hold.
 func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
 	hold, held, err := r.manager.Hold(ctx, s.ID)
