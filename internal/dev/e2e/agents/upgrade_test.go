@@ -1,47 +1,34 @@
 package agents_test
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-func buildRelease(t *testing.T, commit string) string {
-	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
-		tier.Missing(t, "the history of the repository, up to commit "+commit)
-	}
-	dir := t.TempDir()
-	build := exec.Command("bash", "-ec", `git -C "$2" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -buildvcs=false -o swarmdr ./cmd/swarmdr`, commit, dir, e2e.Root)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
-	}
-	return filepath.Join(dir, "swarmdr")
-}
-
 // TestUpgrade upgrades a running swarm one host at a time, in the order of docs/upgrade.md. After each
 // host, an old and a new manager make backups of the whole swarm. At the end, a backup that the old release made restores.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
 
 func upgradeFrom(t *testing.T, commit string) {
+	share := nastest.Start(t).Dir
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
-	old, hosts := buildRelease(t, commit), []string{"m1", "m2", "m3", "w1"}
+	old, hosts := labtest.BuildRelease(t, commit), []string{"m1", "m2", "m3", "w1"}
 	v.Programs = map[string]string{"m1": old, "m2": old, "m3": old, "w1": old}
-	v.Configure("")
+	v.Configure("volumes: {bind_paths: [" + share + "]}")
 	a := v.Agents()
 	for _, name := range v.Managers() {
 		a.Base[name] = v.Configs[name]
@@ -50,6 +37,12 @@ func upgradeFrom(t *testing.T, commit string) {
 	a.StartAgent(hosts...)
 	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
 	v.CreateService("far", "--constraint node.hostname==w1 --label swarmdr.backup.pause=true "+lab.TaskImage)
+	knowsShares := commit == "340655fe"
+	if knowsShares {
+		v.Succeed("w1", "mkdir "+share+"/site && echo old >"+share+"/site/page")
+		v.CreateBare("site", "--constraint node.hostname==w1 --mount type=bind,dst=/site,src="+share+"/site "+lab.TaskImage)
+		v.Must("volume", "policy", "--share", share)
+	}
 	dir := v.VolumeDir("w1", "far")
 	v.Fill(v.VolumeDir("m1", "near"))
 	want := v.Fill(dir)
@@ -79,6 +72,11 @@ func upgradeFrom(t *testing.T, commit string) {
 	v.Must("drill", "--volumes", "--identity", v.Identity())
 	v.Must(v.Confirmed("far", "--keep-old", "--at", before)...)
 	v.WantFiles(dir, want)
+	if knowsShares {
+		v.Succeed("w1", "echo new >"+share+"/site/page")
+		v.Must(v.Confirmed("site", "--keep-old", "--at", before)...)
+		v.Succeed("w1", "grep -x old "+share+"/site/page")
+	}
 	v.Must("volume", "backup")
 }
 
@@ -87,13 +85,13 @@ func upgradeFrom(t *testing.T, commit string) {
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "123fe1a0"} {
+	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe"} {
 		t.Run(commit, func(t *testing.T) { finishRecoveryOf(t, commit) })
 	}
 }
 
 func finishRecoveryOf(t *testing.T, commit string) {
-	old := buildRelease(t, commit)
+	old := labtest.BuildRelease(t, commit)
 	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
 		t.Run(step, func(t *testing.T) {
 			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})

@@ -55,6 +55,21 @@ func BuildTo(exe, pkg string) error {
 	return nil
 }
 
+// BuildRelease builds the swarmdr of a commit, and returns its path.
+func BuildRelease(t testing.TB, commit string) string {
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		tier.Missing(t, "the history of the repository, up to commit "+commit)
+	}
+	const script = `git -C "$(git rev-parse --show-toplevel)" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -buildvcs=false -o swarmdr ./cmd/swarmdr`
+	dir := t.TempDir()
+	build := exec.Command("bash", "-ec", script, commit, dir)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	return filepath.Join(dir, "swarmdr")
+}
+
 // Dir returns a new directory for a lab with a short path, because sockets need
 // that. It is removed after the test.
 func Dir(t testing.TB) string {
