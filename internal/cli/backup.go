@@ -8,19 +8,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+// agentJobWait is far longer than a hot backup takes.
+const agentJobWait = time.Minute
+
 type backupOptions struct {
 	hostOptions
 	encryptOptions
 	outputOptions
-	backup     backup.Options
-	all, quiet bool
-	newerThan  time.Duration
-	progressFD int
+	backup      backup.Options
+	all, quiet  bool
+	newerThan   time.Duration
+	progressFD  int
+	awaitsAgent bool
 }
 
 func (o *backupOptions) AddFlags(c *cobra.Command) {
@@ -29,7 +35,7 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&o.all, "all", false, "back up all managers, one at a time, through their agents")
 	durationVar(f, &o.newerThan, "newer-than", 0, "with --all, skip managers whose newest snapshot is younger than this")
-	durationVar(f, &o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr process that is working on this manager or holds the swarm's lease")
+	durationVar(f, &o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr process that is working on this manager or holds the swarm's lease (default: a minute if this manager has an agent and is busy)")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only warnings and errors")
 	f.StringVar(&o.backup.Lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
 	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "skip the write barrier of a hot backup, because the shipped log continues it")
@@ -128,6 +134,7 @@ leaves everything running. Use --newer-than to resume.
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.backup.HotFallback = !c.Flags().Changed("mode")
+			o.awaitsAgent = !c.Flags().Changed("lock-wait")
 			return runBackup(c.Context(), s, &o)
 		},
 	}
@@ -149,6 +156,12 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 		return err
 	}
 	defer h.Close()
+	if o.awaitsAgent && h.IsBusy() && agent.ReadRecords(ctx, h.Config, health.RefreshTimeout).HasAgent() {
+		o.backup.LockWait = agentJobWait
+		if !o.quiet {
+			s.Notice("Waiting up to a minute for another job on this manager.")
+		}
+	}
 	o.backup.Recipients = o.Recipients
 	o.backup.PassphraseFile = o.passphrase
 	o.backup.Progress = s.Progress()

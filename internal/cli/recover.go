@@ -104,14 +104,14 @@ func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, wo
 		return err
 	}
 	defer t.Close()
-	how, err := o.parse(s.In)
+	how, err := o.parse(s.In, t.IsEmptyHost())
 	if err != nil {
 		return err
 	}
 	return work(t, how, answered)
 }
 
-func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error) {
+func (o *recoverOptions) parse(stdin io.Reader, isEmptyHost bool) (how restore.Options, err error) {
 	how = restore.Options{Plan: o.plan, Managers: o.OtherManagers, Workers: o.workers, Survivors: o.survivors, Stdin: stdin}
 	how.Plan.Method = recovery.Method(strings.TrimPrefix(o.method, "auto"))
 	how.Plan.Addresses = map[string]string{}
@@ -131,16 +131,17 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 		source = snapshot.Latest
 		how.ImpliedSnapshot = true
 	}
-	if source == "" && o.as != "" {
+	usesOwnLog := source == "" && !isEmptyHost // otherwise the plan asks for the kit
+	if usesOwnLog && o.as != "" {
 		return how, usagef("--as needs --kit or --snapshot")
 	}
 	if source == "" && o.plan.OtherSwarm {
 		return how, usagef("--other-swarm needs --snapshot")
 	}
-	if source == "" && o.at.text != "" {
+	if usesOwnLog && o.at.text != "" {
 		return how, usagef("--at needs --snapshot; to go back in this manager's log, use --rewind-to")
 	}
-	if source == "" && o.Timeline != "" {
+	if usesOwnLog && o.Timeline != "" {
 		return how, errTimelineWithoutSnapshot
 	}
 	how.Snapshot = host.SnapshotRef{Name: source, Identities: o.Identities, Latest: o.Latest, At: o.at.PointInTime, AnySigner: o.anySigner}

@@ -58,7 +58,7 @@ func (d *hostDialog) hostLabel(a *hostAnswer) string {
 	case url == "" && a.Manager:
 		effect = ", its data is not restored"
 	case url == "":
-		effect = ", it still runs"
+		effect = ", only if it still runs"
 	}
 	return "Host [" + sanitize.Text(a.text) + effect + "]"
 }

@@ -43,7 +43,7 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 	if o.json() { // stdout has the journal
 		s = onStderr(s)
 	}
-	so := &setupOptions{hostOptions: o.hostOptions, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
+	so := &setupOptions{hostOptions: o.hostOptions, isStep: true, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
 	so.hasNextSteps = !so.setup.NoAgent && !slices.ContainsFunc(o.Named, func(m string) bool { return !strings.Contains(m, "=ssh://") }) && len(o.Named) > 0
 	if isOnlyManagerByChoice(p) {
 		so.setup.Answers.SingleManager = new(true)

@@ -48,7 +48,8 @@ func printUndeletedServices(w io.Writer, u *recovery.Undelete, done bool) {
 		case done || o.Placement == nil:
 			lines = append(lines, "It is held.")
 		case len(o.Placement.Missing) > 0:
-			lines = append(lines, "It will stay HELD until you have copied the data and run `swarmdr services release "+o.Name+"`.")
+			lines = append(lines, "It will stay HELD until it has its data. If it has a backup, run `swarmdr volume restore "+o.Name+" --kit FILE` afterwards.",
+				"Otherwise copy the data, and run `swarmdr services release "+o.Name+"`. If the node has left, add --on NODE to either command.")
 		default:
 			lines = append(lines, "It will be held until it runs on the nodes that had its data.")
 		}

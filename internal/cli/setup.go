@@ -34,6 +34,8 @@ type setupOptions struct {
 	nodeSettings string
 	// hasNextSteps means that a recovery goes on to set up the other hosts.
 	hasNextSteps bool
+	// isStep is as in setupPrinter.
+	isStep bool
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
@@ -144,7 +146,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	if o.nodeSettings != "" && json.NewDecoder(s.In).Decode(&o.setup.Node) != nil { // the error may quote a secret
 		return usagef("the settings of the node are not understood: install the same version of swarmdr on both hosts")
 	}
-	p := setupPrinter{s, o.json()}
+	p := setupPrinter{s, o.json(), o.isStep}
 	o.setup.Progress = p.progress()
 	o.setup.Warn = p.warn
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}

@@ -17,6 +17,8 @@ const setupIndent = terminal.LabelWidth
 type setupPrinter struct {
 	s      *terminal.Streams
 	asJSON bool
+	// isStep means that a recovery runs the setup, and has the verdict. Only the notes are printed then.
+	isStep bool
 }
 
 func (p setupPrinter) field(label, text string) { p.styled(label, terminal.Plain, text) }
@@ -36,6 +38,7 @@ func (p setupPrinter) progress() func(label, text string) {
 			counts[label]++
 		}
 		switch {
+		case p.isStep && !p.s.Verbose:
 		case counts[label] <= maxListed || p.s.Verbose:
 			p.field(label, text)
 		case counts[label] == maxListed+1:
@@ -50,6 +53,10 @@ func (p setupPrinter) result(r *setup.Result, dryRun bool) error {
 		return terminal.WriteJSON(p.s.Out, r)
 	case dryRun:
 		p.files(r.Files)
+	case p.isStep:
+		for _, task := range append(backupTasks(r), kitTasks(r)...) {
+			p.warn(task)
+		}
 	case r.Prefix != "":
 		p.workerSteps(r)
 	default:

@@ -76,11 +76,14 @@ func (a *assessment) findLosses() {
 }
 
 func (a *assessment) findNode(n NodeReport) {
-	var services []string
+	var services, local []string
 	for _, b := range a.Services {
 		failsWithoutBackup := b.Problem != "" && b.At.IsZero()
 		if b.NodeID == n.ID && b.Requested && !b.Unchanged && !failsWithoutBackup {
 			services = append(services, b.Service)
+			if !b.OnShare {
+				local = append(local, b.Service)
+			}
 		}
 	}
 	add := func(code, format string, args ...any) {
@@ -90,10 +93,16 @@ func (a *assessment) findNode(n NodeReport) {
 	case n.Err == nil && len(n.Blocked) > 0:
 		add(quorum.CodeDataNode, "on %s, %s. Check the file server, and the network to it. The backups of all other data continue",
 			n.Name(), strings.Join(n.Blocked, "; "))
+	case n.NotMounted != nil:
+		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
 	case n.Err == nil || len(services) == 0:
 	case !n.Ready && !n.Manager:
-		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and has the data of %s. If it is lost, run `swarmdr recover plan` on a manager",
-			n.Name(), words.List(services))
+		role := "has the data of " + words.List(local)
+		if len(local) == 0 {
+			role = "ran " + words.List(services) + ", whose data is on a share"
+		}
+		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and %s. If it is lost, run `swarmdr recover plan` on a manager",
+			n.Name(), role)
 	case n.NoRestic:
 		add(quorum.CodeRestic, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
 	default:

@@ -64,7 +64,7 @@ func (t *Target) useOwnLog(h *host.Host, key unlock.Key) error {
 
 // hasNewestLog is false if the options make sense only with a snapshot.
 func (t *Target) hasNewestLog(ctx context.Context, o *Options, key unlock.Key) bool {
-	if o.As != "" || o.Plan.OtherSwarm || !o.Snapshot.At.IsZero() || o.Snapshot.Latest.Timeline != "" || t.isEmptyHost() {
+	if o.As != "" || o.Plan.OtherSwarm || !o.Snapshot.At.IsZero() || o.Snapshot.Latest.Timeline != "" || t.IsEmptyHost() {
 		return false
 	}
 	own, err := snapshot.VerifyLiveDir(t.gather.Dir, key)
@@ -105,7 +105,7 @@ func (t *Target) isBehindStores(ctx context.Context, ref host.SnapshotRef, own *
 // keyOfWorkingManager returns the unlock key if this host or a named one is a manager of the kit's swarm, and has a leader.
 func (t *Target) keyOfWorkingManager(ctx context.Context, o *Options) (unlock.Key, bool) {
 	daemons := []recovery.Survivor{t.gather.Survivor}
-	if !t.isEmptyHost() { // a broken manager rejoins through a named one
+	if !t.IsEmptyHost() { // a broken manager rejoins through a named one
 		named, _ := o.Managers.Connect() // configure reports the error
 		defer host.CloseManagers(named)
 		for _, m := range named {
@@ -124,8 +124,8 @@ func (t *Target) keyOfWorkingManager(ctx context.Context, o *Options) (unlock.Ke
 	return unlock.Key{}, false
 }
 
-// isEmptyHost reports whether this host is known to have neither a certificate nor a log.
-func (t *Target) isEmptyHost() bool {
+// IsEmptyHost reports whether this host is known to have neither a certificate nor a log.
+func (t *Target) IsEmptyHost() bool {
 	_, certErr := os.Stat(filepath.Join(t.gather.Dir, nodecert.CertFile))
 	_, logErr := os.Stat(filepath.Join(t.gather.Dir, "raft"))
 	return errors.Is(certErr, fs.ErrNotExist) && errors.Is(logErr, fs.ErrNotExist)

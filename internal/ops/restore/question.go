@@ -49,7 +49,7 @@ func isAnswerable(err error) bool {
 // newQuestion takes nil if no evidence could be gathered.
 func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
 	switch {
-	case e == nil && o.Snapshot.Name == "" && t.Kit() == nil && !t.gather.DirUnverified && t.isEmptyHost():
+	case e == nil && o.Snapshot.Name == "" && t.Kit() == nil && !t.gather.DirUnverified && t.IsEmptyHost():
 		return &Question{NeedsKit: true}
 	case e == nil, e.Rewind != nil, e.Snapshot != nil && e.Leads:
 		return nil

@@ -221,6 +221,10 @@ func (r *run) findWorkerData(ctx context.Context) error {
 	}
 	found, err := r.data.Propose(ctx, data, nil)
 	for _, f := range found.Found {
+		if f.Share != "" && errors.Is(f.Err(), node.ErrNotAllowed) { // a worker cannot read the policy
+			r.progressf(DataLabel, "%s: %s, on a share. `swarmdr status` on a manager shows whether the policy covers it", owners[f.Data], f.Data)
+			continue
+		}
 		r.showFound(owners[f.Data], f, &workload.BackupPolicy{Method: workload.Live, Automatic: true, ShortPause: workload.DefaultShortPause}, false)
 	}
 	r.manager.TaskBinds, r.manager.ProposedPaths, r.result.Volumes = true, r.showRest(found), workload.AllData

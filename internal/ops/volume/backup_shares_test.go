@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -87,6 +88,9 @@ func (w shareRig) testFailover() {
 	w.restart("app", "n2")
 	w.wantStatus("app=protected")
 	w.wantCopies("app@n2")
+	if c := w.inventory().Assess()[0]; !c.OnShare {
+		w.Errorf("%s is said to have the data", c.Hostname)
+	}
 	w.editNode("n2", func(n *workload.Node) { n.Ready = false })
 	w.wantCopies("app@n1")
 	require.NoError(w, w.RemoveNode(w.Context(), "n2", true))
@@ -95,6 +99,13 @@ func (w shareRig) testFailover() {
 		w.Errorf("the retention has kept %d backups, want 1", len(all))
 	}
 	w.wantStatus("app=protected")
+}
+
+func (w shareRig) wantNoRiskForNewService() {
+	w.deploy("new", nil, bindAt(w.share+"/new", "/data"))
+	if slices.ContainsFunc(w.inventory().Model.Needs(), func(n workload.Need) bool { return n.Has(workload.DataNotPinned) }) {
+		w.Error("a new service on the share is said to move without its data")
+	}
 }
 
 func (w shareRig) testEmptied() {
@@ -109,12 +120,16 @@ func (w shareRig) testEmptied() {
 	w.want(w.dir, photos)
 	w.restart("app", "n2")
 	w.wantCopies("app@n2")
+	w.wantNoRiskForNewService()
 }
 
 func (w shareRig) testUnmounted() {
 	w.backUp("")
 	require.NoError(w, syscall.Unmount(w.share, syscall.MNT_DETACH))
 	require.NoError(w, os.Mkdir(w.dir, 0o755))
+	if text := w.finding(quorum.CodeDataNode).Text; !strings.Contains(text, "n1 lacks path "+w.dir+": its share is not mounted") {
+		w.Errorf("status has the finding %q", text)
+	}
 	w.state.Policy.Runs.Shared = nil // as after an upgrade
 	w.backUp("not mounted")
 	w.write(w.dir, photos)

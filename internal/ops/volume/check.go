@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
@@ -70,6 +71,8 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
 	if len(result.Blocked) > 0 {
 		r.Blocked = s.confirmBlocked(ctx, n, result.Blocked)
+	} else if err == nil {
+		r.NotMounted = s.checkShares(ctx, n)
 	}
 	if r.NoAgent {
 		r.AgentRemedy = s.agentRemedy(n, err)
@@ -83,6 +86,32 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 		r.Outside[c.Name] = c.Data
 	}
 	return r
+}
+
+// checkShares returns node.ErrNotMounted or nil. It asks for one path on each share that a task on the node needs, or has used.
+func (s *swarm) checkShares(ctx context.Context, n workload.Node) error {
+	model := s.inventory.Model
+	request := node.Request{Op: node.Check, KeepOld: true} // so that the node does not object to an interrupted restore
+	isAsked := map[string]bool{"": true}
+	for _, service := range s.inventory.Services {
+		data, mayRun := model.DataOn(service.Name, n.ID)
+		if !mayRun || n.Availability != workload.Active || !model.HasRunOn(service.Name, n.ID) {
+			continue
+		}
+		for _, d := range data {
+			if share := model.ShareOf(service.Service, d); !isAsked[share] && model.PlaceOf(service.Name, n.ID, d).Path != "" {
+				isAsked[share] = true
+				request.Mounts = append(request.Mounts, node.Mount{Part: volumes.Part{Data: d, Shared: true}, Options: service.MountOf(d).Options, Uncovered: true})
+			}
+		}
+	}
+	if len(request.Mounts) == 0 {
+		return nil
+	}
+	if _, err := s.call(ctx, n, request, func(string) {}); errors.Is(err, node.ErrNotMounted) {
+		return err
+	}
+	return nil
 }
 
 // confirmBlocked gives the slow mounts of a node the time in which a disk spins up, even after the deadline of the check.

@@ -113,7 +113,7 @@ func affected(managers []string) []string {
 
 // dataOn returns a sentence about the services with data on the hosts, unless text names them all.
 func dataOn(r *health.Report, text string, hosts ...string) []string {
-	services := servicesWith(r, func(b health.DataBackup) bool { return slices.Contains(hosts, b.Hostname) })
+	services := servicesWith(r, func(b health.DataBackup) bool { return slices.Contains(hosts, b.Hostname) && !b.OnShare })
 	if len(slices.DeleteFunc(slices.Clone(services), isNamedIn(text))) == 0 {
 		return nil
 	}

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -123,7 +124,27 @@ func (s view) protection() []row {
 			text += "; " + other[1] + ": " + s.list(names)
 		}
 	}
-	return []row{{"Protected", text, terminal.Plain}}
+	return append([]row{{"Protected", text, terminal.Plain}}, s.reasons()...)
+}
+
+// reasons explains the services that are not protected although the status is ok. An exclusion needs that only if no
+// service is protected.
+func (s view) reasons() (rows []row) {
+	if s.Status != quorum.StatusOK {
+		return nil
+	}
+	hasProtected := len(health.ServicesIn(s.Protection, health.Protected)) > 0
+	queued := s.Queued()
+	byReason := map[string][]string{}
+	for _, p := range s.Protection {
+		if (p.IsAtRisk() || !hasProtected) && !slices.Contains(queued, p.Service) {
+			byReason[p.Reason] = append(byReason[p.Reason], p.Service)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		rows = append(rows, row{text: s.list(byReason[reason]) + ": " + reason})
+	}
+	return rows
 }
 
 func (s view) caveats() (rows []row) {

@@ -96,7 +96,7 @@ func (s view) describeUnreachable(hosts []string) string {
 	text := words.Plural(n, "Manager ", "Managers ") + words.List(hosts) + words.Plural(n, " is", " are") + " unreachable"
 	var services []string
 	for _, b := range s.Data.All() {
-		if slices.Contains(hosts, b.Hostname) && !slices.Contains(services, b.Service) {
+		if slices.Contains(hosts, b.Hostname) && !b.OnShare && !slices.Contains(services, b.Service) {
 			services = append(services, b.Service)
 		}
 	}

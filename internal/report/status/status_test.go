@@ -145,3 +145,17 @@ func TestConfigWarnings(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 }
+
+func TestOKExplainsUnprotectedServices(t *testing.T) {
+	for want, verdict := range map[string]health.Protection{
+		"db: no snapshot of the swarm has it yet": {Service: "db", State: health.Protected, Created: now},
+		"db: its image is excluded":               {Service: "db", State: health.Excluded, Reason: "its image is excluded"},
+	} {
+		r := healthy()
+		r.Data = &health.DataBackups{Protection: []health.Protection{verdict}}
+		got := status.Summarize(r, true, true).Text(terminal.Screen{})
+		if !strings.HasPrefix(got, "ok") || !strings.Contains(got, "0 of 1") || !strings.Contains(got, want) {
+			t.Errorf("want ok, and the reason %q:\n%s", want, got)
+		}
+	}
+}

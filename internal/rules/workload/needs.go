@@ -106,7 +106,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 	tied := m.tied(s)
 	if len(tied) > 0 {
 		n.DataNodes = m.nodeNames(homes)
-		n.addPinRisk(s, tied)
+	}
+	if local := slices.DeleteFunc(tied, func(d Data) bool { return m.isPresumablyShared(s, d) }); len(local) > 0 {
+		n.addPinRisk(s, local)
 	}
 	if left := m.leftBehind(s); left.Hostname != "" {
 		n.SetMove(left.Hostname, left.Remedy)

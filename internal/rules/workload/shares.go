@@ -133,6 +133,13 @@ func (m *Model) TiedData(service string) []Data {
 	return nil
 }
 
+// isPresumablyShared reports whether the policy calls data shared that no backup has looked at yet.
+func (m *Model) isPresumablyShared(s *service, d Data) bool {
+	runs := m.policy.Runs
+	isOnKnownShare := slices.ContainsFunc(runs.Shared, func(note SharedData) bool { return isWithin(m.PlaceOf(s.Name, "", d).Path, note.Share) })
+	return m.IsChosen(s.Service, d) && !strings.Contains(d.Source, ".Node.") && (isOnKnownShare || s.Created.After(runs.Ended))
+}
+
 // tied includes a directory on a share whose name depends on the node.
 func (m *Model) tied(s *service) []Data {
 	return slices.DeleteFunc(slices.Clone(s.data), func(d Data) bool {

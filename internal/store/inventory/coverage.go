@@ -29,6 +29,8 @@ type Coverage struct {
 	// ByPolicy means that the swarm's policy has requested it. Exclusion explains why the service is excluded.
 	ByPolicy  bool   `json:"by_policy,omitempty"`
 	Exclusion string `json:"exclusion,omitempty"`
+	// OnShare means that all of the data is on shares, so that the node only uses it.
+	OnShare bool `json:"on_share,omitempty"`
 	// Job means that no backup is possible.
 	Job bool `json:"job,omitempty"`
 	// At is when the newest backup started. It is zero if there is none.
@@ -161,6 +163,7 @@ func (x *Inventory) MovedFrom(s *Service, it *Item) string {
 // CoverageOf compares an item with its newest backup.
 func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested(), Exclusion: s.Exclusion, Job: s.Job}
+	c.OnShare = len(it.Data) > 0 && !slices.ContainsFunc(it.Data, func(d workload.Data) bool { return !x.Model.IsShared(s.Name, d) })
 	c.ByPolicy = c.Requested && s.ByPolicy
 	if c.Dropped = errors.Is(s.Err, workload.ErrSettingsGone); !c.Dropped {
 		c.Problem = errlist.Text(s.Err)

@@ -105,6 +105,8 @@ type NodeReport struct {
 	Anonymous, Plain map[string][]string
 	// Blocked has a clause for each mount of a container that does not answer.
 	Blocked []string
+	// NotMounted names a path whose share the node lacks, although a service has used it there.
+	NotMounted error
 	// Outside has the data that would be missed of each container outside the swarm, by name.
 	Outside map[string][]workload.Data
 }

@@ -118,6 +118,9 @@ func (s *onlyManager) recoverOnSpare(t *testing.T, flags string) (spare agentHos
 	spare.awaitDocker(t)
 	s.installPrograms(t, spare)
 	require.WriteFile(t, spare.path(kitPath), s.kit)
+	if out, _ := spare.try(t, "swarmdr recover plan --at 1h"); !strings.Contains(out, "swarmdr recover plan --kit KITFILE --at") {
+		t.Error("the plan on an empty host does not ask for the kit")
+	}
 	flags += " --kit " + kitPath + " --as m1 --fenced m1 --advertise-addr " + s.address(spareSlot)
 	plan := spare.follow(t, "ip route add unreachable "+s.address(0), "swarmdr recover plan"+flags)
 	confirm = confirmFlag.FindString(plan)

@@ -54,4 +54,7 @@ func TestRetire(t *testing.T) {
 	h.must(t, "sh", "-c", undo)
 	h.must(t, "docker", "secret", "inspect", "kept")
 	h.report(t) // the agent answers again
+
+	const job = "flock /var/lib/swarmdr/state/lock sh -c 'touch busy; sleep 10'" // as a backup of the agent does
+	wantContains(t, h.follow(t, "{ "+job+" & } && until test -e busy; do sleep 0.1; done; swarmdr backup --mode hot"), "Waiting up to a minute")
 }
