@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookReplaceHost replaces m3, which runs, by w1, and then m2, which has gone,
-// by the machine that was m3. A service with data moves from m3 to w1 through a backup.
+// runbookReplaceHost replaces m3, which runs, by w1. To see the runbook's symptom, it then loses m2, and
+// replaces it by the machine that was m3. A service with data moves from m3 to w1 through a backup.
 func runbookReplaceHost(t *testing.T) {
 	tier.NeedCommands(t, "restic")
 	r := newRunbook(t, "replace-host", "m1", lab.Options{Managers: 3, Workers: 1, Autolock: true})
@@ -40,8 +40,7 @@ func runbookReplaceHost(t *testing.T) {
 	r.At("What to do", "docker node demote").Before = func() { app.WantData("m1") }
 	r.At("What to do", "swarmdr quorum").Code = 1 // the number of managers is even
 	r.At("What to do", "docker swarm leave").Before = func() { awaitWorker(r, "m3") }
-	gone := r.At("What to do", "swarmdr recover plan")
-	gone.Before = func() {
+	r.At("What to do", "docker node rm").After = func() {
 		wantManagers(r, "m1")
 		token := "$(docker --host " + r.Node("m1").DockerHost() + " swarm join-token -q worker)"
 		_, code := r.Shell("m3", "docker swarm join --token "+token+" "+r.Words["ADDRESS"]+":2377")
@@ -50,6 +49,7 @@ func runbookReplaceHost(t *testing.T) {
 		}
 		r.Kill("m2")
 		symptom(r, "m1", "docker node ls")
+		r.BringBack("m1", []string{"--remove", "m2", "--promote", "m3"}, nil)
 		replaces(r, "m2", "m3")
 	}
 	r.Words["RECIPIENT"] = r.Recipient
