@@ -148,7 +148,7 @@ func TestConfigWarnings(t *testing.T) {
 
 func TestOKExplainsUnprotectedServices(t *testing.T) {
 	for want, verdict := range map[string]health.Protection{
-		"db: no snapshot of the swarm has it yet": {Service: "db", State: health.Protected, Created: now},
+		"db: no snapshot of the swarm has it yet": {Service: "db", State: health.Protected, Created: healthy().At},
 		"db: its image is excluded":               {Service: "db", State: health.Excluded, Reason: "its image is excluded"},
 	} {
 		r := healthy()

@@ -82,6 +82,7 @@ func (s *rejoinRig) boot(t *testing.T, slots ...int) {
 	}
 	for _, i := range slots {
 		s.hosts[i].awaitDocker(t)
+		s.hosts[i].must(t, "systemctl", "start", "ssh")
 	}
 }
 
@@ -154,11 +155,11 @@ func (s *rejoinRig) wantDBAtHome(t *testing.T) {
 
 func (s *rejoinRig) testRewound(t *testing.T) {
 	m1 := s.hosts[0]
-	index := m1.must(t, "sh", "-c", "docker config inspect --format '{{.Version.Index}}' $(echo | docker config create kept -)")
-	m1.follow(t, "docker config rm kept")
+	// The version of an object is the index before its entry.
+	index := m1.must(t, "sh", "-c", "docker config inspect --format '{{.Version.Index}}' $(echo | docker config create mistake -)")
 	begin := time.Now()
 	flags := " --rewind-to " + index + " --manager m2=ssh://" + s.address(1) + " --manager m3=ssh://" + s.address(2)
-	m1.follow(t, "swarmdr recover run "+confirmFlag.FindString(m1.follow(t, "swarmdr recover plan"+flags))+flags, "docker config inspect kept")
+	m1.follow(t, "swarmdr recover run "+confirmFlag.FindString(m1.follow(t, "swarmdr recover plan"+flags))+flags, "! docker config inspect mistake")
 	time.Sleep(reactionTime)
 	for _, m := range s.mailbox.since(begin) {
 		if strings.Contains(m.text, "critical") {
