@@ -130,7 +130,7 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		r.Local.ReplacedCluster = value
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeSwarmReplaced, Status: quorum.StatusCritical, Subject: "m1", Text: "the swarm was replaced"})
 	case "successor":
-		r.Replaced = &replacement.Verdict{Hostname: "m1", By: value, Running: []string{"db"}}
+		r.Replaced = &replacement.Verdict{Hostname: "m1", By: "m2", Removal: replacement.Removal{Successor: value}, Running: []string{"db"}}
 	case "many":
 		for i := range count(t, value) {
 			add(t, r, "disk", fmt.Sprintf("w%d", i))

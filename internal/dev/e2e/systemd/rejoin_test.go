@@ -159,7 +159,16 @@ func (s *rejoinRig) testRewound(t *testing.T) {
 	index := m1.must(t, "sh", "-c", "docker config inspect --format '{{.Version.Index}}' $(echo | docker config create mistake -)")
 	begin := time.Now()
 	flags := " --rewind-to " + index + " --manager m2=ssh://" + s.address(1) + " --manager m3=ssh://" + s.address(2)
-	m1.follow(t, "swarmdr recover run "+confirmFlag.FindString(m1.follow(t, "swarmdr recover plan"+flags))+flags, "! docker config inspect mistake")
+	var code int
+	require.Until(t, "no job of an agent writes between the plan and the run", func() bool {
+		var out string
+		out, code = m1.try(t, "swarmdr recover run "+confirmFlag.FindString(m1.follow(t, "swarmdr recover plan"+flags))+flags)
+		return !strings.Contains(out, "the swarm has changed since the plan")
+	})
+	if code != 0 {
+		t.Fatal("the rewind has failed")
+	}
+	m1.follow(t, "! docker config inspect mistake")
 	time.Sleep(reactionTime)
 	for _, m := range s.mailbox.since(begin) {
 		if strings.Contains(m.text, "critical") {
