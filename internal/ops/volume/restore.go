@@ -89,6 +89,8 @@ type restorer struct {
 	isTrial bool
 	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
 	releasesStopped bool
+	// indexMutex guards the index while the nodes work.
+	indexMutex *sync.Mutex
 	// images are the loads of images, also those of the other batches.
 	images *imageLoads
 	// shareMutex lets one node at a time write to shares, because one path may be inside another.
@@ -96,7 +98,7 @@ type restorer struct {
 }
 
 func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
-	r := &restorer{RestoreOptions: o, swarm: s, images: &imageLoads{}, shareMutex: &sync.Mutex{}}
+	r := &restorer{RestoreOptions: o, swarm: s, images: &imageLoads{}, indexMutex: &sync.Mutex{}, shareMutex: &sync.Mutex{}}
 	for _, other := range o.Hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
 			r.addLogin(st.NodeID, other.Client)

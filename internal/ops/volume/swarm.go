@@ -75,8 +75,6 @@ type swarm struct {
 	inventory *inventory.Inventory
 	index     *volumes.Index
 	newest    []*volumes.Backup
-	// indexMutex guards the index while the nodes of a restore work.
-	indexMutex sync.Mutex
 	// listed is what noteLosses has compared.
 	listed []workload.RecordListing
 	// toRemove are the backups that this command has begun to remove.
