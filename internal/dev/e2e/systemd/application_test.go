@@ -259,8 +259,7 @@ func (a *application) prepare(t *testing.T, i int) {
 	if a.labelled && (i == 0 || i == a.db || i == a.files) {
 		a.importImage(t, h)
 	}
-	h.must(t, "sh", "-ec", `useradd --create-home --password '*' admin; mkdir ~admin/.ssh; mv /root/.ssh/authorized_keys ~admin/.ssh; chown -R admin ~admin
-		echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin; echo "127.0.1.1 $(cat /etc/hostname)" >>/etc/hosts`)
+	h.addAdmin(t)
 }
 
 // get sends a request from outside the swarm to the proxy.

@@ -28,6 +28,12 @@ var (
 
 func asAdmin(line string) string { return fmt.Sprintf("runuser -l admin -c %q", line) }
 
+// addAdmin gives the ssh login of root to a new user with sudo.
+func (h agentHost) addAdmin(t *testing.T) {
+	h.must(t, "sh", "-ec", `useradd --create-home --password '*' admin; mkdir ~admin/.ssh; mv /root/.ssh/authorized_keys ~admin/.ssh; chown -R admin ~admin
+		echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin; echo "127.0.1.1 $(cat /etc/hostname)" >>/etc/hosts`)
+}
+
 // admitAdmin leaves the host's ssh key with its user admin alone, who knows no host key yet.
 func (h agentHost) admitAdmin(t *testing.T) {
 	h.follow(t, "mv /root/.ssh/id_ed25519 ~admin/.ssh && rm /root/.ssh/config && chown -R admin ~admin")

@@ -240,6 +240,8 @@ func (s *rejoinRig) recoverFirstManager(t *testing.T) agentHost {
 
 // copyAsAdmin follows Copy where root has no ssh key. A login that fails must leave the host in its swarm.
 func (s *rejoinRig) copyAsAdmin(t *testing.T, h agentHost) {
+	s.hosts[0].addAdmin(t)
+	h.addAdmin(t)
 	h.follow(t, "mv /root/.ssh/id_ed25519 /root/.ssh/config ~admin/.ssh && chown -R admin ~admin")
 	screen, _ := h.try(t, asAdmin("sudo /usr/local/bin/swarmdr status"))
 	commands := commandsBelow(t, screen, "Copy")
