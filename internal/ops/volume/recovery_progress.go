@@ -79,5 +79,5 @@ func (p *batchProgress) end(b *batch) {
 	}
 	p.reported = time.Now()
 	p.report(fmt.Sprintf("%d of %d services are restored (%s of %s). The rest takes about %s.",
-		p.restored.services, p.total.services, units.Size(p.restored.bytes), units.Size(p.total.bytes), units.DescribeDuration(rest)))
+		p.restored.services, p.total.services, units.Size(p.restored.bytes), units.Size(p.total.bytes), units.DescribeAge(max(rest, time.Second))))
 }
