@@ -222,6 +222,7 @@ func (s *onlyManager) testUndoneMove(t *testing.T) {
 		t.Error("the undo has overlooked the new server's snapshot")
 	}
 	s.m1.follow(t, undo+" --discard-newer")
+	s.awaitPresence(t) // systemd starts the agent a little later
 	s.wantLatestBackup(t)
 	s.reboot(t)
 }
