@@ -91,7 +91,7 @@ type restorer struct {
 	releasesStopped bool
 	// indexMutex guards the index while the nodes work.
 	indexMutex *sync.Mutex
-	// images are the loads of images, also those of the other batches.
+	// images is shared by all batches of a recovery.
 	images *imageLoads
 	// shareMutex lets one node at a time write to shares, because one path may be inside another.
 	shareMutex *sync.Mutex
