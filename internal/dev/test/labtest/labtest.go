@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -55,19 +56,18 @@ func BuildTo(exe, pkg string) error {
 	return nil
 }
 
-// BuildRelease builds the swarmdr of a commit, and returns its path.
+// BuildRelease returns the path of the swarmdr of a commit. All tests share that file.
 func BuildRelease(t testing.TB, commit string) string {
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
 		tier.Missing(t, "the history of the repository, up to commit "+commit)
 	}
-	const script = `git -C "$(git rev-parse --show-toplevel)" archive "$0" | tar -xC "$1"; cd "$1"; go build -pgo=off -buildvcs=false -o swarmdr ./cmd/swarmdr`
-	dir := t.TempDir()
-	build := exec.Command("bash", "-ec", script, commit, dir)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	build := exec.Command("sh", "-c", `"$(git rev-parse --show-toplevel)/testfixtures/release.sh" "$0"`, commit)
+	build.Stderr = t.Output()
+	path, err := build.Output()
+	if err != nil {
+		t.Fatalf("build %s: %v", commit, err)
 	}
-	return filepath.Join(dir, "swarmdr")
+	return strings.TrimSpace(string(path))
 }
 
 // Dir returns a new directory for a lab with a short path, because sockets need
