@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // TestUndeleteKeepsData undeletes a service with a volume while its node is in the swarm, and
@@ -75,4 +76,39 @@ func TestUndeleteKeepsData(t *testing.T) {
 			t.Errorf("m1 has the volumes %q", volumes)
 		}
 	})
+}
+
+// TestUndeleteWithBackup follows the plan's advice for a service whose volume was pruned, and for one whose node has left.
+func TestUndeleteWithBackup(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+	v.Configure("")
+	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
+	v.CreateKit()
+	v.Agents().StartAgent("w1")
+	v.Succeed("m1", "docker node update --availability pause m1")
+	v.CreateService("far", lab.TaskImage)
+	v.Succeed("m1", "docker node update --availability active m1")
+	want := map[string]map[string]string{"near": v.Fill(v.VolumeDir("m1", "near")), "far": v.Fill(v.VolumeDir("w1", "far"))}
+	v.Must("volume", "backup")
+	index := fmt.Sprint(v.Index(nil))
+
+	v.Succeed("m1", "docker service rm near far")
+	v.Succeed("w1", "docker swarm leave")
+	v.Succeed("m1", "docker node rm --force w1")
+	v.WaitFor("the volume is pruned", func() bool {
+		_, code := v.Shell("m1", "docker volume rm near")
+		return code == 0
+	})
+	for service, flags := range map[string][]string{"near": nil, "far": {"--on", "m1"}} {
+		args := []string{"recover", "undelete", "--service", service, "--at", index}
+		v.WantPrinted("m1", args, "swarmdr volume restore "+service+" --kit FILE")
+		var plan e2e.Undeleted
+		v.Decode(v.On("m1", append(args, "-o", "json")...), &plan)
+		v.WantExit(8, "services need attention: "+service, "m1", append(args, "--confirm", plan.Token)...)
+
+		v.Must(append([]string{"volume", "restore", service, "--kit", v.Dir + "/kit.txt"}, flags...)...)
+		v.WantFiles(v.VolumeDir("m1", service), want[service])
+		v.WantReleased(service, "m1")
+	}
 }
