@@ -271,20 +271,11 @@ func (v *VolumeRig) KillAt(step string, who Victim, args ...string) {
 func (v *VolumeRig) KillWhen(step string, ready func() bool, who Victim, args ...string) {
 	v.Helper()
 	killed := false
-	var restorer *os.Process // found early, because the steps after the download are shorter than the search
 	said, err := v.RunWatching("m1", args, func(line string, command *os.Process) {
-		if who == TheNode && !killed && (strings.Contains(line, "restoring volume") || strings.Contains(line, "waiting: container")) {
-			if workers, _ := v.nodeProcesses(); len(workers) > 0 {
-				restorer, _ = os.FindProcess(workers[0]) // it never fails on Linux
-			}
-		}
 		if killed || !strings.Contains(line, step) {
 			return
 		}
 		killed = true
-		if restorer != nil {
-			v.Check(restorer.Signal(syscall.SIGSTOP))
-		}
 		if who == TheCommand {
 			v.Check(command.Kill())
 		}

@@ -209,9 +209,9 @@ func testRestoreKilled(v *e2e.VolumeRig) {
 
 	v.Write(filepath.Join(dir, "newer"), "newer")
 	newer, restore := v.ListFiles(dir), v.Confirmed("files", "--keep-old")
-	v.KillAt("moving the old data", e2e.TheNode, restore...)
+	killSlowedNode(v, "moving the old data", restore)
 	wantUnfinished(v, "files")
-	v.KillAt("into place", e2e.TheNode, restore...)
+	killSlowedNode(v, "into place", restore)
 	wantUnfinished(v, "files")
 	out := v.Must(restore...)
 	v.WantFiles(dir, want)
@@ -221,6 +221,19 @@ func testRestoreKilled(v *e2e.VolumeRig) {
 		v.Fatalf("the old data is in %v, want one directory that the output names", old)
 	}
 	v.WantFiles(old[0], newer)
+}
+
+// killSlowedNode delays each rename, or a move of files would end before the node's process is found.
+// The command must not start dockerd, because strace would wait for it.
+func killSlowedNode(v *e2e.VolumeRig, step string, args []string) {
+	tier.NeedCommands(v.T, "strace")
+	const script = "#!/bin/sh\nexec strace -f --seccomp-bpf -o /dev/null -e trace=/^rename -e inject=/^rename:delay_enter=3ms %s \"$@\"\n"
+	slowed := filepath.Join(v.Dir, "slowed")
+	v.Write(slowed, fmt.Sprintf(script, e2e.Exe))
+	v.Check(os.Chmod(slowed, 0o700))
+	v.Programs = map[string]string{"m1": slowed}
+	defer clear(v.Programs)
+	v.KillAt(step, e2e.TheNode, args...)
 }
 
 func testLoadKilled(v *e2e.VolumeRig) {
@@ -275,11 +288,14 @@ func TestVolumeRecoveryKilled(t *testing.T) {
 	v.Succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm app other")
 	flags := append(v.SnapshotFlags(), "--wait", "20s")
 	run := e2e.RecoverRun(v.Plan("m1", v.SnapshotFlags()).Token, flags)
-	for _, step := range []string{"restoring volume app", "into place"} {
-		v.KillAt(step, e2e.TheNode, run...)
+	wantHeld := func() {
 		v.Fails("restore", "services", "release", "reader", "--wait", "5s")
 		wantUnfinished(v, "app")
 	}
+	v.KillAt("restoring volume app", e2e.TheNode, run...)
+	wantHeld()
+	killSlowedNode(v, "into place", run)
+	wantHeld()
 	v.KillAt("check that the services run", e2e.TheCommand, run...)
 	v.Must(run...)
 	v.WantFiles(dir, want)
