@@ -128,13 +128,14 @@ func TestBaseBackupRefuses(t *testing.T) {
 		s.wantNoSession()
 	}
 
+	created := time.Now().Add(-time.Hour)
+	w.change(func() { w.state.Tasks[0].Created = created })
 	restart("--wal_level=minimal", "--max_wal_senders=0")
 	refuses("wal_level=replica")
 	restart("--max_replication_slots=0")
 	refuses("max_replication_slots")
 
 	// A new task may still be starting, so the agent must try again.
-	created := w.state.Tasks[0].Created
 	w.change(func() { w.state.Tasks[0].Created = time.Now() })
 	if _, err := w.tryBackUp(BackupOptions{}); err == nil || w.state.Policy.Runs.Failures["db"].Lasting {
 		t.Errorf("a new task has the error %v and the failures %+v", err, w.state.Policy.Runs.Failures)
