@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -47,7 +46,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			if c.isSuspect {
 				w.backUp("has moved")
 			}
-			r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
+			r := w.newRecovery()
 			p := &recovery.Plan{}
 			p.Evidence.Contents.ClusterID = w.cluster
 			chosen, err := r.Choose(t.Context(), &p.Evidence, w.inventory().Model)

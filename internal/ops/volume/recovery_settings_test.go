@@ -3,7 +3,6 @@ package volume
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -17,7 +16,7 @@ func TestSettingsOnShare(t *testing.T) {
 	w := newShareRig(t)
 	want := func(situation, nodeID string, paths ...string) {
 		t.Helper()
-		r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
+		r := w.newRecovery()
 		p := &recovery.Plan{Services: &recovery.ServicePlan{Model: w.inventory().Model}}
 		p.Mapping = []recovery.MappedHost{{NodeID: "b", Name: "b", Hostname: "c"}}
 		p.Evidence.Contents.ClusterID = w.cluster

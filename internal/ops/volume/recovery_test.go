@@ -32,12 +32,21 @@ func TestRestores(t *testing.T) {
 	concurrently(t, tests)
 }
 
+// newRecovery returns a recovery that looks at the shares from the first node.
+func (w *world) newRecovery() *Recovery {
+	return &Recovery{
+		Host:           w.host,
+		RestoreOptions: w.restoreOptions(RestoreOptions{}),
+		Point:          func(*recovery.Evidence) time.Time { return w.point },
+		viewer:         w.open().viewerOn(w.state.Nodes[0].ID),
+	}
+}
+
 // loseAll does what a recovery does before it restores data: it holds the services, and gives the place of each
 // node to an empty host. The function that it returns is the step that restores the data.
 func (w *world) loseAll(mapping map[string]string, edits ...func(*recovery.Plan)) func() []recovery.Problem {
 	model := w.inventory().Model
-	r := &Recovery{Host: w.host, RestoreOptions: w.restoreOptions(RestoreOptions{}), Point: func(*recovery.Evidence) time.Time { return w.point }}
-	r.viewer = w.open().viewerOn(w.state.Nodes[0].ID)
+	r := w.newRecovery()
 	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.cluster
 	chosen, err := r.Choose(w.Context(), &p.Evidence, model)

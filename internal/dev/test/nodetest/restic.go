@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -64,6 +65,11 @@ func wrapRestic(t testing.TB, program restic.Program) string {
 // Main runs the tests of a package that uses New.
 func Main(m *testing.M) {
 	HandleResticInit()
+	// Code that starts its own executable would otherwise run all tests again, and leave their mounts when it is killed.
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
+		fmt.Fprintf(os.Stderr, "%s is a test program, but was started as swarmdr %s\n", os.Args[0], os.Args[1])
+		os.Exit(2)
+	}
 	os.Exit(m.Run())
 }
 

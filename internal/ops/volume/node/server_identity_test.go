@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -64,7 +66,12 @@ func realServers() map[string]realServer {
 			"chroot . mariadbd" + maria + " --socket=/tmp/socket --skip-name-resolve",
 			"chroot . mariadb" + sql,
 		},
-		"mongodb": {":", "mongod --dbpath data --nounixsocket", `mongo --norc --eval 'assert.writeOK(db.t.insert({}, {writeConcern: {j: true}}))'`},
+		"mongodb": {
+			":",
+			// The diagnostics call statfs on each mount, so a mount that another test blocks would keep mongod from exiting.
+			"mongod --dbpath data --nounixsocket --setParameter diagnosticDataCollectionEnabled=false",
+			`mongo --norc --eval 'assert.writeOK(db.t.insert({}, {writeConcern: {j: true}}))'`,
+		},
 	}
 }
 
@@ -78,7 +85,9 @@ func TestIdentitiesOfRealServers(t *testing.T) {
 			path := installServer(t, name, dir)
 			// The namespaces keep the server off the network, and kill its processes when the script exits.
 			after := func(script string) string {
-				cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--pid", "--ipc", "--mount-proc", "--kill-child", "bash", "-ec", "ip link set lo up; "+script)
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+				defer cancel()
+				cmd := exec.CommandContext(ctx, "unshare", "--net", "--pid", "--ipc", "--mount-proc", "--kill-child", "bash", "-ec", "ip link set lo up; "+script)
 				cmd.Dir, cmd.Env = dir, []string{"PATH=" + path, "HOME=" + dir}
 				if out, err := cmd.CombinedOutput(); err != nil {
 					t.Fatalf("%s: %v\n%s", script, err, out)
@@ -87,7 +96,7 @@ func TestIdentitiesOfRealServers(t *testing.T) {
 			}
 			initialize := "rm -rf data; mkdir data; " + s.initialize + "; "
 			// The lock files have process IDs, which the next namespace uses again.
-			crash := "rm -f data/postmaster.pid data/socket.lock; " + s.start + " & until " + s.write + "; do kill -0 $!; [ $SECONDS -lt 300 ]; sleep 0.5; done"
+			crash := "rm -f data/postmaster.pid data/socket.lock; " + s.start + " & until " + s.write + "; do kill -0 $!; sleep 0.5; done"
 			serve := crash + "; kill $!; wait $!"
 
 			first := after(initialize + serve)
