@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -241,6 +242,34 @@ func testLostShare(w *world) {
 	w.want(w.nodes["b"].VolumeDir("spool"), files{"job": "1"})
 	w.releaseRestored()
 	w.wantAllReleased()
+}
+
+// TestEachWriterOfLostShareIsRestored follows "A whole share" in docs/runbooks/data-lost.md.
+func TestEachWriterOfLostShareIsRestored(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	tests := map[string]func(*testing.T){}
+	for first, second := range map[string]string{"app": "cron", "cron": "app"} {
+		for _, hasStray := range []bool{false, true} {
+			tests[fmt.Sprint(first, " first, stray ", hasStray)] = func(t *testing.T) {
+				w := newWorld(t, "n1", "n2")
+				dir := w.deployOnShare()
+				spool := w.nodes["n2"].VolumeDir("spool")
+				w.write(spool, files{"job": "2"})
+				require.NoError(t, os.RemoveAll(dir))
+				if hasStray {
+					w.write(dir, files{"stray": ""})
+					_ = w.refuseRestore(first, RestoreOptions{}, "does not overwrite")
+				}
+				w.mustRestore(first, RestoreOptions{KeepOld: hasStray})
+				_, err := w.restore(second, RestoreOptions{})
+				w.wantError(err, "does not overwrite")
+				w.want(dir, photos)
+				w.want(spool, files{"job": "2"})
+				w.wantAllReleased()
+			}
+		}
+	}
+	concurrently(t, tests)
 }
 
 // newerPhoto has the size of the one in the backup, so that it does not look like a loss.
