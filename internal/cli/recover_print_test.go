@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -126,6 +127,24 @@ func TestPlanEndsWithItsConsequences(t *testing.T) {
 	out := pipedPlan(t, planScreen{planReport: readRecovery(t, "quorum").Plan, offersRun: true}, false)
 	if !regexp.MustCompile(`\nRestarts .*\nYou lose .*\n( .*\n)*Keep off .*\n$`).MatchString(out) {
 		t.Errorf("above the question stands:\n%s", out)
+	}
+}
+
+// The host has the files of both services. Each has another mount, which is empty on the host.
+func TestIntactFilesAreNoLoss(t *testing.T) {
+	v := planScreen{planReport: readRecovery(t, "only-server").Plan}
+	filesInBackup := map[string]int64{"shop_db": 0, "shop_web": 1}
+	for i, f := range v.Volumes {
+		for _, p := range f.Backup.Parts {
+			v.Volumes[i].Kept = append(v.Volumes[i].Kept, p.Data)
+		}
+		f.Backup.Parts = append(f.Backup.Parts, volumes.Part{
+			Data:        workload.Data{Kind: workload.Volume, Source: f.Service + "_export"},
+			Measurement: volumes.Measurement{Files: filesInBackup[f.Service], FileSystem: "disk"},
+		})
+	}
+	if out := pipedPlan(t, v, false); !strings.Contains(out, "You lose   What shop_web wrote after its backup") {
+		t.Errorf("want a loss only for shop_web:\n%s", out)
 	}
 }
 

@@ -40,6 +40,19 @@ func TestAnswersBecomeFlags(t *testing.T) {
 	}
 }
 
+// Without a quorum, nobody can tell whether the worker runs or was installed again.
+func TestPromptDoesNotClaimThatAWorkerRuns(t *testing.T) {
+	var screen strings.Builder
+	s := &terminal.Streams{In: strings.NewReader("\n"), Out: io.Discard, Err: &screen}
+	c := newRecoverPlanCommand(s)
+	c.SetContext(t.Context())
+	q := &restore.Question{HasSurvivor: true, OwnAddress: "10.0.0.1", Nodes: []recovery.OldNode{{NodeID: "id-w1", Name: "w1"}}}
+	require.NoError(t, newHostDialog(c, s).askHosts(q))
+	if !strings.Contains(screen.String(), "Host [none, only if it still runs]") {
+		t.Errorf("got:\n%s", &screen)
+	}
+}
+
 // Each row answers for m2 and w1, and then for the nodes that are asked for again.
 func TestFailedHostIsAskedAgain(t *testing.T) {
 	t.Setenv("SUDO_USER", "admin")

@@ -73,14 +73,20 @@ func TestShareIsInTheBackupOfAnotherService(t *testing.T) {
 		f := newFixture()
 		f.backups = nil
 		f.runOn(nodes...)
-		f.backUpShare(1, 2).Service = "other"
+		b := f.backUpShare(1, 2)
+		b.Service = "other"
+		b.Image = &volumes.Image{Name: "wordpress"}
 		f.Nodes = f.Nodes[:1]
 		other := *f.db
 		other.ID = "other"
 		other.Name = "other"
 		f.Services = append(f.Services, other)
-		if items := f.inventory().Service("db").Items; len(items) != 1 || items[0].Good == nil || !items[0].Good.Covers(pg) {
-			t.Errorf("with tasks on %q, got the items %+v", nodes, items)
+		items := f.inventory().Service("db").Items
+		if len(items) != 1 || items[0].Good == nil || !items[0].Good.Covers(pg) {
+			t.Fatalf("with tasks on %q, got the items %+v", nodes, items)
+		}
+		if text := items[0].Good.ImageCaution("nginx", ""); text != "" {
+			t.Errorf("the image of the other service counts as a change: %s", text)
 		}
 	}
 }

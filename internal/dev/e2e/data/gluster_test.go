@@ -157,6 +157,9 @@ func testShareChoice(r shareRig) {
 		r.Errorf("setup has not printed %q", command)
 	}
 	r.Succeed("m1", command)
+	if out := r.Succeed("w1", setup+" 2>&1"); strings.Contains(out, choose) || !strings.Contains(out, "on a share") {
+		r.Errorf("the worker's setup must name the share, and not ask to choose it again:\n%s", out)
+	}
 	r.Must("volume", "backup")
 	r.Must("backup", "--mode", "hot")
 	r.wantProtected()
