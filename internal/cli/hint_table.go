@@ -329,7 +329,7 @@ func volumeHints() []hintEntry {
 		{rpc.ErrNoNodeKey, exitFailed, "run `swarmdr setup` on that host. Its agent needs the unlock key, for example after a promotion"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker"},
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
-		{node.ErrHasData, exitRefused, "add --keep-old, which renames the existing data first"},
+		{node.ErrHasData, exitRefused, "only if the backup should replace that data, add --keep-old, which renames the existing data first"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{node.ErrLinkNotAllowed, exitRefused, ""},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},

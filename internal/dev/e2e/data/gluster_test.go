@@ -251,6 +251,7 @@ func testLostShare(r shareRig) {
 	r.mount("spare", r.share)
 	r.Must(r.Confirmed("app")...)
 	r.Must(r.Confirmed("web")...)
+	r.Fails("if the backup should replace", r.RestoreArgs("cron")...) // the restore of web has brought its files back
 	r.wantWritten()
 	r.Must("volume", "backup")
 	r.wantProtected()
