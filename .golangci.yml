@@ -27,6 +27,7 @@ linters:
         - fmt.Fprintln
         # An error from a close after reading, or on an error path, adds no information.
         - (*os.File).Close
+        - github.com/swarmdr/swarmdr/internal/sys/durable.Unlock
         - (github.com/swarmdr/swarmdr/internal/sys/terminal.ErrorFile).Close
         - (io.Closer).Close
         - (io.ReadCloser).Close

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // ErrStaleDir means that dockerd has left a swarm directory behind when its data root moved.
@@ -53,9 +54,6 @@ func testLock(path string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
-		return err
-	}
-	return unix.Flock(int(f.Fd()), unix.LOCK_UN)
+	defer durable.Unlock(f)
+	return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
 }

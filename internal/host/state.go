@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -16,12 +17,12 @@ import (
 // minLockWait is the minimum time to wait: a process that was just killed may still hold the lock.
 const minLockWait = time.Second
 
-// Lock keeps two runs from working on this manager at once. It waits for the other run. Close the file
-// to unlock.
-func (h *Host) Lock(ctx context.Context, wait time.Duration) (*os.File, error) {
+// Lock keeps two runs from working on this manager at once. It waits for the other run. Close the lock
+// to release it.
+func (h *Host) Lock(ctx context.Context, wait time.Duration) (io.Closer, error) {
 	limited, cancel := context.WithTimeout(ctx, max(wait, minLockWait))
 	defer cancel()
-	lock, err := durable.LockFile(limited, h.lockFile())
+	lock, err := durable.Lock(limited, h.lockFile())
 	if ctx.Err() != nil && err != nil {
 		return nil, ctx.Err()
 	}

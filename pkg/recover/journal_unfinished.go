@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // IsUnfinished reports whether the recovery or its rollback has steps left, or steps that have failed.
@@ -26,7 +28,7 @@ func (j *Journal) IsRunning() bool {
 	if err != nil {
 		return false
 	}
-	defer f.Close()
+	defer durable.Unlock(f)
 	return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK)
 }
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -156,10 +156,10 @@ func (r *run) survivorFailed(ctx context.Context, err error) bool {
 	return statusErr != nil || st.State != StateActive
 }
 
-func lockStateDir(ctx context.Context, stateDir string) (*os.File, error) {
+func lockStateDir(ctx context.Context, stateDir string) (io.Closer, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Abandon may hold the lock for a moment
 	defer cancel()
-	return durable.LockFile(ctx, lockPath(stateDir))
+	return durable.Lock(ctx, lockPath(stateDir))
 }
 
 func (r *run) newDir() string { return r.journal.newDir() }

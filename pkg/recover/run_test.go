@@ -346,13 +346,13 @@ func TestRunRefuses(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
 		token := planned(t, o).Token
-		unlock, err := durable.Lock(t.Context(), filepath.Join(o.StateDir, "recover.lock"))
+		lock, err := durable.Lock(t.Context(), filepath.Join(o.StateDir, "recover.lock"))
 		require.NoError(t, err)
 		if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrLocked) {
 			t.Errorf("got %v", err)
 		}
 		wantUntouched(t, s, o)
-		require.NoError(t, unlock())
+		require.NoError(t, lock.Close())
 	})
 }
 

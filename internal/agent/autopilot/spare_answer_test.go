@@ -18,7 +18,7 @@ import (
 var restartOrder = membership.Request{Order: membership.OrderRestart}
 
 func (d *fakeDockerd) lock(name string) {
-	lock, err := durable.LockFile(d.t.Context(), filepath.Join(d.config.StateDir, name))
+	lock, err := durable.Lock(d.t.Context(), filepath.Join(d.config.StateDir, name))
 	require.NoError(d.t, err)
 	d.t.Cleanup(func() { lock.Close() })
 }

@@ -91,7 +91,7 @@ func (s *Spare) isBusy(ctx context.Context) bool {
 func isLocked(ctx context.Context, path string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
 	defer cancel()
-	lock, err := durable.LockFile(ctx, path)
+	lock, err := durable.Lock(ctx, path)
 	if err == nil {
 		lock.Close()
 	}

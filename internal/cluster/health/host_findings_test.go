@@ -23,7 +23,7 @@ func TestFindUnfinished(t *testing.T) {
 	want("finished", 0)
 	require.WriteFile(t, dir+"/recover.json", "{}")
 	want("stopped", 1)
-	lock, err := durable.LockFile(t.Context(), dir+"/recover.lock")
+	lock, err := durable.Lock(t.Context(), dir+"/recover.lock")
 	require.NoError(t, err)
 	defer lock.Close()
 	want("running", 0)

@@ -34,20 +34,20 @@ func listenSocket(path string) (net.Listener, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), localDialTimeout)
 	defer cancel()
-	unlock, err := durable.Lock(ctx, path+".lock")
+	lock, err := durable.Lock(ctx, path+".lock")
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", path, err)
 	}
 	err = removeStale(path)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("listen on %s: %w", path, err), unlock())
+		return nil, errors.Join(fmt.Errorf("listen on %s: %w", path, err), lock.Close())
 	}
 	conf := net.ListenConfig{Control: ownerOnly}
 	l, err := conf.Listen(ctx, "unix", path)
 	if err != nil {
-		return nil, errors.Join(err, unlock())
+		return nil, errors.Join(err, lock.Close())
 	}
-	return l, unlock()
+	return l, lock.Close()
 }
 
 // ownerOnly sets the mode before the socket has a name. bind keeps that mode

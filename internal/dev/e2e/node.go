@@ -80,7 +80,7 @@ func (f *Fixture) Move(node, addr string) {
 // backup cannot finish before the test has seen dockerd down.
 func (f *Fixture) BlockStart(node string) (release func()) {
 	f.Helper()
-	lock, err := durable.LockFile(f.Context(), filepath.Join(f.Node(node).Dir(), "start.lock"))
+	lock, err := durable.Lock(f.Context(), filepath.Join(f.Node(node).Dir(), "start.lock"))
 	f.Check(err)
 	release = func() { lock.Close() }
 	f.Cleanup(release)

@@ -60,7 +60,7 @@ func (c Commands) lock(ctx context.Context) (*os.File, error) {
 	if c.LockFile == "" {
 		return nil, nil
 	}
-	return durable.LockFile(ctx, c.LockFile)
+	return durable.LockForChild(ctx, c.LockFile)
 }
 
 // CommandError is a failed command and its output.

@@ -97,7 +97,7 @@ func TestStartWaitsForStop(t *testing.T) {
 		LockFile:  filepath.Join(dir, "lock"),
 	}
 	t.Chdir(dir)
-	lock, err := durable.LockFile(t.Context(), c.LockFile)
+	lock, err := durable.LockForChild(t.Context(), c.LockFile)
 	require.NoError(t, err)
 	orphan := exec.Command(c.StopArgv[0], c.StopArgv[1:]...)
 	orphan.ExtraFiles = []*os.File{lock}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"path/filepath"
 	"time"
 
@@ -50,8 +50,8 @@ func (o *Outage) readHold() (*holdRecord, error) {
 	return durable.ReadJSON[holdRecord](o.holdPath(), "hold")
 }
 
-func (o *Outage) lockHold(ctx context.Context) (*os.File, error) {
-	return durable.LockFile(ctx, filepath.Join(o.StateDir, "hold.lock"))
+func (o *Outage) lockHold(ctx context.Context) (io.Closer, error) {
+	return durable.Lock(ctx, filepath.Join(o.StateDir, "hold.lock"))
 }
 
 // Hold stops dockerd and keeps it stopped for the recovery h. It is idempotent. It changes nothing and

@@ -75,7 +75,7 @@ func (o *Outage) restart(ctx context.Context, wait bool, onFailure func(*record)
 	if err := o.awaitGone(ctx, r, wait); err != nil {
 		return false, err
 	}
-	lock, err := durable.LockFile(ctx, filepath.Join(o.StateDir, "outage.lock"))
+	lock, err := durable.Lock(ctx, filepath.Join(o.StateDir, "outage.lock"))
 	if err != nil {
 		return false, err
 	}

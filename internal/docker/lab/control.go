@@ -103,11 +103,11 @@ func (l *Lab) Start(ctx context.Context, names ...string) error {
 func (n *Node) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	unlock, err := durable.Lock(ctx, n.path("start.lock"))
+	lock, err := durable.Lock(ctx, n.path("start.lock"))
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)
 	}
-	return errors.Join(n.startLocked(ctx), unlock())
+	return errors.Join(n.startLocked(ctx), lock.Close())
 }
 
 func (n *Node) startLocked(ctx context.Context) error {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // Cgroups returns the directories in all cgroup hierarchies whose paths begin with prefix, children before their parents.
@@ -110,7 +112,7 @@ func lockDir(dir string) (*os.File, error) {
 // Remove needs the containers to have exited. RemoveStaleLimits removes what it could not.
 func (l *Limit) Remove() {
 	_ = RemoveCgroups(l.Parent)
-	l.lock.Close()
+	durable.Unlock(l.lock)
 }
 
 // RemoveStaleLimits removes the limits whose processes were killed.

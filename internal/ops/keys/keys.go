@@ -8,7 +8,7 @@ package keys
 import (
 	"context"
 	"errors"
-	"os"
+	"io"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -53,7 +53,7 @@ func readSwarmKey(ctx context.Context, h *host.Host, clusterID string) (*swarmKe
 }
 
 // lockState locks a state directory that may not exist yet.
-func lockState(ctx context.Context, h *host.Host) (*os.File, error) {
+func lockState(ctx context.Context, h *host.Host) (io.Closer, error) {
 	if _, err := h.StateDir(); err != nil {
 		return nil, err
 	}

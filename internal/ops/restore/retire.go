@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -48,15 +48,15 @@ type retirer struct {
 	progress func(text string)
 }
 
-// lockRecovery excludes recoveries and other retirements. Close the file to unlock.
-func lockRecovery(ctx context.Context, h *host.Host) (*dockerd.Outage, *os.File, error) {
+// lockRecovery excludes recoveries and other retirements. Close the lock to release it.
+func lockRecovery(ctx context.Context, h *host.Host) (*dockerd.Outage, io.Closer, error) {
 	outage, err := h.Outage()
 	if err != nil {
 		return nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	lock, err := durable.LockFile(ctx, filepath.Join(outage.StateDir, "recover.lock"))
+	lock, err := durable.Lock(ctx, filepath.Join(outage.StateDir, "recover.lock"))
 	return outage, lock, err
 }
 

@@ -245,7 +245,7 @@ const scratchMount = "/sys/fs"
 // onDisk runs work in an empty directory below scratch, and then removes the directory. It first removes what a
 // killed run has left.
 func onDisk(ctx context.Context, scratch string, work func(dir string) error) error {
-	lock, err := durable.LockFile(ctx, filepath.Join(scratch, "swarmdr-drill.lock"))
+	lock, err := durable.Lock(ctx, filepath.Join(scratch, "swarmdr-drill.lock"))
 	if err != nil {
 		return err
 	}

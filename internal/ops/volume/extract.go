@@ -60,7 +60,7 @@ func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) 
 	if err != nil {
 		return Extracted{}, err
 	}
-	defer lock.Close()
+	defer durable.Unlock(lock)
 	if errors.Is(unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) { // NFS cannot lock a directory
 		return Extracted{}, fmt.Errorf("another restore is writing to %s", dir)
 	}

@@ -223,17 +223,17 @@ func TestScratchHasNoName(t *testing.T) {
 func TestLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "lock")
-		unlock, err := durable.Lock(context.Background(), path)
+		lock, err := durable.Lock(context.Background(), path)
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if _, err := durable.Lock(ctx, path); !errors.Is(err, durable.ErrLocked) {
 			t.Errorf("second holder: %v", err)
 		}
-		require.NoError(t, unlock())
-		unlock, err = durable.Lock(context.Background(), path)
+		require.NoError(t, lock.Close())
+		lock, err = durable.Lock(context.Background(), path)
 		require.NoError(t, err)
-		if err := unlock(); err != nil {
+		if err := lock.Close(); err != nil {
 			t.Error(err)
 		}
 	})

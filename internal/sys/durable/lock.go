@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -16,26 +17,40 @@ import (
 var ErrLocked = errors.New("locked by another process")
 
 // Lock takes an advisory lock on path and creates the file if needed. If another process holds the
-// lock, it waits until ctx is done. The kernel releases the lock when the process exits. Never remove
+// lock, it waits until ctx is done. Close releases the lock, and so does the exit of the process. Never remove
 // the file: two processes could then hold the lock.
-func Lock(ctx context.Context, path string) (unlock func() error, err error) {
-	f, err := LockFile(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	return f.Close, nil
+func Lock(ctx context.Context, path string) (io.Closer, error) {
+	return lock(ctx, path, unix.LOCK_EX)
 }
 
-// LockFile is Lock for a process that passes the lock on. The lock is released
+// LockShared is like Lock, but does not exclude other calls of itself.
+func LockShared(ctx context.Context, path string) (io.Closer, error) {
+	return lock(ctx, path, unix.LOCK_SH)
+}
+
+// LockForChild is Lock for a process that passes the lock on. The lock is released
 // when the last copy of the file is closed, including copies that child
 // processes inherited.
-func LockFile(ctx context.Context, path string) (*os.File, error) {
+func LockForChild(ctx context.Context, path string) (*os.File, error) {
 	return lockFile(ctx, path, unix.LOCK_EX)
 }
 
-// LockShared is like LockFile, but excludes only LockFile and Lock, and not other calls of itself.
-func LockShared(ctx context.Context, path string) (*os.File, error) {
-	return lockFile(ctx, path, unix.LOCK_SH)
+// Unlock releases the flock of f, if it has one, and closes f. Closing alone may release the lock late: a program that
+// another goroutine is starting has a copy of each open file between its fork and its exec.
+func Unlock(f *os.File) error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
+}
+
+type heldLock struct{ file *os.File }
+
+func (l heldLock) Close() error { return Unlock(l.file) }
+
+func lock(ctx context.Context, path string, how int) (io.Closer, error) {
+	f, err := lockFile(ctx, path, how)
+	if err != nil {
+		return nil, err
+	}
+	return heldLock{f}, nil
 }
 
 func lockFile(ctx context.Context, path string, how int) (*os.File, error) {

@@ -82,7 +82,7 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 		h.await(t, "no unit is left over", "! systemctl list-units --no-legend "+unit+" | grep .")
 		h.await(t, "no copy is left over", "! ls -d "+volume+"/.swarmdr-staged*")
 		h.follow(t, "rm -f cp.waits && touch cp.closed")
-		pauseLock, err := durable.LockFile(t.Context(), h.path("/var/lib/swarmdr/state/volume-paused.lock"))
+		pauseLock, err := durable.Lock(t.Context(), h.path("/var/lib/swarmdr/state/volume-paused.lock"))
 		require.NoError(t, err)
 		result := make(chan error, 1)
 		go func() {

@@ -31,7 +31,7 @@ func AwaitProcessors(t testing.TB) {
 	if _, again := admitted.LoadOrStore(t, true); again || tier.Now() != tier.E2E {
 		return
 	}
-	turn, err := durable.LockFile(context.Background(), filepath.Join(os.TempDir(), "swarmdr-tests.lock"))
+	turn, err := durable.Lock(context.Background(), filepath.Join(os.TempDir(), "swarmdr-tests.lock"))
 	require.NoError(t, err)
 	defer turn.Close()
 	for deadline := time.Now().Add(maxWait); time.Now().Before(deadline); {

@@ -34,7 +34,7 @@ const (
 // whilePaused runs work while the writers of the sources are paused. If this process is killed, its
 // guard resumes them. If that is killed too, the agent or the next backup does.
 func (w *worker) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (err error) {
-	lock, err := durable.LockFile(ctx, statePath(w.Host, pauseLock))
+	lock, err := durable.Lock(ctx, statePath(w.Host, pauseLock))
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
 	}
 	fmt.Fprintln(ready)
 	always := context.WithoutCancel(ctx)
-	if lock, err := durable.LockFile(always, statePath(n.Host, pauseLock)); err == nil {
+	if lock, err := durable.Lock(always, statePath(n.Host, pauseLock)); err == nil {
 		lock.Close()
 	}
 	deadline := time.Now().Add(guardTimeout)
@@ -190,7 +190,7 @@ func (n Node) Resume(ctx context.Context) error {
 	if !pathExists(statePath(n.Host, pausedFile)) {
 		return n.watchHealth(ctx)
 	}
-	lock, err := tryLock(statePath(n.Host, pauseLock), durable.LockFile)
+	lock, err := tryLock(statePath(n.Host, pauseLock), durable.Lock)
 	if errors.Is(err, durable.ErrLocked) {
 		return nil
 	} else if err != nil {

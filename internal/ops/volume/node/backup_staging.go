@@ -37,7 +37,7 @@ func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []
 	id := digest(fmt.Sprint(b.Mounts))
 	b.stagedRecord = stagedDir + "/" + id + ".json"
 	remove = func() error { return nil }
-	if err := b.hold(ctx, lockOf(b.stagedRecord), durable.LockFile); err != nil {
+	if err := b.hold(ctx, lockOf(b.stagedRecord), durable.Lock); err != nil {
 		return nil, remove, err
 	}
 	// Another backup of these mounts may wait for the lock in its turn, so a second pause must not be awaited with it.
@@ -161,7 +161,7 @@ func (n Node) replaceStaged(record string, dirs []string) error {
 // waits for a later call.
 func (n Node) eachAbandoned(work func(record string) error) (failed error) {
 	for _, record := range n.stateFiles(stagedRecords) {
-		if lock, err := tryLock(statePath(n.Host, lockOf(record)), durable.LockFile); err == nil {
+		if lock, err := tryLock(statePath(n.Host, lockOf(record)), durable.Lock); err == nil {
 			if n.isReachable(record) {
 				failed = errors.Join(failed, work(record))
 			}

@@ -294,7 +294,7 @@ func (b *baseBackup) uploadWAL(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := b.hold(ctx, lockOf(record), durable.LockFile); err != nil {
+	if err := b.hold(ctx, lockOf(record), durable.Lock); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.removeStaged(record)) }()

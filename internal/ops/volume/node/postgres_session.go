@@ -52,7 +52,7 @@ func sessionOptions(version int) string {
 
 // openSession calls onExit when psql has exited. The caller must call end, unless there is an error.
 func (w *worker) openSession(ctx context.Context, containerID string, server *postgresServer, onExit func(error)) (*postgresSession, error) {
-	lock, err := durable.LockFile(ctx, statePath(w.Host, pauseLock)) // no command can start in a paused container
+	lock, err := durable.Lock(ctx, statePath(w.Host, pauseLock)) // no command can start in a paused container
 	if err != nil {
 		return nil, err
 	}

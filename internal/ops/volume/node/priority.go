@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -62,7 +63,10 @@ func (w *worker) admit(ctx context.Context) (inBackground bool, release func(), 
 		return false, nil, err
 	}
 	slot, err := takeSlot(ctx, statePath(w.Host, "volume-locks/restic-"), maxRestics(info.Totalram*uint64(info.Unit)))
-	return w.yields(), func() { slot.Close() }, err
+	if err != nil {
+		return false, nil, err
+	}
+	return w.yields(), func() { slot.Close() }, nil
 }
 
 // holdBandwidth runs the backups of a host one at a time if a store has an upload limit, because each restic uses the
@@ -70,17 +74,17 @@ func (w *worker) admit(ctx context.Context) (inBackground bool, release func(), 
 func (w *worker) holdBandwidth(ctx context.Context) error {
 	for _, store := range w.Host.StoreConfigs() {
 		if store.IsBucket() && store.UploadLimit > 0 {
-			return w.hold(ctx, "volume-locks/upload", durable.LockFile)
+			return w.hold(ctx, "volume-locks/upload", durable.Lock)
 		}
 	}
 	return nil
 }
 
 // takeSlot waits for the lock of one of count files.
-func takeSlot(ctx context.Context, prefix string, count int) (slot *os.File, err error) {
+func takeSlot(ctx context.Context, prefix string, count int) (slot io.Closer, err error) {
 	err = await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
 		for i := range count {
-			f, err := tryLock(fmt.Sprint(prefix, i), durable.LockFile)
+			f, err := tryLock(fmt.Sprint(prefix, i), durable.Lock)
 			if !errors.Is(err, durable.ErrLocked) {
 				slot = f
 				return true, err

@@ -95,7 +95,7 @@ func (w *worker) initOnce(ctx context.Context, r *repository) error {
 	if r.exists {
 		return nil
 	}
-	lock, err := durable.LockFile(ctx, statePath(w.Host, initLock))
+	lock, err := durable.Lock(ctx, statePath(w.Host, initLock))
 	if err != nil {
 		return err
 	}

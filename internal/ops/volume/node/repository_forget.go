@@ -28,7 +28,7 @@ func (w *worker) forget(ctx context.Context) error {
 	if len(w.Snapshots) == 0 {
 		cancel() // nothing is worth the wait
 	}
-	if err := w.hold(waiting, repositoryLock, durable.LockFile); errors.Is(err, durable.ErrLocked) {
+	if err := w.hold(waiting, repositoryLock, durable.Lock); errors.Is(err, durable.ErrLocked) {
 		return ErrBusy
 	} else if err != nil {
 		return err

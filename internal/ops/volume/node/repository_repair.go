@@ -17,7 +17,7 @@ const Repair Op = "repair"
 var errBeyondRepair = errors.New("data is still missing or damaged after a rebuild of the index")
 
 func (w *worker) repair(ctx context.Context) error {
-	if err := w.hold(ctx, repositoryLock, durable.LockFile); err != nil {
+	if err := w.hold(ctx, repositoryLock, durable.Lock); err != nil {
 		return err
 	}
 	return errors.Join(w.inEachStore(ctx, func(r *repository) (failed error) {

@@ -184,7 +184,7 @@ func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, 
 	if err := w.hold(ctx, restoreLock, durable.LockShared); err != nil {
 		return nil, nil, err
 	}
-	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
+	if err := w.holdMounts(ctx, durable.Lock); err != nil {
 		return nil, nil, err
 	}
 	if err := w.reserve(ctx); err != nil {

@@ -29,7 +29,7 @@ func (w *worker) readJournal() (journal, error) {
 
 // saveJournal writes the changes that this request has made to j. Other restores may have changed other paths meanwhile.
 func (w *worker) saveJournal(j journal) error {
-	lock, err := durable.LockFile(context.Background(), statePath(w.Host, journalLock))
+	lock, err := durable.Lock(context.Background(), statePath(w.Host, journalLock))
 	if err != nil {
 		return err
 	}

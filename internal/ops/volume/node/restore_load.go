@@ -15,7 +15,7 @@ import (
 
 // load succeeds only if restic has delivered the whole dump, and the command has accepted it.
 func (w *worker) load(ctx context.Context) error {
-	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
+	if err := w.holdMounts(ctx, durable.Lock); err != nil {
 		return err
 	}
 	r, err := w.source(ctx)

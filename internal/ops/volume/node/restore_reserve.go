@@ -71,7 +71,7 @@ func (w *worker) tryReserve(ctx context.Context, own []reserved) (bool, error) {
 	if err := durable.MkdirAll(filepath.Dir(statePath(w.Host, journalLock))); err != nil {
 		return false, err
 	}
-	lock, err := durable.LockFile(ctx, statePath(w.Host, journalLock))
+	lock, err := durable.Lock(ctx, statePath(w.Host, journalLock))
 	if err != nil {
 		return false, err
 	}
@@ -83,7 +83,7 @@ func (w *worker) tryReserve(ctx context.Context, own []reserved) (bool, error) {
 	w.slot = slot
 	name := fmt.Sprint(reservationPrefix, slot)
 	text, _ := json.Marshal(own) // it has only strings and numbers
-	if err := w.hold(ctx, name, durable.LockFile); err != nil {
+	if err := w.hold(ctx, name, durable.Lock); err != nil {
 		return false, err
 	}
 	return true, os.WriteFile(statePath(w.Host, name), text, 0o600)
@@ -94,7 +94,7 @@ func (w *worker) readReservations() (all []reserved, freeSlot int, err error) {
 	freeSlot = len(w.stateFiles(reservationPrefix + "*"))
 	for slot := freeSlot - 1; slot >= 0; slot-- {
 		path := statePath(w.Host, fmt.Sprint(reservationPrefix, slot))
-		lock, err := tryLock(path, durable.LockFile)
+		lock, err := tryLock(path, durable.Lock)
 		if err == nil {
 			lock.Close()
 			freeSlot = slot

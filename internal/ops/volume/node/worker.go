@@ -72,7 +72,7 @@ type worker struct {
 	program restic.Program
 	result  Result
 	// locks are released when the request ends.
-	locks []*os.File
+	locks []io.Closer
 	// slot is the number of the request's reservation, and savedJournal is its journal at the last read or save.
 	slot         int
 	savedJournal journal
@@ -150,9 +150,9 @@ const (
 	initLock       = "volume-init.lock"
 )
 
-type lockFunc func(ctx context.Context, path string) (*os.File, error)
+type lockFunc func(ctx context.Context, path string) (io.Closer, error)
 
-func tryLock(path string, lock lockFunc) (*os.File, error) {
+func tryLock(path string, lock lockFunc) (io.Closer, error) {
 	expired, cancel := context.WithCancel(context.Background())
 	cancel()
 	return lock(expired, path)
