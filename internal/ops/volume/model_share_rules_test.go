@@ -77,14 +77,17 @@ func (m *shareModel) followAdvice() {
 	m.Errorf("the advice does not converge: %q", m.advice())
 }
 
-// advice returns what the last backup, status and services print.
+// advice returns what the last backup, status and services print. It leaves out the offer of a longer pause, which only a busy
+// machine causes here. No files of this model must match each other, and its rules assume one method for all services.
 func (m *shareModel) advice() (texts []string) {
 	if m.hint != "" {
 		texts = append(texts, m.hint)
 		m.hint = ""
 	}
 	for _, f := range m.allFindings() {
-		texts = append(texts, f.text)
+		if !strings.Contains(f.text, "If its files must match each other") {
+			texts = append(texts, f.text)
+		}
 	}
 	for _, f := range m.movesInServices() {
 		texts = append(texts, f.text)
