@@ -188,6 +188,10 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		hold, _ := other.Hold()
 		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return s.isRecordedIn(hold) })
 	})
+	hadWork := slices.ContainsFunc(steps, func(s *Step) bool { return !s.isNeedless() })
+	if _, wasHeld := s.Hold(); !wasHeld && !hadWork {
+		return steps, failed
+	}
 	// The service itself comes last, because its hold lets an interrupted call continue.
 	return steps, errors.Join(failed, r.releaseUnlessWaiting(ctx, s))
 }

@@ -108,14 +108,24 @@ func (s *Step) doubts() []volumes.Doubt {
 	return cmp.Or(itemOf(s.service, s.home), &inventory.Item{}).Backup.AllDoubts()
 }
 
+// isJudgedAsShare reports whether look has judged data by the history of its share. That history overrules the doubts of the
+// service's own backup, because another service may have restored the files since. It cannot have loaded this service's dump.
+func (s *Step) isJudgedAsShare(d workload.Data) bool {
+	_, wasSeen := s.states[d]
+	return wasSeen && s.service.SharedBackup(d) != nil && !s.loads(d)
+}
+
 // limitToLoss decides whether the restore of a service leaves its intact pieces alone.
 func (r *restorer) limitToLoss(steps []*Step) {
 	hasLoss := false
 	for _, step := range steps {
-		for _, doubt := range step.doubts() {
-			step.lost = append(step.lost, doubt.Data)
+		doubts := step.doubts()
+		for _, doubt := range doubts {
+			if !step.isJudgedAsShare(doubt.Data) {
+				step.lost = append(step.lost, doubt.Data)
+			}
 		}
-		hasLoss = hasLoss || (step.hasShares() && len(step.lost) > 0)
+		hasLoss = hasLoss || (step.hasShares() && len(doubts)+len(step.lost) > 0)
 	}
 	for _, step := range steps {
 		if !step.isResumed {
@@ -192,7 +202,7 @@ func (s *Step) noteKept(m node.Mount, fate workload.MountFate) {
 	case fate == workload.KeepRead:
 		s.Warnings = append(s.Warnings, fmt.Sprintf("The service only reads %s, which shows no loss. To replace it, restore the service that writes it, or add --at TIME if that has no backups.", m.Data))
 	case fate == workload.KeepUnaffected && !s.keepsShares:
-		s.Warnings = append(s.Warnings, fmt.Sprintf("The loss has not touched %s. To replace it too, add --at TIME.", m.Data))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("The present data in %s shows no loss. To replace it, add --at TIME.", m.Data))
 	}
 }
 
