@@ -202,7 +202,7 @@ func (s *Step) noteKept(m node.Mount, fate workload.MountFate) {
 	case fate == workload.KeepRead:
 		s.Warnings = append(s.Warnings, fmt.Sprintf("The service only reads %s, which shows no loss. To replace it, restore the service that writes it, or add --at TIME if that has no backups.", m.Data))
 	case fate == workload.KeepUnaffected && !s.keepsShares:
-		s.Warnings = append(s.Warnings, fmt.Sprintf("The present data in %s shows no loss. To replace it, add --at TIME.", m.Data))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("The present data in %s shows no loss. To replace all data that the service writes, add --at TIME.", m.Data))
 	}
 }
 
