@@ -79,7 +79,7 @@ A worker is lost. Do not join its replacement by hand:
 	f.StringArrayVar(&o.include, "include", nil, "with --target: only this file, directory or `PATTERN`, as for \"volume files\" (repeatable)")
 	f.StringVar(&o.restore.IntoService, "into-service", "", "restore into the service `NAME`, and leave the original alone")
 	f.StringVar(&o.restore.IntoVolume, "into-volume", "", "restore into the volume `NAME`, and leave the original alone")
-	f.StringVar(&o.restore.Mount, "mount", "", "with --into-volume: the `PATH` in the container, if the backup has several mounts")
+	f.StringArrayVar(&o.restore.Mounts, "mount", nil, "with --into-volume: the `PATH` in the container, if the backup has several mounts")
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
@@ -105,7 +105,7 @@ func (o *volumeRestoreOptions) validate(c *cobra.Command) error {
 	switch {
 	case len(o.include) > 0 && o.target == "":
 		return usagef("--include needs --target, because a service is restored as a whole")
-	case o.restore.Mount != "" && o.restore.IntoVolume == "":
+	case len(o.restore.Mounts) > 0 && o.restore.IntoVolume == "":
 		return usagef("--mount needs --into-volume")
 	case o.restore.IntoService != "" && o.restore.IntoVolume != "":
 		return usagef("--into-service and --into-volume exclude each other")

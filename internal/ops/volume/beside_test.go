@@ -123,16 +123,16 @@ func testIntoService(w *world) {
 func testIntoVolume(w *world) {
 	w.deployWiki()
 	for mount, words := range map[string]string{"": "choose one of them with --mount", "/db": "needs a server", "/none": "choose one"} {
-		_, err := w.restore("wiki", RestoreOptions{IntoVolume: "old", Mount: mount})
+		_, err := w.restore("wiki", RestoreOptions{IntoVolume: "old", Mounts: []string{mount}})
 		w.wantError(err, words)
 		w.wantError(err, "restore volume old: ")
 	}
-	step := w.mustRestore("wiki", RestoreOptions{IntoVolume: "old", Mount: "/srv/up", On: "n2"})
+	step := w.mustRestore("wiki", RestoreOptions{IntoVolume: "old", Mounts: []string{"/srv/up"}, On: "n2"})
 	if text := step.String(); !strings.HasPrefix(text, "Restored volume old on n2 from the live copy of volume uploads ") || w.countSteps("_old") > 0 {
 		w.Errorf("got the step %q, after %q", text, w.steps)
 	}
 	w.want(w.nodes["n2"].VolumeDir("old"), files{"a [1].pdf": "one", "sub/b.pdf": "two", "sub/c": "three"})
-	_, err := w.restore("wiki", RestoreOptions{IntoVolume: "uploads", Mount: "uploads", KeepOld: true})
+	_, err := w.restore("wiki", RestoreOptions{IntoVolume: "uploads", Mounts: []string{"uploads"}, KeepOld: true})
 	w.wantError(err, "still uses")
 	w.wantError(err, "restore volume uploads")
 
@@ -140,7 +140,7 @@ func testIntoVolume(w *world) {
 	failing := filepath.Join(w.TempDir(), "restic")
 	w.writeProgram(failing, `case "$*" in *" restore "*) exit 1;; esac; exec `+cfg.Restic+` "$@"`)
 	cfg.Restic = failing
-	_, err = w.restore("wiki", RestoreOptions{IntoVolume: "lost", Mount: "/srv/up", On: "n2"})
+	_, err = w.restore("wiki", RestoreOptions{IntoVolume: "lost", Mounts: []string{"/srv/up"}, On: "n2"})
 	w.wantError(err, "restore volume lost on n2: ")
 }
 

@@ -27,9 +27,10 @@ type RestoreOptions struct {
 	Cluster string
 	// Timeline is the ID of the timeline whose backups are used. The default is this swarm's, or else the one that is live.
 	Timeline string
-	// IntoService or IntoVolume gets the data in place of the service that had it. Mount chooses the part of the backup
-	// for IntoVolume, by its name or its path in the container.
-	IntoService, IntoVolume, Mount string
+	// IntoService or IntoVolume gets the data in place of the service that had it.
+	IntoService, IntoVolume string
+	// Mounts limits the restore to these mounts. Each is a path in the container, or the name of a volume or host path.
+	Mounts []string
 	// KeepOld renames existing data, so that it can be replaced.
 	KeepOld bool
 	// Suspect restores the newest backup even if it is suspect, and not the last good one.
@@ -52,6 +53,9 @@ type UnconfirmedError struct{ Token string }
 
 // ErrUnconfirmed is the cause of an UnconfirmedError.
 var ErrUnconfirmed = errors.New("nothing was changed, because this command needs a confirmation")
+
+// ErrDoubtRemains means that a restore has done all that it was asked to, but has kept data that may be wrong.
+var ErrDoubtRemains = errors.New("the restore has kept suspect data")
 
 func (UnconfirmedError) Error() string { return ErrUnconfirmed.Error() }
 func (UnconfirmedError) Unwrap() error { return ErrUnconfirmed }

@@ -184,7 +184,9 @@ func (r *restorer) choosePart(b *volumes.Backup) (volumes.Part, error) {
 	var paths []string
 	parts := slices.DeleteFunc(slices.Clone(b.Parts), func(p volumes.Part) bool {
 		paths = append(paths, b.PathOf(p))
-		return r.Mount != "" && !slices.Contains([]string{p.Source, b.PathOf(p)}, path.Clean(r.Mount))
+		return len(r.Mounts) > 0 && !slices.ContainsFunc(r.Mounts, func(name string) bool {
+			return name == "" || slices.Contains([]string{p.Source, b.PathOf(p)}, path.Clean(name))
+		})
 	})
 	switch {
 	case len(parts) != 1:
