@@ -46,6 +46,7 @@ func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 			return err
 		}
 		w.Lineage = workload.ParseLineage(cluster.Swarm.Spec.Labels)
+		w.Read = time.Now()
 		w.Tasks, err = c.workloadTasks(ctx, w.Services)
 		return err
 	})
@@ -65,6 +66,7 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
 				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "", Restarts: t.Spec.ForceUpdate,
+				Changed: stateChanged(t),
 			}
 		}
 		return err
@@ -73,14 +75,22 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 		return nil, err
 	}
 	running := map[string]int{}
+	hasNewTask := map[string]bool{}
 	for _, t := range byID {
 		if t.State == "running" {
 			running[t.ServiceID]++
 		}
+		if time.Since(t.Changed) < workload.MaxProbation {
+			hasNewTask[t.ServiceID] = true
+		}
 	}
+	var mayBeFailing []string
 	for _, s := range services {
 		mayHaveFinished := s.OneShot && running[s.ID] == 0
 		if len(s.LocalData()) == 0 && running[s.ID] >= s.Replicas && !mayHaveFinished {
+			if hasNewTask[s.ID] {
+				mayBeFailing = append(mayBeFailing, s.ID)
+			}
 			continue
 		}
 		// The filter fails for a service that was just removed.
@@ -88,7 +98,22 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 			return nil, err
 		}
 	}
+	if err := list("service", mayBeFailing...); err != nil && !cerrdefs.IsNotFound(err) {
+		return nil, err
+	}
 	return slices.Collect(maps.Values(byID)), nil
+}
+
+// stateChanged limits the time of a task's status, which follows the clock of its node, by the times of the managers.
+func stateChanged(t swarm.Task) time.Time {
+	switch at := t.Status.Timestamp; {
+	case at.Before(t.CreatedAt):
+		return t.CreatedAt
+	case at.After(t.UpdatedAt):
+		return t.UpdatedAt
+	default:
+		return at
+	}
 }
 
 func workloadNode(n swarm.Node) workload.Node {

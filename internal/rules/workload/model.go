@@ -21,6 +21,7 @@ type Model struct {
 	included []*service     // see Service.IsIncluded
 	policy   Policy
 	lineage  Lineage
+	read     time.Time
 	// recorded has the settings of the newest backups, by Subject.String. See WithRecorded.
 	recorded map[string]*Recorded
 	// left is the argument of WithLeftData.
@@ -80,7 +81,7 @@ type slot struct {
 
 // New indexes a swarm. The model shares the maps and slices of s, and does not change them.
 func New(s Swarm) *Model {
-	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy, lineage: s.Lineage}
+	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy, lineage: s.Lineage, read: s.Read}
 	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
 	}) {

@@ -41,7 +41,7 @@ type Risk struct {
 const (
 	// IsHeld means that the service may run only on the nodes that are known to have its data.
 	IsHeld = "held"
-	// NotRunning means that fewer tasks run than the service specifies.
+	// NotRunning means that fewer tasks run than the service specifies. A replica that keeps failing does not count.
 	NotRunning = "not-running"
 	// DataLeftBehind means that a task has run on another node, whose data it no longer sees.
 	DataLeftBehind = "data-left-behind"
@@ -86,8 +86,12 @@ func (m *Model) need(s *service, matching []*node) Need {
 	running := map[string]bool{}
 	homes := map[string]bool{}
 	reason := ""
+	failures := m.failures(s)
+	failing := ""
 	for _, t := range s.slots {
-		if t.State == "running" {
+		if failures[s.keyOf(t)].Repeated {
+			failing = ". Its tasks keep failing"
+		} else if t.State == "running" {
 			n.Running++
 			running[t.NodeID] = true
 		}
@@ -100,7 +104,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 		n.addRisk(IsHeld, text, remedy)
 	}
 	if !s.Job && n.Running < n.Desired {
-		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
+		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s%s.", n.Running, n.Desired, failing, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
 			"See `docker service ps --no-trunc "+s.Name+"`.")
 	}
 	tied := m.tied(s)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Running counts the running tasks of each service, by its ID. It leaves out jobs.
@@ -89,6 +90,8 @@ type Shortfall struct {
 	Monitored bool `json:"-"`
 	// Replaying means that a task of a service with SlowStart is not healthy yet. Replayed means that all are.
 	Replaying, Replayed bool `json:"-"`
+	// LastFailure is set if a replica keeps failing.
+	LastFailure time.Time `json:"-"`
 }
 
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running]. A
@@ -175,6 +178,7 @@ func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
 // number of replicas that have a task, and the state of one that does not run.
 func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string) {
 	runs := map[slotKey]bool{}
+	failures := m.failures(s)
 	for _, t := range s.slots {
 		key := s.keyOf(t)
 		counted := runs[key]
@@ -185,6 +189,10 @@ func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string
 			f.Reason = cmp.Or(f.Reason, t.Error)
 		case !m.nodes[i].Ready:
 			f.Starting, state = true, "Its node "+m.nodes[i].Name()+" is not ready."
+		case failures[key].Repeated:
+			state = "Its tasks keep failing."
+			f.Starting = true // it may only be waiting for another service
+			f.LastFailure = failures[key].last
 		case t.State != "running":
 			f.Starting, state = f.Starting || t.Desired == "running", fmt.Sprintf("A task on %s is %s.", m.nodes[i].Name(), t.State)
 			f.Prepared = f.Prepared || t.State == "ready" || t.State == "starting"

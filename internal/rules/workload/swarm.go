@@ -23,11 +23,13 @@ type Swarm struct {
 	Nodes    []Node
 	Services []Service
 	// Tasks must include the finished tasks of each service with local data, because they show where
-	// that data is. Other services need only the tasks that should run.
+	// that data is. Other services need them only until their tasks have run for MaxProbation.
 	Tasks  []Task
 	Policy Policy
 	// Lineage is the result of ParseLineage.
 	Lineage Lineage
+	// Read is when the tasks were listed. If it is zero, as for a raft log, each running task counts as having stayed up.
+	Read time.Time
 }
 
 // The availabilities of a node.
@@ -119,6 +121,8 @@ type Task struct {
 	State, Desired string
 	Created        time.Time
 	Error          string
+	// Changed is when the task got its State.
+	Changed time.Time
 	// HasContainer means that the node created a container for the task.
 	HasContainer bool
 	// Restarts is the value that its service had.

@@ -105,10 +105,11 @@ func decodeService(s *api.Service) Service {
 
 func decodeTask(t *api.Task) Task {
 	created, _ := gogotypes.TimestampFromProto(t.Meta.CreatedAt) // a task without a time counts as the oldest
+	changed, _ := gogotypes.TimestampFromProto(t.Status.Timestamp)
 	container := t.Status.GetContainer()
 	return Task{
 		ID: t.ID, ServiceID: t.ServiceID, Slot: int(t.Slot), NodeID: t.NodeID,
 		State: dockerName(t.Status.State), Desired: dockerName(t.DesiredState), Created: created, Error: t.Status.Err,
-		HasContainer: container != nil && container.ContainerID != "",
+		HasContainer: container != nil && container.ContainerID != "", Changed: changed,
 	}
 }
