@@ -42,6 +42,8 @@ type DataBackup struct {
 	// Local and Shares may be nil. A journal omits them.
 	Local  *LocalData   `json:"-"`
 	Shares *ShareChecks `json:"-"`
+	// Probation is how long the tasks must keep running, if they kept failing while the backup was made.
+	Probation time.Duration `json:"probation_ns,omitempty"`
 }
 
 func (b DataBackup) placed() workload.Placed {

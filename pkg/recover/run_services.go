@@ -220,12 +220,16 @@ func (r *run) checkServices(ctx context.Context) error {
 		nodes = swarm.Nodes
 		return swarm, nil
 	}
-	model, short, err := awaitServices(ctx, d, r.o.Wait, before, true, read)
+	wait := serviceWait{timeout: r.o.Wait, skipsBlocked: true}
+	for _, b := range r.plan().Services.Restores {
+		wait.probation = max(wait.probation, b.Probation)
+	}
+	model, short, err := awaitServices(ctx, d, wait, before, read)
 	if err == nil && r.awaitReturningWorkers(ctx, d, nodes, short) {
-		model, short, err = awaitServices(ctx, d, r.o.Wait, before, true, read)
+		model, short, err = awaitServices(ctx, d, wait, before, read)
 	}
 	if err == nil && r.switchImages(ctx, model, short) {
-		model, short, err = awaitServices(ctx, d, r.o.Wait, before, true, read)
+		model, short, err = awaitServices(ctx, d, wait, before, read)
 	}
 	if err != nil {
 		return err

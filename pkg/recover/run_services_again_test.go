@@ -100,7 +100,7 @@ func TestServiceThatWasStartingStaysHeld(t *testing.T) {
 func TestServicesAreNotJudgedByAnOldList(t *testing.T) {
 	bubble(t, "the leader is lost", func(t *testing.T) {
 		f, reads := schedulerWith("m1", "m1"), 0
-		_, _, err := awaitServices(t.Context(), nil, time.Minute, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
+		_, _, err := awaitServices(t.Context(), nil, serviceWait{timeout: time.Minute, skipsBlocked: true}, map[string]int{"id-db": 1}, func(context.Context) (workload.Swarm, error) {
 			reads++
 			if reads > 1 {
 				return workload.Swarm{}, errDown
@@ -123,7 +123,7 @@ func TestMonitorPeriodOfAnUpdateIsNotAwaited(t *testing.T) {
 			if isReplaced {
 				f.Tasks[0].Created = begin
 			}
-			_, short, err := awaitServices(t.Context(), nil, time.Minute, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
+			_, short, err := awaitServices(t.Context(), nil, serviceWait{timeout: time.Minute, skipsBlocked: true}, map[string]int{"id-db": 1}, func(context.Context) (workload.Swarm, error) {
 				return f.Swarm, nil
 			})
 			took := time.Since(begin)

@@ -53,6 +53,9 @@ type ReleaseOptions struct {
 	Force bool
 	// Wait limits the wait for the tasks.
 	Wait time.Duration
+	// Probation is how long the tasks must keep running, if they are likely to fail. Release then stops waiting
+	// as soon as they keep failing.
+	Probation time.Duration
 }
 
 // Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes that
@@ -105,7 +108,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	if err := resubmit(ctx, d, held.ID); err != nil {
 		return err
 	}
-	if err := awaitAllTasks(ctx, d, held, o.Wait); err != nil && (!o.Force || !errors.Is(err, ErrServicesDown)) {
+	if err := awaitAllTasks(ctx, d, held, o); err != nil && (!o.Force || !errors.Is(err, ErrServicesDown)) {
 		return err
 	}
 	if err := unhold(ctx, d, held.ID); err != nil {
@@ -201,8 +204,9 @@ func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 // allTasks exceeds the desired number of tasks of any service.
 const allTasks = 1 << 30
 
-func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, timeout time.Duration) error {
-	_, short, err := awaitServices(ctx, d, timeout, map[string]int{held.ID: allTasks}, false, d.Workloads)
+func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, o ReleaseOptions) error {
+	wait := serviceWait{timeout: o.Wait, probation: o.Probation, skipsFailing: o.Probation > 0}
+	_, short, err := awaitServices(ctx, d, wait, map[string]int{held.ID: allTasks}, d.Workloads)
 	if err != nil || len(short) == 0 {
 		return err
 	}
@@ -281,19 +285,29 @@ const (
 	servicesInterval = 500 * time.Millisecond
 )
 
+// serviceWait defines how long awaitServices waits.
+type serviceWait struct {
+	timeout time.Duration
+	// probation replaces steadyPeriod if it is longer.
+	probation time.Duration
+	// skipsBlocked ends the wait for services that need the operator, and skipsFailing for those that still keep failing.
+	skipsBlocked, skipsFailing bool
+}
+
 // awaitServices waits until the expected tasks run, or no more will. It returns the last state and the
-// services that lack tasks. With giveUp it does not wait for services that need the operator.
-func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, expected map[string]int, giveUp bool,
+// services that lack tasks.
+func awaitServices(ctx context.Context, d ServiceEditor, wait serviceWait, expected map[string]int,
 	read func(context.Context) (workload.Swarm, error),
 ) (model *workload.Model, short []workload.Shortfall, err error) {
 	var steady stopwatch
 	var readErr error
-	period := steadyPeriod
+	period := max(steadyPeriod, wait.probation)
+	begun := time.Now()
 	fewest := 0
 	progress := time.Now()
 	var prepared time.Time
 	restarts := restarter{}
-	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
+	err = poll(ctx, wait.timeout, "the services are running", func() (bool, error) {
 		if model != nil {
 			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx is done
 		}
@@ -306,14 +320,17 @@ func awaitServices(ctx context.Context, d ServiceEditor, timeout time.Duration, 
 		all := len(short)
 		short = slices.DeleteFunc(short, func(f workload.Shortfall) bool { return f.Monitored })
 		if len(short) < all {
-			period = monitoredPeriod
+			period = max(period, monitoredPeriod)
 		}
 		missing := 0
-		idleTimeout := stalledTimeout
+		idleTimeout := max(stalledTimeout, period)
 		settled := true
 		for _, f := range short {
+			if wait.skipsFailing && f.LastFailure.After(begun) {
+				return true, nil
+			}
 			missing = missing + f.Expected - f.Running
-			settled = settled && giveUp && f.Waits
+			settled = settled && wait.skipsBlocked && f.Waits
 			if f.Prepared {
 				prepared = time.Now()
 			}

@@ -23,7 +23,7 @@ func TestWaitForATaskThatStartsLate(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			f := schedulerWith("m1", "m1")
 			begin := time.Now()
-			_, short, err := awaitServices(t.Context(), nil, time.Hour, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
+			_, short, err := awaitServices(t.Context(), nil, serviceWait{timeout: time.Hour, skipsBlocked: true}, map[string]int{"id-db": 1}, func(context.Context) (workload.Swarm, error) {
 				f.Tasks[0].State, f.Tasks[0].Desired = c.cycle[int(time.Since(begin).Seconds())%len(c.cycle)], "ready"
 				if time.Since(begin) > c.startsAt {
 					f.Tasks[0].State, f.Tasks[0].Desired = "running", "running"
@@ -41,7 +41,7 @@ func TestWaitFinishesAnInterruptedUpdate(t *testing.T) {
 	bubble(t, "the service is not held", func(t *testing.T) {
 		d := fakeEditor{schedulerWith("m1", "m1"), "m1"}
 		d.f.service("db").Labels = map[string]string{workload.UpdateConfigLabel: "null"}
-		_, _, err := awaitServices(t.Context(), d, time.Minute, nil, true, d.Workloads)
+		_, _, err := awaitServices(t.Context(), d, serviceWait{timeout: time.Minute, skipsBlocked: true}, nil, d.Workloads)
 		require.NoError(t, err)
 		if d.f.steps == 0 {
 			t.Error("the service was not updated")
