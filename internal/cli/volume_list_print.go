@@ -21,6 +21,8 @@ type listedBackup struct {
 	Timeline  string   `json:"timeline"`
 	Stores    []string `json:"stores"`
 	DamagedIn []string `json:"damaged_in,omitempty"`
+
+	isStillFailing bool
 }
 
 func mergeCopies(listing volume.Listing) []*listedBackup {
@@ -30,6 +32,7 @@ func mergeCopies(listing volume.Listing) []*listedBackup {
 			list = append(list, &listedBackup{Backup: b, Timeline: listing.TimelineOf(b)})
 		}
 		last := list[len(list)-1]
+		last.isStillFailing = listing.IsStillFailing != nil && listing.IsStillFailing(b)
 		last.Stores = append(last.Stores, b.Store.URL())
 		if b.Damaged {
 			last.DamagedIn = append(last.DamagedIn, b.Store.URL())
@@ -38,7 +41,10 @@ func mergeCopies(listing volume.Listing) []*listedBackup {
 	return list
 }
 
-const goodBackup = "good"
+const (
+	goodBackup    = "good"
+	failingBackup = "tasks-failed"
+)
 
 func (b *listedBackup) state() string {
 	switch {
@@ -52,6 +58,8 @@ func (b *listedBackup) state() string {
 		return "unverified"
 	case len(b.Unsafe) > 0:
 		return "unsafe"
+	case b.WasFailing(), b.isStillFailing:
+		return failingBackup
 	}
 	return goodBackup
 }
@@ -62,6 +70,10 @@ func (b *listedBackup) isImage() bool { return b.Subject().Kind == workload.Imag
 func (b *listedBackup) finding(isNewest bool) serviceFinding {
 	if b.state() == "suspect" {
 		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; ")}
+		return findingOfAdvice(b.Service, facts.Advice()[0])
+	}
+	if b.state() == failingBackup {
+		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, FailingRemedy: b.FailingRemedy()}
 		return findingOfAdvice(b.Service, facts.Advice()[0])
 	}
 	which := "An earlier"
@@ -116,15 +128,20 @@ func (p *volumeListPage) verdict() (findings []serviceFinding) {
 	}
 	newest := map[series]*listedBackup{}
 	var ages []time.Duration
+	quality := "all good, and "
 	for _, b := range p.list {
 		key := series{b.Service, b.NodeID}
 		switch {
 		case isUnused[key], p.listing.Foreign > 0 && !p.listing.IsOwn(b.Backup):
 		case newest[key] == nil:
 			newest[key] = b
-			if b.state() != goodBackup {
+			switch {
+			case b.state() == failingBackup && !b.isStillFailing:
+				quality = ""
+				ages = append(ages, time.Since(b.Started))
+			case b.state() != goodBackup:
 				findings = append(findings, b.finding(true))
-			} else if !b.isImage() {
+			case !b.isImage():
 				ages = append(ages, time.Since(b.Started))
 			}
 		case len(b.DamagedIn) > 0 && len(newest[key].DamagedIn) == 0:
@@ -137,7 +154,7 @@ func (p *volumeListPage) verdict() (findings []serviceFinding) {
 	case len(ages) == 0:
 		p.WriteString(p.screen.Paragraph("None of these backups has a volume that the swarm uses.") + "\n")
 	default:
-		text := "The newest backups are all good, and at most " + units.DescribeAge(slices.Max(ages)) + " old."
+		text := "The newest backups are " + quality + "at most " + units.DescribeAge(slices.Max(ages)) + " old."
 		p.WriteString(p.screen.Paragraph(text) + "\n")
 	}
 	return findings

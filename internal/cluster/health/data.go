@@ -75,6 +75,8 @@ func (b DataBackup) Describe(now time.Time) string {
 		return "none yet"
 	case len(b.Suspect) > 0:
 		return units.Age(now.Sub(b.At)) + " ago (suspect)"
+	case b.FailingRemedy != "":
+		return units.Age(now.Sub(b.At)) + " ago (tasks-failed)"
 	case b.NewestDamaged:
 		return units.Age(now.Sub(b.At)) + " ago (damaged)"
 	case len(b.Missing)+len(b.Omitted) > 0:
@@ -245,6 +247,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
 	}
+	one.FailingRemedy = b.FailingRemedy
 	if len(b.Omitted) > 0 {
 		one.Omitted = b.Omitted[0].String()
 	}

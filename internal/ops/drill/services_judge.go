@@ -66,7 +66,8 @@ var errCheck = errors.New("its check command fails")
 
 // awaitPass returns the last obstacle after the timeout. A task may fail at first, while it waits for another service.
 func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout+steadyPeriod)
+	period := max(steadyPeriod, s.Probation)
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout+period)
 	defer cancel()
 	obstacle := errNotSteady
 	steady := ""
@@ -81,7 +82,9 @@ func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
 		case id != steady:
 			steady = id
 			since = time.Now()
-		case time.Since(since) < steadyPeriod:
+		case time.Since(since) < period:
+		case r.keepsFailing(ctx, s):
+			obstacle = errNotSteady
 		case s.policy.Check == nil:
 			return nil
 		default:
@@ -94,6 +97,11 @@ func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
 		}
 	}
 	return obstacle
+}
+
+func (r *rehearsal) keepsFailing(ctx context.Context, s *subject) bool {
+	w, err := r.client().Workloads(ctx)
+	return err == nil && workload.New(w).FailuresOn(s.Name, "").Repeated
 }
 
 // runningTask returns the ID of the service's container if that is healthy, or has no health check.

@@ -77,6 +77,11 @@ type backupRun struct {
 	copiedElsewhere map[shareUse]bool
 	// lastGood is the result of inventory.Inventory.LastGoodCopies, for the retention.
 	lastGood map[*volumes.Backup][]string
+	// beforeFailures is the result of namedBeforeFailures, for the retention.
+	beforeFailures map[string]bool
+	// tasks is the last result of currentTasks. indexMutex guards it.
+	tasks     *workload.Model
+	tasksRead time.Time
 	// hasExpiredAll means that the retention has removed all that it would of every service.
 	hasExpiredAll bool
 	// indexMutex protects the index while the nodes work.

@@ -40,6 +40,7 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 			b.RunLog = r.runLog
 			r.compare(ctx, j, &b)
 			j.service.NoteLastGood(&b)
+			r.noteFailing(ctx, j, &b)
 			copies = append(copies, b)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -62,6 +63,8 @@ type Sample struct {
 	Unrequested string
 	// Cautions describe what the trial does not cover, and doubts about the backup.
 	Cautions []string
+	// Probation is the result of volumes.Backup.Probation.
+	Probation time.Duration
 	// Bytes estimates the space that the restored data takes.
 	Bytes int64
 
@@ -104,6 +107,7 @@ func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 func (m *Sample) describeBackup() {
 	b := m.Backup
 	m.Cautions = append(m.Cautions, b.Cautions()...)
+	m.Probation = b.Probation()
 	m.Bytes = b.Bytes
 	for _, p := range b.Parts {
 		if volumes.IsLoadedInto(b.Method, b.Parts, p.Data) { // a database is larger than its dump

@@ -24,6 +24,8 @@ type Listing struct {
 	Foreign  int
 	// IsOwn reports whether a backup is in that timeline. It is nil unless this host is a manager.
 	IsOwn func(*volumes.Backup) bool
+	// IsStillFailing reports whether a backup was made during failures that have not ended. It is nil unless this host is a manager.
+	IsStillFailing func(*volumes.Backup) bool
 	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
 	Unused []Series
 	// Warnings describe what was ignored.
@@ -63,6 +65,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		l.IsOwn = index.Includes
 		s.index = index
 		s.inventory = inventory.New(s.inventory.Model, own)
+		l.IsStillFailing = func(b *volumes.Backup) bool { return s.inventory.IsStillFailing(b, b.NodeID) }
 		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })
 	}
 	return l, nil

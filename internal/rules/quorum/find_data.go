@@ -34,6 +34,8 @@ type DataBackup struct {
 	NewestDamaged bool
 	// Repairable means that only the index of the damaged repository is known to be affected.
 	Repairable bool
+	// FailingRemedy is set if the tasks keep failing, and the newest backup was made meanwhile.
+	FailingRemedy string
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration
 	Unscheduled bool
@@ -66,6 +68,8 @@ func (b DataBackup) findings() (all []dataFinding) {
 			forGood = ". If it shrinks like this in normal operation, turn this check off instead: " + b.ShrinkRemedy
 		}
 		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. If data is lost, restore the last good backup: %s. Only if this change was intended, do not restore, but run `swarmdr volume backup %[1]s --accept`%[5]s", b.Service, b.Hostname, b.Suspect, restore, forGood)
+	case b.FailingRemedy != "":
+		add(CodeDataSuspect, "%s", b.describeFailing())
 	}
 	switch {
 	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:

@@ -60,6 +60,8 @@ type Coverage struct {
 	// MoveRemedy says how the service gets the data on that host. MovedWithoutBackup means that no backup has it.
 	MoveRemedy         string `json:"move_remedy,omitempty"`
 	MovedWithoutBackup bool   `json:"moved_without_backup,omitempty"`
+	// FailingRemedy is set if the tasks keep failing, and the newest backup was made meanwhile.
+	FailingRemedy string `json:"failing_remedy,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
@@ -211,6 +213,7 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 		c.SharedAt = b.Started
 	}
 	c.MethodName = b.DescribeMethod()
+	x.addFailing(c, b)
 	c.Unsafe = b.Unsafe
 	if b.Labels == nil && b.Method == workload.Live && slices.ContainsFunc(b.Warnings, func(text string) bool { return strings.Contains(text, "database") }) {
 		c.Unsafe = []string{"its database"} // an earlier version has only warned

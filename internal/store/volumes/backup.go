@@ -94,6 +94,8 @@ type Backup struct {
 	Doubts []Doubt `json:"doubts,omitempty"`
 	// LastGood has an entry for the service's data on shares of which this backup has no good copy.
 	LastGood []CopyName `json:"last_good,omitempty"`
+	// Failing is set if a task had failed, and none had stayed up since.
+	Failing *Failing `json:"failing,omitempty"`
 	// OtherWriter describes a task on another node that could write to a database during the copy.
 	OtherWriter string `json:"other_writer,omitempty"`
 	// OldestDamaged names the oldest earlier backup that was damaged when this one was made.
@@ -270,6 +272,9 @@ func (b *Backup) Cautions() (all []string) {
 	}
 	if len(b.Suspect) > 0 {
 		all = append(all, "The backup is suspect: "+strings.Join(b.Suspect, "; ")+".")
+	}
+	if b.WasFailing() {
+		all = append(all, b.FailingCaution())
 	}
 	for _, o := range b.Omitted {
 		all = append(all, "The backup is incomplete: "+o.String()+".")
