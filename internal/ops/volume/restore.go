@@ -249,6 +249,7 @@ func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Ste
 		return nil, err
 	}
 	r.prepare(ctx, steps)
+	r.warnOfFailures(steps)
 	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
 		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
 	}
@@ -279,7 +280,7 @@ func (r *restorer) release(ctx context.Context, s *inventory.Service) error {
 	if r.releasesStopped {
 		o = recovery.ReleaseOptions{Wait: time.Second, Force: true}
 	}
-	return recovery.Release(ctx, r.editor, s.ID, o)
+	return r.releaseWatching(ctx, s, o)
 }
 
 // releaseRestored releases the services that have all their data, also from a shared volume or from a run that

@@ -1,0 +1,43 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// warnOfFailures adds the caution that a backup lacks if it was made right after the first failure.
+func (r *restorer) warnOfFailures(steps []*Step) {
+	for _, step := range steps {
+		if !step.Backup.WasFailing() && r.inventory.IsStillFailing(step.Backup, step.home.NodeID) {
+			step.Warnings = append(step.Warnings, step.Backup.FailingCaution())
+		}
+	}
+}
+
+// releaseWatching releases a service. It watches the new tasks for longer if the service kept failing before the
+// restore, or during the backup. If they do not run, the remedy names the backup from before the failures.
+func (r *restorer) releaseWatching(ctx context.Context, s *inventory.Service, o recovery.ReleaseOptions) error {
+	var remedies []string
+	for _, step := range r.steps {
+		if step.Service != s.Name || !step.Done {
+			continue
+		}
+		o.Probation = max(o.Probation, step.Backup.Probation())
+		if before := step.model.FailuresOn(s.Name, step.home.NodeID); before.Repeated {
+			o.Probation = max(o.Probation, before.Probation)
+		}
+		if step.Backup.Failing != nil && !r.isForeign() {
+			remedies = append(remedies, step.Backup.FailingRemedy()+".")
+		}
+	}
+	err := recovery.Release(ctx, r.editor, s.ID, o)
+	if failed, ok := errors.AsType[*recovery.ReleaseError](err); ok {
+		failed.Remedy = strings.Join(slices.Insert(remedies, 0, failed.Remedy), " ")
+	}
+	return err
+}
