@@ -28,7 +28,8 @@ func (r *restorer) releaseWatching(ctx context.Context, s *inventory.Service, o 
 			continue
 		}
 		o.Probation = max(o.Probation, step.Backup.Probation())
-		if before := step.model.FailuresOn(s.Name, step.home.NodeID); before.Repeated {
+		before := step.model.FailuresOn(s.Name, step.home.NodeID)
+		if before.Repeated || step.Backup.Failing != nil {
 			o.Probation = max(o.Probation, before.Probation)
 		}
 		if step.Backup.Failing != nil && !r.isForeign() {
