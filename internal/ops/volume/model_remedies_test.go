@@ -2,11 +2,14 @@ package volume
 
 import (
 	"errors"
+	"flag"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -150,12 +153,11 @@ func (m *model) parseCommand(line string) func() {
 	case match(`swarmdr volume policy( --(exclude|include|set|remove) \S+)+`):
 		run = func() error { return m.changePolicy(parsePolicyChange(words[3:])) }
 	case match(`swarmdr volume backup( \w+( --accept)?)?`):
-		o := BackupOptions{Services: words[3:min(4, len(words))], Accept: slices.Contains(words, "--accept")}
-		return func() { m.record(o) } // the findings show whether it has worked
+		return func() { m.record(parseBackup(words[3:])) } // the findings show whether it has worked
 	case match(`swarmdr volume backup --repair`):
 		return func() { m.record(BackupOptions{Repair: true}) }
-	case match(`swarmdr volume restore \w+ --keep-old --kit FILE`):
-		run = func() error { return m.restoreAsAdvised(words[3]) }
+	case match(`swarmdr volume restore \w+ .*`):
+		run = func() error { return m.restoreAsAdvised(m.parseRestore(line)) }
 	case match(`swarmdr volume remove --damaged`):
 		run = m.removeDamaged
 	case match(`docker service update --force \w+`):
@@ -180,9 +182,42 @@ func parsePolicyChange(args []string) (c PolicyChange) {
 	return c
 }
 
-func (m *model) restoreAsAdvised(service string) error {
-	_, err := m.restore(service, RestoreOptions{KeepOld: true})
-	maps.DeleteFunc(m.protected, func(u use, _ string) bool { return u.service == service })
+func parseBackup(args []string) BackupOptions {
+	return BackupOptions{Services: args[:min(1, len(args))], Accept: slices.Contains(args, "--accept")}
+}
+
+// restoreCall is a command line of volume restore.
+type restoreCall struct {
+	RestoreOptions
+	line, service string
+	// printed is zero if the operator has written the command.
+	printed time.Time
+}
+
+func (w *world) parseRestore(line string) restoreCall {
+	words := strings.Fields(strings.ReplaceAll(line, "'", ""))
+	c := restoreCall{line: line, service: words[3]}
+	flags := flag.NewFlagSet(line, flag.ContinueOnError)
+	flags.StringVar(&c.From, "from", "", "")
+	flags.StringVar(&c.On, "on", "", "")
+	flags.BoolVar(&c.Suspect, "suspect", false, "")
+	flags.BoolVar(&c.KeepOld, "keep-old", false, "")
+	flags.TextVar(&c.At, "at", time.Time{}, "")
+	flags.Func("mount", "", func(target string) error {
+		c.Mounts = append(c.Mounts, target)
+		return nil
+	})
+	kit := flags.String("kit", "", "")
+	require.NoError(w, flags.Parse(words[4:]))
+	if flags.NArg() > 0 || !c.KeepOld || *kit != "FILE" {
+		w.Fatalf("the model does not know the command `%s`", line)
+	}
+	return c
+}
+
+func (m *model) restoreAsAdvised(c restoreCall) error {
+	_, err := m.restore(c.service, c.RestoreOptions)
+	maps.DeleteFunc(m.protected, func(u use, _ string) bool { return u.service == c.service })
 	return err
 }
 

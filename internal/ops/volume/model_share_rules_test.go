@@ -4,15 +4,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // checkLastGoodCopies has the first rule: the last good copy of wanted data stays in the store, and a restore finds it.
 func (m *shareModel) checkLastGoodCopies() {
-	for _, s := range m.inventory().Services {
+	inv := m.inventory()
+	for _, s := range inv.Services {
 		d := dataOf(s.Mounts[0], 1)
 		if !s.Requested() {
 			continue
@@ -21,21 +22,44 @@ func (m *shareModel) checkLastGoodCopies() {
 		if len(s.Constraints) > 0 { // it may not take the newer copy of a node on which it may not run
 			want = max(m.savedBy[s.Name], 1)
 		}
-		if b := s.SharedBackup(d); b == nil || b.Damaged || m.shareIn[b.Name()] < want {
-			m.Errorf("the last good copy of %s is gone for %s, which would get %v", d, s.Name, b)
+		b := s.SharedBackup(d)
+		if b != nil {
+			b = inv.SharedCopy(s, b, d).Backup
+		}
+		if b == nil || b.Damaged || m.copyIn(b.Name(), shareLocation).version < want {
+			m.Errorf("last copy: the last good copy of %s is gone for %s, which would get %v", d, s.Name, b)
 		}
 	}
 }
 
-// restoreAsTold has the second rule: a remedy does not change intact data that its service only reads.
-func (m *shareModel) restoreAsTold(service string) {
-	before := versionIn(m.dir)
-	if _, err := m.restore(service, RestoreOptions{KeepOld: true}); err != nil {
-		m.Errorf("the advised restore of %s has failed: %v", service, err)
+// restoreAsTold has the second rule: a remedy changes no intact share or volume.
+func (m *shareModel) restoreAsTold(line string) {
+	c := m.parseRestore(line)
+	c.printed = time.Now()
+	if m.noise.IntN(3) == 0 {
+		m.backUpService(c.service)
 	}
-	if after := versionIn(m.dir); m.spec(service).Mounts[0].ReadOnly && before > 0 && after != before {
-		m.Errorf("%s only reads the share, but its restore has changed that from version %d to %d", service, before, after)
+	intact := m.allFiles()
+	maps.DeleteFunc(intact, func(at location, _ files) bool { return m.mayReplace(c.service, at) })
+	steps := m.runRestore(c)
+	for at, before := range intact {
+		if !maps.Equal(before, m.filesIn(at.dir)) {
+			m.Errorf("rollback: `%s` has changed the intact data of %s from %v to %v", line, at.name, brief(before), brief(m.filesIn(at.dir)))
+		}
 	}
+	m.takeSkipped(steps)
+}
+
+// mayReplace takes the local mounts of a service as one piece. An emptied inbox looks like a loss.
+func (m *shareModel) mayReplace(service string, at location) bool {
+	piece := []location{at}
+	for _, nodeID := range modelNodes {
+		local := slices.DeleteFunc(m.locations(service, nodeID), func(other location) bool { return !other.isLocal })
+		if slices.Contains(local, at) {
+			piece = local
+		}
+	}
+	return slices.ContainsFunc(piece, func(one location) bool { return m.hasLoss(one) || m.isEmptied[one] })
 }
 
 // checkUnused has the third rule: no task runs on a directory while it is replaced. It takes each step of the nodes.
@@ -54,7 +78,7 @@ func (m *shareModel) checkUnused(step string) {
 // checkAdviceConverges has the fourth rule: whoever follows the advice is soon given no more, and each service then has the
 // newest good data.
 func (m *shareModel) checkAdviceConverges() {
-	m.backUpPieces()
+	m.backUpPieces(BackupOptions{})
 	m.writeToIntact()
 	m.followAdvice()
 	for _, name := range m.names {
@@ -77,17 +101,14 @@ func (m *shareModel) followAdvice() {
 	m.Errorf("the advice does not converge: %q", m.advice())
 }
 
-// advice returns what the last backup, status and services print. It leaves out the offer of a longer pause, which only a busy
-// machine causes here. No files of this model must match each other, and its rules assume one method for all services.
+// advice returns what the last backup, status and services print.
 func (m *shareModel) advice() (texts []string) {
 	if m.hint != "" {
 		texts = append(texts, m.hint)
 		m.hint = ""
 	}
 	for _, f := range m.allFindings() {
-		if !strings.Contains(f.text, "If its files must match each other") {
-			texts = append(texts, f.text)
-		}
+		texts = append(texts, f.text)
 	}
 	for _, f := range m.movesInServices() {
 		texts = append(texts, f.text)
@@ -107,12 +128,15 @@ func (w *world) movesInServices() (all []finding) {
 	return all
 }
 
-// followOne runs the commands of one of the alternatives in a text. The operator never accepts a loss.
+// followOne runs the commands of one of the alternatives in a text. The operator may accept an emptied inbox, but never a loss.
 func (m *shareModel) followOne(text string) {
 	m.Logf("advice: %s", text)
+	used := m.inUse(m.consumer)
+	isAboutInbox := strings.Contains(text, inboxLocation) && strings.Contains(text, m.consumer+" --accept")
+	isHarmless := isAboutInbox && len(used) > 0 && !slices.ContainsFunc(used, m.hasLoss)
 	var choices []string
 	for sentence := range strings.SplitSeq(text, ". ") {
-		if quotedCommand.MatchString(sentence) && m.holds(sentence, false) {
+		if quotedCommand.MatchString(sentence) && m.holds(sentence, isHarmless) {
 			choices = append(choices, sentence)
 		}
 	}
@@ -123,9 +147,11 @@ func (m *shareModel) followOne(text string) {
 		m.Logf("$ %s", match[1])
 		switch words := strings.Fields(match[1]); strings.Join(words[:3], " ") {
 		case "swarmdr volume restore":
-			m.restoreAsTold(words[3])
+			m.restoreAsTold(match[1])
 		case "swarmdr volume backup":
-			m.backUpPieces(words[3:]...)
+			m.backUpPieces(parseBackup(words[3:]))
+		case "swarmdr volume policy":
+			m.parseCommand(match[1])()
 		case "docker service update":
 			m.edit(words[len(words)-1], func(s *workload.Service) { s.Constraints = []string{words[len(words)-2]} })
 		default:
@@ -143,22 +169,43 @@ func (m *shareModel) checkNewestData(when string) {
 			m.Errorf("%s, %s does not run", when, name)
 		}
 	}
-	m.eachWritable(func(piece, dir string) {
-		if got := versionIn(dir); got < m.saved[piece] {
-			m.Errorf("%s, the data of %s has version %d, although a good backup had %d", when, piece, got, m.saved[piece])
+	m.eachWritable(func(at location) {
+		if m.isOutdated(at) {
+			m.Errorf("%s, the data of %s has version %d, although a good backup had %d", when, at.name, versionIn(at.dir), m.saved[at.name])
 		}
 	})
 }
 
-// checkShareRecovery loses all hosts, and perhaps the share. A share that has survived must keep its newer files.
+// checkShareRecovery loses all hosts, and perhaps the share. A share that has survived must keep its newer files. Other
+// data must equal a good copy, which for the share is a complete one.
 func (m *shareModel) checkShareRecovery() {
-	if m.oneIn(3) {
-		m.writeVersion(sharePiece, m.dir)
-		m.saved[sharePiece] = m.version
+	if m.excluder != "" {
+		m.backUpService(m.excluder)
+	}
+	share := location{name: shareLocation, dir: m.dir}
+	survives := m.oneIn(3)
+	if survives {
+		m.writeVersion(share)
 	} else {
 		m.lose(m.dir)
 	}
-	m.Logf("recovery, with the files %v on the share", slices.Collect(maps.Keys(nodetest.Files(m.T, m.dir))))
+	before := m.filesIn(m.dir)
+	m.Logf("recovery, with the files %v on the share", brief(before))
 	m.mustRecover(m.loseAll(m.pickHosts(), func(p *recovery.Plan) { p.KeepOld = true }))
 	m.checkNewestData("after the recovery")
+	m.eachWritable(func(at location) {
+		got := m.filesIn(at.dir)
+		isSource := func(c trueCopy) bool {
+			return c.name == at.name && c.isGood && (c.isLocal || c.isComplete()) && c.matches(got)
+		}
+		switch {
+		case at == share && survives:
+			if !maps.Equal(before, got) {
+				m.Errorf("recovery: the surviving share has changed to %v", brief(got))
+			}
+		case at != share && !at.isLocal: // an inbox that may have survived
+		case !slices.ContainsFunc(m.copies, isSource):
+			m.Errorf("recovery: %s has %v, which is no good and complete copy", at.name, brief(got))
+		}
+	})
 }

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
+	"path"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -17,29 +18,65 @@ import (
 // The seeds from firstShareSeed on have a share, and need root.
 const firstShareSeed = 1000
 
-// shareModel is the model of a stack on a share. Each piece of data has one file, which begins with a number that grows with
-// each write. So the number that a task sees shows which writes it has lost. The rules are in model_share_rules_test.go.
+// shareModel is the model of a stack on a share. Each mount has several files, which begin with a number that grows with each
+// write. So the number that a task sees shows which writes it has lost. The rules are in model_share_rules_test.go and
+// model_share_restores_test.go.
 type shareModel struct {
 	*model
 	// dir is on the share. Each service mounts it first, under some name, and may have a local volume with its own name.
 	dir   string
 	stack []workload.Service
-	// version is the number of the last write. saved has the highest number in a good backup, by the result of pieceOf.
+	// consumer has an inbox as its last mount, and excluder has an exclusion of photoFile. Both may be empty.
+	consumer, excluder string
+	// version is the number of the last write. saved has the highest number in a good backup, by the name of a location.
+	// For the share, only complete copies count.
 	version int
 	saved   map[string]int
 	// savedAs is the same for each name of dir, and savedBy for each service that has copied it.
 	savedAs map[workload.Data]int
 	savedBy map[string]int
-	// shareIn has the number of dir in each backup, by the backup's name.
-	shareIn map[string]int
+	// copies has the parts of all backups, and runEnds the time after each run.
+	copies  []trueCopy
+	runEnds []time.Time
+	// current has the directory of the last restore or good backup, by the name of a location.
+	current map[string]string
+	// doubtedBy has the last service with a suspect copy since then. isEmptied is true if an inbox has been emptied since then.
+	doubtedBy map[location]string
+	isEmptied map[location]bool
 	// hint is the remedy that the last backup has printed.
 	hint string
 }
 
-const sharePiece = "share"
+const (
+	shareLocation = "share"
+	inboxLocation = "inbox"
+	photoFile     = "uploads/photo.jpg"
+)
+
+// location is the directory behind a mount. Its name is the same for all services and nodes.
+type location struct {
+	name, dir string
+	isLocal   bool
+}
+
+// trueCopy has the files that were in a location when a backup copied it.
+type trueCopy struct {
+	location
+	backup         *volumes.Backup
+	files          files
+	version        int
+	isGood, isIdle bool
+}
+
+func (c trueCopy) isComplete() bool { return len(c.backup.ExcludedFiles) == 0 }
+
+func (c trueCopy) isLost() bool { return c.version == 0 && c.name != inboxLocation }
 
 func newShareModel(t *testing.T, seed uint64) *shareModel {
-	m := &shareModel{model: newModel(t, seed), saved: map[string]int{}, savedAs: map[workload.Data]int{}, savedBy: map[string]int{}, shareIn: map[string]int{}}
+	m := &shareModel{
+		model: newModel(t, seed), saved: map[string]int{}, savedAs: map[workload.Data]int{}, savedBy: map[string]int{},
+		current: map[string]string{}, doubtedBy: map[location]string{}, isEmptied: map[location]bool{},
+	}
 	m.dir = m.sharedDirectory()
 	m.empty(m.dir)
 	m.onStep = m.checkUnused
@@ -50,11 +87,17 @@ func newShareModel(t *testing.T, seed uint64) *shareModel {
 func (m *shareModel) run() {
 	m.chooseStack()
 	m.deployStack()
+	m.chooseSettings()
 	m.eachWritable(m.writeVersion)
-	m.backUpPieces()
+	m.backUpPieces(BackupOptions{})
 	for range 2 {
 		for range 3 + m.random.IntN(3) {
 			m.shareEvent(m.spec(pick(m.model, m.names...)))
+		}
+		if m.oneIn(2) {
+			m.typeRestore(m.spec(pick(m.model, m.names...)))
+		} else if m.consumer != "" && m.oneIn(2) {
+			m.restoreAfterEmptyInbox()
 		}
 		m.checkAdviceConverges()
 		if m.Failed() {
@@ -77,9 +120,35 @@ func (m *shareModel) chooseStack() {
 		} else if i > 0 && m.oneIn(3) {
 			s.Labels = labels("=false")
 		}
+		if m.consumer == "" && s.Labels == nil && m.oneIn(3) {
+			m.consumer = s.Name
+			onShare := bindAt(path.Join(path.Dir(m.dir), inboxLocation), "/inbox")
+			require.NoError(m, os.Mkdir(onShare.Source, 0o755))
+			s.Mounts = append(s.Mounts, pick(m.model, onShare, volumeAt(inboxLocation, "/inbox")))
+		}
 		m.Logf("deploy %s %v %v", s.Name, s.Labels, s.Mounts)
 		m.stack = append(m.stack, s)
 		m.names = append(m.names, s.Name)
+	}
+}
+
+// chooseSettings leaves the first service without exclusions, so that the share has a complete copy.
+func (m *shareModel) chooseSettings() {
+	for _, s := range m.stack {
+		if m.oneIn(4) {
+			m.set(s, pick(m.model, "pause=true", "pause=false"))
+		}
+	}
+	if s := pick(m.model, m.stack[1:]...); s.Labels == nil && m.oneIn(2) {
+		m.excluder = s.Name
+		m.set(s, "exclude=*"+path.Ext(photoFile))
+	}
+}
+
+func (m *shareModel) set(s workload.Service, setting string) {
+	if s.Labels[workload.BackupLabel] != "false" {
+		m.Logf("set %s (%s)", setting, s.Name)
+		require.NoError(m, m.changePolicy(PolicyChange{Set: []string{s.Name + ":" + setting}}))
 	}
 }
 
@@ -91,7 +160,8 @@ func (m *shareModel) deployStack() {
 }
 
 func (m *shareModel) shareEvent(s workload.Service) {
-	kind := pick(m.model, "write", "move", "stop", "redeploy", "empty share", "empty share", "empty volume", "back up", "back up", "back up one")
+	kind := pick(m.model, "write", "move", "stop", "redeploy", "empty share", "empty share", "empty volume", "empty inbox", "empty inbox",
+		"damage", "longer pause", "back up", "back up", "back up one")
 	m.Logf("%s (%s)", kind, s.Name)
 	switch kind {
 	case "write":
@@ -108,15 +178,41 @@ func (m *shareModel) shareEvent(s workload.Service) {
 	case "empty share":
 		m.lose(m.dir)
 	case "empty volume":
-		for _, t := range m.running(s.Name) {
-			if len(s.Mounts) > 1 {
-				m.lose(m.nodes[t.NodeID].VolumeDir(s.Name))
+		for _, at := range m.inUse(s.Name) {
+			if at.name == s.Name {
+				m.lose(at.dir)
 			}
 		}
+	case "empty inbox":
+		m.emptyInbox()
+	case "damage":
+		m.damage(s.Name)
+	case "longer pause": // status advises this only on a busy machine
+		m.set(s, "pause=1m")
 	case "back up":
-		m.backUpPieces()
+		m.backUpPieces(BackupOptions{})
 	case "back up one":
-		m.backUpPieces(s.Name)
+		m.writeToIntact()
+		m.backUpService(s.Name)
+	}
+}
+
+func (m *shareModel) emptyInbox() {
+	for _, at := range m.inUse(m.consumer) {
+		if at.name == inboxLocation {
+			m.empty(at.dir)
+			m.isEmptied[at] = true
+		}
+	}
+}
+
+// damage overwrites a file in each mount, and keeps its size. No backup can notice that.
+func (m *shareModel) damage(service string) {
+	for _, at := range m.inUse(service) {
+		if versionIn(at.dir) > 0 {
+			m.version++
+			m.write(at.dir, files{"pages/1": page(-m.version)})
+		}
 	}
 }
 
@@ -128,38 +224,74 @@ func (m *shareModel) lose(dir string) {
 	}
 }
 
-// pieceOf returns the name of the piece that has some data, and its directory on a node.
-func (m *shareModel) pieceOf(d workload.Data, nodeID string) (piece, dir string) {
-	if slices.Contains(m.names, d.Source) {
-		return d.Source, m.nodes[nodeID].VolumeDir(d.Source)
+func (m *shareModel) locate(d workload.Data, nodeID string) location {
+	if d.Source == m.dir || strings.HasSuffix(d.Source, "-files") {
+		return location{name: shareLocation, dir: m.dir}
 	}
-	return sharePiece, m.dir
+	return location{path.Base(d.Source), m.pathOf(place{nodeID, d}), d.Kind == workload.Volume}
 }
 
-func (m *shareModel) eachWritable(visit func(piece, dir string)) {
+// locations has the order of the service's mounts.
+func (m *shareModel) locations(service, nodeID string) (all []location) {
+	for _, mount := range m.spec(service).Mounts {
+		all = append(all, m.locate(dataOf(mount, 1), nodeID))
+	}
+	return all
+}
+
+// inUse returns the locations of the only task of a service, if it runs.
+func (m *shareModel) inUse(service string) []location {
+	tasks := m.running(service)
+	if len(tasks) == 0 {
+		return nil
+	}
+	return m.locations(service, tasks[0].NodeID)
+}
+
+func (m *shareModel) filesIn(dir string) files {
+	return m.filesAt(place{data: workload.Data{Kind: workload.Bind, Source: dir}})
+}
+
+func (m *shareModel) eachWritable(visit func(location)) {
 	for _, s := range m.stack {
-		for _, t := range m.running(s.Name) {
-			for _, mount := range s.Mounts {
-				if !mount.ReadOnly {
-					visit(m.pieceOf(dataOf(mount, 1), t.NodeID))
-				}
+		for i, at := range m.inUse(s.Name) {
+			if !s.Mounts[i].ReadOnly {
+				visit(at)
 			}
 		}
 	}
 }
 
-func (m *shareModel) writeVersion(_, dir string) {
+func page(version int) string { return fmt.Sprintf("%-3200d", version) }
+
+// writeVersion also renames a file, which a restore must then remove.
+func (m *shareModel) writeVersion(at location) {
 	m.version++
-	m.write(dir, files{"rows": fmt.Sprintf("%-6400d", m.version)})
+	text := page(m.version)
+	require.NoError(m, os.RemoveAll(at.dir+"/segments"))
+	m.write(at.dir, files{"rows": text, "pages/1": text, photoFile: text, fmt.Sprint("segments/", m.version): text})
 }
 
 // writeToIntact does not write to lost or outdated data, which would then look like the newest.
 func (m *shareModel) writeToIntact() {
-	m.eachWritable(func(piece, dir string) {
-		if versionIn(dir) >= m.saved[piece] {
-			m.writeVersion(piece, dir)
+	m.eachWritable(func(at location) {
+		if !m.isOutdated(at) {
+			m.writeVersion(at)
 		}
 	})
+}
+
+func (m *shareModel) isOutdated(at location) bool { return versionIn(at.dir) < m.saved[at.name] }
+
+// hasLoss is true for data that was lost or left on another node.
+func (m *shareModel) hasLoss(at location) bool {
+	return m.isOutdated(at) || m.current[at.name] != at.dir
+}
+
+func (m *shareModel) noteCurrent(at location) {
+	m.current[at.name] = at.dir
+	delete(m.doubtedBy, at)
+	delete(m.isEmptied, at)
 }
 
 // versionIn returns 0 for data that is lost.
@@ -169,34 +301,57 @@ func versionIn(dir string) int {
 	return version
 }
 
-func (m *shareModel) backUpPieces(services ...string) {
-	outcomes, err := m.tryBackUp(BackupOptions{Services: services})
-	m.Logf("backup of %v: %v", services, err)
+func (m *shareModel) backUpService(name string) {
+	m.backUpPieces(BackupOptions{Services: []string{name}})
+}
+
+func (m *shareModel) backUpPieces(o BackupOptions) {
+	outcomes, err := m.tryBackUp(o)
+	m.Logf("backup of %v: %v", o.Services, err)
+	m.runEnds = append(m.runEnds, time.Now())
 	moved, _ := errors.AsType[MovedError](err)
 	m.hint = moved.Remedy
-	for _, o := range outcomes {
-		if o.Backup != nil {
-			m.noteVersions(o.Backup)
+	for _, one := range outcomes {
+		if one.Backup == nil {
+			continue
+		}
+		for _, p := range one.Backup.Parts {
+			m.noteCopy(one.Backup, p)
 		}
 	}
 	m.checkLastGoodCopies()
 }
 
-func (m *shareModel) noteVersions(b *volumes.Backup) {
-	m.shareIn[b.Name()] = versionIn(m.dir)
-	if len(b.Suspect) > 0 {
+func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
+	at := m.locate(p.Data, b.NodeID)
+	c := trueCopy{at, b, m.filesIn(at.dir), versionIn(at.dir), b.HasGood(p.Data), p.Idle}
+	m.copies = append(m.copies, c)
+	m.Logf("  %s has version %d of %s (good: %t)", b.Name(), c.version, c.name, c.isGood)
+	if !c.isComplete() && b.Service != m.excluder {
+		m.Errorf("last copy: %s excludes files that its service wants", b.Name())
+	}
+	if !c.isGood {
+		m.doubtedBy[at] = b.Service
 		return
 	}
-	for _, p := range b.Parts {
-		piece, dir := m.pieceOf(p.Data, b.NodeID)
-		version := versionIn(dir)
-		if version == 0 && !p.Idle {
-			m.Errorf("%s is lost, but its backup %s is good", p.Data, b.Name())
-		}
-		m.saved[piece] = max(m.saved[piece], version)
-		if piece == sharePiece {
-			m.savedAs[p.Data] = version
-			m.savedBy[b.Service] = version
-		}
+	if c.isLost() && !c.isIdle {
+		m.Errorf("doubt: %s is lost, but its backup %s is good", p.Data, b.Name())
 	}
+	if !c.isIdle {
+		m.noteCurrent(at)
+	}
+	if c.name == inboxLocation || (c.name == shareLocation && !c.isComplete()) {
+		return
+	}
+	m.saved[c.name] = max(m.saved[c.name], c.version)
+	if c.name == shareLocation {
+		m.savedAs[p.Data] = c.version
+		m.savedBy[b.Service] = c.version
+	}
+}
+
+// copyIn returns the zero value if the backup lacks the location.
+func (m *shareModel) copyIn(backup, name string) trueCopy {
+	c, _ := find(m.copies, func(c trueCopy) bool { return c.backup.Name() == backup && c.name == name })
+	return c
 }
