@@ -321,7 +321,8 @@ func volumeHints() []hintEntry {
 	return []hintEntry{
 		{volume.ErrUnconfirmed, exitRefused, ""},
 		{volume.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
-		{volume.ErrSuspect, exitFailed, "the last good backup is kept. If data is lost, run `swarmdr volume restore SERVICE --keep-old --kit FILE`. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
+		{volume.ErrSuspect, exitFailed, "the last good backup is kept. `swarmdr status` prints the command that restores it. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
+		{volume.ErrDoubtRemains, exitAtRisk, ""},
 		{restic.ErrIndexDamaged, exitDamaged, "new backups go into a new repository. The earlier data may be intact. Run `swarmdr volume backup --repair`, which rebuilds its index"},
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
 		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice + ". If volumes.restic is set, it must name that file"},
@@ -329,7 +330,7 @@ func volumeHints() []hintEntry {
 		{rpc.ErrNoNodeKey, exitFailed, "run `swarmdr setup` on that host. Its agent needs the unlock key, for example after a promotion"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker"},
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
-		{node.ErrHasData, exitRefused, "only if the backup should replace that data, add --keep-old, which renames the existing data first"},
+		{node.ErrHasData, exitRefused, "only if the backup should replace that data, add --keep-old, which renames the existing data first. It replaces each mount that the service writes, unless you name some with --mount PATH"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{node.ErrLinkNotAllowed, exitRefused, ""},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
@@ -345,7 +346,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
 		{volume.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},
 		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store. A directory must be mounted on both"},
-		{recovery.ErrRestoreUnfinished, exitRefused, "repeat the restore, or run `swarmdr volume restore SERVICE --keep-old --kit FILE`. --force starts the service on incomplete data"},
+		{recovery.ErrRestoreUnfinished, exitRefused, "repeat the restore, or run the one that `swarmdr services` prints. --force starts the service on incomplete data"},
 	}
 }
 

@@ -147,7 +147,7 @@ func (v planScreen) printBackups(b *sheet) {
 					paths = appendOnce(paths, part.Source+" on "+f.Hostname)
 				}
 			}
-			for _, text := range append(volume.Cautions(f.Backup, f.Skipped), f.ImageCautions...) {
+			for _, text := range f.Cautions() {
 				cautions = append(cautions, remarkOn(f.Service, text))
 			}
 			for _, kept := range f.Kept {

@@ -70,9 +70,7 @@ is kept. Restore it, or check the data and run the command again with --accept.
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
 			backup.Services = args
 			outcomes, err := volume.BackUp(ctx, h, backup)
-			if moved, ok := errors.AsType[volume.MovedError](err); ok {
-				err = hinted{err, moved.Remedy}
-			}
+			err = withSuspectHint(err)
 			if outcomes == nil {
 				return err
 			}
@@ -160,4 +158,12 @@ removes them. If the backups are from several timelines, each is shown with its 
 	out.AddFlags(c)
 	c.Flags().StringVar(&cluster, "cluster", "", clusterUsage)
 	return c
+}
+
+// withSuspectHint attaches the remedy for suspect data, if the error has one.
+func withSuspectHint(err error) error {
+	if suspect, ok := errors.AsType[volume.MovedError](err); ok {
+		return hinted{err, strings.ToLower(suspect.Remedy[:1]) + suspect.Remedy[1:]}
+	}
+	return err
 }

@@ -205,9 +205,7 @@ func (p *volumeListPage) table(shown []*listedBackup) {
 	}
 	var data, images [][]string
 	for _, b := range shown {
-		// Rounded up, the time chooses this backup when it is given to --at.
-		finished := units.Time(b.Finished.Add(time.Second - 1))
-		row := []string{b.Service, b.Hostname, finished, units.Age(time.Since(b.Started)), b.DescribeMethod(), units.Size(b.Bytes), b.state()}
+		row := []string{b.Service, b.Hostname, b.DescribeTime(), units.Age(time.Since(b.Started)), b.DescribeMethod(), units.Size(b.Bytes), b.state()}
 		if hasTimelines {
 			row = append(row, b.Timeline)
 		}

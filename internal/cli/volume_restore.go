@@ -32,8 +32,9 @@ func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "restore SERVICE",
 		Short: "Restore the data of a service, or some of its files",
 		Long: `Restore the newest good backup of a service on each node that lacks its data, or else on
-each node that runs it. It never overwrites data, and asks before it stops a task. After
-an error, run the same command again. "swarmdr runbook data-lost" has the details.
+each node that runs it. It fills the empty mounts, and asks before it stops a task.
+--keep-old also replaces each mount that the service writes, and --mount names fewer.
+After an error, run the same command again. "swarmdr runbook data-lost" has the details.
 
 A volume is lost or empty. On a manager:
   swarmdr volume restore db --kit FILE
@@ -47,7 +48,7 @@ A worker is lost. Do not join its replacement by hand:
   swarmdr recover plan --kit FILE --worker w1=ssh://root@10.0.0.4
 
 ` + timeHelp + `
-` + exitHelp + `  8    the data is restored, but the service does not run or is still held
+` + exitHelp + `  8    the data is restored, but the service does not run, is held, or keeps suspect data
 `,
 		Example: `  swarmdr volume restore db --kit /root/swarmdr-kit.txt`,
 		Args:    cobra.ExactArgs(1),
@@ -66,6 +67,7 @@ A worker is lost. Do not join its replacement by hand:
 			o.printPlan(s, steps)
 			return err
 		}
+		err = withSuspectHint(err)
 		if o.json() && len(steps) > 0 {
 			return cmp.Or(err, terminal.WriteJSON(s.Out, map[string]any{"steps": steps}))
 		}
@@ -79,7 +81,7 @@ A worker is lost. Do not join its replacement by hand:
 	f.StringArrayVar(&o.include, "include", nil, "with --target: only this file, directory or `PATTERN`, as for \"volume files\" (repeatable)")
 	f.StringVar(&o.restore.IntoService, "into-service", "", "restore into the service `NAME`, and leave the original alone")
 	f.StringVar(&o.restore.IntoVolume, "into-volume", "", "restore into the volume `NAME`, and leave the original alone")
-	f.StringArrayVar(&o.restore.Mounts, "mount", nil, "with --into-volume: the `PATH` in the container, if the backup has several mounts")
+	f.StringArrayVar(&o.restore.Mounts, "mount", nil, "restore only the mount at this `PATH` in the container (repeatable, except with --into-volume)")
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
@@ -88,8 +90,8 @@ A worker is lost. Do not join its replacement by hand:
 	must(f.MarkHidden("worker")) // `recover plan --worker` also sets up the new host
 	groupFlagsBy(c, `
 		Which backup: kit at from suspect timeline cluster any-signer
-		In place: keep-old on manager confirm wait
-		Somewhere else: target include into-service into-volume mount
+		In place: keep-old mount on manager confirm wait
+		Somewhere else: target include into-service into-volume
 		Stores and keys: store endpoint region profile credentials-file identity identity-passphrase-file kit-passphrase-file`)
 	return c
 }
@@ -104,9 +106,11 @@ func (o *volumeRestoreOptions) validate(c *cobra.Command) error {
 	}
 	switch {
 	case len(o.include) > 0 && o.target == "":
-		return usagef("--include needs --target, because a service is restored as a whole")
-	case len(o.restore.Mounts) > 0 && o.restore.IntoVolume == "":
-		return usagef("--mount needs --into-volume")
+		return usagef("--include needs --target, because a mount is restored as a whole")
+	case len(o.restore.Mounts) > 0 && o.target != "":
+		return usagef("--mount does not apply to --target: choose the files with --include")
+	case len(o.restore.Mounts) > 0 && len(o.workers) > 0:
+		return usagef("--mount does not apply to --worker, because a new host needs all data")
 	case o.restore.IntoService != "" && o.restore.IntoVolume != "":
 		return usagef("--into-service and --into-volume exclude each other")
 	case o.target != "" && slices.ContainsFunc([]string{"into-service", "into-volume", "on", "worker", "keep-old"}, f.Changed):
@@ -157,9 +161,10 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 		for _, d := range step.Present {
 			if o.restore.KeepOld && !slices.Contains(step.Kept, d) {
 				field("Keeps", "The current data in "+d.String()+" is renamed and kept.")
-			} else {
-				field("Keeps", "The current data in "+d.String()+" stays in place of the backup.")
 			}
+		}
+		for _, text := range step.Unrestored {
+			field("Leaves", text)
 		}
 		fmt.Fprintln(s.Out)
 	}
@@ -174,6 +179,9 @@ func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volume.
 	for _, step := range steps {
 		if step.Done {
 			fmt.Fprint(s.Out, s.Screen.Paragraph(step.String()))
+			for _, text := range step.Unrestored {
+				fmt.Fprint(s.Out, s.Screen.Field("Leaves", terminal.LabelWidth, terminal.Plain, text))
+			}
 		}
 		for _, path := range step.OldPaths {
 			text := fmt.Sprintf("The old data is in %s on %s. Remove it when you no longer need it.", path, step.Hostname)

@@ -106,8 +106,8 @@ func (o outcome) brokenPromises() (problems []Problem) {
 		problems = append(problems, Problem{
 			Service: b.Service,
 			Reason:  fmt.Sprintf("The plan promised to restore its data from %s, but that has not happened.", o.plan.nodeName(b.NodeID)),
-			Remedy: fmt.Sprintf("Run `swarmdr volume restore %s --keep-old --kit FILE`. Only if the present data is right, run `%s`. Then repeat this command.",
-				name, accept),
+			Remedy: fmt.Sprintf("Run %s. Only if the present data is right, run `%s`. Then repeat this command.",
+				o.model.LocalRestore(b.Service), accept),
 		})
 	}
 	return problems
@@ -124,8 +124,8 @@ func (o outcome) moves(fates workload.Fates) (problems []Problem) {
 		problems = append(problems, Problem{
 			Service: b.Service,
 			Reason:  workload.DescribeMove(f.Home.Hostname, f.MovedFrom),
-			Remedy: fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run `swarmdr volume restore %s --keep-old --kit FILE`.",
-				f.MovedFrom, sanitize.ShellWord(b.Service)),
+			Remedy: fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run %s.",
+				f.MovedFrom, o.model.LocalRestore(b.Service)),
 		})
 	}
 	return problems

@@ -243,7 +243,7 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
 		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
-		Missing: inventory.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy,
+		Missing: inventory.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy, RestoreRemedy: b.RestoreRemedy,
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
 	}

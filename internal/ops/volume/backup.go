@@ -148,8 +148,9 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 	}
 	outcomes := []*Outcome{}
 	failed := append(damage, repairErr, expiryErr)
+	after := sync.OnceValue(func() *inventory.Inventory { return r.inventoryAfter(jobs) })
 	for _, j := range jobs {
-		err := r.withMoveRemedy(j, j.failure())
+		err := r.withRemedy(j, j.failure(), after)
 		j.Error = errlist.Text(err)
 		outcomes = append(outcomes, &j.Outcome)
 		if err != nil {

@@ -100,12 +100,12 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 		}
 		return slices.ContainsFunc(s.Wanted(it), func(other workload.Data) bool {
 			at := r.inventory.Model.PlaceOf(s.Name, j.item.NodeID, other)
-			writesDatabase := own.Contains(at) && at.Contains(inner) && mountsWritable(s.Service, other)
+			writesDatabase := own.Contains(at) && at.Contains(inner) && s.Writes(other)
 			if !writesDatabase || r.copiedElsewhere[shareUse{s, it, other}] {
 				return false
 			}
 			isCloser := !at.Contains(own)
-			return isCloser || !mountsWritable(j.service.Service, f.Data) || !s.Policy.Automatic
+			return isCloser || !j.service.Writes(f.Data) || !s.Policy.Automatic
 		})
 	})
 }

@@ -1,15 +1,17 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// MovedError is ErrSuspect for a service that has left its data on another node of the swarm.
+// MovedError is ErrSuspect or ErrDoubtRemains with the commands for its service.
 type MovedError struct {
 	error
 	// Remedy has sentences with commands, and no final period.
@@ -18,17 +20,40 @@ type MovedError struct {
 
 func (e MovedError) Unwrap() error { return e.error }
 
-// withMoveRemedy returns the failure of a job as a MovedError if it is one.
-func (r *backupRun) withMoveRemedy(j *job, err error) error {
+// withRemedy adds the remedy to the failure of a job whose backup is suspect.
+func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Inventory) error {
 	if !errors.Is(err, ErrSuspect) {
 		return err
 	}
-	remedy := r.inventory.CoverageOf(j.service, j.item).MoveRemedy
-	if remedy == "" {
+	if remedy := r.inventory.CoverageOf(j.service, j.item).MoveRemedy; remedy != "" {
+		return MovedError{err, remedy + ". " + acceptRemedy(j.Service)}
+	}
+	s := cmp.Or(after().Service(j.Service), &inventory.Service{})
+	it := itemOf(s, j.item.Home)
+	if it == nil || len(s.DoubtsAfter(it)) == 0 {
 		return err
 	}
-	remedy = strings.ToLower(remedy[:1]) + remedy[1:]
-	return MovedError{err, fmt.Sprintf("%s. Only if the data is right, run `swarmdr volume backup %s --accept`", remedy, j.Service)}
+	command := after().RestoreOfDoubted(s, it, s.DoubtsAfter(it))
+	return MovedError{err, "The last good backup is kept. " + suspectRemedy(j.Service, command.String())}
+}
+
+// inventoryAfter includes the backups that the jobs have made.
+func (r *backupRun) inventoryAfter(jobs []*job) *inventory.Inventory {
+	all := slices.Clone(r.newest)
+	for _, j := range jobs {
+		if j.Backup != nil {
+			all = append(all, j.Backup)
+		}
+	}
+	return inventory.New(r.inventory.Model, all)
+}
+
+func suspectRemedy(service, restore string) string {
+	return fmt.Sprintf("If data is lost, run %s. %s", restore, acceptRemedy(service))
+}
+
+func acceptRemedy(service string) string {
+	return fmt.Sprintf("Only if the data is right, run `swarmdr volume backup %s --accept`", sanitize.ShellWord(service))
 }
 
 // acceptedMoves returns the moves that this run accepts. Their services need not request a backup.

@@ -93,7 +93,7 @@ func (r *backupRun) shareUses(services []*inventory.Service, surveys map[string]
 					continue
 				}
 				rank := 0
-				if !slices.Contains(it.InUse, d) || !mountsWritable(s.Service, d) {
+				if !slices.Contains(it.InUse, d) || !s.Writes(d) {
 					rank += 2
 				}
 				if last := s.SharedBackup(d); last == nil || last.NodeID != it.NodeID {
@@ -104,10 +104,6 @@ func (r *backupRun) shareUses(services []*inventory.Service, surveys map[string]
 		}
 	}
 	return slices.Concat(ranks[:]...)
-}
-
-func mountsWritable(s workload.Service, d workload.Data) bool {
-	return slices.ContainsFunc(s.MountsOf(d), func(m workload.Mount) bool { return !m.ReadOnly })
 }
 
 // findOtherWriters notes the tasks on other nodes that can write to the job's shared data. No pause reaches them.

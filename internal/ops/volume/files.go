@@ -70,7 +70,7 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 	if err != nil {
 		return nil, fmt.Errorf("service %s: %w", service, err)
 	}
-	h.Noticef("%s", strings.Join(slices.Concat([]string{fmt.Sprintf("Reading %s, made on %s.", b, b.Hostname)}, Cautions(b, skipped), otherNodes(newest, b)), " "))
+	h.Noticef("%s", strings.Join(slices.Concat([]string{fmt.Sprintf("Reading %s, made on %s.", b, b.Hostname)}, cautions(b, skipped, ""), otherNodes(newest, b)), " "))
 	f := &Files{Backup: b}
 	if f.repository, err = o.open(ctx, h, index, b); err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func testShareLostWithNode(w *world) {
 		require.NoError(w, err)
 		return problems
 	}
-	w.wantRemedy(restore(), "restore app --on n1 --keep-old")
+	w.wantRemedy(restore(), "restore app --on n1 --mount /data --at TIME --keep-old")
 	p.KeepOld = true
 	w.mustRecover(restore)
 	w.mustRecover(restore)
@@ -123,7 +123,7 @@ func testFilesAfterRetirement(w *world) {
 	dir := w.nodes["a"].VolumeDir("uploads")
 	w.write(dir, photos)
 	require.NoError(w, os.Chtimes(dir+"/photo", time.Time{}, time.Now().Add(-time.Hour)))
-	w.wantRemedy(restore(), "restore app --on a --keep-old")
+	w.wantRemedy(restore(), "restore app --from n1 --on a --at TIME --keep-old")
 	require.NoError(w, exec.Command("cp", "-a", original+"/.", dir).Run())
 	w.mustRecover(restore)
 	if len(w.running("app")) != 1 {

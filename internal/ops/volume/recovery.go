@@ -54,6 +54,13 @@ type Forecast struct {
 	isUnused bool
 	// movedFrom is the ID of the node that had the data, if the service runs on NodeID without it.
 	movedFrom string
+	// suspectCommand restores Skipped.
+	suspectCommand workload.RestoreCommand
+}
+
+// Cautions returns the sentences that a user must read before the backup is restored.
+func (f Forecast) Cautions() []string {
+	return append(cautions(f.Backup, f.Skipped, f.suspectCommand.String()), f.ImageCautions...)
 }
 
 // Choose implements recovery.DataRestorer.
@@ -103,6 +110,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 				continue
 			}
 			f.ImageCautions = imageCautions(inv, s.Service, f.Backup, "")
+			f.suspectCommand = inv.RestoreOf(s, it.Home, f.Skipped, localData(f.Backup))
 			isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
 			hasLeft := func(other *inventory.Item) bool { return inv.MovedFrom(s, other) == it.NodeID }
 			if !isHome && !isStopped && s.Requested() && slices.ContainsFunc(s.Items, hasLeft) { // its new node accounts for this data
@@ -277,10 +285,23 @@ func (r *restorer) recordResults(ctx context.Context, steps []*Step, promises ma
 			problems = append(problems, r.holdFailed(ctx, step))
 			continue
 		}
-		r.Progress(step.String())
+		r.Progress(strings.Join(append([]string{step.String()}, step.Unrestored...), " "))
+		problems = append(problems, step.shortcomings()...)
 		for _, old := range step.OldPaths {
 			r.Progress(fmt.Sprintf("The earlier data of service %s is kept in %s on %s.", step.Service, old, step.Hostname))
 		}
+	}
+	return problems
+}
+
+// shortcomings returns the problems of a step that has succeeded.
+func (s *Step) shortcomings() (problems []recovery.Problem) {
+	if len(s.doubts) > 0 {
+		reason := fmt.Sprintf("It has kept suspect data on %s: %s.", s.Hostname, s.describeDoubts())
+		problems = append(problems, recovery.Problem{Service: s.Service, Reason: reason, Remedy: s.doubtRemedy + "."})
+	}
+	if len(s.excluded) > 0 {
+		problems = append(problems, recovery.Problem{Service: s.Service, Reason: "Some files were not restored.", Remedy: strings.Join(s.excluded, " ")})
 	}
 	return problems
 }

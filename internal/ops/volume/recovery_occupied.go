@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -14,13 +14,25 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// replaceAdvice returns the sentence with the command that puts a backup in the place of other files.
-func replaceAdvice(service, hostname string, at time.Time) string {
-	command := "swarmdr volume restore " + sanitize.ShellWord(service) + " --on " + sanitize.ShellWord(hostname)
-	if !at.IsZero() {
-		command += " --at " + at.UTC().Format(time.RFC3339Nano)
+// replaceAdvice returns the sentence with the command that puts a backup in the place of other files on a host.
+func replaceAdvice(command workload.RestoreCommand, hostname string) string {
+	command.On = hostname
+	return fmt.Sprintf("To restore the backup, and keep the present files on %s under another name, run %s.", hostname, command)
+}
+
+// refusedData returns what a step would have restored if no files had been in its way. That excludes the data that has survived.
+func (s *Step) refusedData() (all []workload.Data) {
+	wrong, _ := errors.AsType[wrongFilesError](s.err)
+	isAboutShare := slices.Contains(s.shared, wrong.data)
+	for _, f := range s.fills {
+		for _, m := range f.request.Mounts {
+			hasSurvived := slices.Contains(s.attached, m.Data) || (isAboutShare && !s.states[m.Data].IsLost())
+			if m.Data == wrong.data || (!m.Uncovered && !hasSurvived) {
+				all = append(all, m.Data)
+			}
+		}
 	}
-	return "To restore the backup, and keep the present files on " + hostname + " under another name, run `" + command + " --keep-old --kit FILE`."
+	return all
 }
 
 func (r *restorer) remedyFor(failed *Step) string {
@@ -34,7 +46,7 @@ func (r *restorer) remedyFor(failed *Step) string {
 	if failed.isIdleWithData() || failed.Stops {
 		accept = acceptAdvice(failed.Service)
 	}
-	return replaceAdvice(failed.Service, failed.Hostname, r.At) + accept + " Then repeat this command."
+	return replaceAdvice(r.commandFor(failed, failed.Backup, failed.refusedData()...), failed.Hostname) + accept + " Then repeat this command."
 }
 
 func acceptAdvice(service string) string {
@@ -133,12 +145,13 @@ func (r *restorer) movedProblems(ctx context.Context, p *recovery.Plan, nodeIDs 
 			continue
 		}
 		left := r.index.Find(ctx, b.Name)
+		command := r.inventory.RestoreOf(s, home, left, nil)
 		if left == nil {
 			left = &volumes.Backup{Hostname: b.MovedFrom}
 		}
 		problems = append(problems, recovery.Problem{
 			Service: s.Name, Reason: workload.DescribeMove(home.Hostname, left.Hostname),
-			Remedy: replaceAdvice(s.Name, home.Hostname, r.At) + acceptAdvice(s.Name) + " Then repeat this command.",
+			Remedy: replaceAdvice(command, home.Hostname) + acceptAdvice(s.Name) + " Then repeat this command.",
 		})
 	}
 	return problems

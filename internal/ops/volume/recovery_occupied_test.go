@@ -3,6 +3,7 @@ package volume
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,9 +12,11 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
+var printedTime = regexp.MustCompile(`--at \S+`)
+
 func (w *world) wantRemedy(problems []recovery.Problem, command string) {
 	w.Helper()
-	if len(problems) != 1 || !strings.Contains(problems[0].Remedy, command) {
+	if len(problems) != 1 || !strings.Contains(printedTime.ReplaceAllString(problems[0].Remedy, "--at TIME"), command) {
 		w.Fatalf("got the problems %+v, want one with %q", problems, command)
 	}
 }
@@ -37,7 +40,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 		"accepted":       {takePlace: share, isSuspect: true, accepts: true},
 	} {
 		tests[name] = func(t *testing.T) {
-			const command = "restore app --on n2 --keep-old"
+			const command = "restore app --from n1 --on n2 --at TIME --keep-old"
 			w := newWorld(t, "n1", "n2")
 			w.deployApp()
 			w.editNode("n1", func(n *workload.Node) { n.Ready = false })
@@ -130,7 +133,7 @@ func TestLateHosts(t *testing.T) {
 			w.write(dir, c.has)
 			if c.isProblem {
 				for range 2 {
-					w.wantRemedy(restore(), "restore app --on a --keep-old")
+					w.wantRemedy(restore(), "restore app --from n1 --on a --at TIME --keep-old")
 				}
 				w.want(dir, c.want)
 				w.mustRestore("app", RestoreOptions{On: "a", KeepOld: true})

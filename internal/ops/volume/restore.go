@@ -80,6 +80,8 @@ type restorer struct {
 	// them. foreign has these backups, and foreignImages the backups of its image.
 	origin                 string
 	foreign, foreignImages []*volumes.Backup
+	// latest has the newest backups if the inventory has only those up to At.
+	latest *inventory.Inventory
 	// newWorkers are the node IDs of Workers.
 	newWorkers []string
 	// restored has the result of findRestored by node ID, and steps are those that carryOut has begun.
@@ -152,21 +154,7 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		return nil, fmt.Errorf("restore %s: %w", describeTarget(s), err)
 	}
 	if len(r.Workers) == 0 && len(pending(steps)) > 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
-		var actions []string
-		for _, step := range steps {
-			actions = append(actions, step.Backup.Name(), step.node.ID)
-			actions = append(actions, r.usersOf(step)...)
-			if step.hasShares() && step.keepsShares {
-				actions = append(actions, "keep shares")
-			}
-			if len(step.Kept) > 0 && !step.keepsShares {
-				actions = append(actions, "keep "+listData(step.Kept))
-			}
-			if r.isForeign() {
-				actions = append(actions, s.ID)
-			}
-		}
-		if err := r.confirm(actions); err != nil {
+		if err := r.confirm(r.actionsOf(steps)); err != nil {
 			return steps, err
 		}
 	}
@@ -192,12 +180,37 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 		hold, _ := other.Hold()
 		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return s.isRecordedIn(hold) })
 	})
+	failed = errors.Join(failed, keptDoubts(steps))
 	hadWork := slices.ContainsFunc(steps, func(s *Step) bool { return !s.isNeedless() })
 	if _, wasHeld := s.Hold(); !wasHeld && !hadWork {
 		return steps, failed
 	}
 	// The service itself comes last, because its hold lets an interrupted call continue.
 	return steps, errors.Join(failed, r.releaseUnlessWaiting(ctx, s))
+}
+
+// actionsOf returns what a token confirms. The result is the same after an interruption.
+func (r *restorer) actionsOf(steps []*Step) (actions []string) {
+	for _, step := range steps {
+		actions = append(actions, step.Backup.Name(), step.node.ID)
+		actions = append(actions, r.usersOf(step)...)
+		kept := step.unrestored()
+		for _, d := range step.home.Data {
+			if r.isForeign() || !slices.Contains(step.shared, d) || slices.Contains(kept, d) {
+				continue
+			}
+			if name := r.sharedSource(step, d).backup.Name(); name != step.Backup.Name() {
+				actions = append(actions, name)
+			}
+		}
+		if r.KeepOld && len(kept) > 0 {
+			actions = append(actions, "keep "+listData(kept))
+		}
+		if r.isForeign() {
+			actions = append(actions, step.service.ID)
+		}
+	}
+	return actions
 }
 
 func (s *Step) isRecordedIn(hold workload.Hold) bool {
@@ -209,23 +222,6 @@ func (r *restorer) needsConfirmation(s *Step) bool {
 	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
 	movesData := r.KeepOld && len(s.Present) > len(s.Kept)
 	return isForeign || interrupts || movesData || s.Skipped != nil
-}
-
-// noteRestored records the finished steps in the swarm, so that status knows of them, and an agent backs them up soon.
-func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
-	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done || s.isNeedless() })
-	if len(done) == 0 || r.IntoVolume != "" {
-		return
-	}
-	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		for _, s := range done {
-			p.Runs.NoteRestored(s.Service, s.node.ID, time.Now())
-		}
-		return nil
-	})
-	if err != nil {
-		r.Progress(fmt.Sprintf("warning: `swarmdr status` does not know of this restore until the next backup: %v", err))
-	}
 }
 
 // plan also returns the steps if a node has refused one of them.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -61,31 +60,30 @@ func (f *fill) leaveTo(others workload.Places, isDelegated func(node.Mount) bool
 	slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
 }
 
-// chooseOwners prefers the step that loads a dump into a place, and then the one with the newest copy, unless that is only a
-// live copy of a database.
+// chooseOwners prefers the step that loads a dump into a place, and then the one with the best copy.
 func chooseOwners(steps []*Step, taken workload.Places, shared bool) (claims []claim) {
 	type offer struct {
 		claim
-		started time.Time
-		isLive  bool
+		source volumes.DataCopy
 	}
 	var offers, best []offer
 	for _, step := range steps {
 		for _, f := range step.fills {
 			for _, m := range f.request.Mounts {
 				if at := step.place(m.Data); m.Shared == shared && !m.Uncovered && !slices.ContainsFunc(taken, at.Is) {
-					offers = append(offers, offer{claim{at, step}, f.backup.Started, m.LiveDatabase})
+					offers = append(offers, offer{claim{at, step}, f.backup.CopyOf(m.Data)})
 				}
 			}
 		}
 	}
 	replaces := func(o, old offer) bool {
-		if o.step.service.Finished != old.step.service.Finished { // only a hold lets an interrupted restore continue
+		haveSameFiles := len(o.source.Lacks(old.source))+len(old.source.Lacks(o.source)) == 0
+		if haveSameFiles && o.step.service.Finished != old.step.service.Finished { // only a hold lets an interrupted restore continue
 			return old.step.service.Finished
 		}
-		return o.step.loads(o.Data) || (!old.step.loads(old.Data) && (!o.isLive || old.isLive))
+		return o.step.loads(o.Data) || (!old.step.loads(old.Data) && !old.source.IsBetterThan(o.source))
 	}
-	slices.SortStableFunc(offers, func(a, b offer) int { return a.started.Compare(b.started) })
+	slices.SortStableFunc(offers, func(a, b offer) int { return a.source.Backup.Started.Compare(b.source.Backup.Started) })
 	for _, o := range offers {
 		if i := slices.IndexFunc(best, func(old offer) bool { return old.Is(o.Place) }); i < 0 {
 			best = append(best, o)
@@ -127,7 +125,7 @@ func (s *Step) supersedes(outer workload.Data, inner *Step, d workload.Data) boo
 	if mustMatch && (inner.service.Requested() || p.LiveDatabase) {
 		return false
 	}
-	return s.Backup.HasWhole(p, d)
+	return s.Backup.HasWhole(p, d) && len(s.Backup.CopyOf(outer).Lacks(inner.Backup.CopyOf(d))) == 0
 }
 
 func (s *Step) noteSuperseded(d workload.Data, newer *Step) {

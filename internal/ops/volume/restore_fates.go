@@ -15,62 +15,76 @@ import (
 
 // This file collects the facts for workload.DecideMount, and applies its answers to the requests of a step.
 //
-//  1. look compares the present files with the backup. It is skipped where the result cannot matter, as for a service
-//     that has only its own local data.
-//  2. If that or the backups show that some pieces of a service are lost, the restore is limited to these. The hold records
-//     that, because an interrupted restore looks like a loss.
-//  3. spare takes the mounts that are kept on purpose out of the requests.
-//  4. check has the node verify what is left, and refuses a step with a problem.
+//  1. look finds the mounts that have files. Only in a recovery, it also compares them with the backup.
+//  2. spare takes the mounts that are kept on purpose out of the requests.
+//  3. check has the node verify what is left, and refuses a step with a problem.
 
-// look sets the states of the mounts of a step, also of those that it has delegated.
+// look sets the states of the mounts of a step, also of those that it has delegated. It is skipped where they cannot matter.
 func (r *restorer) look(ctx context.Context, step *Step) error {
-	isOnlyRead := func(d workload.Data) bool { return r.isOnlyRead(step, d) }
-	if !step.hasShares() && !step.isFinal && !slices.ContainsFunc(step.home.Data, isOnlyRead) {
+	seeksLoss := r.isRecovery || step.restoring.OnlyLost
+	if len(step.exempt) == 0 && !step.isFinal {
 		return nil
 	}
 	step.states = map[workload.Data]workload.DataState{}
 	for _, f := range step.fills {
 		mounts, _ := splitMounts(slices.Concat(f.request.Mounts, f.delegated), func(m node.Mount) bool { return m.Uncovered })
-		if len(mounts) == 0 {
-			continue
-		}
-		request := node.Request{
-			Op: node.Check, ServiceID: step.service.ID, RestoreID: f.request.RestoreID, Except: f.request.Except,
-			ExcludeFiles: f.backup.ExcludedFiles, KeepOld: true, // so that the node does not object to an interrupted restore
-		}
-		for _, m := range mounts {
-			m.Uncovered = true
-			if r.isRecovery && !m.Shared && !step.isFinal { // the plan has decided about the disks of the hosts
-				m.Measurement = volumes.Measurement{}
+		for i, m := range mounts {
+			if !seeksLoss || (!m.Shared && !step.isFinal) { // the plan of a recovery has decided about the disks of the hosts
+				mounts[i].Measurement = volumes.Measurement{}
 			}
-			request.Mounts = append(request.Mounts, m)
 		}
-		result, err := r.call(ctx, step.node, request, func(string) {})
+		result, err := r.inspect(ctx, step, f, mounts)
 		if err != nil {
 			return err
 		}
 		for _, m := range mounts {
-			step.noteState(f.backup, m, result)
+			switch {
+			case !slices.Contains(result.Present, m.Data):
+				step.states[m.Data] = workload.Empty
+			case seeksLoss:
+				step.states[m.Data] = stateIn(result, step.service, f.backup, step.node.ID, m.Data)
+			default:
+				step.states[m.Data] = workload.Unchecked
+			}
 		}
+	}
+	if step.restoring.OnlyLost && !r.isRecovery {
+		step.resumeOnlyLost()
 	}
 	return nil
 }
 
-func (s *Step) noteState(b *volumes.Backup, m node.Mount, result node.Result) {
-	state := stateIn(result, s.service, b, s.node.ID, m.Data)
-	if !slices.Contains(result.Present, m.Data) {
-		state = s.service.StateOf(b, s.node.ID, m.Data, volumes.Measurement{})
+// resumeOnlyLost continues a restore that release 1fb436d2 has limited to the lost pieces, without recording which those are.
+// The mounts that it has begun count as empty.
+func (s *Step) resumeOnlyLost() {
+	doubts := s.service.DoubtsAfter(itemOf(s.service, s.home))
+	for _, m := range s.mounts() {
+		isDoubted := slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool { return doubt.Data == m.Data })
+		if isDoubted || (s.states[m.Data].IsLost() && m.Files > 0) {
+			s.exempt = slices.DeleteFunc(s.exempt, func(d workload.Data) bool {
+				other, _ := find(s.mounts(), func(other node.Mount) bool { return other.Data == d })
+				return m.IsOnePieceWith(other.Part) && !s.model.BelongsToOthers(s.service.Service, s.node.ID, d)
+			})
+		}
 	}
-	if state.IsLost() {
-		s.lost = append(s.lost, m.Data)
+}
+
+// inspect asks the node which of these mounts of a fill have files. It measures those that have a measurement in the backup.
+func (r *restorer) inspect(ctx context.Context, step *Step, f *fill, mounts []node.Mount) (node.Result, error) {
+	if len(mounts) == 0 {
+		return node.Result{}, nil
 	}
-	switch {
-	case !slices.Contains(result.Present, m.Data):
-		state = workload.Empty
-	case state.IsLost():
-		state = workload.Depleted
+	request := node.Request{
+		Op: node.Check, ServiceID: step.service.ID, RestoreID: step.restoring.ID, Except: f.request.Except,
+		ExcludeFiles: f.backup.ExcludedFiles, KeepOld: true, // so that the node does not object to an interrupted restore
 	}
-	s.states[m.Data] = state
+	for _, m := range mounts {
+		m.Uncovered = true
+		request.Mounts = append(request.Mounts, m)
+	}
+	result, err := r.call(ctx, step.node, request, func(string) {})
+	step.measured = append(step.measured, result.Measured...)
+	return result, err
 }
 
 // stateIn compares what a node has measured with a backup. A share stays lost while its backups are in doubt, because it
@@ -86,82 +100,16 @@ func stateIn(result node.Result, s *inventory.Service, b *volumes.Backup, nodeID
 	return state
 }
 
-// choosesBackup reports whether the operator has asked for a certain backup, and not for the repair of a loss.
-func (r *restorer) choosesBackup() bool {
-	return r.Suspect || r.From != "" || !r.At.IsZero() || r.isForeign()
-}
-
-// isOnlyRead reports whether data belongs to another service. The operator can still restore it through the reader if no writer
-// gets backups, by choosing a backup.
-func (r *restorer) isOnlyRead(step *Step, d workload.Data) bool {
-	if r.isRecovery || r.isTrial || step.names != nil || mountsWritable(step.service.Service, d) {
-		return false
-	}
-	return slices.ContainsFunc(step.model.UsersOf(step.place(d)), func(u workload.User) bool {
-		writer := cmp.Or(r.inventory.Service(u.Service), &inventory.Service{})
-		return u.Writes && u.Service != step.Service && (writer.Requested() || !r.choosesBackup())
-	})
-}
-
-// doubts returns those about the newest backup on the node of the step.
-func (s *Step) doubts() []volumes.Doubt {
-	return cmp.Or(itemOf(s.service, s.home), &inventory.Item{}).Backup.AllDoubts()
-}
-
-// isJudgedAsShare reports whether look has judged data by the history of its share. That history overrules the doubts of the
-// service's own backup, because another service may have restored the files since. It cannot have loaded this service's dump.
-func (s *Step) isJudgedAsShare(d workload.Data) bool {
-	_, wasSeen := s.states[d]
-	return wasSeen && s.service.SharedBackup(d) != nil && !s.loads(d)
-}
-
-// limitToLoss decides whether the restore of a service leaves its intact pieces alone.
-func (r *restorer) limitToLoss(steps []*Step) {
-	hasLoss := false
-	for _, step := range steps {
-		doubts := step.doubts()
-		for _, doubt := range doubts {
-			if !step.isJudgedAsShare(doubt.Data) {
-				step.lost = append(step.lost, doubt.Data)
-			}
-		}
-		hasLoss = hasLoss || (step.hasShares() && len(doubts)+len(step.lost) > 0)
-	}
-	for _, step := range steps {
-		if !step.isResumed {
-			step.restoring.OnlyLost = hasLoss && !r.choosesBackup()
-		}
-	}
-}
-
-// isUnaffected reports whether a mount has outlived the loss that a step answers.
-func (r *restorer) isUnaffected(step *Step, m node.Mount) bool {
-	lacksLocalData := r.followsMove(step) || (step.home.Awaited && !step.isResumed)
-	switch {
-	case m.Shared && step.keepsShares:
-		return true
-	case !step.restoring.OnlyLost, !m.Shared && lacksLocalData:
-		return false
-	}
-	return !slices.ContainsFunc(step.lost, func(d workload.Data) bool {
-		lost, _ := step.Backup.Part(d)
-		lost.Shared = slices.Contains(step.shared, d)
-		return d == workload.Data{} || m.IsOnePieceWith(lost)
-	})
-}
-
 // fateOf takes what the node has found last.
 func (r *restorer) fateOf(step *Step, m node.Mount, isPresent bool) workload.MountFate {
 	hasOwnDisk := m.Shared || slices.Contains(step.attached, m.Data) || (!m.ByHand && len(m.Options) > 0)
-	isDoubted := !m.Shared && slices.ContainsFunc(step.doubts(), func(d volumes.Doubt) bool { return d.Data == m.Data && d.Kind != volumes.Moved })
 	state, wasSeen := step.states[m.Data]
 	facts := workload.MountFacts{
-		State:        state,
-		InBackup:     !m.Uncovered,
-		IsOnlyRead:   wasSeen && !isDoubted && r.isOnlyRead(step, m.Data),
-		IsUnaffected: wasSeen && r.isUnaffected(step, m),
-		WasMissing:   !hasOwnDisk && slices.Contains(step.missing, m.Data),
-		IsFinal:      step.isFinal && !m.Shared,
+		State:      state,
+		InBackup:   !m.Uncovered,
+		IsExempt:   wasSeen && slices.Contains(step.exempt, m.Data),
+		WasMissing: !hasOwnDisk && slices.Contains(step.missing, m.Data),
+		IsFinal:    step.isFinal && !m.Shared,
 	}
 	facts.KeepOld = r.KeepOld || (r.replacesLost && (facts.IsFinal || state == workload.Depleted))
 	if !isPresent {
@@ -187,22 +135,16 @@ func (r *restorer) spare(step *Step, f *fill) error {
 		}
 		if fates[i].IsSpared() || (fates[i] == workload.KeepPresent && f.request.KeepOld) {
 			f.request.Mounts[i].Uncovered = true
-			step.noteKept(m, fates[i])
+			step.noteKept(m)
 		}
 	}
 	return nil
 }
 
-func (s *Step) noteKept(m node.Mount, fate workload.MountFate) {
+func (s *Step) noteKept(m node.Mount) {
 	s.Kept = append(s.Kept, m.Data)
 	if m.Shared {
 		s.KeptShares = append(s.KeptShares, m.Data)
-	}
-	switch {
-	case fate == workload.KeepRead:
-		s.Warnings = append(s.Warnings, fmt.Sprintf("The service only reads %s, which shows no loss. To replace it, restore the service that writes it, or add --at TIME if that has no backups.", m.Data))
-	case fate == workload.KeepUnaffected && !s.keepsShares:
-		s.Warnings = append(s.Warnings, fmt.Sprintf("The present data in %s shows no loss. To replace all data that the service writes, add --at TIME.", m.Data))
 	}
 }
 

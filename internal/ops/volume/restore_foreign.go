@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -28,7 +29,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 	switch {
 	case cluster != r.self.ClusterID || into != service || r.IntoVolume != "" || r.Timeline != "":
 	case r.inventory.Service(service) != nil || r.isService(service):
-		return service, r.readBackups(ctx, r.At)
+		return service, r.readOwnBackups(ctx)
 	default:
 		return service, nil
 	}
@@ -66,6 +67,19 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 		err = r.addHome(s)
 	}
 	return into, err
+}
+
+// readOwnBackups also reads the backups after At, because only those know which data is in doubt now.
+func (r *restorer) readOwnBackups(ctx context.Context) error {
+	model := r.inventory.Model
+	if err := r.readBackups(ctx, r.At); err != nil || r.At.IsZero() {
+		return err
+	}
+	notes := slices.Clone(r.index.Notes)
+	newest, err := r.index.Newest(ctx, "", time.Time{})
+	r.index.Notes = notes
+	r.latest = inventory.New(model, newest)
+	return err
 }
 
 // includeVolume returns the name of a service that stands for the volume.

@@ -122,7 +122,7 @@ func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, er
 // failed, and returns the steps of the nodes that lacked the image. A node without the data does not get the
 // image, because Swarm could then start the service there.
 func (r *restorer) restorePrunedImage(ctx context.Context, s *inventory.Service, planned []*Step, refusal error) []*Step {
-	wantsData := r.KeepOld || r.choosesBackup()
+	wantsData := r.KeepOld || r.Suspect || r.From != "" || !r.At.IsZero() || len(r.Mounts) > 0 || r.isForeign()
 	needsData := slices.ContainsFunc(planned, func(step *Step) bool { return !step.isIntact || step.home.Awaited })
 	isExcluded := errors.Is(refusal, ErrNoBackup) && !s.Requested()
 	if wantsData || needsData || (!isExcluded && !errors.Is(refusal, node.ErrHasData)) {

@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -40,6 +39,10 @@ type Step struct {
 	// Kept is the part of Present that is left as it is even with RestoreOptions.KeepOld. KeptShares is on shares.
 	Kept       []workload.Data `json:"kept,omitempty"`
 	KeptShares []workload.Data `json:"kept_shares,omitempty"`
+	// LeftOut is the data that RestoreOptions.Mounts does not name.
+	LeftOut []workload.Data `json:"left_out,omitempty"`
+	// Unrestored describes each mount that stays as it is, with the command that would replace it.
+	Unrestored []string `json:"unrestored,omitempty"`
 	// Isolates means that the service has no networks and no published ports while its dump is loaded.
 	Isolates bool `json:"isolates,omitempty"`
 	// Copies means that the node also gets the data of replicas that ran on other nodes.
@@ -71,12 +74,18 @@ type Step struct {
 	paths []string
 	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
 	attached []workload.Data
-	// shared is the data that is on a share. keepsShares means that it is restored only if it is lost.
-	shared      []workload.Data
-	keepsShares bool
-	// states is the result of look, and may be nil. lost is the data whose loss that look or the backups show.
-	states map[workload.Data]workload.DataState
-	lost   []workload.Data
+	// shared is the data that is on a share. exempt is the result of findExempt.
+	shared, exempt []workload.Data
+	// states is the result of look, and may be nil. measured describes the present files.
+	states   map[workload.Data]workload.DataState
+	measured []volumes.Part
+	// doubts are about the data that stays as it is, and doubtRemedy ends them.
+	doubts      []volumes.Doubt
+	doubtRemedy string
+	// excluded is the part of Warnings about files that only the backup of another service has.
+	excluded []string
+	// suspectCommand restores Skipped.
+	suspectCommand string
 	// missing and isFinal are what the plan of a recovery knows. See workload.MountFacts.
 	missing []workload.Data
 	isFinal bool
@@ -115,8 +124,8 @@ func (s *Step) String() string {
 		target = describeTarget(s.service)
 	}
 	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.source())
-	if s.Done && len(s.Present) > 0 && len(s.placed) == 0 {
-		text = fmt.Sprintf("Found the data of %s on %s, so %s was not needed.", target, s.Hostname, s.source())
+	if s.Done && len(s.Present) > 0 && len(s.placed)+len(s.restores()) == 0 {
+		text = fmt.Sprintf("Kept the data of %s on %s, and restored nothing of %s.", target, s.Hostname, s.source())
 	} else if s.Done {
 		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.source())
 	}
@@ -126,12 +135,7 @@ func (s *Step) String() string {
 	if s.Copies {
 		text += " The node also gets the data of the other replicas, because Swarm may start any of them there. Unused copies stay."
 	}
-	if s.Done && len(s.Present) > 0 && len(s.OldPaths) == 0 {
-		text += fmt.Sprintf(" The existing data in %s was kept in place of the backup.", listData(s.Present))
-	} else if s.Done && len(s.Kept) > 0 {
-		text += fmt.Sprintf(" The existing data in %s was kept.", listData(s.Kept))
-	}
-	return strings.Join(slices.Concat([]string{text}, s.Superseded, Cautions(s.Backup, s.Skipped), s.ImageCautions, s.Warnings), " ")
+	return strings.Join(slices.Concat([]string{text}, s.Superseded, cautions(s.Backup, s.Skipped, s.suspectCommand), s.ImageCautions, s.Warnings), " ")
 }
 
 // Redeployed returns the services that the steps hold, and whose last deployment has changed their image. Swarm keeps only one
@@ -156,19 +160,24 @@ func (s *Step) describeDestination() string {
 	return describe(s.Service, s.Hostname)
 }
 
-// source returns Backup with the names that its data had when it was made. It omits the parts that are kept, unless all are.
+// source returns Backup with the names that its data had when it was made. It omits the parts that are kept or come from
+// elsewhere. If that leaves nothing, it returns the copy that the step does restore.
 func (s *Step) source() *volumes.Backup {
 	if s.names == nil {
 		restored := *s.Backup
 		restored.Parts = nil
 		for _, p := range s.Backup.Parts {
-			if slices.Contains(s.Kept, p.Data) {
+			if slices.Contains(s.unrestored(), p.Data) || s.Sources[p.Data.String()] != "" {
 				restored.Bytes = max(restored.Bytes-p.Size, restored.DumpBytes)
 			} else {
 				restored.Parts = append(restored.Parts, p)
 			}
 		}
-		if len(restored.Parts) == 0 {
+		if copies := s.copiesOf(s.writes()); len(restored.Parts) == 0 && len(copies) > 0 {
+			restored = *copies[0].Backup
+			restored.Parts = []volumes.Part{copies[0].Part}
+			restored.Bytes = copies[0].Size
+		} else if len(restored.Parts) == 0 {
 			return s.Backup
 		}
 		return &restored
@@ -180,14 +189,18 @@ func (s *Step) source() *volumes.Backup {
 	return s.Backup.Renamed(original)
 }
 
-// Cautions returns the sentences that a user must read before b is restored in place of skipped, which
-// may be nil.
-func Cautions(b, skipped *volumes.Backup) []string {
+// cautions returns the sentences that a user must read before b is restored in place of skipped, which may be nil. command
+// restores skipped. It is empty for a restore somewhere else.
+func cautions(b, skipped *volumes.Backup, command string) []string {
 	if skipped == nil {
 		return b.Cautions()
 	}
-	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, run `swarmdr volume restore %s --suspect --keep-old --kit FILE`.",
-		b.Hostname, units.Time(skipped.Finished), strings.Join(skipped.Suspect, "; "), skipped.Service))
+	remedy := "run " + command
+	if command == "" {
+		remedy = "add --suspect --at " + workload.FormatAt(skipped.Finished)
+	}
+	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, %s.",
+		b.Hostname, skipped.DescribeTime(), strings.Join(skipped.Suspect, "; "), remedy))
 }
 
 func listData(all []workload.Data) string {
@@ -208,7 +221,15 @@ func (r *restorer) finishedStep(s *inventory.Service, home workload.Home) *Step 
 		return nil
 	}
 	n, _ := r.node(home.NodeID)
-	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model(), placed: home.Data}
+	step := &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model()}
+	for _, d := range home.Data {
+		if step.isChosenIn(hold, d) {
+			step.placed = append(step.placed, d)
+		} else {
+			step.LeftOut = append(step.LeftOut, d)
+		}
+	}
+	return step
 }
 
 // homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
@@ -321,11 +342,17 @@ func (r *restorer) planSteps(s *inventory.Service, homes []workload.Home) (steps
 	return steps, nil
 }
 
-// planStep chooses the backup and the node for a home.
+// planStep does not repeat what an interrupted run of the same command has finished.
 func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
-	if step := r.finishedStep(s, home); step != nil {
-		return step, nil
+	step, err := r.chooseStep(s, home)
+	if finished := r.finishedStep(s, home); finished != nil && (err != nil || !r.asksForMore(step, finished)) {
+		return finished, nil
 	}
+	return step, err
+}
+
+// chooseStep chooses the backup and the node for a home.
+func (r *restorer) chooseStep(s *inventory.Service, home workload.Home) (*Step, error) {
 	if r.isForeign() {
 		return r.planForeign(s, home)
 	}

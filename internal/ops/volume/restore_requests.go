@@ -14,7 +14,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // fill is the part of a step that comes from one backup.
@@ -41,24 +40,24 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 			step.shared = r.findShared(step, step.data(steps))
 		}
 		if step.Done {
-			restoredShares = append(restoredShares, step.places(step.shared...)...)
+			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.shared)...)...)
+			r.findKeptDoubts(step)
 		}
 	}
 	steps = pending(steps)
-	keepsShares := r.isRecovery || len(r.Workers) > 0 || slices.ContainsFunc(steps, r.followsMove)
 	for _, step := range steps {
-		step.keepsShares = keepsShares
-		step.err = r.addFills(ctx, step, steps)
+		step.exempt = r.findExempt(step, steps)
+		if step.err = r.limitToMounts(step, steps); step.err == nil {
+			step.err = r.addFills(ctx, step, steps)
+		}
 	}
+	spareSharesEverywhere(steps)
 	steps = pending(steps)
 	divide(steps, restoredShares, true)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		divide(onNode, r.restoredOn(onNode[0].node.ID), false)
 		severalAtOnce(onNode, func(step *Step) { step.err = r.look(ctx, step) })
 	})
-	if !r.isRecovery {
-		r.limitToLoss(steps)
-	}
 	steps = pending(steps)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		severalAtOnce(onNode, func(step *Step) { step.err = r.check(ctx, step) })
@@ -68,24 +67,20 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 			step.err = r.check(ctx, step)
 		}
 	}
+	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
+		severalAtOnce(onNode, func(step *Step) { step.err = r.describeKept(ctx, step, steps) })
+	})
 	for _, step := range pending(steps) {
 		step.err = r.checkRemoteUsers(ctx, step)
 		step.Done = step.isNeedless()
-		step.noteOtherSources()
+		r.describeSources(step, steps)
+		r.findKeptDoubts(step)
+		if step.Skipped != nil && step.names == nil {
+			step.suspectCommand = r.commandFor(step, step.Skipped, step.restores()...).String()
+		}
 		step.Stops = step.Stops && !step.Done
 	}
 	r.noteHolds(pending(steps))
-}
-
-// noteOtherSources names the shared data that the step restores from another backup than its own.
-func (s *Step) noteOtherSources() {
-	for _, f := range s.fills[1:] {
-		for _, m := range f.request.Mounts {
-			if m.Shared && !m.Uncovered {
-				s.Superseded = append(s.Superseded, fmt.Sprintf("The backup of %s is the one that %s made at %s.", m.Data, f.backup.Hostname, units.Time(f.backup.Finished)))
-			}
-		}
-	}
 }
 
 // isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
@@ -119,7 +114,8 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 		wanted = s.Policy.Choose(wanted)
 	}
 	step.fills = []*fill{{backup: b, names: step.names}}
-	for _, d := range step.data(all) {
+	step.keepSurvivingDatabase(step.LeftOut)
+	for _, d := range step.withoutLeftOut(step.data(all)) {
 		source := r.sourceOf(step, d, all)
 		from := source.backup
 		part, covered := from.Part(d)
@@ -148,7 +144,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 			return err
 		}
 	}
-	if request := &step.fills[0].request; b.Dump != "" {
+	if request := &step.fills[0].request; b.Dump != "" && !step.skipsDump {
 		step.Isolates = (s.Exposed || s.Isolated) && (s.Policy == nil || !s.Policy.Connected)
 		step.unchecked = b.HasBuiltInDump()
 		request.Isolated = step.Isolates

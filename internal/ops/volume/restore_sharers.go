@@ -48,7 +48,7 @@ func (s *Step) parts() []workload.Data {
 	for _, p := range s.Backup.Parts {
 		all = append(all, p.Data)
 	}
-	return all
+	return s.withoutLeftOut(all)
 }
 
 // writes returns the data that the step fills or replaces.
@@ -77,7 +77,7 @@ func (s *Step) affects(at workload.Places) bool {
 // disturbs returns the data that the step writes and that the tasks of a home use.
 func (s *Step) disturbs(user *inventory.Service, home workload.Home) (all []workload.Data) {
 	for _, used := range s.model.PlacesOf(user.Name, home.NodeID, home.Data...) {
-		all = append(all, s.disturbsMount(used, mountsWritable(user.Service, used.Data))...)
+		all = append(all, s.disturbsMount(used, user.Writes(used.Data))...)
 	}
 	return all
 }
@@ -118,6 +118,14 @@ func (s sharer) nodeFor(step *Step) string {
 // places resolves the data of the sharer on the node on which it runs after a step.
 func (s sharer) places(step *Step) workload.Places {
 	return step.model.PlacesOf(s.service.Name, s.nodeFor(step), s.home.Data...)
+}
+
+// targets returns the paths in the container at which the sharer sees what it waits for.
+func (s sharer) targets(step *Step) []string {
+	home, _ := homeOn(s.service, s.home.NodeID)
+	return s.service.Targets(slices.DeleteFunc(slices.Clone(home.Data), func(d workload.Data) bool {
+		return !s.places(step).Overlap(step.model.PlacesOf(s.service.Name, home.NodeID, d))
+	})...)
 }
 
 // sharesOnly precedes the name of a backup in a hold if the node gets only the parts that are on shares.
@@ -207,7 +215,11 @@ func (r *restorer) holdSharers(ctx context.Context, step *Step) error {
 			continue
 		}
 		stepsOf(r.Progress, s.service.Name, s.home.Hostname)("holding the service, because it uses " + listData(s.home.Data))
-		if _, err := r.hold(ctx, s.service, s.home, func(spec *workload.Service) { spec.BeginRestore(s.restoring(step)) }); err != nil {
+		_, err := r.hold(ctx, s.service, s.home, func(spec *workload.Service) {
+			spec.BeginRestore(s.restoring(step))
+			spec.LimitRestore(s.home.NodeID, s.targets(step))
+		})
+		if err != nil {
 			return fmt.Errorf("hold service %s: %w", s.service.Name, err)
 		}
 	}

@@ -33,32 +33,21 @@ func (s *Step) sharedWrites() []workload.Data {
 	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.shared, d) })
 }
 
-// sharedSource returns the newest good copy of shared data, whichever node has made it, under whichever name. The files beside a
-// dump stay with it, and so does a volume with its recorded options.
+// sharedSource returns the copy of shared data that the options choose.
 func (r *restorer) sharedSource(step *Step, d workload.Data) *fill {
-	best := step.Backup
-	p, isCovered := best.Part(d)
-	if isCovered && (p.Ambiguous || r.From != "" || step.isDump()) {
-		return &fill{backup: best}
+	b := step.Backup
+	if b.Covers(d) && (r.From != "" || len(b.Suspect) > 0) {
+		return &fill{backup: b}
 	}
-	if newest := step.service.SharedBackup(d); newest != nil && newest.Dump == "" && (!isCovered || newest.Started.After(best.Started)) {
-		best = newest
+	if newest := step.service.NewestShared(d); r.Suspect && newest != nil && newest.Dump == "" && !newest.HasGood(d) {
+		return &fill{backup: newest}
 	}
-	_, hasOptions := best.VolumeOptions[d.Source]
-	if other, alias := r.inventory.NewerAlias(step.service, d, best); other != nil && best.Covers(d) && !hasOptions {
-		names := map[workload.Data]workload.Data{alias: d}
-		return &fill{backup: other.Renamed(names), names: names}
+	c := r.inventory.SharedCopy(step.service, b, d)
+	if c.Data == d {
+		return &fill{backup: c.Backup}
 	}
-	return &fill{backup: best}
-}
-
-// followsMove reports whether a step brings local data to the node to which its service has moved, or will move.
-func (r *restorer) followsMove(step *Step) bool {
-	if step.names != nil || step.standsFor(step.home) {
-		return false
-	}
-	it := itemOf(step.service, step.home)
-	return step.node.ID != step.home.NodeID || (it != nil && r.inventory.MovedFrom(step.service, it) != "")
+	names := map[workload.Data]workload.Data{c.Data: d}
+	return &fill{backup: c.Backup.Renamed(names), names: names}
 }
 
 // checkMounted fails if a node lacks the share of one of the mounts, which another node fills. It returns those with files.

@@ -221,6 +221,7 @@ func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
 			for _, step := range steps {
 				s.AwaitData(step.home)
 				s.BeginRestore(step.restoring)
+				s.LimitRestore(step.node.ID, step.chosenTargets())
 			}
 		})
 		if err == nil {

@@ -154,12 +154,19 @@ func (w *world) change(edit func()) {
 	for _, s := range w.state.Services {
 		for slot := 1; slot <= s.Replicas; slot++ {
 			if !slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Slot == slot && t.State == "running" }) {
-				id, _ := find(append([]string{w.preferred}, slices.Sorted(maps.Keys(w.nodes))...), func(id string) bool { return fits(s, id) })
+				id, _ := find(append([]string{w.preferred}, slices.Sorted(maps.Keys(w.nodes))...), func(id string) bool {
+					return fits(s, id) && hasRoom(s, id, tasks)
+				})
 				tasks = append(tasks, w.startTask(s, slot, id))
 			}
 		}
 	}
 	w.state.Tasks = tasks
+}
+
+func hasRoom(s workload.Service, nodeID string, tasks []workload.Task) bool {
+	there := slices.DeleteFunc(slices.Clone(tasks), func(t workload.Task) bool { return t.ServiceID != s.ID || t.NodeID != nodeID || t.State != "running" })
+	return s.MaxPerNode == 0 || len(there) < s.MaxPerNode
 }
 
 func (w *world) startTask(s workload.Service, slot int, nodeID string) workload.Task {

@@ -27,6 +27,8 @@ type DataBackup struct {
 	// MoveRemedy, if set, leads to the data on that host. MovedWithoutBackup means that there is nothing to restore.
 	MoveRemedy         string
 	MovedWithoutBackup bool
+	// RestoreRemedy is the command that replaces the suspect or moved data. An agent of release 1fb436d2 reports none.
+	RestoreRemedy string
 	// ShrinkRemedy, if set, is the command that keeps the same mounts from making a backup suspect again.
 	ShrinkRemedy string
 	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
@@ -50,7 +52,7 @@ func (b DataBackup) findings() (all []dataFinding) {
 	add := func(code, format string, args ...any) {
 		all = append(all, dataFinding{code, fmt.Sprintf(format, args...)})
 	}
-	restore := "`swarmdr volume restore " + b.Service + " --keep-old --kit FILE`, and then `swarmdr volume backup " + b.Service + "`"
+	restore := cmp.Or(b.RestoreRemedy, "`swarmdr volume restore "+b.Service+" --keep-old --kit FILE`") + ", and then `swarmdr volume backup " + b.Service + "`"
 	switch {
 	case b.Problem != "":
 		add(CodeDataLabels, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)

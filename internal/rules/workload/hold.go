@@ -46,6 +46,9 @@ type Hold struct {
 	Restoring []Restoring `json:"restoring,omitempty"`
 	// Restored names the backup that a finished restore has put on each node, by node ID.
 	Restored map[string]string `json:"restored,omitempty"`
+	// Mounts has the paths in the container to which the last restore on each node is limited, by node ID. A node without
+	// an entry gets all mounts.
+	Mounts map[string][]string `json:"mounts,omitempty"`
 	// Slots has the IDs of the nodes that have the data of a single replica, by Data.String. It is set only
 	// if the service has several homes, because Swarm may then start a replica on the node of another.
 	Slots map[string][]string `json:"slots,omitempty"`
@@ -307,7 +310,7 @@ func (m *Model) countMatching(s *service) (n int) {
 func (m *Model) describeHold(s *service) (text, remedy string) {
 	awaited := m.awaited(s)
 	if hold, _ := s.Hold(); len(hold.Restoring) > 0 {
-		return "A restore of its data has not finished.", "Unless it is still running, repeat its command. To restore the newest good backup, run `swarmdr volume restore " + s.Name + " --keep-old --kit FILE`."
+		return "A restore of its data has not finished.", "Unless it is still running, repeat its command. To restore the newest good backup, run " + m.restoreFor(s, hold).String() + "."
 	}
 	if len(awaited) == 0 {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
@@ -396,7 +399,7 @@ func (m *Model) EndedHolds() (all []Held) {
 		default:
 			continue
 		}
-		h.Remedy = fmt.Sprintf("To restore the data from a backup, run `swarmdr volume restore %s --keep-old --kit FILE`. Only if the data is right, run `swarmdr services release %[1]s --force`.", s.Name)
+		h.Remedy = fmt.Sprintf("To restore the data from a backup, run %s. Only if the data is right, run `swarmdr services release %s --force`.", m.restoreFor(s, h.Hold), s.Name)
 		all = append(all, h)
 	}
 	return all

@@ -4,7 +4,7 @@ package workload
 // The answer keeps these invariants:
 //
 //   - Files are replaced only with KeepOld, which renames them.
-//   - Intact data that the loss has not touched is kept, even with KeepOld.
+//   - Only a recovery compares sizes. A restore by hand knows no other states than Empty and Unchecked.
 //   - Files that are known not to be the service's data are never kept without a problem.
 
 // DataState is what a look at some data has found.
@@ -31,10 +31,8 @@ func (s DataState) IsLost() bool { return s == Empty || s == Depleted }
 type MountFacts struct {
 	State    DataState
 	InBackup bool
-	// IsOnlyRead means that the service does not write there, and that another one does.
-	IsOnlyRead bool
-	// IsUnaffected means that the restore answers the loss of a node or of another piece, which this data has outlived.
-	IsUnaffected bool
+	// IsExempt means that KeepOld does not apply to the mount, unless a recovery has found it depleted.
+	IsExempt bool
 	// WasMissing means that the plan of a recovery has found no files there, on the host's own disk.
 	WasMissing bool
 	// IsFinal means that the backup was made after the service's last write, and that the mount is on a new host's own disk.
@@ -50,10 +48,9 @@ const (
 	// Fill and Replace restore the backup. Replace renames the present files.
 	Fill MountFate = iota + 1
 	Replace
-	// KeepPresent keeps files only because nothing allows to replace them. The other three keep them on purpose.
+	// KeepPresent keeps files only because nothing allows to replace them. The other two keep them on purpose.
 	KeepPresent
-	KeepRead
-	KeepUnaffected
+	KeepExempt
 	KeepUnchanged
 	// These are problems. The mount has no files and no backup, has lost much of its data, has files that have appeared
 	// since the plan, or differs from a final backup.
@@ -64,7 +61,7 @@ const (
 )
 
 // IsSpared reports whether the files are kept on purpose.
-func (f MountFate) IsSpared() bool { return f == KeepRead || f == KeepUnaffected || f == KeepUnchanged }
+func (f MountFate) IsSpared() bool { return f == KeepExempt || f == KeepUnchanged }
 
 // DecideMount is a pure function.
 func DecideMount(f MountFacts) MountFate {
@@ -75,10 +72,8 @@ func DecideMount(f MountFacts) MountFate {
 		return LacksBackup
 	case !f.InBackup:
 		return KeepPresent
-	case f.State != Depleted && f.IsOnlyRead:
-		return KeepRead
-	case f.State != Depleted && f.IsUnaffected:
-		return KeepUnaffected
+	case f.State != Depleted && f.IsExempt:
+		return KeepExempt
 	case f.State == Unchanged && f.IsFinal:
 		return KeepUnchanged
 	case f.KeepOld:

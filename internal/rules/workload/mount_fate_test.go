@@ -9,18 +9,16 @@ import (
 func TestDecideMount(t *testing.T) {
 	for given, want := range map[string]MountFate{
 		"empty":                         Fill,
-		"empty read unaffected":         Fill,
+		"empty exempt":                  Fill,
 		"empty no-backup":               LacksBackup,
 		"unchecked no-backup keep-old":  KeepPresent,
 		"unchecked":                     KeepPresent,
 		"intact keep-old":               Replace,
 		"unchanged keep-old":            Replace,
-		"intact read keep-old":          KeepRead,
-		"unchecked read keep-old":       KeepRead,
-		"depleted read keep-old":        Replace,
-		"intact unaffected keep-old":    KeepUnaffected,
-		"depleted unaffected":           IsDepleted,
-		"depleted unaffected keep-old":  Replace,
+		"unchecked exempt keep-old":     KeepExempt,
+		"intact exempt keep-old":        KeepExempt,
+		"depleted exempt":               IsDepleted,
+		"depleted exempt keep-old":      Replace,
 		"unchecked missing":             IsOccupied,
 		"unchanged final missing":       KeepUnchanged,
 		"intact final":                  IsOutdated,
@@ -32,7 +30,7 @@ func TestDecideMount(t *testing.T) {
 		has := func(word string) bool { return slices.Contains(words, word) }
 		got := DecideMount(MountFacts{
 			State: DataState(words[0]), InBackup: !has("no-backup"), KeepOld: has("keep-old"),
-			IsOnlyRead: has("read"), IsUnaffected: has("unaffected"), WasMissing: has("missing"), IsFinal: has("final"),
+			IsExempt: has("exempt"), WasMissing: has("missing"), IsFinal: has("final"),
 		})
 		if got != want {
 			t.Errorf("%s: got the fate %d, want %d", given, got, want)

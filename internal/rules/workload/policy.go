@@ -78,8 +78,9 @@ type Runs struct {
 	Losses []RecordLoss  `json:"losses,omitempty"`
 	// Shared has the data that is on shares, whether or not it is backed up.
 	Shared []SharedData `json:"shared,omitempty"`
-	// Restored has the oldest note first.
-	Restored []Restored `json:"restored,omitempty"`
+	// Restored and RestoredMounts have the oldest note first.
+	Restored       []Restored      `json:"restored,omitempty"`
+	RestoredMounts []RestoredMount `json:"restored_mounts,omitempty"`
 }
 
 // Failure is a failed backup.

@@ -1,6 +1,9 @@
 package workload
 
 import (
+	"cmp"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,7 +41,7 @@ func (c RestoreCommand) String() string {
 		words = append(words, "--suspect")
 	}
 	if !c.At.IsZero() {
-		add("--at", c.At.UTC().Format(time.RFC3339Nano))
+		add("--at", FormatAt(c.At))
 	}
 	if c.Extracts {
 		add("--target", "DIRECTORY")
@@ -46,4 +49,57 @@ func (c RestoreCommand) String() string {
 		words = append(words, "--keep-old")
 	}
 	return "`" + strings.Join(words, " ") + " --kit FILE`"
+}
+
+// FormatAt returns the value of --at that chooses a backup which has finished at that time.
+func FormatAt(finished time.Time) string {
+	roundedUp := finished.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+	return roundedUp.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// Targets returns the paths at which the containers have this data, each once.
+func (s Service) Targets(data ...Data) (targets []string) {
+	for _, d := range data {
+		if m := s.MountOf(d); m.Source != "" {
+			targets = append(targets, path.Clean(cmp.Or(m.Target, m.Source)))
+		}
+	}
+	slices.Sort(targets)
+	return slices.Compact(targets)
+}
+
+// Writes reports whether any mount of d is writable.
+func (s Service) Writes(d Data) bool {
+	return slices.ContainsFunc(s.MountsOf(d), func(m Mount) bool { return !m.ReadOnly })
+}
+
+// BelongsToOthers reports whether a service only reads data on a node, and another service writes it.
+func (m *Model) BelongsToOthers(s Service, nodeID string, d Data) bool {
+	return !s.Writes(d) && slices.ContainsFunc(m.UsersOf(m.PlaceOf(s.Name, nodeID, d)), func(u User) bool {
+		return u.Writes && u.Service != s.Name
+	})
+}
+
+// LocalRestore returns the command for a service that lacks the data of its node. It leaves the shares alone, unless the service
+// has nothing else.
+func (m *Model) LocalRestore(serviceName string) RestoreCommand {
+	c := RestoreCommand{Service: serviceName}
+	s := m.service(serviceName)
+	if s == nil || len(m.tied(s)) == len(s.data) {
+		return c
+	}
+	local := slices.DeleteFunc(m.tied(s), func(d Data) bool { return !s.Writes(d) })
+	if policy := m.Decide(s.Service).Policy; policy != nil {
+		local = policy.Choose(local)
+	}
+	c.Mounts = s.Targets(local...)
+	return c
+}
+
+// restoreFor returns the command that supplies what a hold waits for.
+func (m *Model) restoreFor(s *service, h Hold) RestoreCommand {
+	if len(h.Restoring) == 0 {
+		return m.LocalRestore(s.Name)
+	}
+	return RestoreCommand{Service: s.Name, Mounts: h.Mounts[h.Restoring[0].To]}
 }

@@ -10,6 +10,34 @@ import (
 type Restored struct {
 	Placed
 	At time.Time `json:"at"`
+	// ByMount means that Runs.RestoredMounts says which data was replaced. Otherwise the note stands for all of it.
+	ByMount bool `json:"by_mount,omitempty"`
+}
+
+// RestoredMount notes that a restore has put a copy in the place of some data.
+type RestoredMount struct {
+	Placed
+	Data Data      `json:"data"`
+	At   time.Time `json:"at"`
+	Gaps
+}
+
+// Gaps are what a copy of some data lacks.
+type Gaps struct {
+	// ExcludedFiles are patterns.
+	ExcludedFiles []string `json:"excluded_files,omitempty"`
+	// LiveDatabase means that it has a database which may be unusable.
+	LiveDatabase bool `json:"live_database,omitempty"`
+}
+
+// ExcludedBeyond returns the patterns that only g has.
+func (g Gaps) ExcludedBeyond(other Gaps) []string {
+	return slices.DeleteFunc(slices.Clone(g.ExcludedFiles), func(pattern string) bool { return slices.Contains(other.ExcludedFiles, pattern) })
+}
+
+// AreWithin reports whether a copy with these gaps has all that a copy with the other gaps has.
+func (g Gaps) AreWithin(other Gaps) bool {
+	return len(g.ExcludedBeyond(other)) == 0 && (!g.LiveDatabase || other.LiveDatabase)
 }
 
 // maxRestored limits the notes, which are in an object of the raft log.
@@ -17,7 +45,18 @@ const maxRestored = 200
 
 // NoteRestored replaces the earlier note of that service and node.
 func (r *Runs) NoteRestored(service, nodeID string, at time.Time) {
-	note := Restored{Placed{service, nodeID}, at.UTC()}
+	r.AddRestored(Restored{Placed: Placed{service, nodeID}, At: at.UTC()})
+}
+
+// AddRestoredMount replaces the earlier note of that service, node and data.
+func (r *Runs) AddRestoredMount(note RestoredMount) {
+	all := slices.DeleteFunc(slices.Clone(r.RestoredMounts), func(old RestoredMount) bool { return old.Placed == note.Placed && old.Data == note.Data })
+	all = append(all, note)
+	r.RestoredMounts = all[max(len(all)-2*maxRestored, 0):]
+}
+
+// AddRestored is NoteRestored for a whole note.
+func (r *Runs) AddRestored(note Restored) {
 	all := slices.DeleteFunc(slices.Clone(r.Restored), func(old Restored) bool { return old.Placed == note.Placed })
 	all = append(all, note)
 	r.Restored = all[max(len(all)-maxRestored, 0):]
@@ -34,11 +73,14 @@ func (r Runs) RestoredAt(service, nodeID string) time.Time {
 }
 
 // LastRestored returns the time of the newest note, or the zero time.
-func (r Runs) LastRestored() time.Time {
-	if len(r.Restored) == 0 {
-		return time.Time{}
+func (r Runs) LastRestored() (last time.Time) {
+	if n := len(r.Restored); n > 0 {
+		last = r.Restored[n-1].At
 	}
-	return r.Restored[len(r.Restored)-1].At
+	if n := len(r.RestoredMounts); n > 0 && r.RestoredMounts[n-1].At.After(last) {
+		last = r.RestoredMounts[n-1].At
+	}
+	return last
 }
 
 // LastEnd returns when the last backup or restore ended, or the zero time.

@@ -1,6 +1,9 @@
 package workload
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Restoring records in a Hold that a restore of a home's data has begun. Until it has finished,
 // the data counts as missing, whatever the node has.
@@ -12,7 +15,8 @@ type Restoring struct {
 	To   string `json:"to"`
 	// Backup is the name of the backup.
 	Backup string `json:"backup"`
-	// OnlyLost means that the restore leaves the intact pieces of the service's data alone.
+	// OnlyLost means that the restore leaves the intact pieces of the service's data alone. A recovery sets it, and so did
+	// the command `volume restore` of release 1fb436d2.
 	OnlyLost bool `json:"only_lost,omitempty"`
 }
 
@@ -53,6 +57,18 @@ func (s *Service) AwaitInPlaceOf(nodeID string, home Home) {
 func (s *Service) BeginRestore(r Restoring) {
 	if h, held := s.Hold(); held {
 		h.Restoring = append(slices.DeleteFunc(h.Restoring, func(old Restoring) bool { return old.From == r.From }), r)
+		s.setHold(h)
+	}
+}
+
+// LimitRestore sets Hold.Mounts for a node. No targets stand for all mounts.
+func (s *Service) LimitRestore(nodeID string, targets []string) {
+	if h, held := s.Hold(); held {
+		h.Mounts = maps.Collect(maps.All(h.Mounts))
+		h.Mounts[nodeID] = targets
+		if len(targets) == 0 {
+			delete(h.Mounts, nodeID)
+		}
 		s.setHold(h)
 	}
 }

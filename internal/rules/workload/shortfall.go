@@ -168,7 +168,7 @@ func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
 			f.Running = max(f.Running-1, 0)
 			f.Waits = true
 			f.Reason = fmt.Sprintf("Replica %d runs on %s, which does not have its %s.", t.Slot, m.nodeName(t.NodeID), d)
-			f.Remedy = "Copy that data to the node, or run `swarmdr volume restore " + s.Name + " --keep-old --kit FILE`."
+			f.Remedy = "Copy that data to the node, or run " + m.LocalRestore(s.Name).String() + "."
 		}
 	}
 	return found

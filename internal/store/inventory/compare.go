@@ -9,15 +9,11 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // A new backup is compared piece by piece. Local data has the history of its item, and data on a share has the history of
-// that share, whichever service and node have copied it. For both:
-//
-//   - comparePart compares a part with its last good copy, or with the backup that has been restored since.
-//   - A doubt passes from each copy to the next, because data that was emptied may grow again. It ends with a restore of
-//     that piece, with a setting that allows it, or when the operator accepts the data.
+// that share, whichever service and node have copied it. For both, comparePart compares a part with its last good copy, or
+// with the backup that has been restored since.
 
 // NoteUsage sets the periods of use in a new backup of the item. begun is when its run began, so that data which came
 // into use on two nodes does so at one time.
@@ -42,48 +38,6 @@ func (s *Service) compares(p volumes.Part) bool {
 	return s.Compares(p.Data, p.Target) && (p.Database != "" || !workload.IsTransientMount(p.Data, p.Target))
 }
 
-// accepts reports whether the settings now allow what has raised a doubt about b.
-func (s *Service) accepts(b *volumes.Backup, doubt volumes.Doubt) bool {
-	if doubt.Kind != volumes.FilesShrunk {
-		return s.Policy != nil && s.Policy.Varies
-	}
-	return !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
-		if doubt.Data == (workload.Data{}) {
-			return slices.Contains(b.Shrunk, p.Target) && s.compares(p)
-		}
-		return p.Data == doubt.Data && s.compares(p)
-	})
-}
-
-// ownDoubts returns the lasting doubts about the newest backup of an item, apart from those that belong to a share.
-func (s *Service) ownDoubts(it *Item) (all []volumes.Doubt) {
-	b := it.Backup
-	if b == nil || b.Service != s.Name || b.LacksOnlyPause() {
-		return nil
-	}
-	for _, doubt := range b.AllDoubts() {
-		if s.shares[doubt.Data] == nil && !s.accepts(b, doubt) {
-			all = append(all, doubt)
-		}
-	}
-	return all
-}
-
-// ShareDoubts returns the lasting doubts about data on a share, whichever backup has raised them.
-func (s *Service) ShareDoubts(d workload.Data) (all []volumes.Doubt) {
-	h := s.shares[d]
-	if h == nil || h.isRestored {
-		return nil
-	}
-	last := s.viewOf(h.backups[0])
-	for _, doubt := range last.AllDoubts() {
-		if doubt.Data == d && !s.accepts(last, doubt) {
-			all = append(all, doubt)
-		}
-	}
-	return all
-}
-
 // past is what a part of a new backup is compared with.
 type past struct {
 	// base may be nil, or lack the part.
@@ -94,30 +48,48 @@ type past struct {
 }
 
 func (s *Service) pastOf(it *Item, b *volumes.Backup, p volumes.Part, find func(name string) *volumes.Backup) past {
+	was := past{base: cmp.Or(it.Good, it.Left)}
 	last, _ := it.Backup.Part(p.Data)
-	was := past{base: cmp.Or(it.Good, it.Left), isRestored: p.Restore != "" && p.Restore != last.Restore}
+	hasNewRestore := p.Restore != "" && p.Restore != last.Restore
+	if old, _ := was.base.Part(p.Data); last.Restore != "" && last.Restore != old.Restore && isUndoubted(it.Backup, p.Data) {
+		was.base = it.Backup // it has the restored data, and is suspect only for another mount
+	}
 	if h := s.shares[p.Data]; h != nil {
-		was = past{base: h.good, isRestored: h.wasRestored(b, p)}
+		was = past{base: h.good, isRestored: h.isRestored}
+		last, _ = h.backups[0].Part(p.Data)
+		isSameNode := h.backups[0].NodeID == b.NodeID // each node knows only the restores that it has made
+		hasNewRestore = isSameNode && p.Restore != "" && p.Restore != last.Restore
 	}
-	if !was.isRestored {
-		was.doubts = s.ShareDoubts(p.Data)
-		return was
+	var source *volumes.Backup
+	if _, name, found := strings.Cut(p.Restore, "@"); found && (hasNewRestore || was.isRestored) {
+		source = find(name)
 	}
-	if _, name, found := strings.Cut(p.Restore, "@"); found {
-		if source := find(name); source != nil && (source.Covers(p.Data) || !p.Shared) {
+	if s.isEnough(source.CopyOf(p.Data).Gaps(), was.base.CopyOf(p.Data)) {
+		was.isRestored = was.isRestored || hasNewRestore
+		if source != nil && (source.Covers(p.Data) || !p.Shared) {
 			was.base = source
 		}
 	}
-	if was.base != nil {
+	if !was.isRestored {
+		was.doubts = s.ShareDoubts(p.Data)
+	} else if was.base != nil {
 		was.base = withoutChanged(was.base)
 	}
 	return was
 }
 
+func isUndoubted(b *volumes.Backup, d workload.Data) bool {
+	return !b.HasOnlySentences() && !isAnyAbout(b.Doubts, d)
+}
+
+func isAnyAbout(doubts []volumes.Doubt, d workload.Data) bool {
+	return slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool { return doubt.Data == d || doubt.Data == workload.Data{} })
+}
+
 // Compare adds the doubts about a new backup of an item. find returns the backup with a name, or nil.
 func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *volumes.Backup) {
 	var local, shared []volumes.Doubt
-	isRestored := false
+	var restored []workload.Data
 	for _, p := range b.Parts {
 		was := s.pastOf(it, b, p, find)
 		if s.shares[p.Data] == nil {
@@ -125,16 +97,18 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 		} else {
 			shared = append(shared, s.comparePart(was, b, p)...)
 		}
-		if s.shares[p.Data] == nil || it.isOnShare {
-			isRestored = isRestored || was.isRestored
+		if was.isRestored {
+			restored = append(restored, p.Data)
 		}
 	}
 	good := cmp.Or(it.Good, it.Left)
-	switch inherited := s.ownDoubts(it); {
-	case !isRestored && len(inherited) > 0:
-		b.AddDoubts(it.Backup.ComparedWith, inherited...)
-	case !isRestored && s.hasLeftData(it):
-		b.AddDoubts(it.Left.NodeID, s.moveDoubts(it.Left, it.Left.Hostname, b.Hostname)...)
+	inherited := s.outlasting(it, s.localDoubts(it), restored)
+	local = slices.DeleteFunc(local, func(doubt volumes.Doubt) bool { return isAnyAbout(inherited, doubt.Data) })
+	switch {
+	case len(inherited) > 0 && len(s.ownDoubts(it)) > 0:
+		b.AddDoubts(it.Backup.ComparedWith, slices.Concat(inherited, local)...)
+	case len(inherited) > 0:
+		b.AddDoubts(it.Left.NodeID, slices.Concat(inherited, local)...)
 	case good != nil:
 		b.AddDoubts(good.NodeID, slices.Concat(local, s.lostParts(it, good, b), s.changedMethod(it, good, b))...)
 	}
@@ -223,7 +197,7 @@ func (s *Service) CompareReturned(it *Item, b *volumes.Backup, list func() ([]*v
 			continue // it has been restored since, perhaps to an earlier state
 		}
 		if reason := shrunk(all[i], b, p); reason != "" {
-			text := fmt.Sprintf("%s since the backup of %s", reason, units.Time(all[i].Finished.Add(time.Second-1)))
+			text := fmt.Sprintf("%s since the backup of %s", reason, all[i].DescribeTime())
 			b.AddDoubts(good.NodeID, volumes.Doubt{Kind: volumes.Shrunk, Data: p.Data, Text: text})
 		}
 	}
@@ -263,7 +237,8 @@ func replaced(old, p volumes.Part) string {
 // does not show that, because an empty server may have more bytes than all the lost rows.
 func (s *Service) initializedAgain(was past, b *volumes.Backup, p volumes.Part) string {
 	old, _ := was.base.Part(p.Data)
-	isNew := slices.ContainsFunc(old.Servers, func(id string) bool { return !slices.Contains(p.Servers, id) })
+	hasLostOne := slices.ContainsFunc(old.Servers, func(id string) bool { return !slices.Contains(p.Servers, id) })
+	isNew := hasLostOne && slices.ContainsFunc(p.Servers, func(id string) bool { return !slices.Contains(old.Servers, id) })
 	if len(old.Servers) == 0 && old.Database == p.Database && !old.DatabaseCreated.IsZero() { // from an earlier release
 		isNew = p.DatabaseCreated.After(old.DatabaseCreated) && p.DatabaseCreated.After(was.base.Finished)
 	}

@@ -18,14 +18,18 @@ func TestCompare(t *testing.T) {
 		change func(old, now *volumes.Measurement)
 		want   string
 	}{
-		"the same":             {func(_, _ *volumes.Measurement) {}, ""},
-		"half":                 {func(_, now *volumes.Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
-		"fewer bytes":          {func(_, now *volumes.Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
-		"fewer files":          {func(_, now *volumes.Measurement) { now.Files = 49 }, "from 100 files to 49"},
-		"small data":           {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
-		"small data vanishes":  {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
-		"unmounted disk":       {func(_, now *volumes.Measurement) { now.FileSystem = "root" }, "another file system"},
-		"new volume":           {func(_, now *volumes.Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
+		"the same":            {func(_, _ *volumes.Measurement) {}, ""},
+		"half":                {func(_, now *volumes.Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
+		"fewer bytes":         {func(_, now *volumes.Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
+		"fewer files":         {func(_, now *volumes.Measurement) { now.Files = 49 }, "from 100 files to 49"},
+		"small data":          {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
+		"small data vanishes": {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
+		"unmounted disk":      {func(_, now *volumes.Measurement) { now.FileSystem = "root" }, "another file system"},
+		"new volume":          {func(_, now *volumes.Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
+		"old one deleted":     {func(_ *fixture, old, _ *volumes.Part) { old.Servers = []string{"new", "old"} }, false},
+		"one of two wiped": {func(_ *fixture, old, now *volumes.Part) {
+			old.Servers, now.Servers = []string{"a", "b"}, []string{"a", "c"}
+		}, true},
 		"restored":             {func(_, now *volumes.Measurement) { now.FileSystem, now.Size, now.Restore = "new", 1e4, "id@small" }, ""},
 		"restored and emptied": {func(_, now *volumes.Measurement) { now.Size, now.Restore = 0, "id@small" }, "from 10.0 kB to 0 B"},
 		"restored long ago":    {func(old, now *volumes.Measurement) { old.Restore, now.Restore, now.Size = "id@small", "id@small", 1e4 }, "from 1.0 MB"},

@@ -53,6 +53,8 @@ type Coverage struct {
 	Omitted  []volumes.Omission `json:"omitted,omitempty"`
 	Suspect  []string           `json:"suspect,omitempty"`
 	LastGood time.Time          `json:"last_good,omitzero"`
+	// RestoreRemedy is the command that replaces the suspect or moved data with its last good copy.
+	RestoreRemedy string `json:"restore_remedy,omitempty"`
 	// ShrinkRemedy is the command that lets the mounts which have made it suspect shrink, if that is the only reason.
 	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
@@ -146,7 +148,7 @@ func (s *Service) hasOnlyEndedDoubts(it *Item) bool {
 		if s.shares[doubt.Data] != nil && it.Backup.Covers(doubt.Data) {
 			return len(s.ShareDoubts(doubt.Data)) > 0
 		}
-		return !s.accepts(it.Backup, doubt)
+		return !s.accepts(it.Backup, doubt) && len(s.outlasting(it, []volumes.Doubt{doubt}, nil)) > 0
 	})
 }
 
@@ -198,6 +200,9 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 				c.SharedWith = append(c.SharedWith, other.Service)
 			}
 		}
+	}
+	if len(c.Suspect) > 0 || c.MovedFrom != "" {
+		c.RestoreRemedy = x.RestoreOfDoubted(s, it, s.DoubtsAfter(it)).String()
 	}
 	return c
 }

@@ -5,12 +5,14 @@
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
 //	compare*.go                  whether a new backup is suspect
+//	doubts.go                    how long that suspicion lasts
+//	copies.go                    which copy a restore takes of data that several services have
 //	state.go                     whether the files on a node still match a backup
 //	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets
 //	verdict*.go                  whether a service would return after the loss of all hosts
-//	advice.go                    the commands that findings recommend
+//	advice*.go                   the commands that findings recommend
 package inventory
 
 import (

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -53,25 +52,4 @@ func newestGoodCopies(all []*volumes.Backup) map[storedData][]*volumes.Backup {
 		}
 	}
 	return copies
-}
-
-// NewerAlias returns a good copy of shared data that a later run than b has made under another name, or nil.
-func (x *Inventory) NewerAlias(s *Service, d workload.Data, b *volumes.Backup) (newest *volumes.Backup, name workload.Data) {
-	at := x.Model.PlaceOf(s.Name, "", d)
-	for _, other := range x.Services {
-		for alias, h := range other.shares {
-			if alias == d || h.good == nil || isSameRun(h.good, b) || !h.good.Started.After(cmp.Or(newest, b).Started) {
-				continue
-			}
-			p, _ := h.good.Part(alias)
-			isUsable := h.good.Dump == "" && !h.good.Damaged && !p.Ambiguous && h.good.HasWhole(p, alias)
-			isAlike := other.compares(p) && slices.Equal(h.good.ExcludedFiles, b.ExcludedFiles)
-			home := x.homeOf(h.good)
-			if isUsable && isAlike && x.Model.PlaceOf(other.Name, "", alias).Is(at) && x.MaySupply(s, workload.Node{ID: home.NodeID, Hostname: home.Hostname}) {
-				newest = h.good
-				name = alias
-			}
-		}
-	}
-	return newest, name
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -16,7 +15,7 @@ type shareHistory struct {
 	backups []*volumes.Backup
 	// good is the newest one in which this data is not in doubt, or nil.
 	good *volumes.Backup
-	// isRestored means that a service with this data has been restored since the newest one.
+	// isRestored means that a restore has replaced the data since the newest one.
 	isRestored bool
 }
 
@@ -75,28 +74,11 @@ func (x *Inventory) addShares(all []*volumes.Backup) {
 				continue
 			}
 			if usable := x.usableBackups(s, d, backups); len(usable) > 0 {
-				s.shares[d] = &shareHistory{usable, newestGood(usable, d), x.isRestoredSince(x.Model.PlaceOf(s.Name, "", d), usable[0].Started, workload.Place.Contains)}
+				good := newestGood(usable, d)
+				s.shares[d] = &shareHistory{usable, good, s.wasReplacedSince("", good.CopyOf(d), usable[0].Started)}
 			}
 		}
 	}
-}
-
-// isRestoredSince reports whether a service has been restored that has a mount in some relation to a place, under any name.
-func (x *Inventory) isRestoredSince(at workload.Place, since time.Time, relates func(mount, at workload.Place) bool) bool {
-	for _, note := range x.Model.Policy().Runs.Restored {
-		if !note.At.After(since) {
-			continue
-		}
-		s := cmp.Or(x.Service(note.Service), &Service{})
-		data := s.LocalData()
-		if s.MountOf(at.Data).Source != "" { // its spec may have a template
-			data = append(data, at.Data)
-		}
-		if slices.ContainsFunc(x.Model.PlacesOf(s.Name, note.NodeID, data...), func(mount workload.Place) bool { return relates(mount, at) }) {
-			return true
-		}
-	}
-	return false
 }
 
 // usableBackups returns those backups of shared data that count for a service. Within a run, its own ones win.
@@ -296,12 +278,6 @@ func (s *Service) viewOf(b *volumes.Backup) *volumes.Backup {
 		view.NotInstant = ""
 	}
 	return view.WithDoubts(doubts)
-}
-
-// wasRestored reports whether a restore has preceded a new backup. Each node knows only the restores that it has made.
-func (h *shareHistory) wasRestored(b *volumes.Backup, p volumes.Part) bool {
-	old, _ := h.backups[0].Part(p.Data)
-	return h.isRestored || (h.backups[0].NodeID == b.NodeID && p.Restore != "" && p.Restore != old.Restore)
 }
 
 // needsForShare reports whether the backups of b's service on b's node belong to the history of shared data.

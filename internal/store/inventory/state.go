@@ -1,8 +1,6 @@
 package inventory
 
 import (
-	"time"
-
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -29,10 +27,4 @@ func (s *Service) StateOf(base *volumes.Backup, nodeID string, d workload.Data, 
 		return workload.Empty
 	}
 	return workload.Depleted
-}
-
-// wasRestoredSince reports whether the restore of any service may have changed some of the data on a node.
-func (s *Service) wasRestoredSince(nodeID string, d workload.Data, since time.Time) bool {
-	x := s.inventory
-	return x != nil && x.isRestoredSince(x.Model.PlaceOf(s.Name, nodeID, d), since, workload.Place.Overlaps)
 }

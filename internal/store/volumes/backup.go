@@ -247,9 +247,12 @@ func (b *Backup) String() string {
 	if b.Method == workload.Save {
 		kind = "backup"
 	}
-	// The time is the one that selects this backup with --at. The age counts from the start.
-	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Finished), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
+	// The age counts from the start.
+	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), b.DescribeTime(), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
+
+// DescribeTime returns when the backup had finished. It rounds up, so that --at with this time does not choose the one before.
+func (b *Backup) DescribeTime() string { return units.Time(b.Finished.Add(time.Second - 1)) }
 
 // DescribeMethod returns the method, or "instant" for a live copy that is exact or was completed during a pause.
 func (b *Backup) DescribeMethod() string {

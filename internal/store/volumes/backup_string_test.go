@@ -4,13 +4,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func TestBackupPrintsTheTimeThatSelectsIt(t *testing.T) {
-	b := &Backup{Started: time.Now().Add(-time.Hour), Finished: time.Now()}
-	if !strings.Contains(b.String(), units.Time(b.Finished)) {
-		t.Errorf("%q lacks the time at which the backup finished", b)
+	b := &Backup{Started: time.Now().Add(-time.Hour), Finished: time.Date(2026, 11, 21, 14, 2, 29, 5e8, time.UTC)}
+	if !strings.Contains(b.String(), "2026-11-21 14:02:30 UTC") {
+		t.Errorf("%q lacks the time by which the backup had finished", b)
 	}
 }

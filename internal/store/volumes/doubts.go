@@ -134,12 +134,17 @@ func (b *Backup) DoubtsAbout(d workload.Data) (all []Doubt) {
 	return all
 }
 
-// IsOnePieceWith reports whether two parts of a backup are judged and restored together.
+// IsOnePieceWith reports whether two parts of a backup are judged together.
 func (p Part) IsOnePieceWith(other Part) bool {
 	areLocal := !p.Shared && !other.Shared
-	mayBeOneDatabase := p.Database != "" && p.Database != SQLite && p.Database == other.Database
+	return p.Data == other.Data || areLocal || p.IsOneDatabaseWith(other)
+}
+
+// IsOneDatabaseWith reports whether two different parts of a backup may belong to one database.
+func (p Part) IsOneDatabaseWith(other Part) bool {
+	haveSameKind := p.Database != "" && p.Database != SQLite && p.Database == other.Database
 	areDumped := p.Dumped != "" && other.Dumped != ""
-	return p.Data == other.Data || areLocal || mayBeOneDatabase || areDumped
+	return p.Data != other.Data && (haveSameKind || areDumped)
 }
 
 // HasGood reports whether the backup has a copy of d that is not in doubt. Local data counts only in a backup without any

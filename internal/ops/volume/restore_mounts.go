@@ -1,0 +1,171 @@
+package volume
+
+import (
+	"cmp"
+	"path"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// The options and the specs of the services decide which mounts a restore covers. The contents of the mounts never do.
+
+// limitToMounts sets Step.LeftOut from the option Mounts.
+func (r *restorer) limitToMounts(step *Step, all []*Step) error {
+	if len(r.Mounts) == 0 || r.IntoVolume != "" {
+		return nil
+	}
+	s := step.service
+	data := slices.DeleteFunc(step.data(all), func(d workload.Data) bool { return !r.sourceOf(step, d, all).backup.Covers(d) })
+	var chosen []workload.Data
+	for _, name := range r.Mounts {
+		named := dataNamed(s, data, name)
+		if len(named) == 0 {
+			return host.Usagef("--mount %q: the service has no such mount with a backup. Choose among %s", name, words.List(s.Targets(data...)))
+		}
+		chosen = append(chosen, named...)
+	}
+	step.LeftOut = step.outside(chosen, step.data(all))
+	for _, d := range step.LeftOut {
+		left, isCovered := step.Backup.Part(d)
+		splits := func(other workload.Data) bool {
+			p, _ := step.Backup.Part(other)
+			return p.IsOneDatabaseWith(left) || (isCovered && step.loads(d) && step.loads(other))
+		}
+		flag := "--mount " + sanitize.ShellWord(cmp.Or(s.Targets(d)...))
+		if other, found := find(chosen, splits); found {
+			return host.Usagef("%s and %s belong to one database, which must be restored as a whole: add %s", other, d, flag)
+		}
+		if isCovered && step.isHalfRestored(d) {
+			return host.Usagef("an earlier restore of %s has not finished: add %s", d, flag)
+		}
+	}
+	return nil
+}
+
+// dataNamed prefers a path in the container to the same path on the host.
+func dataNamed(s *inventory.Service, all []workload.Data, name string) []workload.Data {
+	name = path.Clean(name)
+	byTarget := slices.DeleteFunc(slices.Clone(all), func(d workload.Data) bool {
+		return !slices.ContainsFunc(s.MountsOf(d), func(m workload.Mount) bool { return path.Clean(m.Target) == name })
+	})
+	if len(byTarget) > 0 {
+		return byTarget
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(d workload.Data) bool { return path.Clean(d.Source) != name })
+}
+
+// outside returns the data that stays as it is if other data is replaced. A path goes with the directory above it.
+func (s *Step) outside(replaced, all []workload.Data) []workload.Data {
+	return slices.DeleteFunc(slices.Clone(all), func(d workload.Data) bool {
+		at := s.place(d)
+		return slices.ContainsFunc(s.places(replaced...), func(above workload.Place) bool { return above.IsShared == at.IsShared && above.Contains(at) })
+	})
+}
+
+func (s *Step) withoutLeftOut(data []workload.Data) []workload.Data {
+	return slices.DeleteFunc(slices.Clone(data), func(d workload.Data) bool { return slices.Contains(s.LeftOut, d) })
+}
+
+// isHalfRestored reports whether the hold of the service shows an unfinished restore of d on the node of the step.
+func (s *Step) isHalfRestored(d workload.Data) bool {
+	hold, _ := s.service.Hold()
+	begun, isBegun := find(hold.Restoring, func(old workload.Restoring) bool { return old.To == s.node.ID })
+	isUnknown := begun.OnlyLost && hold.Mounts[s.node.ID] == nil
+	return isBegun && !isUnknown && s.isChosenIn(hold, d)
+}
+
+func (s *Step) isChosenIn(hold workload.Hold, d workload.Data) bool {
+	targets, isLimited := hold.Mounts[s.node.ID]
+	return !isLimited || slices.Contains(targets, cmp.Or(s.service.Targets(d)...))
+}
+
+// findExempt returns the data that the option KeepOld does not replace.
+func (r *restorer) findExempt(step *Step, all []*Step) []workload.Data {
+	data := step.data(all)
+	switch {
+	case len(r.Mounts) > 0:
+		return nil
+	case step.restoring.OnlyLost:
+		return data
+	case r.isRecovery, len(r.Workers) > 0:
+		return slices.Clone(step.shared)
+	case r.isTrial:
+		return nil
+	}
+	home := workload.Home{NodeID: step.node.ID, Hostname: step.Hostname, Data: data}
+	b := *step.Backup
+	if step.names != nil { // it does not follow a move
+		b.NodeID = home.NodeID
+	}
+	exempt := step.outside(r.inventory.ReplacedByDefault(step.service, home, &b), data)
+	hold, _ := step.service.Hold()
+	return slices.DeleteFunc(exempt, func(d workload.Data) bool {
+		isOtherReplica := !b.Covers(d) && !slices.Contains(step.shared, d)
+		return isOtherReplica || (hold.Mounts[step.node.ID] != nil && step.isHalfRestored(d))
+	})
+}
+
+// spareSharesEverywhere keeps a share for all replicas of a service if one of them comes onto another node.
+func spareSharesEverywhere(steps []*Step) {
+	for _, step := range steps {
+		for _, d := range step.shared {
+			isExempt := func(other *Step) bool { return other.service == step.service && slices.Contains(other.exempt, d) }
+			if !isExempt(step) && slices.ContainsFunc(steps, isExempt) {
+				step.exempt = append(step.exempt, d)
+			}
+		}
+	}
+}
+
+// mounts returns the mounts of all requests, and those that other steps fill.
+func (s *Step) mounts() (all []node.Mount) {
+	for _, f := range s.fills {
+		all = slices.Concat(all, f.request.Mounts, f.delegated)
+	}
+	return all
+}
+
+// unrestored returns the data of a prepared step that stays as it is.
+func (s *Step) unrestored() []workload.Data {
+	written := s.writes()
+	return slices.DeleteFunc(slices.Concat(s.Present, s.LeftOut), func(d workload.Data) bool { return slices.Contains(written, d) })
+}
+
+// restores returns the data that a prepared step fills or replaces, also through other steps.
+func (s *Step) restores() []workload.Data {
+	all := s.writes()
+	for _, f := range s.fills {
+		for _, m := range f.delegated {
+			all = append(all, m.Data)
+		}
+	}
+	return all
+}
+
+// chosenTargets returns the value for workload.Hold.Mounts.
+func (s *Step) chosenTargets() []string {
+	if len(s.unrestored()) == 0 {
+		return nil
+	}
+	return s.service.Targets(s.restores()...)
+}
+
+// asksForMore reports whether a new step would change more than the finished one on the same node has.
+func (r *restorer) asksForMore(step, finished *Step) bool {
+	if !r.KeepOld && len(r.Mounts) == 0 {
+		return false
+	}
+	probe := *step
+	probe.shared = r.findShared(step, nil)
+	if step.Backup.Name() != finished.Backup.Name() || r.limitToMounts(&probe, nil) != nil {
+		return true
+	}
+	spared := slices.Concat(probe.LeftOut, r.findExempt(&probe, nil))
+	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
+}

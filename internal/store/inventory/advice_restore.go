@@ -1,0 +1,112 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// RestoreOfDoubted returns the command that replaces the pieces of an item that have these doubts, and nothing else.
+func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doubt) workload.RestoreCommand {
+	good := cmp.Or(it.Left, it.Good)
+	isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
+	if good != nil && !isHome && len(s.Homes) > 0 { // a restore in place would replace the data on another node
+		return workload.RestoreCommand{Service: s.Name, From: good.Hostname, At: good.Finished, Extracts: true}
+	}
+	return x.RestoreOf(s, it.Home, good, x.doubtedData(s, it, good, doubts))
+}
+
+// doubtedData leaves out what belongs to other services, unless that data itself looks lost.
+func (x *Inventory) doubtedData(s *Service, it *Item, good *volumes.Backup, doubts []volumes.Doubt) (all []workload.Data) {
+	partOf := func(d workload.Data) volumes.Part {
+		p, _ := good.Part(d)
+		p.Shared = s.shares[d] != nil
+		return p
+	}
+	for _, d := range s.restorable(it.Home, good) {
+		isDoubted := slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool {
+			if x.Model.BelongsToOthers(s.Service, it.NodeID, d) || x.Model.BelongsToOthers(s.Service, it.NodeID, doubt.Data) {
+				return doubt.Data == d && doubt.Kind != volumes.Moved
+			}
+			return partOf(d).IsOnePieceWith(partOf(doubt.Data))
+		})
+		if isDoubted {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// restorable returns the data of a home that a restore of b would cover. b may be nil.
+func (s *Service) restorable(home workload.Home, b *volumes.Backup) []workload.Data {
+	return slices.DeleteFunc(slices.Clone(home.Data), func(d workload.Data) bool {
+		_, isCovered := b.Part(d)
+		return !isCovered && s.SharedBackup(d) == nil
+	})
+}
+
+// RestoreOf returns the command that replaces this data of a home with b, and with the copies of shares that go with b. No data
+// stands for all. b may be nil.
+func (x *Inventory) RestoreOf(s *Service, home workload.Home, b *volumes.Backup, data []workload.Data) workload.RestoreCommand {
+	c := workload.RestoreCommand{Service: s.Name}
+	if b == nil {
+		return c
+	}
+	if len(data) == 0 {
+		data = x.ReplacedByDefault(s, home, b)
+	}
+	for _, p := range b.Parts {
+		if slices.ContainsFunc(data, func(d workload.Data) bool { return b.CopyOf(d).IsOneDatabaseWith(p) }) {
+			data = append(slices.Clone(data), p.Data)
+		}
+	}
+	if !slices.Equal(s.Targets(data...), s.Targets(x.ReplacedByDefault(s, home, b)...)) || s.leavesShare(home, data) {
+		c.Mounts = s.Targets(data...)
+	}
+	c.At = b.Finished
+	c.Suspect = len(b.Suspect) > 0
+	hasLocalData := false
+	hasOneSource := true
+	for _, d := range data {
+		if s.shares[d] == nil {
+			hasLocalData = true
+		} else if source := x.SharedCopy(s, b, d).Backup; source.Name() != b.Name() && !c.Suspect {
+			hasOneSource = false
+			c.At = slices.MaxFunc([]time.Time{c.At, source.Finished}, time.Time.Compare)
+		}
+	}
+	if !hasLocalData {
+		return c
+	}
+	if hasOneSource && b.Hostname != home.Hostname {
+		c.From = b.Hostname
+	}
+	if len(s.Homes) > 1 || (len(s.Homes) == 0 && len(s.Items) > 1) {
+		c.On = home.Hostname
+	}
+	return c
+}
+
+func (s *Service) leavesShare(home workload.Home, data []workload.Data) bool {
+	return slices.ContainsFunc(home.Data, func(d workload.Data) bool { return s.shares[d] != nil && s.Writes(d) && !slices.Contains(data, d) })
+}
+
+// ReplacedByDefault returns the data that a restore of b onto the node of a home replaces if it names no mounts. That is all,
+// except for what belongs to other services, and for the shares if b is from another node. If nothing else is left, these
+// exceptions do not apply.
+func (x *Inventory) ReplacedByDefault(s *Service, home workload.Home, b *volumes.Backup) []workload.Data {
+	all := s.restorable(home, b)
+	except := func(isExempt func(workload.Data) bool) {
+		if rest := slices.DeleteFunc(slices.Clone(all), isExempt); len(rest) > 0 {
+			all = rest
+		}
+	}
+	if home.NodeID != b.NodeID && !x.follows(home, b) {
+		except(func(d workload.Data) bool { return x.Model.IsShared(s.Name, d) })
+	}
+	except(func(d workload.Data) bool { return x.Model.BelongsToOthers(s.Service, home.NodeID, d) })
+	return all
+}
