@@ -162,7 +162,7 @@ removes them. If the backups are from several timelines, each is shown with its 
 
 // withSuspectHint attaches the remedy for suspect data, if the error has one.
 func withSuspectHint(err error) error {
-	if suspect, ok := errors.AsType[volume.MovedError](err); ok {
+	if suspect, ok := errors.AsType[volume.SuspectError](err); ok {
 		return hinted{err, strings.ToLower(suspect.Remedy[:1]) + suspect.Remedy[1:]}
 	}
 	return err

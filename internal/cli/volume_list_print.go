@@ -23,6 +23,7 @@ type listedBackup struct {
 	DamagedIn []string `json:"damaged_in,omitempty"`
 
 	isStillFailing bool
+	restoreRemedy  string
 }
 
 func mergeCopies(listing volume.Listing) []*listedBackup {
@@ -33,6 +34,9 @@ func mergeCopies(listing volume.Listing) []*listedBackup {
 		}
 		last := list[len(list)-1]
 		last.isStillFailing = listing.IsStillFailing != nil && listing.IsStillFailing(b)
+		if len(b.Suspect) > 0 && listing.RestoreRemedy != nil {
+			last.restoreRemedy = listing.RestoreRemedy(b)
+		}
 		last.Stores = append(last.Stores, b.Store.URL())
 		if b.Damaged {
 			last.DamagedIn = append(last.DamagedIn, b.Store.URL())
@@ -68,8 +72,8 @@ func (b *listedBackup) isImage() bool { return b.Subject().Kind == workload.Imag
 
 // finding describes a backup that is not good.
 func (b *listedBackup) finding(isNewest bool) serviceFinding {
-	if b.state() == "suspect" {
-		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; ")}
+	if b.state() == "suspect" && b.restoreRemedy != "" {
+		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; "), RestoreRemedy: b.restoreRemedy}
 		return findingOfAdvice(b.Service, facts.Advice()[0])
 	}
 	if b.state() == failingBackup {
@@ -80,9 +84,13 @@ func (b *listedBackup) finding(isNewest bool) serviceFinding {
 	if isNewest {
 		which = "The newest"
 	}
+	state := b.state()
+	if state == "suspect" {
+		state += ": " + strings.Join(b.Suspect, "; ")
+	}
 	return serviceFinding{
 		service: b.Service, kind: which + b.state(),
-		text:   fmt.Sprintf("%s backup of %s on %s is %s.", which, b.Subject().Describe(), b.Hostname, b.state()),
+		text:   fmt.Sprintf("%s backup of %s on %s is %s.", which, b.Subject().Describe(), b.Hostname, state),
 		remedy: "For the cause and the remedy, on a manager, run `swarmdr status`.",
 	}
 }

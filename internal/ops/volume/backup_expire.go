@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,7 +24,7 @@ import (
 var ErrShrink = errors.New("the retention would remove more than half of the backups")
 
 const (
-	// keepLarger is how long a backup stays after the next one has lost much of its data.
+	// keepLarger is how long a backup stays after the next one has lost much of its data, or a restore has skipped it.
 	keepLarger = 14 * 24 * time.Hour
 	// maxPostponedShare keeps a postponed retention well below the half that it may remove.
 	maxPostponedShare = 0.25
@@ -170,6 +171,21 @@ func sharpLosses(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 	return losses
 }
 
+// skippedByRestores returns each suspect backup that a restore has followed, with its own time. It may be the
+// only copy of the last writes, and the restore has printed a command for it.
+func skippedByRestores(own []*volumes.Backup) map[*volumes.Backup]time.Time {
+	skipped := map[*volumes.Backup]time.Time{}
+	next := map[string]*volumes.Backup{} // by store
+	for _, b := range volumes.NewestFirst(own) {
+		isRestored := func(p volumes.Part) bool { return p.Restore != "" && p.Restore != b.CopyOf(p.Data).Restore }
+		if after := next[b.Store.URL()]; after != nil && len(b.Suspect) > 0 && slices.ContainsFunc(after.Parts, isRestored) {
+			skipped[b] = b.Started
+		}
+		next[b.Store.URL()] = b
+	}
+	return skipped
+}
+
 // continues reports whether the job's new backup succeeds b. A host may have got a new node ID, or a
 // new host may have taken its name.
 func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
@@ -214,6 +230,7 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 		}
 	}
 	losses := sharpLosses(own)
+	maps.Copy(losses, skippedByRestores(own))
 	for i, c := range candidates {
 		b := byName[c.Name]
 		candidates[i].Protected = c.Protected || r.lastGood[b] != nil || r.beforeFailures[b.Name()] || r.now().Sub(losses[b]) < keepLarger

@@ -11,14 +11,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// MovedError is ErrSuspect or ErrDoubtRemains with the commands for its service.
-type MovedError struct {
+// SuspectError is ErrSuspect or ErrDoubtRemains with the commands for its service.
+type SuspectError struct {
 	error
 	// Remedy has sentences with commands, and no final period.
 	Remedy string
 }
 
-func (e MovedError) Unwrap() error { return e.error }
+func (e SuspectError) Unwrap() error { return e.error }
 
 // withRemedy adds the remedy to the failure of a job whose backup is suspect.
 func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Inventory) error {
@@ -26,7 +26,7 @@ func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Invent
 		return err
 	}
 	if remedy := r.inventory.CoverageOf(j.service, j.item).MoveRemedy; remedy != "" {
-		return MovedError{err, remedy + ". " + acceptRemedy(j.Service)}
+		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
 	}
 	s := cmp.Or(after().Service(j.Service), &inventory.Service{})
 	it := itemOf(s, j.item.Home)
@@ -34,7 +34,7 @@ func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Invent
 		return err
 	}
 	command := after().RestoreOfDoubted(s, it, s.DoubtsAfter(it))
-	return MovedError{err, "The last good backup is kept. " + suspectRemedy(j.Service, command.String())}
+	return SuspectError{err, "The last good backup is kept. " + suspectRemedy(j.Service, command.String())}
 }
 
 // inventoryAfter includes the backups that the jobs have made.

@@ -51,7 +51,7 @@ func (m *shareModel) takeSkipped(steps []*Step) {
 	}
 	skipped := steps[0].Skipped
 	isLoss := func(d volumes.Doubt) bool {
-		return d.Kind != volumes.Shrunk || !strings.HasSuffix(d.Data.Source, inboxLocation)
+		return d.Kind != volumes.FilesShrunk || !strings.HasSuffix(d.Data.Source, inboxLocation)
 	}
 	if slices.ContainsFunc(skipped.AllDoubts(), isLoss) {
 		return
@@ -141,8 +141,8 @@ func (m *shareModel) mayFail(c restoreCall, err error, candidates []trueCopy) bo
 // covered returns what a command must replace, and with which copy. The steps supply only the nodes and the names of the backups.
 func (m *shareModel) covered(c restoreCall, steps []*Step, before map[location]files) map[location]trueCopy {
 	all := map[location]trueCopy{}
+	movesData := m.hasLocalData(c.service) && slices.ContainsFunc(steps, func(s *Step) bool { return s.Backup.NodeID != s.Hostname })
 	for _, step := range steps {
-		movesData := m.hasLocalData(c.service) && step.Backup.NodeID != step.Hostname
 		for _, mount := range m.spec(c.service).Mounts {
 			d := dataOf(mount, 1)
 			at := m.locate(d, step.Hostname)

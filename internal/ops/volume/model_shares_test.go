@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -283,9 +284,10 @@ func (m *shareModel) writeToIntact() {
 
 func (m *shareModel) isOutdated(at location) bool { return versionIn(at.dir) < m.saved[at.name] }
 
-// hasLoss is true for data that was lost or left on another node.
+// hasLoss is true for data that was lost or left on another node, and for a share that was restored without the excluded file.
 func (m *shareModel) hasLoss(at location) bool {
-	return m.isOutdated(at) || m.current[at.name] != at.dir
+	lacksPhoto := at.name == shareLocation && m.filesIn(at.dir)[photoFile] == ""
+	return lacksPhoto || m.isOutdated(at) || m.current[at.name] != at.dir
 }
 
 func (m *shareModel) noteCurrent(at location) {
@@ -309,7 +311,7 @@ func (m *shareModel) backUpPieces(o BackupOptions) {
 	outcomes, err := m.tryBackUp(o)
 	m.Logf("backup of %v: %v", o.Services, err)
 	m.runEnds = append(m.runEnds, time.Now())
-	moved, _ := errors.AsType[MovedError](err)
+	moved, _ := errors.AsType[SuspectError](err)
 	m.hint = moved.Remedy
 	for _, one := range outcomes {
 		if one.Backup == nil {
@@ -331,7 +333,9 @@ func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
 		m.Errorf("last copy: %s excludes files that its service wants", b.Name())
 	}
 	if !c.isGood {
-		m.doubtedBy[at] = b.Service
+		if slices.ContainsFunc(b.AllDoubts(), func(d volumes.Doubt) bool { return d.Data == p.Data || d.Data == workload.Data{} }) {
+			m.doubtedBy[at] = b.Service
+		}
 		return
 	}
 	if c.isLost() && !c.isIdle {
@@ -340,7 +344,8 @@ func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
 	if !c.isIdle {
 		m.noteCurrent(at)
 	}
-	if c.name == inboxLocation || (c.name == shareLocation && !c.isComplete()) {
+	isAbandoned := m.current[c.name] != c.dir // the operator has chosen a restore on another node
+	if isAbandoned || c.name == inboxLocation || (c.name == shareLocation && !c.isComplete()) {
 		return
 	}
 	m.saved[c.name] = max(m.saved[c.name], c.version)

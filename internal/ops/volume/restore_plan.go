@@ -29,6 +29,8 @@ type Step struct {
 	Backup   *volumes.Backup `json:"backup"`
 	// Skipped is a newer backup that is suspect.
 	Skipped *volumes.Backup `json:"skipped,omitempty"`
+	// SkippedCommand restores Skipped. It is empty for a restore somewhere else.
+	SkippedCommand string `json:"skipped_command,omitempty"`
 	// Stops means that the service's tasks on that node are stopped first.
 	Stops bool `json:"stops,omitempty"`
 	// Holds are the other tasks that are stopped, because they use the same data.
@@ -84,8 +86,6 @@ type Step struct {
 	doubtRemedy string
 	// excluded is the part of Warnings about files that only the backup of another service has.
 	excluded []string
-	// suspectCommand restores Skipped.
-	suspectCommand string
 	// missing and isFinal are what the plan of a recovery knows. See workload.MountFacts.
 	missing []workload.Data
 	isFinal bool
@@ -135,7 +135,7 @@ func (s *Step) String() string {
 	if s.Copies {
 		text += " The node also gets the data of the other replicas, because Swarm may start any of them there. Unused copies stay."
 	}
-	return strings.Join(slices.Concat([]string{text}, s.Superseded, cautions(s.Backup, s.Skipped, s.suspectCommand), s.ImageCautions, s.Warnings), " ")
+	return strings.Join(slices.Concat([]string{text}, s.Superseded, cautions(s.Backup, s.Skipped, s.SkippedCommand), s.ImageCautions, s.Warnings), " ")
 }
 
 // Redeployed returns the services that the steps hold, and whose last deployment has changed their image. Swarm keeps only one

@@ -108,17 +108,19 @@ func sourceAt(at workload.Place, all []*Step) *volumes.Backup {
 }
 
 func (r *restorer) describeExcluded(step *Step, c volumes.DataCopy) {
-	for _, other := range r.inventory.GoodCopies(step.model.PlaceOf(step.Service, step.home.NodeID, c.Data), workload.Place.Is) {
+	at := step.model.PlaceOf(step.Service, step.home.NodeID, c.Data)
+	isCompared := map[string]bool{c.Backup.Service: true}
+	for _, other := range slices.Concat(r.inventory.GoodCopies(at), cmp.Or(r.latest, r.inventory).GoodCopies(at)) {
 		b := other.Backup
-		if b.Service == c.Backup.Service || len(c.Lacks(other)) == 0 {
+		wasCompared := isCompared[b.Service]
+		isCompared[b.Service] = true
+		if wasCompared || len(c.Lacks(other)) == 0 {
 			continue
 		}
 		text := fmt.Sprintf("This copy of %s excludes %s, which the backup of %s has. To get those files, run %s.", c.Data, words.List(c.Lacks(other)),
 			b.Subject().Describe(), workload.RestoreCommand{Service: b.Service, From: b.Hostname, At: b.Finished, Extracts: true})
-		if !slices.Contains(step.excluded, text) {
-			step.excluded = append(step.excluded, text)
-			step.Warnings = append(step.Warnings, text)
-		}
+		step.excluded = append(step.excluded, text)
+		step.Warnings = append(step.Warnings, text)
 	}
 }
 
@@ -132,6 +134,24 @@ func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
 		}
 	}
 	return all
+}
+
+// describeSuspect offers the skipped backup for the mounts of the step, or says that the step has no suspect backup.
+func (r *restorer) describeSuspect(step *Step) {
+	copies := step.copiesOf(step.restores())
+	isSuspect := func(c volumes.DataCopy) bool { return len(c.Backup.Suspect) > 0 }
+	if r.Suspect && !slices.ContainsFunc(copies, isSuspect) {
+		step.Warnings = append(step.Warnings, "This backup is not suspect. `swarmdr volume list` shows whether a suspect one exists, and its time for --at.")
+	}
+	if step.Skipped == nil || step.names != nil {
+		return
+	}
+	isSkipped := func(c volumes.DataCopy) bool { return !c.Shared || len(step.Skipped.DoubtsAbout(c.Data)) > 0 }
+	if len(step.LeftOut) > 0 && !slices.ContainsFunc(copies, isSkipped) {
+		step.Skipped = nil
+		return
+	}
+	step.SkippedCommand = r.commandFor(step, step.Skipped, step.restores()...).String()
 }
 
 // findKeptDoubts notes the doubts about data that a step leaves as it is. It asks the newest backups, whichever one is restored.
@@ -167,7 +187,7 @@ func keptDoubts(steps []*Step) (failed error) {
 	for _, s := range steps {
 		if len(s.doubts) > 0 {
 			err := fmt.Errorf("%w of %s: %s", ErrDoubtRemains, s.describeDestination(), s.describeDoubts())
-			failed = errors.Join(failed, MovedError{err, s.doubtRemedy})
+			failed = errors.Join(failed, SuspectError{err, s.doubtRemedy})
 		}
 	}
 	return failed

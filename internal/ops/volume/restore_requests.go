@@ -75,9 +75,7 @@ func (r *restorer) prepare(ctx context.Context, steps []*Step) {
 		step.Done = step.isNeedless()
 		r.describeSources(step, steps)
 		r.findKeptDoubts(step)
-		if step.Skipped != nil && step.names == nil {
-			step.suspectCommand = r.commandFor(step, step.Skipped, step.restores()...).String()
-		}
+		r.describeSuspect(step)
 		step.Stops = step.Stops && !step.Done
 	}
 	r.noteHolds(pending(steps))

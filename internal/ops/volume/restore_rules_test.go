@@ -135,13 +135,14 @@ func testDoubtRemains(w *world) {
 	w.wantFinding("papers", "volume rows has shrunk")
 	w.backUp("volume rows has shrunk")
 	w.backUp("volume rows has shrunk")
-	remains, _ := errors.AsType[MovedError](err)
+	remains, _ := errors.AsType[SuspectError](err)
 	w.runPrinted(remains.Remedy)
 	w.want(rows, photos)
 	w.backUp("")
 }
 
 func testSuspectAfterNextBackup(w *world) {
+	w.host.Config.Retention.Last = 1
 	rows, inbox := w.deployPapers()
 	w.empty(inbox)
 	w.write(rows, files{"photo": newerPhoto})

@@ -23,7 +23,7 @@ func (x *Inventory) SharedCopy(s *Service, b *volumes.Backup, d workload.Data) v
 		return own
 	}
 	best := own
-	for _, c := range x.GoodCopies(x.Model.PlaceOf(s.Name, "", d), workload.Place.Is) {
+	for _, c := range x.GoodCopies(x.Model.PlaceOf(s.Name, "", d)) {
 		if x.mayReplace(s, c, own) && c.IsBetterThan(best) {
 			best = c
 		}
@@ -48,17 +48,26 @@ func (x *Inventory) mayReplace(s *Service, c, own volumes.DataCopy) bool {
 	case isSameRun(c.Backup, own.Backup), c.Backup.Started.Before(own.Backup.Started):
 		return hasMore || repairsDatabase
 	}
-	return !hasMore || len(s.ShareDoubts(own.Data)) == 0 // its further files may hide the loss
+	return !s.hasDoubtedBy(c.Backup, own)
 }
 
-// GoodCopies returns the last good copy that each service has of data in some relation to a place.
-func (x *Inventory) GoodCopies(at workload.Place, relates func(at, data workload.Place) bool) (all []volumes.DataCopy) {
+// hasDoubtedBy reports whether the service has found a loss after its own good copy, and no later than the run of b. The
+// further files in the copy of another service can hide that loss.
+func (s *Service) hasDoubtedBy(b *volumes.Backup, own volumes.DataCopy) bool {
+	return len(s.ShareDoubts(own.Data)) > 0 && slices.ContainsFunc(s.shares[own.Data].backups, func(suspect *volumes.Backup) bool {
+		isNoLater := isSameRun(suspect, b) || suspect.Started.Before(b.Started)
+		return !suspect.HasGood(own.Data) && suspect.Started.After(own.Backup.Started) && isNoLater
+	})
+}
+
+// GoodCopies returns the last good copy that each service has of the files in a place.
+func (x *Inventory) GoodCopies(at workload.Place) (all []volumes.DataCopy) {
 	for _, s := range x.Services {
 		for _, it := range s.Items {
 			for _, d := range s.Wanted(it) {
 				c := cmp.Or(s.SharedBackup(d), it.Good).CopyOf(d)
 				isGood := c.Backup != nil && c.Backup.HasGood(d) && !c.Backup.Damaged && s.compares(c.Part)
-				if isGood && relates(at, x.Model.PlaceOf(s.Name, it.NodeID, d)) {
+				if isGood && at.Is(x.Model.PlaceOf(s.Name, it.NodeID, d)) {
 					all = append(all, c)
 				}
 			}

@@ -60,7 +60,7 @@ func (s *Service) nameEarlier(it *Item, b *volumes.Backup) volumes.EarlierBackup
 		return earlier
 	}
 	for _, d := range it.Data {
-		if b.Covers(d) && !isSpared(d) {
+		if b.Covers(d) && !isSpared(d) && s.Writes(d) {
 			earlier.Mounts = append(earlier.Mounts, path.Clean(s.MountOf(d).Target))
 		}
 	}

@@ -251,8 +251,11 @@ func (b *Backup) String() string {
 	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), b.DescribeTime(), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
 
-// DescribeTime returns when the backup had finished. It rounds up, so that --at with this time does not choose the one before.
-func (b *Backup) DescribeTime() string { return units.Time(b.Finished.Add(time.Second - 1)) }
+// DescribeTime returns when the backup had finished.
+func (b *Backup) DescribeTime() string { return describeFinish(b.Finished) }
+
+// describeFinish rounds up, so that --at with the result does not choose the backup before.
+func describeFinish(finished time.Time) string { return units.Time(finished.Add(time.Second - 1)) }
 
 // DescribeMethod returns the method, or "instant" for a live copy that is exact or was completed during a pause.
 func (b *Backup) DescribeMethod() string {

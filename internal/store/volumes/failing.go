@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Failing notes that a backup was made while the tasks of its service were failing. It is no Doubt, because a bad image
@@ -22,7 +22,7 @@ type Failing struct {
 type EarlierBackup struct {
 	Name     string    `json:"backup"`
 	Finished time.Time `json:"finished"`
-	// From and Mounts limit its restore, as in a RestoreCommand.
+	// From and Mounts limit its restore, as in a workload.RestoreCommand.
 	From   string   `json:"from,omitempty"`
 	Mounts []string `json:"mounts,omitempty"`
 }
@@ -44,8 +44,8 @@ func (b *Backup) FailingRemedy() string {
 	if before.Name == "" {
 		return "No backup from before the failures is known"
 	}
-	command := RestoreCommand{Service: b.Service, At: before.Finished, From: before.From, Mounts: before.Mounts}
-	return fmt.Sprintf("If the data is damaged, restore the last backup before the failures, from %s: %s", units.Time(before.Finished), command.String())
+	command := workload.RestoreCommand{Service: b.Service, At: before.Finished, From: before.From, Mounts: before.Mounts}
+	return fmt.Sprintf("If the data is damaged, restore the last backup before the failures, from %s: %s", describeFinish(before.Finished), command.String())
 }
 
 // FailingCaution is one of the Cautions if WasFailing. b.Failing must be set.

@@ -32,7 +32,7 @@ type advice struct {
 const (
 	backUp         = "swarmdr volume backup"
 	accept         = "swarmdr volume backup --accept"
-	restoreKeeping = "swarmdr volume restore --keep-old --kit"
+	restoreKeeping = "swarmdr volume restore --at --keep-old --kit"
 	exclude        = "swarmdr volume policy --exclude"
 	include        = "swarmdr volume policy --include"
 	setRule        = "swarmdr volume policy --set"
@@ -64,11 +64,11 @@ var adviceRounds = []struct {
 		{name: "emptied", prepare: createFilled, provoke: emptyVolume, trigger: "swarmdr volume backup SERVICE", follow: []string{restoreKeeping}},
 		{
 			name: "doubted", prepare: createFilled, provoke: makeSuspect, trigger: "swarmdr volume restore SERVICE --keep-old --kit FILE",
-			follow: []string{"swarmdr volume restore --keep-old --kit --suspect"}, check: wantSuspectRestored,
+			follow: []string{"swarmdr volume restore --at --keep-old --kit --suspect"}, check: wantSuspectRestored,
 		},
 		{name: "pruned", prepare: createFilled, provoke: pruneVolume, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr volume restore --kit"}},
 		{name: "retired", prepare: createFilled, provoke: pruneVolume, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr volume remove --node"}},
-		{name: "interrupted", prepare: createLarge, provoke: interruptRestore, code: quorum.CodeServiceHeld, follow: []string{restoreKeeping}, check: wantRestored},
+		{name: "interrupted", prepare: createLarge, provoke: interruptRestore, code: quorum.CodeServiceHeld, follow: []string{"swarmdr volume restore --keep-old --kit"}, check: wantRestored},
 		{
 			name: "live-label", prepare: createLive("--label swarmdr.backup.pause=false", false), code: quorum.CodeLiveDatabase,
 			follow: []string{"docker service update --detach --label-add --label-rm", backUp}, check: wantProtected,

@@ -95,7 +95,7 @@ func (r shareRig) runIncomplete(host string, flags ...string) (command, report s
 func testShareLostWithoutKeepOld(r shareRig) {
 	stray := r.loseShareWithWorker("spare3")
 	command, report := r.runIncomplete(r.Node("w1").DockerHost(), "--kit", r.kit())
-	remedy := printedCommand(r.VolumeRig, report, "swarmdr volume restore --keep-old --kit --on")
+	remedy := printedCommand(r.VolumeRig, report, "swarmdr volume restore --at --keep-old --kit --on")
 	r.Must(r.WithToken(strings.Fields(strings.Replace(remedy, "FILE", r.kit(), 1))[1:]...)...)
 	r.Succeed("m1", command)
 	r.wantRecovered(stray)
