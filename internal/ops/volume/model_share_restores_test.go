@@ -126,8 +126,8 @@ func (m *shareModel) noteRestored(c restoreCall, at location) {
 
 // mayFail allows a typed command to keep doubted data, and to name a time whose backups have expired.
 func (m *shareModel) mayFail(c restoreCall, err error, candidates []trueCopy) bool {
-	if !c.printed.IsZero() {
-		return false
+	if !c.printed.IsZero() { // the command for a skipped backup has the mounts of the typed one
+		return c.Suspect && len(c.Mounts) > 0 && errors.Is(err, ErrDoubtRemains)
 	}
 	if errors.Is(err, ErrDoubtRemains) {
 		return len(m.doubtedBy) > 0 || slices.ContainsFunc(m.inUse(c.service), m.hasLoss)

@@ -129,6 +129,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 				f.Problem = problem(f.Backup).Error()
 			default:
 				b.Name = f.Backup.Name()
+				b.Probation = f.Backup.Probation()
 				b.Local = new(localData(f.Backup))
 			}
 			chosen = append(chosen, b)

@@ -38,7 +38,7 @@ func TestAdviceOnTwoNodes(t *testing.T) {
 	})
 	r.subtest("moved", func(r *adviceRig) {
 		r.Succeed("m1", "docker service update --constraint-add node.hostname==m1 moved")
-		r.follow(advice{name: "moved", code: quorum.CodeDataSuspect, follow: []string{restoreKeeping, backUp}, check: func(r *adviceRig, name string) {
+		r.follow(advice{name: "moved", code: quorum.CodeDataSuspect, follow: []string{"swarmdr volume restore --at --from --keep-old --kit", backUp}, check: func(r *adviceRig, name string) {
 			r.WantFiles(r.VolumeDir("m1", name), r.files[name])
 			r.WantReleased(name, "m1")
 		}})

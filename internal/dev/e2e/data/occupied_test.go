@@ -1,6 +1,7 @@
 package data_test
 
 import (
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,7 +40,6 @@ func TestOtherFilesInPlaceOfTheBackup(t *testing.T) {
 	v.WaitFor("the service to move", func() bool { return strings.Contains(v.Succeed("m1", "docker ps"), "unpinned") })
 	written := v.Fill(v.VolumeDir("m1", "unpinned"))
 
-	const command = "swarmdr volume restore unpinned --on m1 --keep-old"
 	flags := []string{"--identity", v.Identity(), "--no-setup", "--worker", "w1=" + worker}
 	plan := v.Plan("m1", flags)
 	if text := v.Must(append([]string{"recover", "plan"}, flags...)...); !strings.Contains(text, "plan again with --keep-old") || !strings.Contains(text, "(on m1 since ") {
@@ -48,11 +48,15 @@ func TestOtherFilesInPlaceOfTheBackup(t *testing.T) {
 	run := e2e.RecoverRun(plan.Token, flags)
 	out, stderr, code := v.Try("m1", run...)
 	t.Log(stderr, out)
-	if code != 8 || !strings.Contains(out+stderr, command) {
+	if code != 8 {
 		t.Fatalf("got the exit code %d", code)
 	}
 	v.WantFiles(v.VolumeDir("m1", "unpinned"), written)
-	v.Must(v.Confirmed("unpinned", "--on", "m1", "--keep-old")...)
+	command := regexp.MustCompile(`swarmdr volume restore unpinned (--from w1 --on m1 --at \S+ --keep-old)`).FindStringSubmatch(out + stderr)
+	if command == nil {
+		t.Fatal("the run has printed no restore")
+	}
+	v.Must(v.Confirmed("unpinned", strings.Fields(command[1])...)...)
 	v.Must(run...)
 	v.WantFiles(v.VolumeDir("m1", "unpinned"), moved)
 	shared["/settings"] = v.ListFiles(v.VolumeDir("w1", "app"))["/settings"]
