@@ -41,7 +41,14 @@ func (h agentHost) admitAdmin(t *testing.T) {
 }
 
 // run types a command that must succeed, and returns all that the terminal has shown.
-func (o *operator) run(t *testing.T, h agentHost, command string) (screen string) {
+func (o *operator) run(t *testing.T, h agentHost, command string) string {
+	screen, err := h.converse(t, command, func(label, question string) string { return o.answer(t, label, question) })
+	require.NoError(t, err)
+	return screen
+}
+
+// converse types a command as admin on a terminal. A question is all output since the last answer.
+func (h agentHost) converse(t *testing.T, command string, answer func(label, question string) string) (screen string, err error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*tier.Timeout)
 	defer cancel()
 	cmd := h.command(ctx, "sh", "-c", asAdmin("script -qefc '"+command+"' /dev/null"))
@@ -60,12 +67,11 @@ func (o *operator) run(t *testing.T, h agentHost, command string) (screen string
 		n, err = output.Read(buffer)
 		screen += strings.ReplaceAll(string(buffer[:n]), "\r", "")
 		if prompt := promptPattern.FindStringSubmatch(screen[answered:]); prompt != nil {
-			fmt.Fprintln(keys, o.answer(t, prompt[1], screen[answered:]))
+			fmt.Fprintln(keys, answer(prompt[1], screen[answered:]))
 			answered = len(screen)
 		}
 	}
-	require.NoError(t, cmd.Wait())
-	return screen
+	return screen, cmd.Wait()
 }
 
 func (o *operator) answer(t *testing.T, label, question string) string {
