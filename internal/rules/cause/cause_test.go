@@ -44,6 +44,8 @@ func TestDiagnose(t *testing.T) {
 		{"no manager", nil, func(e *Evidence) { e.Dir, e.Config.LiveRestore = "", true }, "", ""},
 		{"stopped, and needed for the quorum", []quorum.Reach{up, down}, func(*Evidence) {}, "engine-stopped", ""},
 		{"all stopped", []quorum.Reach{down, down}, func(*Evidence) {}, "engine-stopped quorum-lost", ""},
+		{"failed without a quorum", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Inactive }, "engine-error quorum-lost", "swarmdr recover plan"},
+		{"failed, and needed for the quorum", []quorum.Reach{up, down}, func(e *Evidence) { e.State = Inactive }, "engine-error", "stop; start"},
 		{"survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Leaderless }, "quorum-lost", ""},
 		{"survivor that would not start again", []quorum.Reach{down, down}, func(e *Evidence) {
 			e.State, e.Config.LiveRestore = Leaderless, true

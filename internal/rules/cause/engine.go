@@ -134,6 +134,14 @@ func (e Evidence) engineError() *Cause {
 	case Inactive:
 		c.Text = "dockerd runs, but has not started the manager in " + e.Dir + ". Do not run `docker swarm init` or `join`."
 	}
+	if e.answers() && e.quorumLost() != nil { // as after a failed `docker swarm init --force-new-cluster`
+		c.Runbook = "quorum-lost"
+		c.Fixes = []Fix{
+			{"A restart alone cannot bring the quorum back. Plan a recovery, which changes nothing unless you agree.", []string{plan}},
+			{"If the other managers can return, start them first. Then correct what dockerd reports, if anything, and restart it.", e.restart()},
+		}
+		return c
+	}
 	c.Fixes = []Fix{{"Correct what dockerd reports, if anything, and restart it.", e.restart()}}
 	if e.LogCommand != "" {
 		c.Fixes = append(c.Fixes, Fix{"If it fails again, read its log.", []string{e.LogCommand}})
