@@ -9,7 +9,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
 // Serving is a swarm that has a leader and a quorum, as one of its managers lists it.
@@ -158,16 +157,14 @@ func (n Node) describeRole() string {
 func (n Node) alive() bool { return n.Reachable || (n.Ready && !n.Voter) }
 
 // successor returns the node under which the same host is in the swarm now, zero if there
-// is none. Host name and address must both match, because some machines share a host
-// name.
+// is none.
 func successor(nodes []Node, n Node) Node {
-	to, _ := find(nodes, func(o Node) bool {
-		return o.ID != n.ID && o.Ready && o.Hostname == n.Hostname && o.Host == n.Host
-	})
-	if n.Host == "" || n.Host == hostport.AllIPv4 {
-		return Node{}
-	}
+	to, _ := find(nodes, func(o Node) bool { return o.entry().Succeeds(n.entry()) })
 	return to
+}
+
+func (n Node) entry() quorum.NodeEntry {
+	return quorum.NodeEntry{ID: n.ID, Hostname: n.Hostname, Host: n.Host, Ready: n.Ready}
 }
 
 // oneNodePerHost returns one node ID for each host. A reinstalled host can have left several

@@ -188,7 +188,7 @@ func (f *survey) member(v quorum.Voter) Member {
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
 		Self: v.ID == f.self, AgentError: v.AgentError, AgentRemedy: v.AgentRemedy, NotSetUp: v.NotSetUp,
 		Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
-		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
+		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Successor: v.Successor, Skew: agent.skew,
 	}
 	if v.Facts == nil {
 		return m

@@ -73,6 +73,8 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 		return among(needStore...)
 	case quorum.CodeCause, quorum.CodeLocked, quorum.CodeHeld:
 		return r.IsUnreachable(cause.Subject) && among(quorum.CodeUnreachable) && r.Quorum.Voters-r.Quorum.Reachable == 1
+	case quorum.CodeStale:
+		return r.lacksOnlyRejoined() && among(quorum.CodeUnreachable, quorum.CodeEven)
 	case quorum.CodeUnreachable:
 		isAboutIt := f.Subject == "" || r.IsUnreachable(f.Subject)
 		return isAboutIt && (among(needManager...) || among(quorum.CodeDataNode))
@@ -93,6 +95,11 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 // IsUnreachable reports whether a host is a manager that is known to be unreachable.
 func (r *Report) IsUnreachable(hostname string) bool {
 	return slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Hostname == hostname && m.Reach == "unreachable" })
+}
+
+// lacksOnlyRejoined reports whether the host of each unreachable manager has joined again.
+func (r *Report) lacksOnlyRejoined() bool {
+	return !slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Reach == "unreachable" && m.Successor == "" })
 }
 
 func (r *Report) hasDataOn(service, hostname string) bool {

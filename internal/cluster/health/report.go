@@ -117,6 +117,8 @@ type Member struct {
 	CertificateNotAfter time.Time `json:"certificate_ends"`
 	// UnexpectedNode is the node that answers at its address instead.
 	UnexpectedNode string `json:"stranger,omitempty"`
+	// Successor is the node ID under which its host has joined again.
+	Successor string `json:"successor,omitempty"`
 	// Skew is a lower bound on how far its clock is ahead of ours.
 	Skew time.Duration `json:"skew_ns"`
 }

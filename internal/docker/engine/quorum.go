@@ -28,7 +28,9 @@ func (c *Client) Quorum(ctx context.Context) (quorum.View, error) {
 		ready := n.Status.State == swarm.NodeStateReady && n.Spec.Availability == swarm.NodeAvailabilityActive
 		switch {
 		case n.ManagerStatus != nil:
-			view.Voters = append(view.Voters, voter(n))
+			v := voter(n)
+			v.Successor = successorOf(n, list)
+			view.Voters = append(view.Voters, v)
 		case n.Spec.Role == swarm.NodeRoleManager:
 			view.StaleNodes = append(view.StaleNodes, quorum.StaleNode{
 				ID: n.ID, Name: sanitize.Text(n.Description.Hostname), Addr: n.Status.Addr, Ready: n.Status.State == swarm.NodeStateReady, Changed: n.UpdatedAt,
@@ -58,6 +60,18 @@ func downNodes(list []swarm.Node) (names []string) {
 		}
 	}
 	return names
+}
+
+func successorOf(old swarm.Node, list []swarm.Node) (id string) {
+	entry := func(n swarm.Node) quorum.NodeEntry {
+		return quorum.NodeEntry{ID: n.ID, Hostname: n.Description.Hostname, Host: n.Status.Addr, Ready: n.Status.State == swarm.NodeStateReady}
+	}
+	for _, n := range list {
+		if old.Status.State == swarm.NodeStateDown && entry(n).Succeeds(entry(old)) {
+			return n.ID
+		}
+	}
+	return ""
 }
 
 func voter(n swarm.Node) quorum.Voter {

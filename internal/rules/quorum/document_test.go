@@ -84,7 +84,7 @@ func codeSections() []codeSection {
 			{CodeEven, warning, "The number of managers is even, which tolerates no more failures than one manager fewer."},
 			{CodeTooMany, warning, f("There are more than %d managers, which slows down every write.", TooManyVoters)},
 			{CodeStaleNode, mild, "A stale node has the manager role but is not a raft member, so it has no vote. Advice while it is joining."},
-			{CodeStale, warning, "A raft member still has a vote, but another node responds at its address."},
+			{CodeStale, warning, "A raft member still has a vote, but its host has joined again, or another node responds at its address."},
 			{CodeZone, warning, "Losing one zone would lose the quorum, even with all managers running."},
 			{CodeZoneNow, mild, "With the current failures, losing one zone would lose the quorum. Advice during a planned restart."},
 			{CodeZoneless, advice, "A manager has no zone label, although others have one."},

@@ -17,6 +17,8 @@ func (v View) findNode(f *Findings, m Voter) {
 		if m.ID < other.ID {
 			f.AddFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses. Give each manager its original address, so that both votes count again", name, other.name())
 		}
+	} else if m.Successor != "" {
+		f.AddFor("manager-broken", StatusWarning, CodeStale, name, "%s has joined again as a new node, and its old entry still has a vote. Run `swarmdr recover plan` on a manager", name)
 	} else if m.UnexpectedNode != "" {
 		f.Add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
 	}

@@ -67,6 +67,8 @@ type Voter struct {
 	Tasks   int
 	// UnexpectedNode is the node that answers at its address instead.
 	UnexpectedNode string
+	// Successor is the ID under which its host has joined again.
+	Successor string
 	// NotBefore and NotAfter are the validity of the certificate on its port.
 	NotBefore, NotAfter time.Time
 	// Facts come from its agent. If they are nil, AgentError may have the reason.

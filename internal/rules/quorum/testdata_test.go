@@ -171,6 +171,8 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 		v.State = "down"
 	case "changed": // how long ago
 		v.Changed = now().Add(-span(t, value))
+	case "successor":
+		v.Successor = value
 	case "stranger":
 		v.UnexpectedNode = value
 	case "agent-error":
