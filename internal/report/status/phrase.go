@@ -65,7 +65,10 @@ func splitRemedy(text string) (problem, remedy string) {
 func usualRemedy(f quorum.Finding, down []string) string {
 	switch f.Code {
 	case quorum.CodeUnreachable:
-		return "Start " + cmp.Or(words.List(down), "the manager") + ". If the host is up, `swarmdr status` there shows the cause. " +
+		if len(down) == 0 {
+			return ""
+		}
+		return "Start " + words.List(down) + ". If the host is up, `swarmdr status` there shows the cause. " +
 			"If it is lost for good, on a working manager run `swarmdr recover plan`"
 	case quorum.CodeStore:
 		return "Check that the store is online or mounted, and that this host has access. To test it, run `swarmdr store check`"
@@ -84,7 +87,7 @@ func usualRemedy(f quorum.Finding, down []string) string {
 
 func (s view) unreachable() (hosts []string) {
 	for _, m := range s.Quorum.Managers {
-		if m.Reach == "unreachable" {
+		if m.Reach == "unreachable" && m.Successor == "" {
 			hosts = append(hosts, cmp.Or(m.Hostname, m.NodeID))
 		}
 	}

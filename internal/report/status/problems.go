@@ -134,6 +134,8 @@ func (s view) describe(e entry) []row {
 func (s view) repeats(root, effect quorum.Finding) bool {
 	isNodeFault := slices.Contains([]string{quorum.CodeNotSetUp, quorum.CodeAgent, quorum.CodeDataNode, quorum.CodeRestic}, root.Code)
 	switch effect.Code {
+	case quorum.CodeUnreachable, quorum.CodeEven:
+		return root.Code == quorum.CodeStale
 	case quorum.CodeAgent, quorum.CodeDataNode:
 		return effect.Subject != "" && (s.IsUnreachable(effect.Subject) || effect.Subject == root.Subject)
 	case quorum.CodeNoBackup, quorum.CodeUnprotected, quorum.CodeNoImageBackup: // the row Protected names the services
