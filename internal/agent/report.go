@@ -24,6 +24,7 @@ func (w *watcher) report() *health.Report {
 		r.Replaced = v
 	}
 	r.DemotedBy = w.a.sentry.current().DemotedBy
+	r.Partition = w.a.sentry.current().Partition
 	r.Local.Returned = w.a.returned.findings()
 	r.Autopilot = w.a.pilot.Status()
 	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes

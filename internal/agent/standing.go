@@ -169,6 +169,7 @@ func (s *sentry) watchManager(ctx context.Context, isRequested bool) {
 	if !works || s.hasSlept() || (isFirst && !r.HasSameTerm()) {
 		r.Presence = r.Presence.Interrupted()
 	}
+	s.noteIsolation(report)
 	isSilent := r.Presence.IsSilent()
 	isCutOff := s.hasLostStores()
 	isConfirmed := !isSilent
@@ -189,6 +190,16 @@ func (s *sentry) watchManager(ctx context.Context, isRequested bool) {
 		s.rememberListing(ctx)
 	}
 	s.save()
+}
+
+func (s *sentry) noteIsolation(report *health.Report) {
+	r := &s.record
+	if !s.isOverdue(report.At) {
+		r.Isolation = r.Isolation.Observed(report.Quorum.Reach(), report.At.Round(0))
+	}
+	if r.Isolation.Since.IsZero() {
+		r.Partition = nil
+	}
 }
 
 func (s *sentry) decideOrCutOff(ctx context.Context) (isConfirmed bool) {

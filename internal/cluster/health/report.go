@@ -47,6 +47,8 @@ type Report struct {
 	Replaced *replacement.Verdict `json:"replaced,omitempty"`
 	// DemotedBy is the result of replacement.DemotedBy.
 	DemotedBy string `json:"-"`
+	// Partition is set if the other managers had a quorum after this one had lost them.
+	Partition *replacement.Partition `json:"-"`
 
 	// storesAreFresh means that Stores were read after Local.Shipping.
 	storesAreFresh bool

@@ -92,6 +92,9 @@ func (c *check) decide(ctx context.Context, storeTimeout time.Duration) (isConfi
 	c.cluster = swarmdir.ClusterID(os.DirFS(c.Dir))
 	c.Anchor = cmp.Or(c.host.Config.Kit.Anchor, c.Anchor)
 	hasLeader := c.inspectHost(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	partition := c.SearchPartition(ctx, c.host, storeTimeout)
 	e.Managers = append(e.Managers, c.askManagers(ctx)...)
 	confirming := slices.IndexFunc(e.Managers, replacement.Answer.Confirms)
 	switch v := replacement.Decide(*e); {
@@ -109,6 +112,8 @@ func (c *check) decide(ctx context.Context, storeTimeout time.Duration) (isConfi
 	}
 	if c.Verdict = replacement.Decide(*e); c.Verdict != nil {
 		c.describeHost(c.Verdict)
+	} else { // a store that hangs must not delay a verdict
+		c.Partition = <-partition
 	}
 	c.Refuted = replacement.Refute(*e)
 	c.DemotedBy = replacement.DemotedBy(*e)

@@ -34,7 +34,8 @@ type Record struct {
 	Dir      string               `json:"swarm_dir"`
 	Presence replacement.Presence `json:"presence"`
 	// Term is the raft term when the host was last seen.
-	Term uint64 `json:"term,omitempty"`
+	Term      uint64                `json:"term,omitempty"`
+	Isolation replacement.Isolation `json:"isolation,omitzero"`
 	Known
 }
 
@@ -51,6 +52,8 @@ type Known struct {
 	// Refuted and DemotedBy are the results of replacement.Refute and replacement.DemotedBy.
 	Refuted   []string `json:"refuted,omitempty"`
 	DemotedBy string   `json:"demoted_by,omitempty"`
+	// Partition is the last result of SearchPartition.
+	Partition *replacement.Partition `json:"partition,omitempty"`
 	// Verdict is nil unless the host was replaced or removed.
 	Verdict *replacement.Verdict `json:"verdict,omitempty"`
 }
