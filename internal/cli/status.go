@@ -100,6 +100,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		fmt.Fprint(s.Out, above)
 		defer fmt.Fprint(s.Out, below)
 	}
+	partition := record.SearchPartition(ctx, h, health.RefreshTimeout)
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
@@ -117,6 +118,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	} else if err != nil {
 		return printCauses(s, o.format, err)
 	}
+	r.Partition = <-partition
 	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
 	summary.ConfigWarnings = configWarnings(h)
 	if services, err := r.Services(); err != nil {

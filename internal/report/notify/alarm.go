@@ -81,6 +81,8 @@ func (f finding) concerned(r *health.Report, text string) []string {
 		return nil
 	case among(quorum.CodeUnreachable):
 		return dataOn(r, text, hostnames(down)...)
+	case among(quorum.CodeLost) && r.MayBeCutOff():
+		return append([]string{describeUnreachable(down) + ".", describeOtherSide(r)}, dataOn(r, text, hostnames(down)...)...)
 	case among(quorum.CodeLost, quorum.CodeNoMargin, quorum.CodeZoneNow) && len(down) > 0:
 		return append([]string{describeUnreachable(down) + "."}, dataOn(r, text, hostnames(down)...)...)
 	case among(quorum.CodeUnchecked):
@@ -102,6 +104,13 @@ func (f finding) concerned(r *health.Report, text string) []string {
 		return []string{"This may affect the backups of " + words.ListSome(services, maxNames) + "."}
 	}
 	return affected(managers)
+}
+
+func describeOtherSide(r *health.Report) string {
+	if r.Partition != nil {
+		return r.Partition.Describe(r.Local.Hostname) + ". Check the network."
+	}
+	return "If they run, they may still have a quorum, so check there first."
 }
 
 func affected(managers []string) []string {

@@ -19,6 +19,8 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 		problem = s.describeUnreachable(down)
 	case f.Code == quorum.CodeNoMargin:
 		problem = "One more failure of a manager can stop the swarm's API"
+	case f.Code == quorum.CodeLost && s.MayBeCutOff():
+		problem = s.describeIsolation()
 	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
 		problem = "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
 	case quorum.IsOutage(f.Code):
@@ -33,6 +35,14 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 		remedy = usualRemedy(f, down)
 	}
 	return sentence(f.Subject, problem), commandsLast(sentence(f.Subject, remedy))
+}
+
+func (s view) describeIsolation() string {
+	if s.Partition != nil {
+		return s.Partition.Describe("this manager") + ". Check the network (port 2377/tcp), and start no recovery while they run"
+	}
+	return "This manager cannot reach a majority of the managers, so check there first. " +
+		"Unless they still have a quorum, the swarm cannot deploy services or replace failed tasks"
 }
 
 // commandsLast ends sentences with their command, which gets a line of its own on a terminal.

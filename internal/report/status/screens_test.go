@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -55,6 +56,11 @@ func threeDaysLater(s *status.Summary) {
 	s.Data.At = s.At
 }
 
+func addPartition(s *status.Summary) {
+	s.Partition = &replacement.Partition{Newest: replacement.Commit{Written: s.At}}
+	s.Partition.Since = s.At.Add(-time.Minute)
+}
+
 func TestScreens(t *testing.T) {
 	screens := map[string]status.Summary{
 		"300-services":         recorded(t, "healthy", growTo300("shop_db")),
@@ -65,6 +71,7 @@ func TestScreens(t *testing.T) {
 	} {
 		screens[name] = recorded(t, name)
 	}
+	screens["cut-off"] = recorded(t, "lost-quorum", addPartition)
 	for name, s := range screens {
 		text := s.Text(terminal.Screen{Columns: 100})
 		scenario.Golden(t, "testdata/screens/"+name+".txt", text)

@@ -88,6 +88,8 @@ func (d Verdict) Sentence() string {
 		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unchecked), count)
 	case !d.HasQuorum && d.View.IsSingle():
 		return "the only manager is down " + count
+	case d.mayBeCutOff():
+		return "this manager cannot reach a quorum " + count
 	case !d.HasQuorum:
 		return "the quorum is lost " + count
 	case d.leaderless() && d.View.Work != nil:
@@ -104,6 +106,12 @@ func (d Verdict) Sentence() string {
 		return "you cannot lose another manager " + count
 	}
 	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"), count)
+}
+
+// mayBeCutOff reports whether the observer runs, and the unreachable managers are enough for a quorum of their own.
+func (d Verdict) mayBeCutOff() bool {
+	self, _ := d.View.voter(d.View.Self)
+	return self.Reach == Reachable && d.Voters-d.Reachable-d.Unchecked >= d.Majority
 }
 
 func (m Voter) name() string { return sanitize.Text(cmp.Or(m.Hostname, m.ID)) }

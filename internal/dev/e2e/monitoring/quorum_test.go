@@ -175,7 +175,7 @@ func testQuorumLost(f *e2e.Fixture) {
 		f.Errorf("%+v", q.Quorum)
 	}
 	out, _, code := f.Try(asker, "quorum", "-o", "nagios")
-	want := "QUORUM CRITICAL - the quorum is lost (7 managers, 3 reachable, 4 needed); 4 managers unreachable"
+	want := "QUORUM CRITICAL - this manager cannot reach a quorum (7 managers, 3 reachable, 4 needed); 4 managers unreachable"
 	if code != 2 || !strings.HasPrefix(out, want) || strings.Count(out, "\n") != 1 || !strings.Contains(out, "| may_fail=0;1:;;0;3 reachable=3;7:;4:;0;7 ") {
 		f.Errorf("exit %d\n%s", code, out)
 	}
