@@ -108,7 +108,7 @@ func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, wo
 	if err != nil {
 		return err
 	}
-	return work(t, how, answered)
+	return withCutOffHint(o.command, s, work(t, how, answered))
 }
 
 func (o *recoverOptions) parse(stdin io.Reader, isEmptyHost bool) (how restore.Options, err error) {

@@ -95,7 +95,7 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 		answered()
 		q := r.Question
 		namesSnapshot := o.snapshot != "" && o.kitFile == ""
-		if q != nil && mayAsk && !how.NamesNodes() && !namesSnapshot {
+		if q != nil && mayAsk && !r.NamesNodes && !namesSnapshot {
 			return err
 		}
 		r.Question = nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -35,6 +36,10 @@ func summarizeProblem(p *recovery.Plan) string {
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
 		return "You asked to return the swarm to an earlier state."
+	case e.Snapshot != nil && e.HasSurvivor() && mayHaveQuorum(p):
+		return describeIsolation(e) + " The backups are newer than the log of " + e.Hostname + "."
+	case e.HasSurvivor() && mayHaveQuorum(p):
+		return describeIsolation(e)
 	case e.Snapshot != nil && e.HasSurvivor():
 		return fmt.Sprintf("The swarm has no quorum, and the backups are newer than the log of %s.", e.Hostname)
 	case e.Snapshot != nil:
@@ -44,17 +49,32 @@ func summarizeProblem(p *recovery.Plan) string {
 	case len(e.Peers) == 0:
 		return fmt.Sprintf("The only manager, %s, needs a recovery.", e.Hostname)
 	}
-	var unreachable []string
+	unreachable := unreachablePeers(e)
+	if len(unreachable) == 0 {
+		return "The swarm has lost its quorum."
+	}
+	return fmt.Sprintf("The swarm has lost its quorum. %s %s unreachable.", words.List(unreachable), words.Plural(len(unreachable), "is", "are"))
+}
+
+func unreachablePeers(e *recovery.Evidence) (unreachable []string) {
 	for _, peer := range e.Peers {
 		if !peer.Alive {
 			unreachable = append(unreachable, cmp.Or(peer.Hostname, peer.Addr))
 		}
 	}
-	if len(unreachable) == 0 {
-		return "The swarm has lost its quorum."
-	}
 	slices.Sort(unreachable)
-	return fmt.Sprintf("The swarm has lost its quorum. %s %s unreachable.", words.List(unreachable), words.Plural(len(unreachable), "is", "are"))
+	return unreachable
+}
+
+// mayHaveQuorum reports whether nothing is known about a majority of the managers.
+func mayHaveQuorum(p *recovery.Plan) bool {
+	peers := len(p.Evidence.Peers)
+	unknown := slices.DeleteFunc(slices.Clone(p.Fences), func(f recovery.Fence) bool { return f.By != "" && !f.OnTrust })
+	return peers > 0 && len(unknown) >= quorum.Majority(peers+1)
+}
+
+func describeIsolation(e *recovery.Evidence) string {
+	return fmt.Sprintf("%s cannot reach %s. Check there first whether they have a quorum.", e.Hostname, words.List(unreachablePeers(e)))
 }
 
 func brokenNames(p *recovery.Plan) (names []string) {

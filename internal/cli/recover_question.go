@@ -77,6 +77,9 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 		missing += " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
 	}
 	printOldNodes(b, q)
+	if q.HasQuorum { // otherwise the plan begins with that advice
+		printPartitionAdvice(b, q)
+	}
 	if !q.HasSurvivor {
 		b.paragraph("This host takes the place of " + q.Self.Name + ".")
 	}
@@ -129,6 +132,7 @@ func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)
 func (d *hostDialog) askHosts(q *restore.Question) error {
 	b := newSheet(d.s)
 	printOldNodes(b, q)
+	printPartitionAdvice(b, q)
 	fmt.Fprint(d.s.Err, b.String())
 	self := d.askSelf(q)
 	own := withoutPort(self.Addr)

@@ -17,6 +17,8 @@ import (
 type Report struct {
 	// Question is nil unless a host, an address or the kit is missing. It also accompanies a refusal that an answer may resolve.
 	Question *Question
+	// NamesNodes means that the options already answer a part of the question.
+	NamesNodes bool
 	// Unready has the names, as in the options, of the nodes whose hosts do not answer or fail their checks.
 	Unready []string
 
@@ -39,7 +41,15 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 		return r, err
 	}
 	e, err := t.gatherEvidence(ctx)
-	q := t.newQuestion(ctx, e, o)
+	otherSide, refusal := t.checkPartition(ctx, e, o)
+	if refusal != nil {
+		return r, refusal
+	}
+	answers := o.withoutFences(otherSide)
+	q := t.newQuestion(ctx, e, answers)
+	if q != nil && len(otherSide) > 0 && t.lacksKit(o) { // only the store has their last writes
+		q.NeedsKit = true
+	}
 	mayHideRefusals := err != nil
 	if err == nil {
 		r, err = t.report(ctx, e, o)
@@ -51,6 +61,7 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 	if q != nil && (err == nil || isAnswerable(err) || len(q.Nodes) == 0) {
 		r.Question = q
 	}
+	r.NamesNodes = answers.NamesNodes()
 	return r, err
 }
 

@@ -223,16 +223,22 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Args: run.Args, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,
 		CheckHosts: func(ctx context.Context, p *recovery.Plan) error {
+			if _, err := t.checkPartition(ctx, &p.Evidence, o); err != nil {
+				return err
+			}
 			return t.completePlan(ctx, p, t.data.Forecasts(p), o)
 		},
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
 			return t.setUp(ctx, j, h, o, run)
 		},
 	})
-	if j != nil && !j.Recovered().IsZero() && j.Plan.Evidence.Snapshot != nil {
+	if j == nil {
+		return nil, t.explainByPartition(ctx, o, err)
+	}
+	if !j.Recovered().IsZero() && j.Plan.Evidence.Snapshot != nil {
 		err = cmp.Or(t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID), err)
 	}
-	if j != nil && !j.Finished.IsZero() {
+	if !j.Finished.IsZero() {
 		t.noteReplaced(ctx, j, run.Progress)
 	}
 	return j, err
