@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -82,25 +84,16 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	}
 }
 
-// lacksAddr reports whether this host has lost the address of its voter. A host behind a NAT never had
-// that address. A sole manager is the leader even without the address.
+// lacksAddr reports whether this host has lost the address of its voter. A sole manager is the leader even without it.
 func (local Local) lacksAddr(self quorum.Voter) bool {
-	host, _, _ := net.SplitHostPort(self.Addr)
-	switch {
-	case isLocalAddr(host):
-		return false
-	case local.interfaceAddr != "":
-		return !isLocalAddr(local.interfaceAddr)
-	}
-	return self.Reach != quorum.Reachable
-}
-
-func isLocalAddr(host string) bool {
+	a := cause.Address{Advertised: cause.IPOf(self.Addr), Local: cause.IPOf(local.interfaceAddr), Reached: self.Reach == quorum.Reachable}
 	all, err := net.InterfaceAddrs()
-	return err != nil || slices.ContainsFunc(all, func(a net.Addr) bool {
-		ip, _, err := net.ParseCIDR(a.String())
-		return err == nil && ip.Equal(net.ParseIP(host))
-	})
+	for _, own := range all {
+		if prefix, err := netip.ParsePrefix(own.String()); err == nil {
+			a.Host = append(a.Host, prefix.Addr())
+		}
+	}
+	return err == nil && a.IsGone()
 }
 
 func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {

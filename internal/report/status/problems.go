@@ -106,7 +106,8 @@ func (s view) isDiagnosed(f quorum.Finding) bool {
 	case cause.Runbook(s.Causes) == "": // the manager still works
 		return f.Subject == s.Local.Hostname && f.Runbook == s.Causes[0].Runbook
 	}
-	return quorum.IsOutage(f.Code) || f.Runbook == s.Causes[0].Runbook
+	isOwnOutage := f.Code == quorum.CodeUnreachable && slices.Equal(s.unreachable(), []string{s.Local.Hostname})
+	return isOwnOutage || quorum.IsOutage(f.Code) || f.Runbook == s.Causes[0].Runbook
 }
 
 // describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.

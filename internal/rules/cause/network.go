@@ -39,14 +39,25 @@ func (e Evidence) addressGone() *Cause {
 		c.Evidence = append(c.Evidence, "If a NAT forwards that address to this host, this is not the cause.")
 	}
 	back := fmt.Sprintf("If %s still belongs to this host, bring up its interface or VPN, or add the address, also to the network configuration.", e.LostAddr)
-	c.Fixes = []Fix{e.thenRestart(back, add...), {Text: "If the address has changed permanently, follow the runbook."}}
-	if e.Verdict.Voters == 1 {
-		c.Fixes[1] = Fix{
-			"If the address has changed permanently and no other copy of this host runs, plan the move. Run the command that the plan prints.",
-			[]string{fmt.Sprintf("%s --advertise-addr %s --fenced %s", plan, next, sanitize.NameOrID(e.Verdict.View.Voters[0].Hostname, e.Self, 1))},
+	c.Fixes = []Fix{e.thenRestart(back, add...), e.moveTo(next)}
+	return c
+}
+
+func (e Evidence) moveTo(addr string) Fix {
+	const permanent = "If the address has changed permanently"
+	switch {
+	case e.Verdict.Voters == 1:
+		return Fix{
+			permanent + " and no other copy of this host runs, plan the move. Run the command that the plan prints.",
+			[]string{fmt.Sprintf("%s --advertise-addr %s --fenced %s", plan, addr, sanitize.NameOrID(e.Verdict.View.Voters[0].Hostname, e.Self, 1))},
+		}
+	case e.othersServe():
+		return Fix{
+			permanent + ", let this manager rejoin the others, which are a majority. Run the command that the plan prints. It needs an SSH login on a working manager.",
+			[]string{e.rejoinCommand() + " --advertise-addr " + addr},
 		}
 	}
-	return c
+	return Fix{permanent + ", plan the move. The plan asks for the address of each node.", []string{plan}}
 }
 
 func (e Evidence) addressLate() *Cause {
@@ -82,6 +93,10 @@ func (e Evidence) quorumLost() *Cause {
 		if v.ID != e.Self && v.Reach == quorum.Unreachable {
 			c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", cmp.Or(v.Hostname, v.ID), v.Addr))
 		}
+	}
+	if e.LostAddr.IsValid() {
+		c.Fixes = []Fix{{Text: "Their addresses may have changed too. `swarmdr status` on each shows why it is down."}}
+		return c
 	}
 	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, on this manager run `swarmdr recover plan`."})
 	return c

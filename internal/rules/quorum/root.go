@@ -19,7 +19,7 @@ func (d Verdict) Runbook() string {
 func CompareUrgency(a, b Finding) int {
 	switch {
 	case a.mayCauseOutage() && b.mayCauseOutage():
-		return 0
+		return cmp.Compare(a.outageOrder(), b.outageOrder())
 	case a.mayCauseOutage():
 		return -1
 	case b.mayCauseOutage():
@@ -31,9 +31,18 @@ func CompareUrgency(a, b Finding) int {
 // mayCauseOutage is true for a replaced swarm, a locked manager, a full disk or a changed address. These come first whatever
 // their severity, because fixing them may be enough.
 func (f Finding) mayCauseOutage() bool {
-	moved := f.Runbook == "new-addresses" && f.Status > StatusOK
 	diskFull := f.Code == CodeDisk && f.Status == StatusCritical
-	return moved || diskFull || f.Code == CodeSwarmReplaced || f.Code == CodeLocked
+	return f.isMove() || diskFull || f.Code == CodeSwarmReplaced || f.Code == CodeLocked
+}
+
+func (f Finding) isMove() bool { return f.Runbook == "new-addresses" && f.Status > StatusOK }
+
+// outageOrder puts a changed address first, because unlocking that manager would hang.
+func (f Finding) outageOrder() int {
+	if f.isMove() {
+		return 0
+	}
+	return 1
 }
 
 // IsOutage reports whether a code means that the swarm has no leader, or is not known to have one.
