@@ -13,11 +13,11 @@ var (
 	// ErrQuorumAlive is returned by NewPlan and Run: a majority of the voters is running, and a
 	// recovery would destroy their committed writes.
 	ErrQuorumAlive = errors.New("a majority of the managers is still running")
-	// ErrNoLeader is returned by NewPlan: a majority of the voters answers, and the
+	// ErrNoLeader is returned by NewPlan: a majority of the voters runs, and the
 	// survivor knows no leader. They elect one as soon as they reach each other.
 	ErrNoLeader = errors.New("the managers are reachable but have no leader")
-	// ErrRevivable is returned by NewPlan and Run: dockerd still runs with its log on unreachable
-	// managers, which would form a majority with the survivor.
+	// ErrRevivable is returned by NewPlan and Run: unreachable managers have their logs and addresses,
+	// and complete a majority if they are restarted or unlocked.
 	ErrRevivable = errors.New("the managers can be brought back without a recovery")
 	// ErrNothingToDo is returned by NewPlan when the survivor is a manager of a swarm
 	// that has its quorum.

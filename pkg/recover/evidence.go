@@ -43,6 +43,8 @@ type Evidence struct {
 	Managers []Manager `json:"managers"`
 	// NewWorkers are the hosts that replace lost workers. Their NodeID and Hostname identify the old nodes.
 	NewWorkers []Manager `json:"new_workers,omitempty"`
+	// RunningWorkers are the hosts that were named for lost workers, and still are those workers. They keep their data.
+	RunningWorkers []Manager `json:"running_workers,omitempty"`
 	// DataPath is the --data-path-addr of this manager, empty if it has none.
 	DataPath string `json:"data_path,omitempty"`
 	// Others report how far the logs of other managers go.
@@ -91,7 +93,8 @@ type Evidence struct {
 	hangs  bool   // dockerd runs and does not answer
 	listen string // the --listen-addr of this manager
 
-	addressGone        bool // the only manager lost its address, and no new one is given
+	addressGone        bool // this host lost its address, and no new one is given
+	addressChanged     bool // see AddressChanged
 	writesCertificates bool // the survivor is a CertificateWriter
 
 	// The sizes of a new raft snapshot and of the one on disk, 0 without a log.
@@ -156,9 +159,8 @@ type Manager struct {
 	logOf string // the node whose log its host has
 }
 
-// revivable means that unlocking or waiting may bring the manager back with its log: its dockerd runs
-// and has not left the swarm.
-func (m Manager) revivable() bool {
+// keepsLog means that its dockerd runs, has not left the swarm, and can still use its log.
+func (m Manager) keepsLog() bool {
 	return m.Error == "" && m.Status.State != StateInactive && !m.expired()
 }
 
@@ -250,27 +252,6 @@ func (e *Evidence) alive() []string {
 		if p.Alive && p.AnswersAs != "" {
 			names = append(names, fmt.Sprintf("%s (as node %s)", p.Hostname, p.AnswersAs))
 		} else if p.Alive {
-			names = append(names, p.Hostname)
-		}
-	}
-	return names
-}
-
-// revivable names the unreachable peers whose dockerd processes run with their old log.
-func (e *Evidence) revivable(abandoned []string) []string {
-	var names []string
-	isAbandoned := func(name, nodeID string) bool {
-		return slices.Contains(abandoned, name) || slices.Contains(abandoned, nodeID)
-	}
-	for _, m := range e.Managers {
-		unreachable := slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID && !p.Alive })
-		mayReturn := unreachable && !e.isCutOff(m) && m.revivable() && !e.hasExpired(m.NodeID)
-		if mayReturn && !isAbandoned(m.Name, m.NodeID) {
-			names = append(names, m.Name)
-		}
-	}
-	for _, p := range e.Peers {
-		if p.revivable() && !e.isNamed(p.NodeID) && !e.hasExpired(p.NodeID) && !isAbandoned(p.Hostname, p.NodeID) {
 			names = append(names, p.Hostname)
 		}
 	}

@@ -86,6 +86,7 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	e.queryWorkers(ctx, o.Workers)
+	e.keepRunningWorkers()
 	if _, capable := o.Survivor.(ServiceEditor); capable && o.ProtectServices {
 		if err := e.gatherServices(ctx, o); err != nil {
 			return nil, err
@@ -128,6 +129,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	}
 	e.checkOwnDir(ctx, o)
 	e.probeNewAddress(ctx, o.Prober, o.Advertise)
+	e.checkOwnAddress(ctx, o)
 	e.probeOrigin(ctx, o)
 	verified, err := e.readSettledLog(ctx, o.Key)
 	if err != nil {

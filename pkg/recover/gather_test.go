@@ -47,10 +47,10 @@ func TestGather(t *testing.T) {
 			t.Errorf("peers %s", got)
 		}
 		m1, m2 := e.Managers[0], e.Managers[1]
-		if m1.NodeID != s.oldID("m1") || m1.Addr != "10.99.0.11:2377" || m1.Status.State != StateInactive || m1.revivable() {
+		if m1.NodeID != s.oldID("m1") || m1.Addr != "10.99.0.11:2377" || m1.Status.State != StateInactive || m1.keepsLog() {
 			t.Errorf("%+v", m1)
 		}
-		if m2.Error == "" || m2.revivable() {
+		if m2.Error == "" || m2.keepsLog() {
 			t.Errorf("%+v", m2)
 		}
 		if len(s.calls) > 0 || fingerprint(t, s.swarm.Dir) != before {

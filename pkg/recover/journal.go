@@ -31,6 +31,8 @@ type Journal struct {
 	// LostIDs are those that the plan kept and the run could not.
 	Certified []string `json:"certified,omitempty"`
 	LostIDs   []string `json:"lost_ids,omitempty"`
+	// Redirected are the node IDs of the workers that have found the managers at their new addresses.
+	Redirected []string `json:"redirected,omitempty"`
 	// LeaderStopped means that the leader was stopped to test a failover, or is about to
 	// be. Unproven is why the planned failover was not tested.
 	LeaderStopped bool   `json:"leader_stopped,omitempty"`

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -16,8 +18,8 @@ var (
 	// dockerd or its agent answers at the old address. ErrQuorumAlive and ErrRevivable are in
 	// the same tree.
 	ErrStillRunning = errors.New("the only manager still runs at its old address")
-	// ErrAddressGone accompanies ErrNothingToDo or ErrRevivable if this host is the only manager
-	// and no longer has its address.
+	// ErrAddressGone is returned by NewPlan if this host or a named one no longer has its manager's address, and the
+	// options do not allow for that. The refusal that it explains, such as ErrNothingToDo, is in the same tree.
 	ErrAddressGone = errors.New("this host no longer has the manager's address")
 )
 
@@ -39,17 +41,49 @@ func (e *Evidence) OldHost() *Peer {
 	return e.Origin
 }
 
+// AddressChanged reports whether this host has its manager's log, but no longer the address in that log.
+func (e *Evidence) AddressChanged() bool { return e.addressChanged }
+
+// checkOwnAddress believes an operator who gives the old address again: NAT forwards it.
+func (e *Evidence) checkOwnAddress(ctx context.Context, o GatherOptions) {
+	isConfirmed := o.Advertise != "" && !e.isNewAddress(o.Advertise)
+	if isConfirmed || o.RewindTo != nil || len(e.Addrs) == 0 {
+		return
+	}
+	old := e.Contents.Address
+	settings, _ := nodedir.ReadSettings(e.Dir) // the rule works without them
+	a := cause.Address{Advertised: cause.IPOf(old), Local: cause.IPOf(settings.LocalAddr), Host: e.Addrs}
+	if len(e.Peers) == 0 { // it leads at any address, and its original may answer at the old one
+		e.addressChanged = a.IsGone()
+	} else {
+		e.addressChanged = a.HasChanged() && !e.Leads && o.Prober.Probe(ctx, []string{old})[0].NodeID != e.Contents.NodeID
+	}
+	e.addressGone = e.addressChanged && o.Advertise == ""
+}
+
+// HasMoved reports whether the host that is named for an unreachable voter lacks that voter's address. If a host
+// answers but does not list its addresses, it has moved if this host has.
+func (e *Evidence) HasMoved(m Manager) bool {
+	peer, isVoter := e.peerOf(m)
+	old := cause.IPOf(peer.Addr)
+	isBehindNAT := e.Snapshot == nil && !e.addressChanged && !isHere(e.Contents.Address, e.Addrs)
+	answersThere := peer.Alive || peer.Agent != nil || cause.IPOf(m.reachedAt()) == old
+	switch {
+	case !isVoter, answersThere, isBehindNAT:
+		return false
+	case len(m.Addrs) == 0:
+		return e.addressChanged && (m.Error == "" || m.hangs)
+	}
+	a := cause.Address{Advertised: old, Host: m.Addrs}
+	return a.HasChanged() || (e.addressChanged && a.IsGone())
+}
+
 // probeOrigin handles a sole manager whose own directory is on a host without its address. The host
 // may be a disk image of one that still runs.
 func (e *Evidence) probeOrigin(ctx context.Context, o GatherOptions) {
 	old := e.Contents.Address
 	if len(e.Peers) > 0 || o.RewindTo != nil || isHere(old, e.Addrs) {
 		return
-	}
-	if o.Advertise == "" {
-		// Behind NAT the advertised address was never on an interface, but the local one still is.
-		settings, _ := nodedir.ReadSettings(e.Dir)
-		e.addressGone = !isHere(settings.LocalAddr, e.Addrs)
 	}
 	if e.isNewAddress(o.Advertise) {
 		e.Origin = &Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname, Addr: old}
@@ -77,12 +111,34 @@ func (e *Evidence) describeAddressGone() string {
 		e.Hostname, old, strings.Join(own, ", "))
 }
 
-// explainAddressGone replaces the text of a refusal that calls the swarm healthy or merely locked.
+// explainAddressGone replaces the text of a refusal that calls this manager healthy, or expects it to come back.
 func (e *Evidence) explainAddressGone(err error) error {
-	if !e.addressGone || (!errors.Is(err, ErrNothingToDo) && !errors.Is(err, ErrRevivable)) {
+	var kinds []error
+	switch {
+	case len(e.Peers) == 0 && e.addressGone:
+		kinds = []error{ErrNothingToDo, ErrRevivable}
+	case len(e.Peers) > 0 && e.addressChanged:
+		kinds = []error{ErrMayReturn}
+		if len(e.alive()) >= e.majority() && (e.addressGone || len(e.Managers) == 0) {
+			kinds = append(kinds, ErrQuorumAlive, ErrNoLeader)
+		}
+	}
+	if !slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) }) {
 		return err
 	}
 	return &multiError{e.describeAddressGone(), []error{ErrAddressGone, err}}
+}
+
+// refuseMoved refuses to join managers at addresses that their hosts no longer have.
+func (e *Evidence) refuseMoved(names []string, kinds ...error) error {
+	if len(names) == 0 {
+		return nil
+	}
+	text := withVerb(names, "has a new address", "have new addresses")
+	if e.addressGone {
+		text = e.describeAddressGone() + ". " + text + " too"
+	}
+	return &multiError{text, append(kinds, ErrAddressGone)}
 }
 
 // refuseOldHost refuses while the only manager, or its agent, answers at its old address. An agent

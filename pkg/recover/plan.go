@@ -196,11 +196,8 @@ func refuse(e *Evidence, o PlanOptions) error {
 		}
 		return fmt.Errorf("%w: %s (the quorum is %d of %d)", ErrQuorumAlive, words.List(alive), e.majority(), len(e.Peers)+1)
 	}
-	revivable := e.revivable(o.Fenced)
-	if len(alive)+len(revivable) >= e.majority() {
-		return fmt.Errorf("%w: %s", ErrRevivable, words.List(revivable))
-	}
-	return nil
+	absent := e.absentees(o)
+	return cmp.Or(e.refuseReturn(absent, !e.addressChanged), e.refuseMoved(absent.moved))
 }
 
 // refuseOnly rejects recovery of a sole manager that is merely locked or starting. A

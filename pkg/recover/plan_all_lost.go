@@ -164,16 +164,7 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 	if serving := e.serving(); len(serving) > 0 {
 		return fmt.Errorf("%w: %s a leader", ErrQuorumAlive, withVerb(serving, "has", "have"))
 	}
-	var kept []string
-	for _, m := range e.Managers {
-		if m.revivable() && !e.isCutOff(m) && !slices.Contains(o.Fenced, m.Name) && !slices.Contains(o.Fenced, m.NodeID) {
-			kept = append(kept, m.Name)
-		}
-	}
-	if len(kept) > 0 {
-		return fmt.Errorf("%w: dockerd on %s is running and still has its log", ErrRevivable, words.List(kept))
-	}
-	return nil
+	return e.refuseKeptLogs(o)
 }
 
 // warnOtherDir names the swarm whose directory is renamed and kept on request.

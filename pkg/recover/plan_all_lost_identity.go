@@ -26,12 +26,16 @@ func (e *Evidence) runsHere() bool {
 	return e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && mayRunNode)
 }
 
-var errSharedID = errors.New("two hosts cannot share a node ID")
+// ErrSharedID is returned by NewPlan and Run while another host runs with the node ID that this host gets. ErrRevivable
+// is in the same tree, as in earlier releases.
+var ErrSharedID = errors.New("two hosts cannot share a node ID")
+
+func refuseSharedID(text string) error { return &multiError{text, []error{ErrSharedID, ErrRevivable}} }
 
 // refuseDuplicate refuses if another host runs with the node ID that this host gets.
 func refuseDuplicate(e *Evidence) error {
 	refuse := func(where string) error {
-		return fmt.Errorf("%w: %s is still running at %s. Stop it, because %w", ErrRevivable, e.Hostname, where, errSharedID)
+		return refuseSharedID(fmt.Sprintf("%s is still running at %s. Stop it, because %v", e.Hostname, where, ErrSharedID))
 	}
 	self := e.Snapshot.Manager
 	if self.Alive && !e.runsHere() {

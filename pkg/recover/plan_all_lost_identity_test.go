@@ -206,16 +206,16 @@ func TestAllLostAsOtherVoterRefuses(t *testing.T) {
 		want       error
 		host, addr string
 	}{
-		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, errSharedID, "m2", "10.99.0.13:2377"},
+		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, ErrSharedID, "m2", "10.99.0.13:2377"},
 		{"it answers at its old address", func(c *hostCase) {
 			c.leaveCertificateOf("m2")
 			c.at(addrOfNew)
 			c.answerAt(addrOfM2, "m2")
-		}, errSharedID, "m2", "10.99.0.12:2377"},
+		}, ErrSharedID, "m2", "10.99.0.12:2377"},
 		{"a named daemon is that node", func(c *hostCase) {
 			d := c.name("m1")
 			d.state, d.id = StatePending, c.ids["m2"]
-		}, errSharedID, "m2", "ssh://m1"},
+		}, ErrSharedID, "m2", "ssh://m1"},
 		{"force-new-cluster", func(c *hostCase) { c.o.Plan.Method = ForceNewCluster }, errForceKeepsID, "m3", ""},
 	} {
 		bubble(t, test.name, func(t *testing.T) {

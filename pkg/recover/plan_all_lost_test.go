@@ -187,7 +187,11 @@ func TestPlanAllLostRefuses(t *testing.T) {
 		{"a majority", func(e *Evidence, _ *PlanOptions) { e.Peers[0].Alive, e.Peers[1].Alive = true, true }, ErrQuorumAlive},
 		{"the manager itself", func(e *Evidence, _ *PlanOptions) { e.Snapshot.Manager.Alive = true }, ErrRevivable},
 		{"a leader", func(e *Evidence, _ *PlanOptions) { e.Managers[0].Leads = true }, ErrQuorumAlive},
-		{"a manager with its log", func(e *Evidence, _ *PlanOptions) { e.Managers[0].Status.State = StateLocked }, ErrRevivable},
+		{"a manager with its log", func(e *Evidence, _ *PlanOptions) { e.Managers[0].Status.State = StateLocked }, ErrLogPositionUnknown},
+		{"a majority with their logs", func(e *Evidence, _ *PlanOptions) {
+			e.Managers[0].Status.State = StateLocked
+			e.Managers[1].Status.State = StateLocked
+		}, ErrRevivable},
 		{"a swarm here", func(e *Evidence, _ *PlanOptions) { e.Leads = true }, ErrNothingToDo},
 		{"another swarm here", func(e *Evidence, _ *PlanOptions) { e.Engine.ClusterID = "other" }, ErrOtherSwarm},
 		{"a worker here", func(e *Evidence, _ *PlanOptions) { e.Engine.State = StateActive }, ErrOtherSwarm},

@@ -174,6 +174,8 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	}
 	requested := slices.Contains(o.Replace, m.Name) || slices.Contains(o.Replace, n.ID)
 	switch {
+	case m.Error != "" && e.HasMoved(m):
+		return b, e.refuseMoved([]string{m.Name}, ErrManagerUnreachable)
 	case m.Error != "":
 		return b, fmt.Errorf("dockerd on %s does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
 	case m.Status.ClusterID != "" && m.Status.ClusterID != e.Serving.ClusterID:
@@ -188,6 +190,8 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 		b.Why = "dockerd reports: " + m.Status.Error
 	case requested:
 		b.Why = "requested with --replace"
+	case e.HasMoved(m):
+		return b, e.refuseMoved([]string{m.Name}, ErrMayReturn)
 	default:
 		return b, fmt.Errorf("%w: %s is %s", ErrMayReturn, m.Name, strings.TrimSpace(m.Status.State+" "+m.Status.Error))
 	}

@@ -74,7 +74,8 @@ func (p *Plan) warnHeld(e *Evidence, peer *Peer) {
 // leaves every manager locked and unreachable.
 func (p *Plan) warnLocked() {
 	unverified := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.By == "" || f.By == FencedConfirmed })
-	if p.Evidence.Engine.State == StateLocked && unverified && p.Evidence.Origin == nil {
+	hasMoved := p.Evidence.addressChanged || slices.ContainsFunc(p.Evidence.Managers, p.Evidence.HasMoved)
+	if p.Evidence.Engine.State == StateLocked && unverified && p.Evidence.Origin == nil && !hasMoved {
 		p.Warnings = append(p.Warnings, "dockerd on this host is locked, and the unreachable managers may only be locked too. Run `swarmdr key unlock` on each of them first.")
 	}
 }

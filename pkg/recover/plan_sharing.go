@@ -174,7 +174,7 @@ func (e *Evidence) OldNodes() (all []OldNode) {
 			}
 		}
 		old.Services = e.servicesWithData(n.ID, needs[n.ID])
-		old.HasHost = slices.ContainsFunc(e.mapping(), func(h MappedHost) bool { return h.NodeID == n.ID })
+		old.HasHost = e.KeepsWorker(n.ID) || slices.ContainsFunc(e.mapping(), func(h MappedHost) bool { return h.NodeID == n.ID })
 		all = append(all, old)
 	}
 	slices.SortFunc(all, func(a, b OldNode) int {

@@ -17,7 +17,7 @@ import (
 // TestPlans runs the files in testdata. A file is comments and cases:
 //
 //	plan [method=M] [advertise=ADDR] [discard-tail] [fenced=NAME] [behind=NAME] [promote=NAME] [at=NAME=ADDR] [rebalance] [prove-failover]
-//	survivor m3 [autolock] [leads] [removed] [torn] [damaged] [expired] [commit-lags] [rewind] [external-ca] [tail=N] [addr=HOST:PORT] [engine=STATE] [node=ID] [version=VERSION] [host=ADDR] [room=BYTES] [own-dir=DIR] [fixed=WHY] [taken=ADDR]
+//	survivor m3 [autolock] [leads] [moved] [removed] [torn] [damaged] [expired] [commit-lags] [rewind] [external-ca] [tail=N] [addr=HOST:PORT] [engine=STATE] [node=ID] [version=VERSION] [host=ADDR] [room=BYTES] [own-dir=DIR] [fixed=WHY] [taken=ADDR]
 //	snapshot VERSION
 //	peer NAME[=HOST] alive|silent|foreign|OTHER-NODE-ID [ZONE]
 //	manager NAME down|stopped|leads|STATE [daemon=ADDR] [host=ADDR] [version=VERSION] [named=HOST] [url=URL]
@@ -169,6 +169,8 @@ func parseSurvivor(t *testing.T, words []string, e *Evidence) {
 			e.Engine.Engine = value
 		case "rewind":
 			e.Rewind = &Rewind{Index: 40, Last: 100, Changes: Changes{Lost: []ObjectRef{{raftlog.KindNode, "id-w9", "w9"}}}}
+		case "moved":
+			e.addressChanged = true
 		case "torn":
 			e.Torn = true
 		case "damaged":

@@ -42,7 +42,7 @@ func (r *run) correct(ctx context.Context, args []string) error {
 		}
 	}
 	for _, d := range r.o.Gather.Workers {
-		if !e.isOwnNode(d) {
+		if !e.isOwnNode(d) && !e.KeepsWorker(d.Name) {
 			err = errors.Join(err, c.setHost(ctx, d, e.NewWorkers))
 		}
 	}

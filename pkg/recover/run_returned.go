@@ -82,7 +82,7 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	var names []string
 	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
 		if self := e.Contents.NodeID; e.Snapshot != nil && ((p.Alive && p.NodeID == self) || p.AnswersAs == self) {
-			return fmt.Errorf("%w: %s is running again, and two hosts cannot share a node ID. Stop the manager at %s", ErrRevivable, e.Hostname, p.Addr)
+			return refuseSharedID(fmt.Sprintf("%s is running again, and %v. Stop the manager at %s", e.Hostname, ErrSharedID, p.Addr))
 		}
 		if p.Alive {
 			names = append(names, p.Hostname)

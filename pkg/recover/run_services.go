@@ -234,6 +234,9 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.noteConnectedWorkers(nodes, excused); err != nil {
+		return err
+	}
 	split, restarting, err := r.mergeGossip(ctx)
 	if err != nil {
 		return err

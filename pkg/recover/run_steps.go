@@ -85,7 +85,7 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
 	StepStart:       func(r *run, ctx context.Context, _ Step) error { return r.startRecovered(ctx) },
 	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
-	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compare(ctx) },
+	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compareAndRedirect(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },
 	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.removeUnreachablePeers(ctx) },
 	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verify(ctx) },
