@@ -178,7 +178,7 @@ func repeatFlags(c, next *cobra.Command) string {
 			return
 		}
 		values := valuesOf(f)
-		if f.Value.Type() == "stringSlice" {
+		if f.Value.Type() == "stringSlice" && len(values) > 0 {
 			values = []string{strings.Join(values, ",")}
 		}
 		for _, value := range values {

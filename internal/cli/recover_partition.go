@@ -19,6 +19,10 @@ func withCutOffHint(c *cobra.Command, s *terminal.Streams, err error) error {
 		return err
 	}
 	command := "swarmdr recover plan --fenced " + shellQuote(strings.Join(refusal.Unfenced, ",")) + repeatFlags(c, newRecoverPlanCommand(s))
+	if refusal.AddressChanged {
+		return hinted{err, fmt.Sprintf("plan on %s, whose logs are newer, and answer with the new addresses. Only if they are lost, and stay off, run `%s`",
+			strings.Join(refusal.Unreachable, " or "), command)}
+	}
 	return hinted{err, fmt.Sprintf("check %s first, with `swarmdr status` there. If they run, repair the network between the managers (port 2377/tcp), "+
 		"and this manager returns by itself. Only if they have been lost since, and stay off, run `%s`", words.List(refusal.Unreachable), command)}
 }

@@ -99,6 +99,10 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 			return err
 		}
 		r.Question = nil
+		if o.offersRun && isForDialog(r.Move) {
+			return err
+		}
+		err = o.withNextPlan(err, r.Move, repeatFlags(c, c))
 		if err == nil { // the printed commands must read the same backups
 			pinFlag(c, "store", r.Source.URL)
 			pinFlag(c, "timeline", r.Source.Latest.Timeline)

@@ -163,6 +163,7 @@ func isNotable(p *recovery.Plan, step recovery.Step) bool {
 // printLater lists what the run leaves to the operator.
 func printLater(b *sheet, p *recovery.Plan) {
 	e := &p.Evidence
+	redirected := printRedirected(b, p)
 	var newHosts, expired []string
 	for _, h := range e.HostSettings {
 		if mapped, _ := p.HostOf(h.NodeID); !mapped.IsHere() {
@@ -174,7 +175,7 @@ func printLater(b *sheet, p *recovery.Plan) {
 	} else if len(newHosts) > 0 {
 		b.fieldf("Later", "Update the DNS names and load balancers for %s, unless the address stays.", b.list(newHosts))
 	}
-	printWorkers(b, "Later", p)
+	printWorkers(b, "Later", p, redirected)
 	printPromotions(b, "Later", p)
 	for _, n := range e.ExpiredNodes {
 		if !n.Manager {
@@ -190,12 +191,25 @@ func printLater(b *sheet, p *recovery.Plan) {
 	printConstraints(b, p)
 }
 
+// printRedirected names the workers that still run, and returns the node IDs of those that the run redirects.
+func printRedirected(b *sheet, p *recovery.Plan) (ids []string) {
+	for _, w := range p.Evidence.RunningWorkers {
+		text := w.Hostname + " still runs, and keeps its node ID and its data."
+		if len(p.NewAddresses()) > 0 && strings.HasPrefix(w.Host, "ssh://") {
+			text += " The run redirects it."
+			ids = append(ids, w.NodeID)
+		}
+		b.field("Workers", text)
+	}
+	return ids
+}
+
 // printWorkers explains how workers find managers that have moved. If the addresses are
 // unchanged, workers reconnect by themselves.
-func printWorkers(b *sheet, label string, p *recovery.Plan) {
+func printWorkers(b *sheet, label string, p *recovery.Plan, redirected []string) {
 	var names []string
 	for _, w := range p.Evidence.Workers {
-		if !p.Evidence.Replaces(w.NodeID) {
+		if !p.Evidence.Replaces(w.NodeID) && !slices.Contains(redirected, w.NodeID) {
 			names = append(names, w.Hostname)
 		}
 	}

@@ -132,7 +132,7 @@ func printNextSteps(b *sheet, j *recovery.Journal) {
 		}
 	}
 	if !slices.ContainsFunc(j.Problems, func(p recovery.Problem) bool { return strings.Contains(p.Remedy, workerCommand(&j.Plan)) }) {
-		printWorkers(b, "To do", &j.Plan)
+		printWorkers(b, "To do", &j.Plan, j.Redirected)
 	}
 	printPromotions(b, "To do", &j.Plan)
 }

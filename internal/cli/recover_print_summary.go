@@ -36,6 +36,8 @@ func summarizeProblem(p *recovery.Plan) string {
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
 		return "You asked to return the swarm to an earlier state."
+	case e.AddressChanged() && len(e.Peers) > 0:
+		return fmt.Sprintf("%s has a new address, and cannot reach %s at the old ones.", e.Hostname, words.List(unreachablePeers(e)))
 	case e.Snapshot != nil && e.HasSurvivor() && mayHaveQuorum(p):
 		return describeIsolation(e) + " The backups are newer than the log of " + e.Hostname + "."
 	case e.HasSurvivor() && mayHaveQuorum(p):

@@ -175,7 +175,7 @@ func TestPrintWorkers(t *testing.T) {
 	p.Evidence.Contents.Address = "10.0.0.3:2377"
 	p.Evidence.Workers = []recovery.Worker{{Hostname: "w1"}, {Hostname: "w2"}}
 	var b sheet
-	printWorkers(&b, "Later", p)
+	printWorkers(&b, "Later", p, nil)
 	const want = `Later      Workers know only the old addresses. Copy the swarmdr binary to w1 and w2, and run this there:
              swarmdr recover worker --managers 10.0.9.3:2377
 `

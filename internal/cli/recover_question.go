@@ -53,8 +53,15 @@ func placeholderOf(n recovery.OldNode) string {
 	return "ADDRESS_" + regexp.MustCompile(`[^A-Z0-9]+`).ReplaceAllString(strings.ToUpper(n.Name), "_")
 }
 
+func hostFlag(n recovery.OldNode) string {
+	return " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
+}
+
 // formatQuestion lists the old nodes, and ends with the command that gives each of them a host. hasAs means that flags has --as.
 func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasAs bool) string {
+	if q.OldAddress != "" {
+		return formatMoveQuestion(s, q, flags)
+	}
 	b := newSheet(s)
 	var missing string
 	if q.NeedsKit {
@@ -74,7 +81,7 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 		missing += " --fenced " + shellQuote(q.Self.Name)
 	}
 	for _, n := range q.Open() {
-		missing += " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
+		missing += hostFlag(n)
 	}
 	printOldNodes(b, q)
 	if q.HasQuorum { // otherwise the plan begins with that advice
@@ -99,6 +106,9 @@ func whyKit(q *restore.Question) string {
 	if len(q.Nodes) == 0 {
 		return "This host is in no swarm. If a manager is left, use `swarmdr recover plan` there. Otherwise you need the recovery kit."
 	}
+	if q.OldAddress != "" {
+		return "If a host has lost its disk, you need the recovery kit to restore its data."
+	}
 	return "To restore the data of the lost nodes, you need the recovery kit."
 }
 
@@ -121,6 +131,7 @@ type hostDialog struct {
 	question   *restore.Question
 	ownAddress string
 	answers    []*hostAnswer
+	moves      []*restore.Move
 }
 
 func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
@@ -132,7 +143,11 @@ func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)
 func (d *hostDialog) askHosts(q *restore.Question) error {
 	b := newSheet(d.s)
 	printOldNodes(b, q)
-	printPartitionAdvice(b, q)
+	if q.OldAddress != "" {
+		b.paragraph(describeOldAddress(q))
+	} else {
+		printPartitionAdvice(b, q)
+	}
 	fmt.Fprint(d.s.Err, b.String())
 	self := d.askSelf(q)
 	own := withoutPort(self.Addr)
@@ -140,7 +155,7 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 		own = q.OwnAddress
 	}
 	if q.NeedsAddress {
-		own = d.askAddress(q.OwnAddress)
+		own = d.askAddress("this host", q.OwnAddress)
 		d.set("advertise-addr", own)
 	}
 	if q.NeedsFence {
@@ -152,6 +167,9 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 	for _, n := range q.Nodes {
 		if n.NodeID != self.NodeID {
 			a := &hostAnswer{OldNode: n, text: "none"}
+			if n.Manager && q.OldAddress != "" { // it probably runs, and has newer data than its backups
+				a.text = ""
+			}
 			d.answers = append(d.answers, a)
 			d.askHost(a)
 		}
@@ -170,12 +188,12 @@ func (d *hostDialog) askSelf(q *restore.Question) recovery.OldNode {
 	return q.Self
 }
 
-func (d *hostDialog) askAddress(guess string) string {
+func (d *hostDialog) askAddress(hostname, guess string) string {
 	label := "IP address"
 	if guess != "" {
 		label += " [" + guess + "]"
 	}
-	for question := "At which address will the other nodes reach this host?"; d.err == nil; question = "That is not an IP address." {
+	for question := "At which address will the other nodes reach " + hostname + "?"; d.err == nil; question = "That is not an IP address." {
 		if answer := cmp.Or(d.prompt(d.c.Context(), question, label), guess); net.ParseIP(answer) != nil {
 			return answer
 		}
@@ -229,6 +247,11 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 		r, err := plan()
 		unready := d.answersFor(r.Unready)
 		switch {
+		case isForDialog(r.Move):
+			d.takeMove(r.Move)
+			continue
+		case errors.Is(err, recovery.ErrAddressGone):
+			return nil, err
 		case errors.Is(err, restore.ErrHostsNotReady), errors.Is(err, recovery.ErrManagerUnreachable):
 			fmt.Fprintf(d.s.Err, "%v\n\n", err)
 		case errors.Is(err, recovery.ErrOtherSwarm) && len(d.otherHosts()) > 0:

@@ -43,6 +43,9 @@ func hostQuestion(q *restore.Question, a *hostAnswer) string {
 	} else {
 		question += `"here" for this host.`
 	}
+	if q.OldAddress != "" || (q.HasSurvivor && a.Manager) {
+		question += " If it only has a new address, answer with that, and it keeps its data."
+	}
 	if q.HasQuorum {
 		question += ` "skip" leaves the node as it is.`
 	}
@@ -51,6 +54,9 @@ func hostQuestion(q *restore.Question, a *hostAnswer) string {
 
 // hostLabel shows what Enter does.
 func (d *hostDialog) hostLabel(a *hostAnswer) string {
+	if a.text == "" {
+		return "Host"
+	}
 	effect := ""
 	switch url, _ := d.urlFor(a.OldNode, a.text); { // that answer was accepted before
 	case url == sshURL(d.ownAddress):
@@ -73,6 +79,9 @@ func (d *hostDialog) askHost(a *hostAnswer) {
 			continue
 		}
 		a.isRepeated = url == a.url
+		if !a.isRepeated {
+			d.forgetMove(a.Name)
+		}
 		a.text, a.url = text, url
 		if url == "" && a.Manager && !d.question.HasQuorum {
 			d.set("fenced", a.Name)
@@ -85,6 +94,8 @@ func (d *hostDialog) askHost(a *hostAnswer) {
 // urlFor returns "" for an answer that gives the node no host.
 func (d *hostDialog) urlFor(n recovery.OldNode, answer string) (string, error) {
 	switch {
+	case answer == "":
+		return "", errors.New("it is empty")
 	case answer == "here", answer == "none" && survivorTakes(d.question, n):
 		return sshURL(d.ownAddress), nil
 	case answer == "none", answer == "skip":

@@ -17,6 +17,8 @@ import (
 type CutOffError struct {
 	// Unreachable names those managers, and Unfenced the ones that the operator has yet to fence.
 	Unreachable, Unfenced []string
+	// AddressChanged means that this manager cannot return by itself.
+	AddressChanged bool
 
 	evidence string
 }
@@ -42,7 +44,10 @@ func (t *Target) checkPartition(ctx context.Context, e *recovery.Evidence, o Opt
 	if partition == nil {
 		return nil, nil
 	}
-	refusal := CutOffError{evidence: partition.Describe("this manager")}
+	refusal := CutOffError{evidence: partition.Describe("this manager"), AddressChanged: e.AddressChanged()}
+	if refusal.AddressChanged {
+		refusal.evidence = "this host no longer has the address " + e.Contents.Address + ", and " + refusal.evidence
+	}
 	nodes := e.OldNodes()
 	for _, p := range lost {
 		node, _ := find(nodes, func(n recovery.OldNode) bool { return n.NodeID == p.NodeID })

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -30,6 +31,8 @@ type Question struct {
 	// OwnAddress is set if this host has only one address that other hosts could reach. For a survivor, it
 	// is an address that names this host.
 	OwnAddress string
+	// OldAddress is set for a survivor whose address has changed. The other nodes may then have moved too.
+	OldAddress string
 }
 
 // Open returns the other nodes that have no host yet.
@@ -51,8 +54,10 @@ func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, o Option
 	switch {
 	case e == nil && o.Snapshot.Name == "" && t.Kit() == nil && !t.gather.DirUnverified && t.IsEmptyHost():
 		return &Question{NeedsKit: true}
-	case e == nil, e.Rewind != nil, e.Snapshot != nil && e.Leads:
+	case e == nil, e.Rewind != nil, e.Snapshot != nil && e.Leads && e.Snapshot.Running == nil:
 		return nil
+	case e.AddressChanged() && !o.NamesNodes():
+		return t.moveQuestion(e, o)
 	case e.Serving != nil && !e.Leads: // this manager must rejoin first
 		return nil
 	case e.HasSurvivor():
@@ -83,14 +88,29 @@ func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o 
 	if own, err := netip.ParseAddrPort(e.Contents.Address); err == nil && slices.Contains(e.Addrs, own.Addr()) {
 		q.OwnAddress = own.Addr().String()
 	}
-	hasKey := t.Kit() != nil || len(o.Snapshot.Identities.Files) > 0
-	hasBackups := slices.ContainsFunc(q.Nodes, func(n recovery.OldNode) bool { return t.data.HasBackupsFor(n.NodeID) })
-	hasLostShare := len(e.LostNodes()) > 0 && t.data.HasLostShare()
-	q.NeedsKit = !hasKey && (hasBackups || hasLostShare)
+	q.NeedsKit = t.needsKit(e, q.Nodes, o)
 	if !q.NeedsKit && len(q.Open()) == 0 {
 		return nil
 	}
 	return q
+}
+
+// moveQuestion returns nil unless this host must be the first manager at a new address, and others are to follow.
+func (t *Target) moveQuestion(e *recovery.Evidence, o Options) *Question {
+	if len(alivePeers(e))+1 >= majorityOf(e) {
+		return nil
+	}
+	return &Question{
+		Nodes: e.LostNodes(), HasSurvivor: true, NeedsKit: t.needsKit(e, e.LostNodes(), o), Cluster: e.Contents.ClusterID,
+		NeedsAddress: true, OwnAddress: onlyAddress(e.Addrs), OldAddress: cause.IPOf(e.Contents.Address).String(),
+	}
+}
+
+func (t *Target) needsKit(e *recovery.Evidence, nodes []recovery.OldNode, o Options) bool {
+	hasKey := t.Kit() != nil || len(o.Snapshot.Identities.Files) > 0
+	hasBackups := slices.ContainsFunc(nodes, func(n recovery.OldNode) bool { return t.data.HasBackupsFor(n.NodeID) })
+	hasLostShare := len(e.LostNodes()) > 0 && t.data.HasLostShare()
+	return !hasKey && (hasBackups || hasLostShare)
 }
 
 func mayLackSomething(e *recovery.Evidence, n recovery.OldNode) bool {

@@ -19,6 +19,8 @@ type Report struct {
 	Question *Question
 	// NamesNodes means that the options already answer a part of the question.
 	NamesNodes bool
+	// Move is nil unless the options do not allow for a changed address.
+	Move *Move
 	// Unready has the names, as in the options, of the nodes whose hosts do not answer or fail their checks.
 	Unready []string
 
@@ -58,6 +60,10 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 	if mayHideRefusals && e != nil && q != nil {
 		err = errors.Join(err, t.furtherRefusals(ctx, e, q, o))
 	}
+	if replaced := t.explainReplacedSwarm(ctx, e, o, err); replaced != nil {
+		return r, replaced
+	}
+	r.Move = newMove(e, o)
 	if q != nil && (err == nil || isAnswerable(err) || len(q.Nodes) == 0) {
 		r.Question = q
 	}

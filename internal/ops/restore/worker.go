@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
@@ -58,6 +59,17 @@ func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recove
 	}
 	err = rejoinGossip(ctx, h, outage, r, o.Restart)
 	return r, errors.Join(err, outage.Containers().Finish(ctx))
+}
+
+var _ recovery.WorkerRedirector = overlay{}
+
+func (o overlay) RedirectWorker(ctx context.Context, name string, managers []string) error {
+	w, isNamed := find(o.target.workers, func(w host.Manager) bool { return w.Name == name })
+	if !isNamed || !isSSH(w.Client.Host()) {
+		return errors.New("its host is not named with an ssh:// URL")
+	}
+	var result recovery.RedirectResult
+	return engine.RemoteSwarmdr(ctx, w.Client.Host(), nil, &result, "recover", "worker", "--output", "json", "--managers", strings.Join(managers, ","))
 }
 
 // ErrOutsideGossip means that the worker knows its managers, but that overlay networks do not connect it with them.
