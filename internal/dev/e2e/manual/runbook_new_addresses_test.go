@@ -38,9 +38,15 @@ func severalHaveNewAddresses(t *testing.T) {
 	r.At("Confirm the problem", "swarmdr quorum").Code = 2
 	r.At("Confirm the problem", "ip").Said = []string{"10.99.0.201/24"}
 	const several = "What to do/Several managers"
-	runsTwice(r, several)
+	r.At(several, "swarmdr recover run").Code = 8
 	r.At("Verify the result", "docker node inspect").Said = []string{"10.99.0.201:2377"}
-	r.Follow("Confirm the problem", several, "Verify the result")
+	r.Follow("Confirm the problem", several, "What to do/Workers")
+	repeated := r.Succeed("m1", fmt.Sprintf("swarmdr recover run --confirm %s --advertise-addr %s --fenced %s %s %s",
+		r.Words["TOKEN"], r.Words["ADDRESS"], r.Words["LOST"], r.Words["MANAGERS"], r.Words["NEWADDRESSES"]))
+	if strings.Contains(repeated, "recover worker") {
+		t.Errorf("the worker is back, but the run says:\n%s", repeated)
+	}
+	r.Follow("Verify the result")
 	wantManagers(r, "m1")
 	r.WantSecrets("m2", acked)
 	r.WantReady("m1", "w1")
