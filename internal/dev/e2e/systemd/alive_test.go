@@ -37,6 +37,7 @@ type aliveRow struct {
 // No name is part of another, so that -run TestAlive/NAME/on_m1 selects one run.
 var aliveRows = slices.Concat(
 	partitionRows,
+	addressRows,
 	triedRemedyRows,
 )
 
