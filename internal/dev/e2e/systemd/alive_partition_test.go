@@ -38,7 +38,7 @@ func cutOffThird(t *testing.T, s *aliveSwarm) {
 
 // awaitIsolation also waits for the margin for clocks.
 func awaitIsolation(t *testing.T, s *aliveSwarm) {
-	s.hosts[2].await(t, "the agent notices the loss", "grep isolation /var/lib/swarmdr/presence.json && sleep 15")
+	s.hosts[2].await(t, "the agent notices the loss", "grep isolation /var/lib/swarmdr/state/presence.json && sleep 15")
 	s.seeStatus(t, 2, "cannot reach a quorum")
 }
 
