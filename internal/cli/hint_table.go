@@ -105,7 +105,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrNotFenced, exitRefused, "an unreachable manager may still be running. Stop or isolate each one, then confirm that with --fenced NAME,NAME. Or connect to its dockerd with --manager"},
 		{recovery.ErrBehind, exitRefused, "acknowledged writes may exist only in the newer log, so recover on that manager. To discard that log, add --behind NAME"},
 		{recovery.ErrLogPositionUnknown, exitRefused, "acknowledged writes may exist only in that log. Run `swarmdr recover evidence -o json` on that manager and pass the output with --survivor FILE. With its agent, or an ssh:// address in --manager, swarmdr does that for you. To discard that log without reading it, add --behind NAME"},
-		{recovery.ErrMayReturn, exitRefused, "start dockerd on that manager and unlock it. If dockerd exits at every start, as after a rollback to a VM snapshot, rejoin the manager with --replace NAME"},
+		{recovery.ErrMayReturn, exitRefused, "if that manager runs and is unlocked, repair the network between the managers (port 2377/tcp). Otherwise start dockerd on that manager and unlock it. If dockerd exits at every start, as after a rollback to a VM snapshot, rejoin the manager with --replace NAME"},
 		{recovery.ErrCostsQuorum, exitRefused, "bring other managers back first. `swarmdr quorum` shows which are unreachable"},
 		{recovery.ErrNodeIDInUse, exitRefused, "run `docker swarm leave --force` on the host that has the wrong certificate, then plan again"},
 		{recovery.ErrUnusedAddress, exitFailed, "--advertise-addr sets the address of this host, and --manager-addr sets the address of another manager that rejoins"},
