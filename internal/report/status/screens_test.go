@@ -42,6 +42,7 @@ func growTo300(service string) func(*status.Summary) {
 		backup := d.Services[slices.IndexFunc(d.Services, func(b health.DataBackup) bool { return b.Service == service })]
 		for i := 1; len(d.Protection) < 300; i++ {
 			name := fmt.Sprintf("site%03d_app", i)
+			backup.RestoreRemedy = strings.ReplaceAll(backup.RestoreRemedy, backup.Service, name)
 			verdict.Service, backup.Service = name, name
 			d.Protection = append(d.Protection, verdict)
 			d.Services = append(d.Services, backup)
