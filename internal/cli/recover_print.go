@@ -49,7 +49,7 @@ func (v planScreen) print(s *terminal.Streams) error {
 		printPlanEvidence(b, p)
 	}
 	b.gap()
-	if v.question == "" || len(p.Mapping) > 1 {
+	if len(p.Mapping) > 1 || (len(p.Mapping) == 1 && v.question == "") {
 		v.printHosts(b)
 	}
 	if p.Token != "" && !v.offersRun {

@@ -18,7 +18,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	if _, err := v.Evidence.Requirements(); err != nil {
 		return []string{"It is not known which data is lost, because the services cannot be read."}
 	}
-	var restored, replaced, lacking, unchecked, unplaced, moved, movedWithoutBackup []string
+	var restored, replaced, lacking, unconfirmed, unchecked, unplaced, moved, movedWithoutBackup []string
 	for _, f := range v.Fates() {
 		if v.lacksOnlyLostShares(f) {
 			continue
@@ -33,7 +33,11 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 				replaced = append(replaced, describeMoved(f))
 			}
 		case workload.StayHeld:
-			lacking = append(lacking, name)
+			if len(f.Missing) == 0 && len(f.Unchecked) > 0 {
+				unconfirmed = append(unconfirmed, name)
+			} else {
+				lacking = append(lacking, name)
+			}
 		case workload.CheckOnReturn:
 			if len(f.Unchecked) > 0 {
 				unchecked = append(unchecked, name)
@@ -62,6 +66,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	}
 	lines = append(lines, v.summarizeShares(b)...)
 	add("The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.", lacking)
+	add("The data of %s, unless that host still has it. The plan could not confirm that, so each of these services stays held. If the agent there is stopped, start it and plan again.", unconfirmed)
 	add("The data of %s, unless the host returns with it. This plan has no usable backup of that data.", unchecked)
 	add("The plan does not restore the data of %s. If such a host is lost, name a new one for it.", unplaced)
 	add("The run stops %s, and keeps the present data beside the restored data.", replaced)

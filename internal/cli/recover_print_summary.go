@@ -32,6 +32,8 @@ func summarizeProblem(p *recovery.Plan) string {
 		return fmt.Sprintf("The swarm has a quorum, but %s must rejoin it.", words.List(brokenNames(p)))
 	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
 		return fmt.Sprintf("The swarm has a quorum, but has lost %s.", words.List(lostWorkers(p)))
+	case p.Situation == recovery.StaleNodes && len(p.Identities) > 0:
+		return describeRejoined(p.Identities)
 	case p.Situation == recovery.StaleNodes:
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
@@ -77,6 +79,15 @@ func mayHaveQuorum(p *recovery.Plan) bool {
 
 func describeIsolation(e *recovery.Evidence) string {
 	return fmt.Sprintf("%s cannot reach %s. Check there first whether they have a quorum.", e.Hostname, words.List(unreachablePeers(e)))
+}
+
+func describeRejoined(old []recovery.Identity) string {
+	var names []string
+	for _, id := range old {
+		names = appendOnce(names, id.Name)
+	}
+	return fmt.Sprintf("The swarm has a quorum. %s %s joined again, and the old %s still in the list of nodes.",
+		words.List(names), words.Plural(len(names), "has", "have"), words.Plural(len(old), "entry is", "entries are"))
 }
 
 func brokenNames(p *recovery.Plan) (names []string) {

@@ -5,3 +5,5 @@ type (
 	BindReader    = bindReader
 	StopChecker   = stopChecker
 )
+
+type DataFinder = dataFinder

@@ -74,6 +74,7 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 			e.distrustFiles(&e.Hosts[i], needs[h.nodeID])
 		}
 	}
+	e.askSuccessors(ctx, o.Data, needs)
 	return ctx.Err()
 }
 

@@ -46,11 +46,11 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 		maps.Copy(labels, n.Labels)
 	}
 	if key := workload.ReplacesLabel(old.ID); m.mayRewrite != nil && old.Hostname != "" && labels[key] == "" {
-		isAwaited, err := m.isAwaited(ctx, old.ID)
+		isHome, err := m.isHome(ctx, old.ID)
 		if err != nil {
 			return err
 		}
-		if isAwaited || (n.Hostname != "" && old.Hostname != n.Hostname) {
+		if isHome || (n.Hostname != "" && old.Hostname != n.Hostname) {
 			labels[key] = old.Hostname
 		}
 	}
@@ -113,13 +113,17 @@ func (m members) followNode(ctx context.Context, oldID string, to workload.Node,
 	})
 }
 
-// isAwaited reports whether a held service has its data on a node.
-func (m members) isAwaited(ctx context.Context, nodeID string) (bool, error) {
+// isHome reports whether a service has its data on a node.
+func (m members) isHome(ctx context.Context, nodeID string) (bool, error) {
 	d, err := m.editor(ctx)
 	if err != nil {
 		return false, err
 	}
 	swarm, err := d.Workloads(ctx)
+	isData := func(r workload.Requirement) bool { return r.Kind != workload.Image }
+	if slices.ContainsFunc(workload.New(swarm).Requirements()[nodeID], isData) {
+		return true, err
+	}
 	return slices.ContainsFunc(swarm.Services, func(s workload.Service) bool {
 		hold, _ := s.Hold()
 		return hold.HasHome(nodeID)

@@ -69,6 +69,7 @@ func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) work
 	isIdleOnLostNode := b.Stopped && p.isLost(at.NodeID) // no hold covers a service without tasks
 	needsBackup := (f.Held && hasHost) || isIdleOnLostNode
 	hasMoved := p.isLost(b.MovedFrom) && !p.removes(at.NodeID)
+	hasRejoined := !hasHost && isInspected && p.successorOf(at.NodeID) != "" // the run does not ask that host again
 	switch {
 	case p.leavesToShare(f, hasHost):
 		f.Action = workload.Keep
@@ -79,6 +80,10 @@ func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) work
 		f.Replaces = true
 	case hasMoved:
 		f.Action = workload.ReportMove
+	case hasRejoined && f.Held:
+		f.Action = workload.StayHeld
+	case hasRejoined && len(home.Data) > 0 && len(f.Missing)+len(f.Unchecked) == 0:
+		f.Action = workload.Keep
 	case isOmitted, isIdleOnLostNode && !isOldHost, !isInspected && p.Evidence.Snapshot != nil:
 		f.Action = workload.LeaveInBackup
 	case f.Held && isInspected && len(f.Missing) == 0:

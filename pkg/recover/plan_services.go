@@ -91,7 +91,7 @@ func (p *Plan) hasData(home workload.Home) bool {
 	}
 	if h, ok := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
 		host, isMapped := p.HostOf(home.NodeID)
-		mayBeNew := isMapped && !p.Evidence.hasOldDisk(host)
+		mayBeNew := (isMapped && !p.Evidence.hasOldDisk(host)) || p.successorOf(home.NodeID) != ""
 		return h.hasData(home.Data) && !(mayBeNew && includesAny(h.Unchecked, home.Data))
 	}
 	return !home.Awaited && !p.removes(home.NodeID)
