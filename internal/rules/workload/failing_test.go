@@ -76,3 +76,16 @@ func TestStoppedServiceIsNotFailing(t *testing.T) {
 		t.Error("a service without replicas keeps failing")
 	}
 }
+
+func TestLeftoverVXLANNamesItsHost(t *testing.T) {
+	s := withHistory(t, "rejected:1s ready:1s")
+	s.Nodes = append(s.Nodes, Node{ID: "n2", Hostname: "m2", Ready: true})
+	s.Tasks[0].NodeID = "n2"
+	s.Tasks[0].Error = `subnet sandbox join failed for "10.0.1.0/24": error creating vxlan interface: file exists`
+	m := New(s)
+	for _, remedy := range []string{m.Needs()[0].Risks[0].Remedy, m.Shortfalls(map[string]int{"db": 1})[0].Remedy} {
+		if !strings.Contains(remedy, "On m2, run `ip ") {
+			t.Errorf("the remedy is %q", remedy)
+		}
+	}
+}

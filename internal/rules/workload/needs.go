@@ -105,7 +105,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	if !s.Job && n.Running < n.Desired {
 		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s%s.", n.Running, n.Desired, failing, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
-			"See `docker service ps --no-trunc "+s.Name+"`.")
+			cmp.Or(m.remedyForHost(s), "See `docker service ps --no-trunc "+s.Name+"`."))
 	}
 	tied := m.tied(s)
 	if len(tied) > 0 {

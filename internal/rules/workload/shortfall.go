@@ -226,8 +226,21 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 		f.Remedy = "Start or activate an eligible node. `swarmdr services " + s.Name + "` shows what the service needs."
 	default:
 		f.Reason = cmp.Or(strings.TrimSpace(state+prefixed(" The last error is: ", s.lastError)), "It has no task.")
-		f.Remedy = s.remedyForTask()
+		f.Remedy = cmp.Or(m.remedyForHost(s), s.remedyForTask())
 	}
+}
+
+// remedyForHost returns "" unless the last error of a service is a fault of the task's host.
+//
+// dockerd moves each VXLAN device into the namespace of its network, so one that the host lists is unused. Not even a restart
+// removes it (libnetwork#1765; drivers/overlay/ov_network.go, setupSubnetSandbox).
+func (m *Model) remedyForHost(s *service) string {
+	if !strings.Contains(s.lastError, "error creating vxlan interface: file exists") {
+		return ""
+	}
+	failed := s.tasks[slices.IndexFunc(s.tasks, func(t *Task) bool { return t.Error != "" })]
+	return fmt.Sprintf("The fault is a leftover VXLAN device on %s, and not in the service. On %[1]s, run `ip -brief link show type vxlan`. "+
+		"For each name that begins with vx-, run `ip link delete NAME`. If there is none, reboot %[1]s as in `swarmdr runbook maintenance`.", m.nodeName(failed.NodeID))
 }
 
 func (s *service) remedyForTask() string {
