@@ -69,6 +69,12 @@ func (p *Plan) planServices() {
 		if s.Requested() {
 			p.Services.Homes[s.Name] = s.Homes
 		}
+		keepsRunning := model.HasService(s.Name) && !s.Job && !s.Finished
+		for _, home := range s.Homes {
+			if keepsRunning && p.successorOf(home.NodeID) != "" { // its tasks have been down since the host left
+				p.Services.Running[s.ID] += home.Tasks
+			}
+		}
 	}
 	p.planSharing(model)
 	p.planRenaming(model)

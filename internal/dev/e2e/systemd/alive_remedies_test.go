@@ -11,7 +11,7 @@ import (
 var triedRemedyRows = []aliveRow{
 	{
 		name: "left by force", data: 1, starts: []int{1, 0}, cause: leaveAndJoin, check: wantNoFinding,
-		wants:   []string{"m2 has joined again, and the old entry", "No loss is known"},
+		wants:   []string{"m2 has joined again, and the old entry", "No loss is known", "The services are back: 3 of 3"},
 		forbids: []string{"Start m2", "m2 is unreachable", "The data of", "DATA FROM BACKUPS", "services release"},
 	},
 	{
