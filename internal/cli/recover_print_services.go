@@ -154,6 +154,7 @@ func (v planScreen) printBackups(b *sheet) {
 				cautions = append(cautions, remarkOn(f.Service, fmt.Sprintf("%s has files in %s already, which stay in place of the backup", f.Hostname, kept)))
 			}
 		case fates.Of(f.Service, f.NodeID).Action == workload.ReportMove: // a warning has its command
+		case v.Evidence.KeepsWorker(f.NodeID): // it has its data
 		case len(f.Kept) > 0:
 			text := fmt.Sprintf("%s keeps the files that are there, and does not get %s", service, f.Backup)
 			unused = append(unused, remark{text, "services ", f.Service, " keep the files that are on " + f.Hostname + ", and do not get their backups"})

@@ -103,6 +103,8 @@ func (s view) isDiagnosed(f quorum.Finding) bool {
 		return true
 	case len(s.Causes) == 0 || f.Status == quorum.StatusOK:
 		return false
+	case f.Code == quorum.CodeLocked && cause.Runbook(s.Causes) == "new-addresses": // unlocking this manager would hang
+		return f.Subject == s.Local.Hostname
 	case cause.Runbook(s.Causes) == "": // the manager still works
 		return f.Subject == s.Local.Hostname && f.Runbook == s.Causes[0].Runbook
 	}
