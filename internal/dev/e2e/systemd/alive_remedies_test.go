@@ -51,8 +51,9 @@ func wantNoFinding(t *testing.T, s *aliveSwarm) {
 func reinstallAndJoin(t *testing.T, s *aliveSwarm) {
 	s.reinstall(t, 1)
 	s.join(t, 1, 0)
-	s.seeStatus(t, 0, rejoinedStatus)
+	s.seeStatus(t, 0, "To do On m2, run .swarmdr setup")
 	s.hosts[1].follow(t, "swarmdr setup")
+	s.seeStatus(t, 0, rejoinedStatus)
 }
 
 func restoreNotes(t *testing.T, s *aliveSwarm, last typed) []typed {
