@@ -77,8 +77,8 @@ type backupRun struct {
 	copiedElsewhere map[shareUse]bool
 	// lastGood is the result of inventory.Inventory.LastGoodCopies, for the retention.
 	lastGood map[*volumes.Backup][]string
-	// beforeFailures is the result of namedBeforeFailures, for the retention.
-	beforeFailures map[string]bool
+	// advised has the names of the backups that printed commands restore, for the retention.
+	advised map[string]bool
 	// tasks is the last result of currentTasks. indexMutex guards it.
 	tasks     *workload.Model
 	tasksRead time.Time

@@ -56,7 +56,8 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	byService := map[string][]*volumes.Backup{}
 	inTimeline := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) })
 	r.lastGood = r.inventory.LastGoodCopies(inTimeline)
-	r.beforeFailures = namedBeforeFailures(inTimeline)
+	r.advised = namedBeforeFailures(inTimeline)
+	maps.Copy(r.advised, r.inventory.NamedAfterMoves())
 	for _, b := range inTimeline {
 		if r.isLongRemoved(b) && r.lastGood[b] == nil {
 			expired = append(expired, b)
@@ -233,7 +234,7 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	maps.Copy(losses, skippedByRestores(own))
 	for i, c := range candidates {
 		b := byName[c.Name]
-		candidates[i].Protected = c.Protected || r.lastGood[b] != nil || r.beforeFailures[b.Name()] || r.now().Sub(losses[b]) < keepLarger
+		candidates[i].Protected = c.Protected || r.lastGood[b] != nil || r.advised[b.Name()] || r.now().Sub(losses[b]) < keepLarger
 	}
 	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())

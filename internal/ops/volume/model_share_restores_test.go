@@ -74,6 +74,7 @@ func (m *shareModel) takeSkipped(steps []*Step) {
 // runRestore has the fifth rule: each mount that a command covers equals the named backup afterwards, and all other data is
 // untouched. It returns no steps after a failure.
 func (m *shareModel) runRestore(c restoreCall) []*Step {
+	m.hint = "" // the operator does not follow it a second time
 	before := m.allFiles()
 	candidates := m.candidatesFor(c)
 	steps, err := m.restore(c.service, c.RestoreOptions)
@@ -141,6 +142,7 @@ func (m *shareModel) mayFail(c restoreCall, err error, candidates []trueCopy) bo
 // covered returns what a command must replace, and with which copy. The steps supply only the nodes and the names of the backups.
 func (m *shareModel) covered(c restoreCall, steps []*Step, before map[location]files) map[location]trueCopy {
 	all := map[location]trueCopy{}
+	lacking := map[location]string{}
 	movesData := m.hasLocalData(c.service) && slices.ContainsFunc(steps, func(s *Step) bool { return s.Backup.NodeID != s.Hostname })
 	for _, step := range steps {
 		for _, mount := range m.spec(c.service).Mounts {
@@ -153,8 +155,13 @@ func (m *shareModel) covered(c restoreCall, steps []*Step, before map[location]f
 			if source := m.copyIn(name, at.name); source.backup != nil {
 				all[at] = source
 			} else {
-				m.Errorf("choice: `%s` covers %s, but names %s, which lacks it", c.line, at.name, name)
+				lacking[at] = name
 			}
+		}
+	}
+	for at, name := range lacking {
+		if all[at].backup == nil { // one step is enough for a share
+			m.Errorf("choice: `%s` covers %s, but names %s, which lacks it", c.line, at.name, name)
 		}
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -269,7 +270,10 @@ func page(version int) string { return fmt.Sprintf("%-3200d", version) }
 func (m *shareModel) writeVersion(at location) {
 	m.version++
 	text := page(m.version)
-	require.NoError(m, os.RemoveAll(at.dir+"/segments"))
+	segments, _ := filepath.Glob(at.dir + "/segments/*")
+	for _, old := range segments { // FUSE would keep a deleted file under another name until its last close has arrived
+		require.NoError(m, os.Rename(old, fmt.Sprint(at.dir, "/segments/", m.version)))
+	}
 	m.write(at.dir, files{"rows": text, "pages/1": text, photoFile: text, fmt.Sprint("segments/", m.version): text})
 }
 

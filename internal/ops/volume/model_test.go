@@ -21,8 +21,8 @@ var (
 
 // modelSeeds cover the events, and fail with the reverts in internal/dev/README.md. regressionSeeds have found a bug.
 var (
-	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 37, 1007, 1009, 1035}
-	regressionSeeds = []uint64{1, 13, 1021, 1093, 1130}
+	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 37, 1009, 1035}
+	regressionSeeds = []uint64{1, 13, 1005, 1013, 1093}
 )
 
 // TestModel runs random layouts of mounts and images through random histories. Its oracle knows the true bytes, where each

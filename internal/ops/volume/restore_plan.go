@@ -167,7 +167,8 @@ func (s *Step) source() *volumes.Backup {
 		restored := *s.Backup
 		restored.Parts = nil
 		for _, p := range s.Backup.Parts {
-			if slices.Contains(s.unrestored(), p.Data) || s.Sources[p.Data.String()] != "" {
+			isRestored := s.fills == nil || slices.Contains(s.restores(), p.Data)
+			if !isRestored || slices.Contains(s.unrestored(), p.Data) || s.Sources[p.Data.String()] != "" {
 				restored.Bytes = max(restored.Bytes-p.Size, restored.DumpBytes)
 			} else {
 				restored.Parts = append(restored.Parts, p)

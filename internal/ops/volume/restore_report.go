@@ -81,8 +81,8 @@ func describeAmount(p volumes.Part) string {
 // describeSources names the data that a step restores from another backup than its own, and the files that other services lose.
 func (r *restorer) describeSources(step *Step, all []*Step) {
 	step.Sources = map[string]string{}
-	for _, d := range step.restores() {
-		if b := sourceAt(step.place(d), all); b != nil && b.Name() != step.Backup.Name() {
+	for _, d := range slices.Concat(step.restores(), step.shared) {
+		if b := sourceAt(step.place(d), all); b != nil && b.Name() != step.Backup.Name() && step.Sources[d.String()] == "" {
 			step.Sources[d.String()] = b.Name()
 			step.Superseded = append(step.Superseded, fmt.Sprintf("The backup of %s is the one that %s made for %s at %s.",
 				d, b.Hostname, b.Subject().Describe(), b.DescribeTime()))

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -17,7 +18,11 @@ func (x *Inventory) LastGoodCopies(all []*volumes.Backup) map[*volumes.Backup][]
 			if !x.wantsShared(s, at.data) {
 				continue
 			}
-			for _, b := range x.usableBackups(s, at.data, copies) {
+			usable := x.usableBackups(s, at.data, copies)
+			if good := s.SharedBackup(at.data); len(usable) == 0 && good != nil { // it may no longer use the newer copies of that node
+				usable = slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return b.Name() != good.Name() || b.Store.URL() != at.store })
+			}
+			for _, b := range usable {
 				needed[b] = append(needed[b], s.Name)
 				if !b.Damaged {
 					break
@@ -52,4 +57,18 @@ func newestGoodCopies(all []*volumes.Backup) map[storedData][]*volumes.Backup {
 		}
 	}
 	return copies
+}
+
+// NamedAfterMoves returns the names of the backups that the advice for moved services restores. The old node keeps making good
+// backups, and the next one must not expire what a printed command names.
+func (x *Inventory) NamedAfterMoves() map[string]bool {
+	names := map[string]bool{}
+	for _, s := range x.Services {
+		for _, it := range s.Items {
+			if x.MovedFrom(s, it) != "" {
+				names[cmp.Or(it.Left, it.Good).Name()] = true
+			}
+		}
+	}
+	return names
 }

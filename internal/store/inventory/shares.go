@@ -99,7 +99,7 @@ func (x *Inventory) usableBackups(s *Service, d workload.Data, all []*volumes.Ba
 			return true
 		case x.namesAsLastGood(s, b, d): // even if its service has been removed or changed since
 			return false
-		case len(own) > 0 && !s.CopiesLike(other, d):
+		case newestGood(own, d) != nil && !s.CopiesLike(other, d):
 			return true
 		}
 		if home := x.homeOf(b); !home.Awaited {

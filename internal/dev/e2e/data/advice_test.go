@@ -119,7 +119,7 @@ var adviceRounds = []struct {
 
 // printedViews change nothing, so they only have to work.
 var printedViews = []string{
-	"swarmdr volume list", "swarmdr volume policy", "swarmdr volume files SERVICE --kit FILE", "swarmdr volume restore --help", "swarmdr runbook split-brain",
+	"swarmdr services", "swarmdr volume list", "swarmdr volume policy", "swarmdr volume files SERVICE --kit FILE", "swarmdr volume restore --help", "swarmdr runbook split-brain",
 }
 
 // TestAdvice runs the commands that findings, warnings and hints about data print. Each must end its problem, and reduce
