@@ -31,7 +31,7 @@ func (c DataCopy) Lacks(other DataCopy) []string {
 	return c.Gaps().ExcludedBeyond(other.Gaps())
 }
 
-// IsBetterThan chooses between two good copies of the same data:
+// IsBetterThan chooses between two good copies of the same data. Unless one is in a damaged repository:
 //
 //  1. A consistent copy of a database beats one that may be torn, because that may be of no use at all.
 //  2. A copy beats one that excludes some of its files.
@@ -40,6 +40,8 @@ func (c DataCopy) IsBetterThan(other DataCopy) bool {
 	hasAll := len(c.Gaps().ExcludedBeyond(other.Gaps())) == 0
 	otherHasAll := len(other.Gaps().ExcludedBeyond(c.Gaps())) == 0
 	switch {
+	case c.Backup.Damaged != other.Backup.Damaged:
+		return other.Backup.Damaged
 	case c.isConsistent() && other.mayBeTorn():
 		return true
 	case other.isConsistent() && c.mayBeTorn():
