@@ -11,6 +11,7 @@ func Words() []Word {
 	return []Word{
 		{"LOST", "the host names of the managers that are lost, separated by commas: `m1,m2`"},
 		{"MANAGERS", "one `--manager m1=ssh://root@10.0.0.11` for each manager to bring back: host name, and Docker host or context"},
+		{"MOUNT", "the path of a mount in the container"},
 		{"NEWADDRESSES", "one `--manager-addr m1=10.0.9.11` for each of these managers that has a new address"},
 		{"SERVING", "one such flag, `--manager m2=ssh://root@10.0.0.12`, for one working manager"},
 		{"OTHERS", "one such `--manager` for each manager except the one that runs the command"},

@@ -38,6 +38,8 @@ func runbookDataLost(t *testing.T) {
 	r.At("Confirm the problem", "swarmdr volume files").Said = []string{"/data/sub/random"}
 	r.At("What to do", "swarmdr volume restore SERVICE --into-service").Code = 3
 	r.At("What to do", "swarmdr volume restore SERVICE --keep-old").Code = 3
+	r.Words["MOUNT"] = "/data"
+	r.At("What to do", "swarmdr volume restore SERVICE --mount").Code = 3
 	r.Follow()
 	if v.Read(v.Dir+"/restored/data/sub/random") != random {
 		t.Error("the single file differs")
