@@ -18,18 +18,14 @@ func TestCompare(t *testing.T) {
 		change func(old, now *volumes.Measurement)
 		want   string
 	}{
-		"the same":            {func(_, _ *volumes.Measurement) {}, ""},
-		"half":                {func(_, now *volumes.Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
-		"fewer bytes":         {func(_, now *volumes.Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
-		"fewer files":         {func(_, now *volumes.Measurement) { now.Files = 49 }, "from 100 files to 49"},
-		"small data":          {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
-		"small data vanishes": {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
-		"unmounted disk":      {func(_, now *volumes.Measurement) { now.FileSystem = "root" }, "another file system"},
-		"new volume":          {func(_, now *volumes.Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
-		"old one deleted":     {func(_ *fixture, old, _ *volumes.Part) { old.Servers = []string{"new", "old"} }, false},
-		"one of two wiped": {func(_ *fixture, old, now *volumes.Part) {
-			old.Servers, now.Servers = []string{"a", "b"}, []string{"a", "c"}
-		}, true},
+		"the same":             {func(_, _ *volumes.Measurement) {}, ""},
+		"half":                 {func(_, now *volumes.Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
+		"fewer bytes":          {func(_, now *volumes.Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
+		"fewer files":          {func(_, now *volumes.Measurement) { now.Files = 49 }, "from 100 files to 49"},
+		"small data":           {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
+		"small data vanishes":  {func(old, now *volumes.Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
+		"unmounted disk":       {func(_, now *volumes.Measurement) { now.FileSystem = "root" }, "another file system"},
+		"new volume":           {func(_, now *volumes.Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
 		"restored":             {func(_, now *volumes.Measurement) { now.FileSystem, now.Size, now.Restore = "new", 1e4, "id@small" }, ""},
 		"restored and emptied": {func(_, now *volumes.Measurement) { now.Size, now.Restore = 0, "id@small" }, "from 10.0 kB to 0 B"},
 		"restored long ago":    {func(old, now *volumes.Measurement) { old.Restore, now.Restore, now.Size = "id@small", "id@small", 1e4 }, "from 1.0 MB"},
@@ -77,9 +73,13 @@ func TestServerInitializedAgain(t *testing.T) {
 		change    func(f *fixture, old, now *volumes.Part)
 		isSuspect bool
 	}{
-		"wiped":            {func(_ *fixture, _, _ *volumes.Part) {}, true},
-		"restarted":        {func(_ *fixture, old, now *volumes.Part) { now.Servers = old.Servers }, false},
-		"a second server":  {func(_ *fixture, _, now *volumes.Part) { now.Servers = []string{"new", "old"} }, false},
+		"wiped":           {func(_ *fixture, _, _ *volumes.Part) {}, true},
+		"restarted":       {func(_ *fixture, old, now *volumes.Part) { now.Servers = old.Servers }, false},
+		"a second server": {func(_ *fixture, _, now *volumes.Part) { now.Servers = []string{"new", "old"} }, false},
+		"old one deleted": {func(_ *fixture, old, _ *volumes.Part) { old.Servers = []string{"new", "old"} }, false},
+		"one of two wiped": {func(_ *fixture, old, now *volumes.Part) {
+			old.Servers, now.Servers = []string{"a", "b"}, []string{"a", "c"}
+		}, true},
 		"restored":         {func(_ *fixture, _, now *volumes.Part) { now.Restore = "id@name" }, false},
 		"recovered":        {func(f *fixture, _, _ *volumes.Part) { f.Policy.Runs.NoteRestored("db", "n1", hour(2)) }, false},
 		"restored earlier": {func(f *fixture, _, _ *volumes.Part) { f.Policy.Runs.NoteRestored("db", "n1", hour(0)) }, true},

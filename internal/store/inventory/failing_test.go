@@ -36,7 +36,7 @@ func (f *fixture) backUpNotingFailures(at int) *volumes.Backup {
 func TestBackupsDuringFailures(t *testing.T) {
 	f := newFixture()
 	remedy := func() string { return f.inventory().Assess()[0].FailingRemedy }
-	command := volumes.RestoreCommand{Service: "db", At: f.backup.Finished}.String()
+	command := workload.RestoreCommand{Service: "db", At: f.backup.Finished}.String()
 	cautions := func(at int) string { return strings.Join(f.backUpNotingFailures(at).Cautions(), " ") }
 	want := func(what, text string, warns bool) {
 		t.Helper()
