@@ -156,14 +156,19 @@ func (s *Step) chosenTargets() []string {
 	return s.service.Targets(s.restores()...)
 }
 
-// asksForMore reports whether a new step would change more than the finished one on the same node has.
+// asksForMore reports whether a new step would change more than the finished one on the same node has. step is nil if
+// the options choose no backup.
 func (r *restorer) asksForMore(step, finished *Step) bool {
 	if !r.KeepOld && len(r.Mounts) == 0 {
 		return false
 	}
+	if step == nil {
+		return r.From != ""
+	}
 	probe := *step
 	probe.shared = r.findShared(step, nil)
-	if step.Backup.Name() != finished.Backup.Name() || r.limitToMounts(&probe, nil) != nil {
+	isSame := step.Backup.Name() == finished.Backup.Name() && step.node.ID == finished.node.ID
+	if !isSame || r.limitToMounts(&probe, nil) != nil {
 		return true
 	}
 	spared := slices.Concat(probe.LeftOut, r.findExempt(&probe, nil))

@@ -346,7 +346,7 @@ func (r *restorer) planSteps(s *inventory.Service, homes []workload.Home) (steps
 // planStep does not repeat what an interrupted run of the same command has finished.
 func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
 	step, err := r.chooseStep(s, home)
-	if finished := r.finishedStep(s, home); finished != nil && (err != nil || !r.asksForMore(step, finished)) {
+	if finished := r.finishedStep(s, home); finished != nil && !r.asksForMore(step, finished) {
 		return finished, nil
 	}
 	return step, err
