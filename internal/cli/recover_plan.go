@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -59,7 +61,14 @@ The address has changed (new-addresses):
 func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
 	o.at.pin()
 	o.rewindTo.pin()
-	r, err := printRecoverPlan(c, s, o, s.IsInteractive() && !o.json())
+	mayAsk := s.IsInteractive() && !o.json()
+	if mayAsk && len(o.plan.Replace) > 0 { // a printed command names a manager at which the operator may never have logged in
+		for _, named := range o.Named {
+			_, url, _ := strings.Cut(named, "=")
+			engine.OfferHostKey(c.Context(), url)
+		}
+	}
+	r, err := printRecoverPlan(c, s, o, mayAsk)
 	if r.Question == nil {
 		return err
 	}

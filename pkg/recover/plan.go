@@ -184,6 +184,9 @@ func refuse(e *Evidence, o PlanOptions) error {
 		return cmp.Or(e.refuseOldHost(o), refuseOnly(e, o))
 	}
 	alive := e.alive()
+	if m, failed := find(e.Managers, func(m Manager) bool { return m.Error != "" }); failed && len(o.Replace) > 0 && len(alive) >= e.majority() {
+		return fmt.Errorf("%w, but %s cannot rejoin through %s: %s", ErrQuorumAlive, e.Hostname, m.Name, m.Error)
+	}
 	if serving := e.serving(); len(serving) > 0 {
 		if e.EngineError != "" && !e.hangs {
 			return fmt.Errorf("%w: %s a leader, and dockerd on %s is unavailable", ErrQuorumAlive, withVerb(serving, "has", "have"), e.Hostname)
