@@ -168,6 +168,9 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
+		if local.State != r.Local.State { // the check that drops the outdated causes runs at the same time as the peers ask
+			local.Causes = nil
+		}
 		local.Returned = r.Local.Returned
 		local.Failing = r.Failing()
 		local.UnitDisabled = r.Local.UnitDisabled
