@@ -179,7 +179,8 @@ func skippedByRestores(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 	next := map[string]*volumes.Backup{} // by store
 	for _, b := range volumes.NewestFirst(own) {
 		isRestored := func(p volumes.Part) bool { return p.Restore != "" && p.Restore != b.CopyOf(p.Data).Restore }
-		if after := next[b.Store.URL()]; after != nil && len(b.Suspect) > 0 && slices.ContainsFunc(after.Parts, isRestored) {
+		mayHaveLastWrites := len(b.Suspect) > 0 && b.Bytes > 0
+		if after := next[b.Store.URL()]; after != nil && mayHaveLastWrites && slices.ContainsFunc(after.Parts, isRestored) {
 			skipped[b] = b.Started
 		}
 		next[b.Store.URL()] = b
