@@ -54,7 +54,7 @@ func (c RestoreCommand) String() string {
 // FormatAt returns the value of --at that chooses a backup which has finished at that time.
 func FormatAt(finished time.Time) string {
 	roundedUp := finished.Add(time.Millisecond - 1).Truncate(time.Millisecond)
-	return roundedUp.UTC().Format("2006-01-02T15:04:05.000Z")
+	return roundedUp.UTC().Format(time.RFC3339Nano)
 }
 
 // Targets returns the paths at which the containers have this data, each once.
