@@ -260,7 +260,7 @@ func TestEachWriterOfLostShareIsRestored(t *testing.T) {
 					w.write(dir, files{"stray": ""})
 					_ = w.refuseRestore(first, RestoreOptions{}, "does not overwrite")
 				}
-				w.mustRestore(first, RestoreOptions{KeepOld: hasStray})
+				w.mustRestore(first, RestoreOptions{KeepOld: true, Mounts: []string{"/data"}})
 				_, err := w.restore(second, RestoreOptions{})
 				w.wantError(err, "does not overwrite")
 				w.want(dir, photos)
