@@ -39,13 +39,13 @@ func severalHaveNewAddresses(t *testing.T) {
 	r.At("Confirm the problem", "ip").Said = []string{"10.99.0.201/24"}
 	const several = "What to do/Several managers"
 	r.At(several, "swarmdr recover run").Code = 8
-	r.At("Verify the result", "docker node inspect").Said = []string{"10.99.0.201:2377"}
 	r.Follow("Confirm the problem", several, "What to do/Workers")
 	repeated := r.Succeed("m1", fmt.Sprintf("swarmdr recover run --confirm %s --advertise-addr %s --fenced %s %s %s",
 		r.Words["TOKEN"], r.Words["ADDRESS"], r.Words["LOST"], r.Words["MANAGERS"], r.Words["NEWADDRESSES"]))
 	if strings.Contains(repeated, "recover worker") {
 		t.Errorf("the worker is back, but the run says:\n%s", repeated)
 	}
+	r.At("Verify the result", "docker node inspect").Said = []string{"10.99.0.201:2377"}
 	r.Follow("Verify the result")
 	wantManagers(r, "m1")
 	r.WantSecrets("m2", acked)
