@@ -35,7 +35,7 @@ func moveArgs(m *restore.Move) (args []string) {
 	return args
 }
 
-// withNextPlan gives a refusal the command that resolves it, if that is known. flags are those of the refused plan.
+// withNextPlan gives a refusal the command that resolves it, if that is known. flags come from the refused plan.
 func (o *recoverOptions) withNextPlan(err error, m *restore.Move, flags string) error {
 	if replaced, ok := errors.AsType[*restore.ReplacedSwarmError](err); ok {
 		switch {

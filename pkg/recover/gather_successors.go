@@ -9,7 +9,7 @@ import (
 
 // dataFinder is a DataRestorer that can ask a node of a swarm with a quorum for the data of an old node.
 type dataFinder interface {
-	// FindData reports for each piece whether the node has it. It omits those of which that is not known.
+	// FindData reports for each piece whether the node has it. It omits a piece if that is not known.
 	FindData(ctx context.Context, oldID, nodeID string, data []workload.Data) map[workload.Data]bool
 }
 

@@ -55,7 +55,7 @@ type Step struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Superseded has a sentence for each path that comes from another backup, and so from a later time than the others.
 	Superseded []string `json:"superseded,omitempty"`
-	// Sources names the backup of each mount that does not come from Backup. Its keys are those of workload.Data.String.
+	// Sources names the backup of each mount that does not come from Backup. Its keys come from workload.Data.String.
 	Sources map[string]string `json:"sources,omitempty"`
 	// Origin describes a backup that another service or another swarm has made.
 	Origin string `json:"origin,omitempty"`

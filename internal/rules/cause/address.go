@@ -7,7 +7,7 @@ import (
 
 // Address is what is known about the address of a manager.
 type Address struct {
-	// Advertised is the address in the raft log, and Local that of the interface which dockerd has recorded, if any.
+	// Advertised is the address in the raft log. Local is the interface address that dockerd has recorded, if any.
 	Advertised, Local netip.Addr
 	// Host are the addresses of the host's interfaces.
 	Host []netip.Addr

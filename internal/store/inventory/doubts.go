@@ -74,7 +74,7 @@ func (s *Service) DoubtsAfter(it *Item, restored ...workload.Data) []volumes.Dou
 	return doubts
 }
 
-// outlasting returns those of an item's own doubts that no restore has ended since its newest backup. restored adds to what the
+// outlasting returns an item's own doubts that no restore has ended since its newest backup. restored adds to what the
 // swarm has noted.
 func (s *Service) outlasting(it *Item, doubts []volumes.Doubt, restored []workload.Data) []volumes.Doubt {
 	if len(doubts) == 0 {
