@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,11 +22,29 @@ var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "sys
 
 // Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
 // empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
-// read access to the store.
+// read access to the store. It may remove what dir has already.
+func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
+	failed := r.restorePaths(ctx, id, only, dir, verify)
+	if failed != nil && !verify {
+		return failed
+	}
+	rounds, err := r.findFalseLinks(ctx, id, dir)
+	if err != nil || len(rounds) == 0 {
+		return cmp.Or(failed, err)
+	}
+	if failed != nil { // the false links have failed the verification, which may hide another error
+		if err := r.verifyWithout(ctx, id, only, dir, slices.Concat(rounds...)); err != nil {
+			return err
+		}
+	}
+	return r.restoreApart(ctx, id, rounds, dir, verify)
+}
+
+// restorePaths is Restore, with the hard links that restic chooses.
 //
 // A file keeps the imposedAttributes that the snapshot lacks, although restic tries to remove them since 0.17.
 // Excluding them from the start would drop the labels and ACLs of the snapshots that have them.
-func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
+func (r *Repository) restorePaths(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	common := []string{"restore", "--no-lock", "--target", dir}
 	for _, path := range only {
 		common = append(common, "--include", Literal(path))

@@ -41,7 +41,7 @@ func (c *liveCopy) changesOf(now listing) changes {
 	for path, e := range now.entries {
 		if !isCurrent(path, e) && !c.staysLive(path) {
 			found.paths = append(found.paths, path)
-			linked[e.id] = e.hasLinks
+			linked[e.id] = linked[e.id] || e.hasLinks
 			if !e.isDir() {
 				found.bytes += e.allocated
 			}

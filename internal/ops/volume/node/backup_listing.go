@@ -25,16 +25,19 @@ type entry struct {
 	doubtful bool
 }
 
+// fileID shows that a path was replaced. It does not identify a file, because a share may span several file systems of its server.
 type fileID struct{ device, inode uint64 }
 
 func (e entry) isDir() bool     { return e.mode&unix.S_IFMT == unix.S_IFDIR }
 func (e entry) isRegular() bool { return e.mode&unix.S_IFMT == unix.S_IFREG }
 
-// isSame ignores the allocated space, which XFS changes when it writes a file's pages to the disk.
-func (e entry) isSame(other entry) bool {
-	e.allocated = other.allocated
-	return e == other
+// key is equal for the names of one file. It omits the allocated space, which XFS changes when it writes a file's pages to the disk.
+func (e entry) key() entry {
+	e.allocated = 0
+	return e
 }
+
+func (e entry) isSame(other entry) bool { return e.key() == other.key() }
 
 // listing has the entries of a mount by their absolute paths.
 type listing struct {

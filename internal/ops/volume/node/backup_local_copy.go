@@ -132,8 +132,8 @@ func (in *instant) stageAll(ctx context.Context, all []*localCopy) error {
 	return nil
 }
 
-// stage copies the changed paths with their directories. cp gets one name of each file, because it links only the
-// names on one command line.
+// stage copies the changed paths with their directories. It makes the hard links by itself, because cp sees only one
+// command line, and compares only inode numbers.
 func (l *localCopy) stage(ctx context.Context, sources []source) error {
 	if l.isFile {
 		if len(l.paths) == 0 {
@@ -148,15 +148,15 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 		}
 	}
 	var names, links []string
-	first := map[fileID]string{}
+	first := map[entry]string{}
 	for _, path := range l.paths {
-		e := l.now.entries[path]
+		e := l.now.entries[path].key()
 		switch {
 		case e.isDir():
-		case first[e.id] != "":
+		case e.hasLinks && first[e] != "":
 			links = append(links, path)
 		default:
-			first[e.id] = path
+			first[e] = path
 			names = append(names, path[len(l.path)+1:])
 		}
 	}
@@ -166,7 +166,7 @@ func (l *localCopy) stage(ctx context.Context, sources []source) error {
 		}
 	}
 	for _, path := range links {
-		if err := os.Link(l.at(first[l.now.entries[path].id]), l.at(path)); err != nil {
+		if err := os.Link(l.at(first[l.now.entries[path].key()]), l.at(path)); err != nil {
 			return fmt.Errorf("%w: %v", errCannotStage, errors.Unwrap(err))
 		}
 	}
@@ -285,13 +285,13 @@ func (in *instant) addLocal(c *volumes.Contents, l *localCopy, stored restic.Sna
 	return nil
 }
 
-// copyLocally uses GNU cp, which keeps links, holes and all attributes.
+// copyLocally uses GNU cp, which keeps symbolic links, holes and all attributes.
 func (l *localCopy) copyLocally(ctx context.Context, dir string, args ...string) error {
 	reflink := "--reflink=auto"
 	if l.hasReflinks { // no space was counted for a full copy
 		reflink = "--reflink=always"
 	}
-	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", reflink}, args...)...)
+	cmd := exec.CommandContext(ctx, "cp", append([]string{"--archive", "--no-preserve=links", reflink}, args...)...)
 	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -40,18 +41,30 @@ func followLinks(root, path string) (resolved string, links []string) {
 
 // hasMounted reports whether a mount of a container is the file or the directory at path. It is false if it cannot tell.
 func (w *worker) hasMounted(ctx context.Context, c engine.Container, m engine.ContainerMount, path string) (bool, error) {
-	outside, err := os.Stat(path)
-	if err != nil {
-		return false, nil //nolint:nilerr // nothing is there to mount
-	}
-	if m.Volume != "" { // Docker binds the directory to the volume's own, of which the container may have only a subpath
-		if bound, err := os.Stat(m.Path); err == nil && os.SameFile(bound, outside) {
-			return true, nil
-		}
+	// Docker binds the directory to the volume's own, of which the container may have only a subpath.
+	if m.Volume != "" && isSameFile(path, func() os.FileInfo { return statOrNil(m.Path) }) {
+		return true, nil
 	}
 	state, err := w.Engine.ContainerState(ctx, c.ID)
-	inside := statInside(state.Root, m.Target)
-	return inside != nil && os.SameFile(inside, outside), err
+	return isSameFile(path, func() os.FileInfo { return statInside(state.Root, m.Target) }), err
+}
+
+// isSameFile compares the times of change too, because different files on a share can have one inode number.
+// The file may be in use, so it reads path before and after the other name. statOther returns nil if it fails.
+func isSameFile(path string, statOther func() os.FileInfo) bool {
+	before := statOrNil(path)
+	other := statOther()
+	after := statOrNil(path)
+	if !os.SameFile(before, other) || !os.SameFile(other, after) {
+		return false
+	}
+	changed := func(info os.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Ctim.Nano() }
+	return changed(before) <= changed(other) && changed(other) <= changed(after)
+}
+
+func statOrNil(path string) os.FileInfo {
+	info, _ := os.Stat(path)
+	return info
 }
 
 // statInside returns what a container has at a path, or nil if it cannot tell, as for a path behind an absolute link.

@@ -163,12 +163,12 @@ var neededDirs = map[string]int{
 	"base": 1, "global": 0, "pg_commit_ts": 0, "pg_logical": 0, "pg_multixact": 1, "pg_tblspc": 2, "pg_twophase": 0, "pg_wal": 0, "pg_xact": 0,
 }
 
-// layoutSearch finds on the host what a container has, by device and inode.
+// layoutSearch finds on the host what a container has.
 type layoutSearch struct {
 	server *postgresServer
 	// containerRoot is the container's root directory as this process sees it, or empty if it is not visible.
 	containerRoot string
-	listed        map[fileID]string
+	listed        map[fileID][]string
 	found         postgresLayout
 }
 
@@ -180,11 +180,11 @@ func (s *postgresServer) locate(task engine.Container, containerRoot string, roo
 	if containerRoot == "" && hasInnerMount {
 		return nil, errors.New("the data directory contains a mount, and swarmdr cannot see the processes of the container to follow it")
 	}
-	search := layoutSearch{s, containerRoot, map[fileID]string{}, postgresLayout{}}
+	search := layoutSearch{s, containerRoot, map[fileID][]string{}, postgresLayout{}}
 	for _, c := range roots {
 		for path, e := range c.before.entries {
 			if e.isDir() {
-				search.listed[e.id] = path
+				search.listed[e.id] = append(search.listed[e.id], path)
 			}
 		}
 	}
@@ -215,15 +215,15 @@ func (l *layoutSearch) add(name string, levels int) error {
 		return err
 	}
 	st := info.Sys().(*syscall.Stat_t)
-	onHost, isListed := l.listed[fileID{st.Dev, st.Ino}]
-	if !isListed { // it may be newer than the listing
-		onHost = filepath.Join(l.found[filepath.Dir(name)], filepath.Base(name))
-		outside, err := os.Lstat(onHost)
-		if !filepath.IsAbs(onHost) || err != nil || !outside.IsDir() || !os.SameFile(info, outside) {
-			return fmt.Errorf("%s leads to a directory outside of the mounts that are backed up. Keep it in a volume that is backed up", filepath.Join(l.server.inner, name))
-		}
+	unlisted := filepath.Join(l.found[filepath.Dir(name)], filepath.Base(name)) // it may be newer than the listing
+	candidates := slices.Concat(l.listed[fileID{st.Dev, st.Ino}], []string{unlisted})
+	i := slices.IndexFunc(candidates, func(onHost string) bool {
+		return filepath.IsAbs(onHost) && isDir(onHost) && isSameFile(onHost, func() os.FileInfo { return statOrNil(path) })
+	})
+	if i < 0 || !info.IsDir() {
+		return fmt.Errorf("%s leads to a directory outside of the mounts that are backed up. Keep it in a volume that is backed up", filepath.Join(l.server.inner, name))
 	}
-	l.found[name] = onHost
+	l.found[name] = candidates[i]
 	if levels == 0 {
 		return nil
 	}
