@@ -39,11 +39,11 @@ func ask[T any](ctx context.Context, s *Store, work func() (T, error)) (T, error
 	return mounts.Call(ctx, s.mount(), mounts.Timeout, func(context.Context) (T, error) { return work() })
 }
 
-// create is durable.CreateFile. If it is abandoned, the file appears later only if fill has succeeded, and replaces no other.
+// create is durable.CreateAnyMode. If it is abandoned, the file appears later only if fill has succeeded, and replaces no other.
 func (s *Store) create(ctx context.Context, path string, fill func(io.Writer) error) error {
 	m := s.mount()
 	if !m.MayBlock() {
-		return durable.CreateFile(path, 0o600, fill)
+		return durable.CreateAnyMode(path, fill)
 	}
 	if err := cmp.Or(mounts.Table{m}.Check(ctx, mounts.Timeout)...); err != nil { // the client's cache may have answered so far
 		return err
@@ -52,7 +52,7 @@ func (s *Store) create(ctx context.Context, path string, fill func(io.Writer) er
 	done := make(chan error, 1)
 	go func() {
 		err := m.Do(ctx, mounts.TransferTimeout, func(context.Context) error {
-			return durable.CreateFile(path, 0o600, func(w io.Writer) error {
+			return durable.CreateAnyMode(path, func(w io.Writer) error {
 				_, err := io.Copy(w, from)
 				return err
 			})

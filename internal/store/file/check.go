@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -72,11 +73,38 @@ func (s *Store) checkMode(r *snapshot.Report) {
 	switch {
 	case err != nil:
 		r.Warn("mode", err.Error(), "")
-	case info.Mode().Perm()&0o022 != 0:
-		r.Warn("mode", fmt.Sprintf("other users can write to the directory: %v", info.Mode().Perm()), "chmod go-w "+s.dir)
+	case isWritableByOthers(info):
+		r.Warn("mode", fmt.Sprintf("other users can write to the directory: %v", info.Mode().Perm()), s.modeHint())
 	default:
 		r.OK("mode", info.Mode().Perm().String())
 	}
+}
+
+func isWritableByOthers(info os.FileInfo) bool { return info.Mode().Perm()&0o022 != 0 }
+
+func (s *Store) modeHint() string {
+	if s.keepsModes() {
+		return "chmod go-w " + s.dir
+	}
+	m := mounts.Read().Of(s.dir)
+	switch strings.TrimPrefix(m.Kind, "fuse.") {
+	case "cifs", "smb3":
+		return "mount " + m.Point + " with the options dir_mode=0755,file_mode=0644"
+	case "vfat", "exfat", "ntfs", "ntfs3", "fuseblk":
+		return "mount " + m.Point + " with the options dmask=022,fmask=022"
+	}
+	return "restrict write access in the mount options of " + m.Point + ", or on its server"
+}
+
+// keepsModes reports whether a new directory with the mode 0700 is protected from other users' writes.
+func (s *Store) keepsModes() bool {
+	probe, err := os.MkdirTemp(s.dir, durable.Partial+"mode-")
+	if err != nil {
+		return false
+	}
+	info, err := os.Stat(probe)
+	_ = os.Remove(probe) // an empty directory does no harm
+	return err == nil && !isWritableByOthers(info)
 }
 
 // checkMemory warns of file systems that lose everything in a power cut.

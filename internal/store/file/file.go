@@ -47,10 +47,17 @@ func (s *Store) tryWrite() error {
 		return fmt.Errorf("create store: %w", err)
 	}
 	path := filepath.Join(s.dir, durable.Partial+"ready-"+rand.Text())
-	if err := durable.CreateSecret(path, []byte{0}); err != nil {
+	if err := createSmall(path, "\x00"); err != nil {
 		return err
 	}
 	return durable.RemoveFile(path)
+}
+
+func createSmall(path, content string) error {
+	return durable.CreateAnyMode(path, func(w io.Writer) error {
+		_, err := io.WriteString(w, content)
+		return err
+	})
 }
 
 // Free returns the free space of the store in bytes. Call Ready first, which
@@ -137,10 +144,16 @@ func isOurs(base string) bool {
 	return strings.HasPrefix(base, durable.Partial) || strings.HasPrefix(base, markerPrefix)
 }
 
+// isForeign reports whether a name is at or below a directory that the file server or the file system keeps for itself.
+func isForeign(name string) bool {
+	top, _, _ := strings.Cut(name, "/")
+	return mounts.IsNASDirectory(top) || top == "lost+found"
+}
+
 // path refuses names outside the directory, names that a listing skips, and
 // different names for the same file.
 func (s *Store) path(name string) (string, error) {
-	if !fs.ValidPath(name) || name == "." || isOurs(path.Base(name)) {
+	if !fs.ValidPath(name) || name == "." || isOurs(path.Base(name)) || isForeign(name) {
 		return "", fmt.Errorf("malformed object name %q", name)
 	}
 	return filepath.Join(s.dir, name), nil

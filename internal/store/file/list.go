@@ -77,6 +77,7 @@ func (l listing) names(dir string) ([]string, error) {
 	for _, e := range entries {
 		name := dir + e.Name()
 		switch {
+		case isForeign(name):
 		case e.IsDir() && l.mayContain(name+"/"):
 			names = append(names, name+"/")
 		case e.Type().IsRegular() && !isOurs(e.Name()) && strings.HasPrefix(name, l.prefix) && name > l.after:

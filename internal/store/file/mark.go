@@ -63,11 +63,13 @@ func (s *Store) checkNotBare() error {
 	if err = s.checkMarker(string(mark)); !errors.Is(err, ErrMissing) {
 		return nil
 	}
-	if entries, _ := os.ReadDir(s.dir); slices.ContainsFunc(entries, fs.DirEntry.IsDir) {
+	if entries, _ := os.ReadDir(s.dir); slices.ContainsFunc(entries, isStoreDir) {
 		return nil
 	}
 	return err
 }
+
+func isStoreDir(e fs.DirEntry) bool { return e.IsDir() && !isForeign(e.Name()) }
 
 func (s *Store) checkMarker(mark string) error {
 	_, err := os.Lstat(mark)
@@ -88,7 +90,7 @@ func (s *Store) createMarker() error {
 		return fmt.Errorf("create store: %w", err)
 	}
 	mark := filepath.Join(s.dir, markerPrefix+rand.Text())
-	if err := durable.CreateSecret(mark, []byte("swarmdr uses this file to check that the store is mounted.\n")); err != nil {
+	if err := createSmall(mark, "swarmdr uses this file to check that the store is mounted.\n"); err != nil {
 		return fmt.Errorf("write the store's mount marker: %w", err)
 	}
 	return durable.WriteFile(s.record, []byte(mark), 0o600)

@@ -22,18 +22,36 @@ const Partial = ".partial-"
 //
 //	open(dir, O_TMPFILE), write…, fsync, linkat(path), fsync(dir)
 //
-// On a file system without O_TMPFILE (NFS, SMB, FUSE), its name begins with
+// On a file system without O_TMPFILE, such as NFS, its name begins with
 // Partial until it is complete. There a killed writer leaves such a file.
 func CreateFile(path string, perm fs.FileMode, fill func(io.Writer) error) error {
+	return create(path, func(f *os.File) error { return f.Chmod(perm) }, fill)
+}
+
+// CreateAnyMode is CreateFile for contents that are encrypted or not secret. The mode is 0600 if the mount allows
+// that. With the mount option uid=, a new file belongs to another user, and chmod needs CAP_FOWNER.
+func CreateAnyMode(path string, fill func(io.Writer) error) error {
+	return create(path, tryPrivateMode, fill)
+}
+
+func tryPrivateMode(f *os.File) error {
+	err := f.Chmod(0o600)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err // on a share, chmod flushes the file and may report a failed write
+}
+
+func create(path string, setMode func(*os.File) error, fill func(io.Writer) error) error {
 	f, err := unnamed(filepath.Dir(path))
 	if errors.Is(err, errNoUnnamed) {
-		return createNamed(path, perm, fill)
+		return createNamed(path, setMode, fill)
 	}
 	if err != nil {
 		return fmt.Errorf("create %s: %w", path, err)
 	}
 	defer f.Close()
-	if err := complete(f, perm, fill); err != nil {
+	if err := complete(f, setMode, fill); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	name := fmt.Sprintf("/proc/self/fd/%d", f.Fd())
@@ -43,16 +61,16 @@ func CreateFile(path string, perm fs.FileMode, fill func(io.Writer) error) error
 	return SyncDir(filepath.Dir(path))
 }
 
-// createNamed names the file with a link, or where links do not exist (SMB) with
+// createNamed names the file with a link, or where links do not exist (exFAT) with
 // a rename that replaces nothing.
-func createNamed(path string, perm fs.FileMode, fill func(io.Writer) error) (err error) {
+func createNamed(path string, setMode func(*os.File) error, fill func(io.Writer) error) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), Partial+"*")
 	if err != nil {
 		return fmt.Errorf("create %s: %w", path, err)
 	}
 	defer func() { err = errors.Join(err, ignoreMissing(os.Remove(f.Name()))) }()
 	defer f.Close()
-	if err := complete(f, perm, fill); err != nil {
+	if err := complete(f, setMode, fill); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	err = os.Link(f.Name(), path)
@@ -65,11 +83,11 @@ func createNamed(path string, perm fs.FileMode, fill func(io.Writer) error) (err
 	return SyncDir(filepath.Dir(path))
 }
 
-func complete(f *os.File, perm fs.FileMode, fill func(io.Writer) error) error {
+func complete(f *os.File, setMode func(*os.File) error, fill func(io.Writer) error) error {
 	if err := fill(&flushingWriter{file: f}); err != nil {
 		return err
 	}
-	return errors.Join(f.Chmod(perm), f.Sync())
+	return errors.Join(setMode(f), f.Sync())
 }
 
 // flushBytes is how many bytes flushingWriter writes before it asks the kernel to start

@@ -10,7 +10,7 @@ import (
 )
 
 // Scratch opens an unnamed file in dir. The kernel frees it when the process exits or is killed, so
-// that no plaintext is left. On a file system without O_TMPFILE (NFS, SMB, FUSE), it creates the file
+// that no plaintext is left. On a file system without O_TMPFILE, such as NFS, it creates the file
 // and unlinks it immediately.
 func Scratch(dir string) (*os.File, error) {
 	f, err := unnamed(dir)
