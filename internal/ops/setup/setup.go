@@ -216,7 +216,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 	} else if r.DryRun {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
-		// The claim and the signers can change the plan.
+		// The claim, the signers and the owner of a new directory store can change the plan.
 		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.findWorkers, r.finish)
 	}
 	for _, step := range steps {

@@ -34,7 +34,8 @@ func (r *run) workerSteps() []func(context.Context) error {
 	if r.DryRun {
 		return append(steps, r.previewFiles, r.reviewConfig)
 	}
-	return append(steps, r.writeFiles, r.reviewConfig, r.startAgent)
+	// The unit depends on the owner of a directory store, which tryStores may have created or mounted.
+	return append(steps, r.makePlan, r.writeFiles, r.reviewConfig, r.startAgent)
 }
 
 // takeOverStores uses nothing but the stores of the old worker, which may have been compromised. From a file of
