@@ -28,7 +28,7 @@ type NamedDaemon struct {
 	// cannot be asked.
 	Position func(ctx context.Context) (*Position, error)
 	// IsEmptyDir reports whether an absolute path on the host is a directory without files below it,
-	// apart from lost+found. It returns fs.ErrNotExist if the path is missing. It is nil if the host cannot be asked.
+	// apart from lost+found and the directories of a NAS. It returns fs.ErrNotExist if the path is missing. It is nil if the host cannot be asked.
 	IsEmptyDir func(ctx context.Context, path string) (bool, error)
 	// Shares is set for one of GatherOptions.Workers whose host takes the place of another node too. Except in a rewind,
 	// Name may then name a manager, which loses its vote.

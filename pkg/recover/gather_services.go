@@ -338,6 +338,6 @@ func (h inspector) checkPath(ctx context.Context, path string) presence {
 
 // isEmptyDir is NamedDaemon.IsEmptyDir for this host.
 func isEmptyDir(ctx context.Context, path string) (bool, error) {
-	has, err := mounts.Call(ctx, mounts.Read().Of(path), mounts.Timeout, func(context.Context) (bool, error) { return data.Exists(path) })
+	has, err := mounts.Call(ctx, mounts.Read().Of(path), mounts.Timeout, func(context.Context) (bool, error) { return data.ExistsBesideNAS(path) })
 	return !has && err == nil, err
 }

@@ -74,6 +74,7 @@ func shrunkWithout(base, b *volumes.Backup, p volumes.Part, oldLogs, logs volume
 	}
 	old.Measurement = subtract(old.Measurement, oldLogs)
 	p.Measurement = subtract(p.Measurement, logs)
+	old.Measurement = withoutNAS(old.Measurement, p.Measurement)
 	hasOnlyWAL := p.WAL.Files > 0 && p.Size-p.WAL.Size < minComparedBytes
 	if p.WAL.Files > 0 && old.WAL.Files > 0 { // the WAL grows and shrinks with the load
 		old.Measurement = subtract(old.Measurement, old.WAL)
@@ -104,6 +105,19 @@ func shrunkWithout(base, b *volumes.Backup, p volumes.Part, oldLogs, logs volume
 		return fmt.Sprintf("%s has shrunk from %s to %s", what, units.Size(before), units.Size(now))
 	}
 	return ""
+}
+
+// withoutNAS corrects a measurement of an earlier version, which includes the recycle bins and snapshots of a share. It assumes
+// that they have not grown since, unless that would hide an emptied share.
+func withoutNAS(old, now volumes.Measurement) volumes.Measurement {
+	hadData := old.Files >= minComparedFiles || old.Size >= minComparedBytes
+	switch {
+	case old.NAS != nil, now.NAS == nil, hadData && now.Files == 0:
+		return old
+	case now.NAS.Files >= volumes.MaxNASFiles: // they may have had any amount
+		return subtract(old, volumes.Amount{Files: old.Files, Size: old.Size})
+	}
+	return subtract(old, *now.NAS)
 }
 
 func subtract(m volumes.Measurement, part volumes.Amount) volumes.Measurement {

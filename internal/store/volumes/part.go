@@ -69,6 +69,9 @@ type Measurement struct {
 	// DatabaseLogsAsBefore is what they add to AsBefore.
 	DatabaseLogs         *Amount `json:"database_logs,omitempty"`
 	DatabaseLogsAsBefore Amount  `json:"database_logs_as_before,omitzero"`
+	// NAS is what the recycle bins and snapshots of a file server would add, up to MaxNASFiles. It is set if the data includes the
+	// top of a share. Earlier versions have counted these files as data.
+	NAS *Amount `json:"nas,omitempty"`
 	// DatabaseCreated is when the oldest file of a database was created, if that is known.
 	DatabaseCreated time.Time `json:"database_created,omitzero"`
 	// Servers identifies the directories of database servers. An identity changes when its directory is initialized again.
@@ -88,6 +91,9 @@ type Measurement struct {
 	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
 	Restore string `json:"restore,omitempty"`
 }
+
+// MaxNASFiles limits the measuring, because the snapshots of a share may have its files hundreds of times.
+const MaxNASFiles = 1000
 
 // Amount is a number of files, without directories, and the sum of their sizes in bytes.
 type Amount struct {

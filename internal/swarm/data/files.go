@@ -5,8 +5,11 @@ package data
 import (
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // StagingName is the directory inside a mount into which a restore downloads.
@@ -58,11 +61,31 @@ func Exists(path string, except ...string) (found bool, err error) {
 	return found, err
 }
 
-// ExistsCommand is Exists for a host without swarmdr. The command prints something if there is data.
+// ExistsBesideNAS is Exists for a path that may be the top of a share. It ignores the directories of a NAS there.
+func ExistsBesideNAS(path string) (bool, error) {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return false, err
+	}
+	var except []string
+	for _, name := range mounts.NASDirectories {
+		except = append(except, filepath.Join(path, name))
+	}
+	return Exists(path, except...)
+}
+
+var globCharacter = regexp.MustCompile(`[\\*?\[]`)
+
+// ExistsCommand is ExistsBesideNAS for a host without swarmdr. The command prints something if there is data.
 // path must be absolute.
 func ExistsCommand(path string) []string {
-	return []string{
-		"env", "LC_ALL=C", "find", "-H", path, "-name", DeletedOnNFS, "-prune", "-o", "!", "-type", "d", "-print", "-quit",
-		"-o", "(", "-name", StagingName, "-o", "-name", LostAndFound, ")", "-prune",
+	path = filepath.Clean(path)
+	command := []string{"env", "LC_ALL=C", "find", "-H", path}
+	for _, name := range mounts.NASDirectories {
+		command = append(command, "-path", globCharacter.ReplaceAllString(filepath.Join(path, name), `\$0`), "-prune", "-o")
 	}
+	return append(command,
+		"-name", DeletedOnNFS, "-prune", "-o", "!", "-type", "d", "-print", "-quit",
+		"-o", "(", "-name", StagingName, "-o", "-name", LostAndFound, ")", "-prune",
+	)
 }

@@ -23,14 +23,16 @@ func TestExists(t *testing.T) {
 		"mkdir -p p/lost+found; >p/lost+found/orphan":                                 false,
 		"mkdir -p p/disk/lost+found p/.swarmdr-restore/a; >p/.swarmdr-restore/a/half": false,
 		"mkdir -p p/a; >p/a/.nfs00000000000a01f300000001":                             false,
-		"mkdir p; >p/.nfsrc":             true,
-		"mkdir -p p/lost+found; >p/rows": true,
+		"mkdir -p p/#recycle; >p/#recycle/a":                                          false,
+		"mkdir -p p/a/.zfs; >p/a/.zfs/a":                                              true,
+		"mkdir p; >p/.nfsrc":                                                          true,
+		"mkdir -p p/lost+found; >p/rows":                                              true,
 	} {
 		dir := t.TempDir()
 		prepare := exec.Command("sh", "-ec", script)
 		prepare.Dir = dir
 		require.NoError(t, prepare.Run())
-		here, err := data.Exists(dir + "/p")
+		here, err := data.ExistsBesideNAS(dir + "/p")
 		require.NoError(t, err)
 		command := data.ExistsCommand(dir + "/p")
 		out, err := exec.Command(command[0], command[1:]...).Output()

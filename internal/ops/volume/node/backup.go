@@ -29,7 +29,7 @@ type source struct {
 	// apply, and shielded are the databases in which they could match.
 	databases          map[string]bool
 	patterns, shielded []string
-	// own are the places inside path that have swarmdr's own files.
+	// own are the places inside path that have swarmdr's own files, or belong to a NAS.
 	own []string
 	// withheld are absolute patterns of the files that a base backup leaves out of its live upload.
 	withheld []string
@@ -131,7 +131,11 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 	w.addProblems(skipped)
 	for _, s := range sources {
 		for _, path := range s.own {
-			w.step("leaving out %s, which has swarmdr's own files", path)
+			if !isNASDirectory(path) {
+				w.step("leaving out %s, which has swarmdr's own files", path)
+			} else if pathExists(path) {
+				w.step("leaving out %s, which belongs to the file server", s.shown(path))
+			}
 		}
 	}
 	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.path, b.path) })

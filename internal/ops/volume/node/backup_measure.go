@@ -34,7 +34,7 @@ func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, 
 	t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), exclude...))
 	return volumes.Measurement{
 		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified, ACLs: t.acls,
-		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs,
+		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs, NAS: s.measureNAS(exclude),
 		Owner: ownerOf(s.path), FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir),
 		DatabaseCreated: s.databaseCreated(), Servers: serverIdentities(s.path, s.own),
 	}, err

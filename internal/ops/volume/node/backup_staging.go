@@ -59,7 +59,7 @@ func (b *backup) createStagingDirs(ctx context.Context, roots []source) (dirs []
 
 // chooseStagingDirs returns a directory for each root. It is on the same file system, so that the copy
 // is encrypted if the data is and can use reflinks, and it is out of the reach of the services. If a share has no such
-// directory that root can write to, the copy is in the state directory.
+// directory that root can write to, or its recycle bin would keep each copy, the copy is in the state directory.
 func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id string) (dirs []string, err error) {
 	users, table, err := b.runningUsers(ctx)
 	if err != nil {
@@ -73,7 +73,7 @@ func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id strin
 		inState := statePath(b.Host, stagedDir)
 		places := []string{root.volumeDir, inState, topOf(root.path)}
 		i := slices.IndexFunc(places, func(dir string) bool { return device(dir) == device(root.path) && !isExposed(dir) })
-		if root.isOnShare() && (i < 0 || !isWritable(places[i])) && !isExposed(inState) {
+		if root.isOnShare() && (i < 0 || !isWritable(places[i]) || hasRecycleBin(places[i])) && !isExposed(inState) {
 			i = slices.Index(places, inState)
 		}
 		if i < 0 {

@@ -46,7 +46,8 @@ func directoryOf(store config.Store) string {
 var errOwnDir = errors.New("it is a store or a directory of swarmdr itself")
 
 // ownInside returns the places inside l that have swarmdr's own files, even if they are configured under another
-// name. A backup would grow by its own size with each run, and a restore would move its own source.
+// name. A backup would grow by its own size with each run, and a restore would move its own source. It adds the
+// directories of a NAS, which backups and restores leave alone too.
 func (w *worker) ownInside(l location) (inside []string, err error) {
 	path := l.path
 	if l.isOnShare() {
@@ -54,6 +55,7 @@ func (w *worker) ownInside(l location) (inside []string, err error) {
 	}
 	all := mounts.Read()
 	table := newMountTable(all)
+	inside = append(inside, l.nasDirectories(table)...)
 	for _, dir := range w.ownDirs() {
 		resolved, err := resolveOther(all, dir)
 		if err != nil { // nothing can be stored there

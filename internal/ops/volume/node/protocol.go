@@ -168,6 +168,7 @@ func (m Mount) MarshalJSON() ([]byte, error) {
 	m.Ambiguous = false
 	m.Modified = time.Time{}
 	m.Servers = nil
+	m.NAS = nil
 	return json.Marshal(plain(m))
 }
 

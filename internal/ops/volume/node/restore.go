@@ -33,7 +33,7 @@ type target struct {
 	repeats bool
 	// emptied are the paths inside the mount that the dump or another mount fills.
 	emptied []string
-	// own are the places inside the mount that have swarmdr's own files or lead to them. A restore leaves them alone.
+	// own are the places inside the mount that have swarmdr's own files, lead to them, or belong to a NAS. A restore leaves them alone.
 	own []string
 	// others are those, and the paths of Request.Except inside the mount.
 	others []string

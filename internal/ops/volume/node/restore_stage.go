@@ -119,8 +119,20 @@ func (w *worker) stage(ctx context.Context, t target) error {
 			return err
 		}
 	}
-	for _, path := range t.own { // a backup of an earlier version, or of another host, may have files there
-		if err := removeInside(dir, path[len(t.path)+1:]); err != nil {
+	return w.dropOwn(t, dir)
+}
+
+// dropOwn removes from dir what a backup of an earlier version, or of another host, has in the places of t.own.
+func (w *worker) dropOwn(t target, dir string) error {
+	for _, path := range t.own {
+		name := path[len(t.path)+1:]
+		if isNASDirectory(path) {
+			if !pathExists(path) || !pathExists(filepath.Join(dir, name)) {
+				continue
+			}
+			w.step("warning: %s belongs to the file server, so the backup's files with that name are not restored", t.shown(path))
+		}
+		if err := removeInside(dir, name); err != nil {
 			return err
 		}
 	}
