@@ -225,7 +225,7 @@ func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (doubts []volumes
 
 func replaced(old, p volumes.Part) string {
 	switch {
-	case old.FileSystem != "" && old.FileSystem != p.FileSystem:
+	case old.FileSystem != "" && !p.HasFileSystemOf(old.Measurement):
 		return fmt.Sprintf("%s is on another file system than before", p.Data)
 	case !old.Created.IsZero() && !old.Created.Equal(p.Created):
 		return fmt.Sprintf("%s was removed and created again", p.Data)

@@ -42,3 +42,16 @@ func TestCompareIgnoresNASDirectories(t *testing.T) {
 		}
 	}
 }
+
+func TestCompareAfterAnotherMount(t *testing.T) {
+	for pair, want := range map[[2]string]bool{
+		{"2011bab0 100 /mnt/usb", "2011bab0 200 /mnt/usb"}: false,
+		{"2011bab0 100 /mnt/usb", "2011bab0 100 /mnt"}:     true,
+		{"2011bab0 100 /mnt/usb", "ef53 100 /"}:            true,
+		{"ef53 100 /mnt/usb", "ef53 200 /mnt/usb"}:         true,
+	} {
+		if got := isSuspectAfter(volumes.Measurement{FileSystem: pair[0]}, volumes.Measurement{FileSystem: pair[1]}); got != want {
+			t.Errorf("%q: suspect is %v", pair, got)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -90,6 +91,14 @@ type Measurement struct {
 	Created    time.Time `json:"created,omitzero"`
 	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
 	Restore string `json:"restore,omitempty"`
+}
+
+// exFATTime matches the type and the birth time at the start of a FileSystem. exFAT shows the time of the mount there.
+var exFATTime = regexp.MustCompile(`^2011bab0 \d+`)
+
+// HasFileSystemOf reports whether two measurements were made on the same file system.
+func (m Measurement) HasFileSystemOf(other Measurement) bool {
+	return exFATTime.ReplaceAllString(m.FileSystem, "exfat") == exFATTime.ReplaceAllString(other.FileSystem, "exfat")
 }
 
 // MaxNASFiles limits the measuring, because the snapshots of a share may have its files hundreds of times.
