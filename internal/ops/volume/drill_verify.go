@@ -197,11 +197,11 @@ func nestedPaths(b *volumes.Backup, id string) []string {
 	return nil
 }
 
-// sizeOf returns the bytes in a snapshot of b. Earlier versions have recorded only the total.
+// sizeOf returns the bytes that the files in a snapshot of b take. Earlier versions have recorded only the total.
 func sizeOf(b *volumes.Backup, id string) (size int64) {
 	for _, p := range b.Parts {
 		if p.Snapshot == id {
-			size = max(size, p.Size)
+			size = max(size, p.Size+p.Padding(volumes.UsualBlockSize))
 		}
 	}
 	if id == b.Dump {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -106,8 +107,11 @@ func (x *extraction) unlockStaging() {
 
 func (x *extraction) check() error {
 	var size int64
+	dir, _ := filepath.Abs(x.root.Name()) // an unknown directory has the usual blocks
+	dir, _ = filepath.EvalSymlinks(dir)
+	block := node.BlockSize(dir)
 	for _, e := range x.entries {
-		size += e.Size
+		size += (e.Size + block - 1) / block * block
 		switch info, err := x.root.Lstat("." + e.Path); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:

@@ -93,6 +93,14 @@ type Measurement struct {
 	Restore string `json:"restore,omitempty"`
 }
 
+// UsualBlockSize is the unit in which most file systems allocate space, in bytes.
+const UsualBlockSize = 4096
+
+// Padding estimates the bytes that the files need beyond their Size, because each takes whole blocks.
+func (m Measurement) Padding(blockSize int64) int64 {
+	return min(max(m.Allocated-m.Size, 0), m.Files*blockSize)
+}
+
 // exFATTime matches the type and the birth time at the start of a FileSystem. exFAT shows the time of the mount there.
 var exFATTime = regexp.MustCompile(`^2011bab0 \d+`)
 

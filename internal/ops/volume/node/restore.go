@@ -219,10 +219,8 @@ func (w *worker) restore(ctx context.Context) error {
 	if err := w.checkSpaceFor(ctx, targets); err != nil { // other restores have used some since the check
 		return err
 	}
-	for _, t := range targets {
-		if err := w.tryShare(ctx, t); err != nil {
-			return err
-		}
+	if err := w.tryTargets(ctx, targets); err != nil {
+		return err
 	}
 	// The manager has stopped the tasks, but their containers may take a while to exit.
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return w.checkUnused(ctx, all, targets) }); err != nil {
@@ -301,7 +299,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if err := t.checkStillMounted(t.Data); err != nil {
 		return err
 	}
-	if old := j[w.oldKey(t)]; old != "" {
+	if old := j[w.oldKey(t)]; pathExists(old) {
 		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if t.resumed && !t.repeats {
@@ -343,9 +341,9 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 func (w *worker) keepOld(t target, j journal) error {
 	old := j[w.oldKey(t)]
 	w.result.Untouched = false
-	if old == "" || t.resumed {
+	isNew := !pathExists(old) || t.resumed
+	if isNew {
 		old = t.newOldPath()
-		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if !t.resumed {
 		j[w.oldKey(t)] = old
@@ -354,5 +352,9 @@ func (w *worker) keepOld(t target, j journal) error {
 		}
 	}
 	w.step("moving the old data to %s", t.shown(old))
-	return moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir(), old}))
+	err := moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir(), old}))
+	if isNew && pathExists(old) {
+		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -41,7 +42,7 @@ const oldInfix = ".swarmdr-old-"
 
 func (t target) newOldPath() string {
 	name := oldInfix + time.Now().UTC().Format("20060102T150405.000Z")
-	if t.keepsOldInside() {
+	if t.keepsOldInside() || (t.canKeepOldInside() && isConfined(t.path)) {
 		return filepath.Join(t.path, name)
 	}
 	return t.path + name
@@ -93,6 +94,41 @@ func (t target) checkMovable() error {
 	return nil
 }
 
+// probePrefix names an empty directory that tests what only a write can show.
+const probePrefix = ".swarmdr-probe-"
+
+// isConfined reports whether no rename leads out of a directory, as with a quota of CephFS or XFS, or a subvolume of btrfs.
+func isConfined(dir string) bool {
+	inside, err := os.MkdirTemp(dir, probePrefix)
+	if err != nil {
+		return false
+	}
+	outside := dir + filepath.Base(inside)
+	err = os.Rename(inside, outside)
+	_ = unix.Rmdir(inside) // only one of them exists
+	_ = unix.Rmdir(outside)
+	return errors.Is(err, syscall.EXDEV)
+}
+
+// tryTargets finds the obstacles that only a write shows. It changes no data.
+func (w *worker) tryTargets(ctx context.Context, targets []target) error {
+	for _, t := range outermostTargets(targets) {
+		if t.present && !t.canKeepOldInside() && isConfined(t.path) {
+			return confinedError(t.shown(t.path))
+		}
+	}
+	for _, t := range targets {
+		if err := w.tryShare(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func confinedError(path string) error {
+	return fmt.Errorf("%s has its own quota, subvolume or file system, so its old data cannot be kept beside it: stop its services, and move the data elsewhere", path)
+}
+
 // moveAside keeps a directory itself in place, because Docker or a mount may refer to it. It also keeps some
 // places inside it.
 func moveAside(path, old string, kept []string) error {
@@ -127,12 +163,12 @@ func moveAside(path, old string, kept []string) error {
 		err = durable.MoveEntries(path, old, whole)
 	}
 	if errors.Is(err, syscall.EXDEV) {
-		return errors.Join(mountPointError(path), os.Remove(old))
+		return errors.Join(confinedError(path), os.Remove(old))
 	}
 	return err
 }
 
-// isMountPoint is false before Linux 5.8, where only moveAside notices it.
+// isMountPoint is false before Linux 5.8, where only isConfined notices it.
 func isMountPoint(path string) bool {
 	var st unix.Statx_t
 	return unix.Statx(unix.AT_FDCWD, path, 0, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0

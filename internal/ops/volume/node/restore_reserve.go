@@ -62,7 +62,7 @@ func (w *worker) neededPaths(ctx context.Context) (all []reserved, err error) {
 		}
 		dir := nearestExisting(l.path)
 		free, _ := durable.Free(dir) // without it, the restore runs alone on that file system
-		all = append(all, reserved{l.path, device(dir), m.Size, int64(free)})
+		all = append(all, reserved{l.path, device(dir), m.Size + m.Padding(BlockSize(dir)), int64(free)})
 	}
 	return all, nil
 }

@@ -61,6 +61,7 @@ func (w *worker) checkSpace(targets []target) (failed error) {
 			needed = t.Size
 			disks[i].advice = ". " + sparseAdvice
 		}
+		needed += t.Padding(BlockSize(dir))
 		for _, leftover := range []string{t.stagingDir(), t.prefetchDir()} { // the restore removes these first
 			used, _ := tally(leftover) // what was counted is a lower bound
 			needed -= used.allocated
@@ -101,12 +102,25 @@ const sparseAdvice = "restic 0.14 restores sparse files at their full size, so i
 // fillsHoles reports whether this host's restic would need much more space for some data than it had. dir is on the file
 // system that gets the data.
 func (w *worker) fillsHoles(dir string, m volumes.Measurement) bool {
-	const (
-		zfsMagic      = 0x2fc12fc1
-		negligibleGap = 16 << 20 // bytes
-	)
-	var st unix.Statfs_t
-	compresses := unix.Statfs(dir, &st) == nil && slices.Contains([]uint32{unix.BTRFS_SUPER_MAGIC, zfsMagic}, uint32(st.Type))
+	const negligibleGap = 16 << 20 // bytes
 	isSparse := m.FileSystem != "" && m.Size-m.Allocated > max(negligibleGap, m.Allocated/10)
-	return isSparse && !compresses && w.program.Version != "" && !w.program.RestoresSparse()
+	return isSparse && !compresses(dir) && w.program.Version != "" && !w.program.RestoresSparse()
+}
+
+func compresses(dir string) bool {
+	const zfsMagic = 0x2fc12fc1
+	var st unix.Statfs_t
+	return unix.Statfs(dir, &st) == nil && slices.Contains([]uint32{unix.BTRFS_SUPER_MAGIC, zfsMagic}, uint32(st.Type))
+}
+
+// BlockSize returns the bytes that the smallest file takes in a directory. It returns 1 if the file system packs small files.
+func BlockSize(dir string) int64 {
+	var st unix.Statfs_t
+	switch {
+	case compresses(dir):
+		return 1
+	case unix.Statfs(dir, &st) != nil, isOnMountedShare(dir): // a share reports the size of its transfers
+		return volumes.UsualBlockSize
+	}
+	return max(st.Bsize, 1)
 }

@@ -40,10 +40,8 @@ func (w *worker) fetch(ctx context.Context) error {
 	if err := w.checkSpaceFor(ctx, targets); err != nil {
 		return err
 	}
-	for _, t := range targets {
-		if err := w.tryShare(ctx, t); err != nil {
-			return err
-		}
+	if err := w.tryTargets(ctx, targets); err != nil {
+		return err
 	}
 	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
 		if !t.canPrefetch(users, table) {

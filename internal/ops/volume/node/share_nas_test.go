@@ -2,8 +2,6 @@ package node_test
 
 import (
 	"os"
-	"os/exec"
-	"syscall"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -12,16 +10,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
-
-// mountLimitedShare is mountShare with a server that cannot read the files of other users.
-func (r *rig) mountLimitedShare(dir, point string) {
-	tier.NeedRoot(r.T)
-	tier.NeedCommands(r.T, "bindfs", "setpriv")
-	require.NoError(r.T, os.MkdirAll(point, 0o755))
-	require.NoError(r.T, exec.Command("setpriv", "--bounding-set=-dac_override,-dac_read_search",
-		"bindfs", "-o", "subtype=cifs,fsname=//nas/files", dir, point).Run())
-	r.Cleanup(func() { syscall.Unmount(point, syscall.MNT_DETACH) })
-}
 
 // bindfs imitates a NAS whose recycle bin is only for its administrators.
 func TestNASDirectoriesAreNoData(t *testing.T) {
@@ -32,7 +20,7 @@ func TestNASDirectoriesAreNoData(t *testing.T) {
 	r.write(server, all)
 	require.NoError(t, os.Chown(server+"/#recycle", 1024, 1024))
 	require.NoError(t, os.Chmod(server+"/#recycle", 0o700))
-	r.mountLimitedShare(server, top)
+	r.mountWith("setpriv", "--bounding-set=-dac_override,-dac_read_search", "bindfs", "-o", "subtype=cifs,fsname=//nas/files", server, top)
 	r.Node.Run("app", "app", engine.ContainerMount{Path: top, Target: "/data", Writable: true})
 	var c node.Copy
 	for _, backup := range []node.Request{backupOf(workload.Live, bind(r.Binds)), backupOf(workload.Live, bind(top)), backupOf(workload.Pause, bind(top))} {

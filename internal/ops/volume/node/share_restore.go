@@ -27,10 +27,13 @@ func nearestExisting(path string) string {
 	return path
 }
 
-// keepsOldInside reports whether the share of t has no place beside t for its old data. A dump needs an empty directory.
+// canKeepOldInside is false for a dump, which needs an empty directory.
+func (t target) canKeepOldInside() bool { return t.isOnShare() && t.HasFiles() && !t.File }
+
+// keepsOldInside reports whether the share of t has no place beside t for its old data.
 func (t target) keepsOldInside() bool {
 	isTop := readMounts().at(t.path).point == t.path
-	return t.isOnShare() && t.HasFiles() && !t.File && (isTop || !isWritable(filepath.Dir(t.path)))
+	return t.canKeepOldInside() && (isTop || !isWritable(filepath.Dir(t.path)))
 }
 
 // oldInside returns the old data that restores have kept inside a directory.
@@ -80,7 +83,7 @@ func (w *worker) tryShare(ctx context.Context, t target) error {
 // tryOwners refuses a share on which root cannot give the files their owners. Only a write shows that.
 // GlusterFS cannot change the owner of an unlinked file, so it uses an empty directory, which is no data if a kill leaves it.
 func (t target) tryOwners(owners []volumes.Owner) (err error) {
-	probe, err := os.MkdirTemp(nearestExisting(t.parentOfStaging()), ".swarmdr-probe-")
+	probe, err := os.MkdirTemp(nearestExisting(t.parentOfStaging()), probePrefix)
 	if err != nil {
 		return err
 	}

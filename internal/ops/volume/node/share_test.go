@@ -16,10 +16,16 @@ import (
 
 // mountShare shows a directory as a GlusterFS at point. Like that, bindfs for FUSE 2 refuses O_TMPFILE and the flags of renameat2.
 func (r *rig) mountShare(source, dir, point string, flags ...string) (unmount func()) {
+	return r.mountWith("bindfs", append(flags, "-o", "subtype=glusterfs,fsname="+source, dir, point)...)
+}
+
+// mountWith runs a command that starts bindfs. Its last argument is the mount point.
+func (r *rig) mountWith(command string, args ...string) (unmount func()) {
+	point := args[len(args)-1]
 	tier.NeedRoot(r.T)
 	tier.NeedCommands(r.T, "bindfs")
 	require.NoError(r.T, os.MkdirAll(point, 0o755))
-	if out, err := exec.Command("bindfs", append(flags, "-o", "subtype=glusterfs,fsname="+source, dir, point)...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(command, args...).CombinedOutput(); err != nil {
 		tier.Missing(r.T, "FUSE: "+string(out))
 	}
 	unmount = func() { syscall.Unmount(point, syscall.MNT_DETACH) }
