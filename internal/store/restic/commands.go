@@ -65,13 +65,13 @@ func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Sna
 		args: slices.Concat(args, []string{"--"}, files.Paths), out: r.summary(&s),
 		searchesFor: searchesFor,
 		errs: &lineWriter{handle: func(line []byte) {
-			var e struct{ Item string }
+			var e readError
 			switch {
 			case json.Unmarshal(line, &e) != nil || e.Item == "":
 			case wasRemoved(e.Item, begin):
 				removed = true
 			default:
-				unread = e.Item
+				unread = e.String()
 			}
 		}},
 	})
@@ -90,8 +90,33 @@ func (r *Repository) Backup(ctx context.Context, files Files, tag string) (s Sna
 	return s, err
 }
 
+// readError is a line in the error output of a backup.
+type readError struct {
+	Item  string
+	Error json.RawMessage
+}
+
+// String returns the path and the reason. Before 0.17, restic reports at most the number of the error, and nothing for a directory.
+func (e readError) String() string {
+	var reason struct {
+		Message string
+		Err     unix.Errno
+	}
+	_ = json.Unmarshal(e.Error, &reason) // it may have any other form
+	if reason.Message != "" {
+		return e.Item + ": " + strings.Replace(reason.Message, " "+e.Item+":", ":", 1)
+	}
+	if reason.Err != 0 {
+		return e.Item + ": " + reason.Err.Error()
+	}
+	if _, err := os.ReadDir(e.Item); err != nil && !errors.Is(err, unix.ENOTDIR) {
+		return fmt.Sprint(e.Item, ": ", errors.Unwrap(err))
+	}
+	return e.Item
+}
+
 // wasRemoved reports whether a file is gone, or was created again after begin. restic 0.14 does
-// not report why it could not read a file.
+// not always report why it could not read a file.
 func wasRemoved(path string, begin time.Time) bool {
 	var st unix.Statx_t
 	if err := unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME|unix.STATX_MTIME, &st); err != nil {

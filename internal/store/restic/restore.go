@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,8 +54,8 @@ func (r *Repository) restorePaths(ctx context.Context, id string, only []string,
 		common = append(common, "--sparse")
 	}
 	args := func(flags ...string) []string { return slices.Concat(common, flags, []string{"--", id}) }
-	keptImposed, err := r.restore(ctx, args("--quiet", fmt.Sprint("--verify=", verify)), !verify)
-	if err != nil || !keptImposed {
+	isUnfinished, err := r.restore(ctx, args("--quiet", fmt.Sprint("--verify=", verify)), dir, verify)
+	if err != nil || !isUnfinished {
 		return err
 	}
 	if r.Program.atLeast("0.18") { // restic reports only the first error of a file, so set the metadata again
@@ -62,7 +63,7 @@ func (r *Repository) restorePaths(ctx context.Context, id string, only []string,
 		for _, name := range imposedAttributes {
 			flags = append(flags, "--exclude-xattr", name)
 		}
-		_, err = r.restore(ctx, args(flags...), !verify)
+		_, err = r.restore(ctx, args(flags...), dir, verify)
 	}
 	if err != nil || !verify {
 		return err
@@ -75,13 +76,16 @@ var (
 	ownerError   = regexp.MustCompile(`^ignoring error for (/.*?): (?:Lchown: )?lchown /`)
 	imposedError = regexp.MustCompile(`(?s)^ignoring error for /.*: xattr\.LRemove .* (?:` + strings.Join(imposedAttributes, "|") +
 		`): (?:permission denied|operation not permitted|invalid argument)$`)
+	timeError  = regexp.MustCompile(`^ignoring error for (/.*?): (?:failed to restore timestamp of |UtimesNanoAt: )`)
 	fileError  = regexp.MustCompile(`^ignoring error for `)
 	errorTotal = regexp.MustCompile(`^Fatal: There were (\d+) errors`)
 )
 
-// restore runs restic once. It succeeds if all errors are harmless.
-func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners bool) (keptImposed bool, err error) {
-	const maxMessage = 16 << 10 // it has the path twice
+// restore runs restic once. It succeeds if all errors are harmless. isUnfinished means that they may have kept restic
+// from setting other metadata, and from verifying.
+func (r *Repository) restore(ctx context.Context, args []string, dir string, verify bool) (isUnfinished bool, err error) {
+	const maxMessage = 16 << 10                       // it has the path twice
+	canFinish := !verify || r.Program.atLeast("0.17") // compare needs a dry run
 	harmless := 0
 	allAreHarmless := false
 	var message, other []byte
@@ -100,10 +104,10 @@ func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners b
 		switch {
 		case total != nil:
 			allAreHarmless = string(total[1]) == fmt.Sprint(harmless)
-		case imposedError.Match(message):
-			keptImposed = true
+		case imposedError.Match(message), canFinish && isTimeOfLink(line, dir):
+			isUnfinished = true
 			fallthrough
-		case owner != nil && mayLoseOwners && r.MayLoseOwner != nil && r.MayLoseOwner(string(owner[1])):
+		case owner != nil && !verify && r.MayLoseOwner != nil && r.MayLoseOwner(string(owner[1])):
 			harmless++
 			message = nil
 		}
@@ -111,11 +115,21 @@ func (r *Repository) restore(ctx context.Context, args []string, mayLoseOwners b
 	err = r.runReading(ctx, call{args: args, errs: errs, reportsWritten: true})
 	switch {
 	case allAreHarmless, ctx.Err() != nil:
-		return keptImposed, context.Cause(ctx)
-	case err != nil && keptImposed && other != nil: // err has only the first lines, which may all be harmless
+		return isUnfinished, context.Cause(ctx)
+	case err != nil && isUnfinished && other != nil: // err has only the first lines, which may all be harmless
 		return true, fmt.Errorf("restic restore: %s", explain(string(other), nil))
 	}
-	return keptImposed, err
+	return isUnfinished, err
+}
+
+// isTimeOfLink reports whether an error is about the time of a symbolic link, which Linux cannot set on SMB.
+func isTimeOfLink(line []byte, dir string) bool {
+	match := timeError.FindSubmatch(line)
+	if match == nil {
+		return false
+	}
+	_, err := os.Readlink(dir + string(match[1]))
+	return err == nil
 }
 
 // compare runs a dry run of a restore, which reads the existing files, and fails if that would write any data.

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -15,13 +17,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 )
 
-// TestRestoreUnderSELinux imitates SELinux: the files have labels beforehand, and strace refuses their removal.
-func TestRestoreUnderSELinux(t *testing.T) {
+func currentRestic(t *testing.T) restic.Program {
 	tier.Need(t, tier.E2E)
 	current, err := restic.Find(t.Context(), cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")+"/restic")
 	if _, noStrace := exec.LookPath("strace"); err != nil || noStrace != nil {
 		tier.Missing(t, "strace and a current restic: make setup")
 	}
+	return current
+}
+
+// TestRestoreUnderSELinux imitates SELinux: the files have labels beforehand, and strace refuses their removal.
+func TestRestoreUnderSELinux(t *testing.T) {
+	current := currentRestic(t)
 	const inherited, saved = "system_u:object_r:var_t:s0\x00", "system_u:object_r:container_file_t:s0\x00"
 	labels := map[string]string{"/plain": inherited, "/two\nlines": inherited, "/labelled": saved}
 	r := newRepository(t)
@@ -81,6 +88,46 @@ printf 'ignoring error for /mnt: xattr.`+message+`\nFatal: There were 1 errors\n
 			if err := r.Restore(t.Context(), "id", nil, "/to", false); (err == nil) != isHarmless {
 				t.Errorf("%s with restic %s: got %v", message, version, err)
 			}
+		}
+	}
+}
+
+// strace imitates SMB, on which Linux cannot set the time of a symbolic link.
+func TestRestoreWithoutTimeOfLink(t *testing.T) {
+	current := currentRestic(t)
+	r := newRepository(t)
+	source := t.TempDir()
+	require.WriteFile(t, source+"/file", "rows")
+	require.NoError(t, os.Symlink("missing", source+"/link"))
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{source}}, "test")
+	require.NoError(t, err)
+	r.Program.Version = current.Version
+	for name, isHarmless := range map[string]bool{"/link": true, "/file": false} {
+		for _, verify := range []bool{false, true} {
+			dir := t.TempDir()
+			r.Program.Path = script(t, fmt.Sprintf(`exec strace -f -o /dev/null -P %s -e inject=utimensat:error=EOPNOTSUPP %s "$@"`, dir+source+name, current.Path))
+			if err := r.Restore(t.Context(), s.ID, nil, dir, verify); (err == nil) != isHarmless {
+				t.Errorf("without the time of %s: got %v", name, err)
+			}
+			if target, err := os.Readlink(dir + source + "/link"); target != "missing" {
+				t.Errorf("the link is not restored: %v", err)
+			}
+		}
+	}
+}
+
+// strace imitates SMB, on which the second name of an open file cannot be opened.
+func TestBackupGivesResticsReason(t *testing.T) {
+	current := currentRestic(t)
+	file := t.TempDir() + "/rows"
+	require.WriteFile(t, file, "rows")
+	time.Sleep(1100 * time.Millisecond) // a newer file counts as replaced during the backup
+	r := newRepository(t)
+	for _, program := range []string{r.Program.Path, current.Path} {
+		r.Program.Path = script(t, fmt.Sprintf(`exec strace -f -o /dev/null -P %s -e inject=openat:error=EINVAL %s "$@"`, file, program))
+		_, err := r.Backup(t.Context(), restic.Files{Paths: []string{filepath.Dir(file)}}, "test")
+		if text := fmt.Sprint(err); !strings.HasPrefix(text, "restic cannot read "+file) || !strings.HasSuffix(text, ": invalid argument") {
+			t.Errorf("got %v", err)
 		}
 	}
 }
