@@ -112,6 +112,8 @@ func (m *Sample) describeBackup() {
 	for _, p := range b.Parts {
 		if volumes.IsLoadedInto(b.Method, b.Parts, p.Data) { // a database is larger than its dump
 			m.Bytes += cmp.Or(p.Size, 2*b.Bytes)
+		} else {
+			m.Bytes += p.Padding(volumes.UsualBlockSize)
 		}
 	}
 	for _, d := range m.item.InUse {
