@@ -62,7 +62,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.plan.KeepOld, "keep-old", false, "restore the services that have other files in place of the data of a lost node or share, and keep those files under another name")
-	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end")
+	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end; the services still start and write to their shares, so rehearse with \"drill --services\"")
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
 	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the ports, the store and the free space of each host")

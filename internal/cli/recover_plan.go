@@ -153,6 +153,9 @@ func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *rest
 			p.Warnings = append(p.Warnings, why)
 		}
 	}
+	if o.noSetup {
+		v.rehearsal = &rehearsalWarning{r.ShareWriters, drillCommandFor(c, s)}
+	}
 	v.flags = runFlags(c, s)
 	v.offersRun = o.offersRun
 	return v.print(s)

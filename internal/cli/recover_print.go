@@ -38,6 +38,8 @@ type planScreen struct {
 	question string
 	// offersRun means that a prompt takes the place of the command that runs the plan.
 	offersRun bool
+	// rehearsal is nil without --no-setup.
+	rehearsal *rehearsalWarning
 }
 
 // print ends with the consequences and the command, because a terminal shows the end.
@@ -68,6 +70,7 @@ func (v planScreen) print(s *terminal.Streams) error {
 	b.field("Restarts", v.summarizeRestarts(b)...)
 	b.styled("You lose", terminal.Warning, v.summarizeLoss(b)...)
 	b.styled("Keep off", terminal.Warning, summarizeFences(p)...)
+	v.printRehearsal(b)
 	if len(p.Unfenced()) > 0 {
 		v.printUnfenced(b)
 	} else if !v.offersRun {

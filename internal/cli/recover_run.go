@@ -44,8 +44,9 @@ The last step compares the services with those that ran before. For each service
 does not run, it prints the reason and the remedy. Run the command again to recheck.
 
 With --kit, the run ends with "swarmdr setup" on this host, and then on each host that
-it reaches through ssh. A worker gets the credentials that the old one had. For a
-rehearsal, add --no-setup, so that the copy writes nothing to the stores.
+it reaches through ssh. A worker gets the credentials that the old one had. With
+--no-setup, no backups resume, but the services still start and write to their shares.
+Before a rehearsal, read "swarmdr runbook rehearsal".
 ` + exitHelp + `  8    the managers are back, but services need attention
 `,
 		Example: `  swarmdr recover run --confirm k3jx7wq2ma --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2`,

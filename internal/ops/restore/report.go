@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -35,6 +36,8 @@ type Report struct {
 	Verdicts []inventory.Verdict
 	// Restarts names the services with tasks on the InterruptedHosts.
 	Restarts []string
+	// ShareWriters is set only with Options.NoSetup.
+	ShareWriters []workload.ShareWriter
 }
 
 // Plan gathers the evidence and returns what Run would do. It changes nothing.
@@ -85,6 +88,9 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (R
 	}
 	if s := p.Evidence.Snapshot; s != nil {
 		s.Store = t.snapshot.Store.URL()
+	}
+	if o.NoSetup {
+		r.ShareWriters = t.data.ShareWriters(p)
 	}
 	warnOfNewer(ctx, t.host, p)
 	warnOfGossipKeys(p, time.Now())
