@@ -51,7 +51,7 @@ func storeDir(s config.Store) string {
 
 func isOnShareOf(s config.Store, path string, table mounts.Table) bool {
 	share := table.Of(storeDir(s))
-	return share.MayBlock() && table.Of(path) == share
+	return share.MayBlock() && table.Of(path).ID == share.ID
 }
 
 // aboveShares returns the nearest directory above dir whose mount cannot block.
