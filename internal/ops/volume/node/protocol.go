@@ -357,9 +357,9 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		}
 	}
 	in.Close()
-	if result != nil { // the kernel may keep the process until a blocked mount has taken its last writes
-		exit, cancel := context.WithTimeout(context.WithoutCancel(ctx), exitTimeout)
-		defer cancel()
+	if result != nil { // the kernel may keep the process until a blocked mount has answered its last requests
+		exit, cancel := context.WithCancel(ctx)
+		cancel() // OrAbandon still waits a second
 		_, _ = await.OrAbandon(exit, func(context.Context) (any, error) { return nil, cmd.Wait() })
 	} else {
 		err = cmd.Wait()
