@@ -25,13 +25,15 @@ func TestBlockedMounts(t *testing.T) {
 	for name, test := range map[string]func(*world, nastest.NAS){
 		"library": testBlockedLibrary, "store": testBlockedStore, "own share": testBlockedOwnShare, "during a pause": testBlockedDuringPause,
 	} {
-		tests[name] = func(t *testing.T) {
-			w := newWorld(t, "n1")
-			nas := nastest.Start(t)
-			w.write(nas.Dir+"/files", photos)
-			w.nodes["n1"].Host.Config.Volumes.BindPaths = []string{nas.Dir, w.nodes["n1"].Binds}
-			w.setPolicy(workload.AllData, PolicyChange{})
-			test(w, nas)
+		for kind, start := range map[string]func(*testing.T) nastest.NAS{"off": nastest.Start, "stalled": nastest.StartStalling} {
+			tests[name+" "+kind] = func(t *testing.T) {
+				w := newWorld(t, "n1")
+				nas := start(t)
+				w.write(nas.Dir+"/files", photos)
+				w.nodes["n1"].Host.Config.Volumes.BindPaths = []string{nas.Dir, w.nodes["n1"].Binds}
+				w.setPolicy(workload.AllData, PolicyChange{})
+				test(w, nas)
+			}
 		}
 	}
 	concurrently(t, tests)
@@ -52,7 +54,7 @@ func testBlockedLibrary(w *world, nas nastest.NAS) {
 	w.write(local, photos)
 	w.mustRestore("db", RestoreOptions{KeepOld: true})
 	w.want(local, files{"app.db": sqlite})
-	if text := w.finding(quorum.CodeDataNode).Text; !strings.Contains(text, "on n1, the mount "+nas.Dir+" does not answer") {
+	if text := w.finding(quorum.CodeDataNode).Text; !strings.Contains(text, "on n1, the mount "+nas.Point+" does not answer") {
 		w.Errorf("status has the finding %q", text)
 	}
 	w.switchOn(nas)
@@ -68,7 +70,7 @@ func testBlockedStore(w *world, nas nastest.NAS) {
 	newer := files{"photo": newerPhoto}
 	w.write(dir, newer)
 	nas.SwitchOff()
-	w.backUp("the mount " + nas.Dir + " does not answer")
+	w.backUp("the mount " + nas.Point + " does not answer")
 	w.empty(dir)
 	w.mustRestore("app", RestoreOptions{})
 	w.want(dir, newer)

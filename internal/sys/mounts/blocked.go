@@ -9,14 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // A hard mount whose server is off blocks each system call until the server returns, and nothing but SIGKILL interrupts that.
 // So work on such a mount runs in a goroutine that the caller can abandon.
 //
-//   - Slow work is no failure. While it lasts, a probe asks the server once a second, with statfs(2), which no client caches.
+//   - Slow work is no failure. While it lasts, a probe asks the server once a second.
 //     Work is abandoned when a probe has had no answer for too long, or long after its context has ended.
 //   - Probes and abandoned work are pending until they return. New work waits for them without a thread of its own, and
 //     fails at once if they are overdue. So blocked threads do not pile up, and no late write overtakes a new one.
@@ -44,12 +42,13 @@ var NamesBlocked = regexp.MustCompile(`the mount /.* ` + ErrBlocked.Error()).Mat
 
 // call is a goroutine that works on a mount.
 type call struct {
-	began time.Time
-	done  chan struct{}
+	subpath string
+	began   time.Time
+	done    chan struct{}
 }
 
-func start(work func()) call {
-	c := call{time.Now(), make(chan struct{})}
+func (m Mount) start(work func()) call {
+	c := call{m.subpath, time.Now(), make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		work()
@@ -80,13 +79,13 @@ func (m Mount) editPending(edit func([]call) []call) []call {
 	return slices.Clone(pending.calls[m.ID])
 }
 
-// probe starts a probe unless a call is pending, and returns the pending calls.
+// probe starts a probe unless a pending call has the same path or is slow, and returns the pending calls.
 func (m Mount) probe() []call {
 	return m.editPending(func(all []call) []call {
-		if len(all) > 0 {
+		if slices.ContainsFunc(all, func(c call) bool { return c.subpath == m.subpath || time.Since(c.began) >= probeInterval }) {
 			return all
 		}
-		return []call{start(func() { _ = unix.Statfs(m.Point, new(unix.Statfs_t)) })} // an error is an answer too
+		return append(all, m.start(m.askServer))
 	})
 }
 
@@ -118,16 +117,17 @@ func (m Mount) await(ctx context.Context, timeout time.Duration, all []call) err
 
 // Check probes the mounts concurrently, and returns an ErrBlocked for each one that does not answer in time.
 func (all Table) Check(ctx context.Context, timeout time.Duration) (blocked []error) {
-	calls := make([][]call, len(all))
+	calls := map[string][]call{}
 	for i, m := range all {
 		if m.MayBlock() && !slices.Contains(all[:i], m) {
-			calls[i] = m.probe()
+			calls[m.ID] = m.probe()
 		}
 	}
-	for i, m := range all {
-		if err := m.await(ctx, timeout, calls[i]); err != nil {
+	for _, m := range all {
+		if err := m.await(ctx, timeout, calls[m.ID]); err != nil {
 			blocked = append(blocked, err)
 		}
+		delete(calls, m.ID) // one error for all of its paths
 	}
 	return blocked
 }
@@ -152,7 +152,7 @@ func Call[T any](ctx context.Context, m Mount, timeout time.Duration, work func(
 	isAbandoned := new(atomic.Bool)
 	inner, cancel := context.WithCancelCause(context.WithValue(ctx, abandonedKey{}, isAbandoned))
 	defer cancel(m.blocked())
-	c := start(func() { result, err = work(inner) })
+	c := m.start(func() { result, err = work(inner) })
 	if m.supervise(ctx, timeout, c) {
 		return result, err
 	}

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
@@ -57,4 +59,38 @@ func TestBlockedCallsDoNotPileUp(t *testing.T) {
 	if wanted.Load() != 1 {
 		t.Errorf("%d calls have gone on, want only the last", wanted.Load())
 	}
+}
+
+// FUSE imitates CephFS without its metadata server.
+func TestMountAnswersOnlyStatfs(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	nas := nastest.StartStalling(t)
+	table := mounts.Read()
+	m := table.Of(nas.Dir)
+	paths := mounts.Table{table.Of(m.Point), m, table.Of(m.Point + "/missing")}
+	require.NoError(t, errors.Join(paths.Check(t.Context(), mounts.Timeout)...))
+	nas.SwitchOff()
+	require.NoError(t, syscall.Statfs(m.Point, new(syscall.Statfs_t)))
+	if blocked := paths.Check(t.Context(), mounts.GlanceTimeout); len(blocked) != 1 {
+		t.Fatalf("got the errors %v, want one", blocked)
+	}
+	before := runtime.NumGoroutine()
+	for i := range 100 {
+		mounts.Table{table.Of(nas.Dir + "/" + strconv.Itoa(i))}.Check(t.Context(), mounts.GlanceTimeout)
+	}
+	if added := runtime.NumGoroutine() - before; added > 0 {
+		t.Errorf("%d more goroutines are left", added)
+	}
+	nas.SwitchOn()
+	require.NoError(t, errors.Join(paths.Check(t.Context(), mounts.Timeout)...))
+}
+
+func TestProbeFollowsNoLink(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	healthy := nastest.Start(t)
+	dead := nastest.Start(t)
+	require.NoError(t, os.Symlink(dead.Dir, healthy.Dir+"/link"))
+	dead.SwitchOff()
+	m := mounts.Read().Of(healthy.Dir + "/link/films")
+	require.NoError(t, errors.Join(mounts.Table{m}.Check(t.Context(), mounts.Timeout)...))
 }

@@ -13,6 +13,8 @@ type Mount struct {
 	ID, Parent, Device, Root, Point, Kind, Source string
 	// Options are the options of the file system.
 	Options string
+	// subpath is the path below Point that probes visit. It is empty or begins with a slash.
+	subpath string
 }
 
 // Table has the mounts of a process.
@@ -32,7 +34,7 @@ func Parse(mountinfo string) (all Table) {
 	for line := range strings.Lines(mountinfo) {
 		first, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
 		if a, b := strings.Split(first, " "), strings.Split(rest, " "); len(a) > 4 && len(b) > 1 {
-			all = append(all, Mount{a[0], a[1], a[2], Unescape(a[3]), Unescape(a[4]), b[0], Unescape(b[1]), b[len(b)-1]})
+			all = append(all, Mount{a[0], a[1], a[2], Unescape(a[3]), Unescape(a[4]), b[0], Unescape(b[1]), b[len(b)-1], ""})
 		}
 	}
 	return all
@@ -66,7 +68,7 @@ func (all Table) At(path string) (top Mount, ok bool) {
 }
 
 // Of returns the mount of an absolute path, which need not exist. It follows symbolic links only on local disks, and so
-// does not block.
+// does not block. The result remembers the path for its probes, so compare such mounts by ID.
 func (all Table) Of(path string) Mount {
 	const maxLinks = 40
 	dir := "/"
@@ -88,7 +90,11 @@ func (all Table) Of(path string) Mount {
 			dir = "/"
 		}
 	}
-	m, _ := all.At(filepath.Join(dir, filepath.Join(rest...)))
+	path = filepath.Join(dir, filepath.Join(rest...))
+	m, _ := all.At(path)
+	if m.MayBlock() {
+		m.subpath = strings.TrimPrefix(path, m.Point)
+	}
 	return m
 }
 

@@ -18,18 +18,33 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
-// NAS is mounted at Dir. Disk has its files, and never blocks.
+// NAS is mounted at Point, and shows its files in Dir. Disk has the same files, and never blocks.
 type NAS struct {
-	Dir, Disk string
-	server    *os.Process
+	Point, Dir, Disk string
+	server           *os.Process
 }
 
 // Start mounts a NAS until the test ends.
-func Start(t *testing.T) NAS {
+func Start(t *testing.T) NAS { return mount(t, t.TempDir(), t.TempDir()) }
+
+// StartStalling imitates CephFS with one bindfs above another. SwitchOff blocks only Dir, which is a subdirectory of the
+// mount. The mount point still answers statfs, and the kernel still has its cached names and attributes.
+func StartStalling(t *testing.T) NAS {
+	top := t.TempDir()
+	require.NoError(t, os.Mkdir(top+"/data", 0o755))
+	outer := mount(t, top, t.TempDir(), "--multithreaded", "-o", "entry_timeout=3600,attr_timeout=3600")
+	n := mount(t, t.TempDir(), top+"/data", "-o", "entry_timeout=0,attr_timeout=0")
+	n.Point = outer.Point
+	n.Dir = outer.Dir + "/data"
+	return n
+}
+
+func mount(t *testing.T, disk, dir string, flags ...string) NAS {
 	tier.NeedRoot(t)
 	tier.NeedCommands(t, "bindfs")
-	n := NAS{Dir: t.TempDir(), Disk: t.TempDir()}
+	n := NAS{Point: dir, Dir: dir, Disk: disk}
 	cmd := exec.Command("bindfs", "-f", "-o", "subtype=nfs4,fsname=nas:"+n.Disk, n.Disk, n.Dir)
+	cmd.Args = append(cmd.Args, flags...)
 	require.NoError(t, cmd.Start())
 	n.server = cmd.Process
 	t.Cleanup(func() {

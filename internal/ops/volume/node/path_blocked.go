@@ -81,7 +81,9 @@ func (w *worker) runWatched(ctx context.Context) Result {
 
 // glance returns the result of a look at a path, or mounts.ErrBlocked.
 func glance[T any](table mounts.Table, path string, look func(path string) (T, error)) (T, error) {
-	return mounts.Call(context.Background(), table.Of(path), mounts.GlanceTimeout, func(context.Context) (T, error) { return look(path) })
+	ctx, cancel := context.WithTimeout(context.Background(), mounts.GlanceTimeout) // the look may block behind a link, which no probe follows
+	defer cancel()
+	return mounts.Call(ctx, table.Of(path), mounts.GlanceTimeout, func(context.Context) (T, error) { return look(path) })
 }
 
 // resolveOther is resolve for a path that the request does not need. It returns a path on a blocked mount as it is.
