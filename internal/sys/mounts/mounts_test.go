@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -93,4 +95,32 @@ func TestProbeFollowsNoLink(t *testing.T) {
 	dead.SwitchOff()
 	m := mounts.Read().Of(healthy.Dir + "/link/films")
 	require.NoError(t, errors.Join(mounts.Table{m}.Check(t.Context(), mounts.Timeout)...))
+}
+
+func TestProcessesDoNotPileUp(t *testing.T) {
+	if dir := os.Getenv("STALLED_DIR"); dir != "" {
+		if len(mounts.Table{mounts.Read().Of(dir)}.Check(t.Context(), mounts.GlanceTimeout)) == 0 {
+			t.Error("the mount answers")
+		}
+		return
+	}
+	tier.Need(t, tier.E2E)
+	nas := nastest.StartStalling(t)
+	const connections = "/sys/fs/fuse/connections"
+	if mounts.Read().Of(connections).Kind != "fusectl" { // systemd mounts it
+		require.NoError(t, syscall.Mount("fusectl", connections, "fusectl", 0, ""))
+		defer syscall.Unmount(connections, syscall.MNT_DETACH)
+	}
+	used := mounts.Table{mounts.Read().Of(nas.Dir)}
+	nas.SwitchOff()
+	used.Check(t.Context(), mounts.Timeout)
+	rescue := time.AfterFunc(mounts.Timeout, nas.SwitchOn)
+	child := exec.Command(os.Args[0], "-test.run", t.Name())
+	child.Env = append(os.Environ(), "STALLED_DIR="+nas.Dir)
+	require.NoError(t, child.Run())
+	if !rescue.Stop() {
+		t.Error("a second process could not exit")
+	}
+	nas.SwitchOn()
+	require.NoError(t, errors.Join(used.Check(t.Context(), mounts.TransferTimeout)...))
 }

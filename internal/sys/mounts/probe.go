@@ -1,6 +1,7 @@
 package mounts
 
 import (
+	"os"
 	"strings"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 //
 // One slow answer is enough, because each further request would queue behind the data again.
 func (m Mount) askServer() {
+	release := m.awaitOtherProcesses()
+	defer release()
 	began := time.Now()
 	isSlow := func() bool { return time.Since(began) > GlanceTimeout/2 }
 	const flags = unix.O_PATH | unix.O_NOFOLLOW | unix.O_CLOEXEC // links and inner automounts lead to other servers
@@ -41,6 +44,24 @@ func (m Mount) askServer() {
 	}
 	if m.subpath != "" && !isSlow() {
 		fetchMode(fd)
+	}
+}
+
+// awaitOtherProcesses keeps processes from piling up on a FUSE mount, where a process cannot exit until the daemon has answered.
+// A probe that is nearly overdue locks the connection's directory in sysfs. Later probes wait for that lock, and so can exit.
+func (m Mount) awaitOtherProcesses() (release func()) {
+	dir, err := os.Open("/sys/fs/fuse/connections/" + strings.TrimPrefix(m.Device, "0:"))
+	if err != nil {
+		return func() {}
+	}
+	raw, _ := dir.SyscallConn() // it fails only for nil
+	lock := func(how int) { _ = raw.Control(func(fd uintptr) { _ = unix.Flock(int(fd), how) }) }
+	lock(unix.LOCK_SH)
+	lock(unix.LOCK_UN)
+	timer := time.AfterFunc(Timeout-2*time.Second, func() { lock(unix.LOCK_EX | unix.LOCK_NB) })
+	return func() {
+		timer.Stop()
+		dir.Close()
 	}
 }
 
