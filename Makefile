@@ -83,9 +83,9 @@ e2e: build setup $(NFPM)
 	exit $$code
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
-# data and a store on NFS, and requests through the routing mesh after two recoveries.
+# data and a store on NFS and SMB, and requests through the routing mesh after two recoveries.
 # Each subject gets a guest of its own. It is FOLDER[:TEST[/SUBTEST]], such as data:TestGuestNAS/outage.
-SUBJECTS ?= systemd drills data data:TestGuestNAS recovery
+SUBJECTS ?= systemd drills data data:TestGuestNAS data:TestGuestReadme recovery
 guest: build
 	@testfixtures/setup.sh guest
 	set -e; for subject in $(SUBJECTS); do \

@@ -10,7 +10,7 @@
 set -euo pipefail
 
 IFS=/ read -r test subtests <<<"${3:-TestGuest}"
-packages=systemd-sysv,dbus,udev,kmod,iproute2,procps,iptables,apparmor,docker.io,restic,nfs-kernel-server,acl,linux-image-amd64
+packages=systemd-sysv,dbus,udev,kmod,iproute2,procps,iptables,apparmor,docker.io,restic,nfs-kernel-server,samba,samba-vfs-modules,cifs-utils,acl,linux-image-amd64
 dir=${XDG_CACHE_HOME:-/var/cache}/swarmdr/guest-$(cksum <<<"$packages" | cut -d' ' -f1)
 
 make_disk() {
@@ -34,7 +34,8 @@ make_disk() {
 [[ -d $dir ]] || make_disk
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir "$work/programs"
+mkdir -p "$work/programs/backup" # /mnt/backup, the mount point in the README
+cp "$(dirname "$0")/../README.md" "$work/programs"
 cp "$1" "$work/programs/swarmdr"
 cp "$2" "$work/programs/test"
 cp "${SWARMDR_SERVERS:-/var/cache/swarmdr/servers}/restic" "$work/programs/restic"
