@@ -201,8 +201,9 @@ func (t *Trial) Restore(ctx context.Context, samples []*Sample, dir string) erro
 		step.names, step.report = names, t.reportOf(s.Name)
 		steps = append(steps, step)
 	}
-	t.prepare(ctx, steps)
-	t.carryOut(ctx, steps)
+	prepared := t.newPreparation()
+	prepared.prepare(ctx, steps)
+	t.newExecution(prepared).carryOut(ctx, steps)
 	for i, step := range steps {
 		samples[i].Err = step.err
 	}

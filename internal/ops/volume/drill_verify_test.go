@@ -24,7 +24,7 @@ func (w *world) newTrial() *Trial {
 	require.NoError(w, err)
 	inventory, index, err := readSnapshotInventory(w.Context(), w.host, w.cluster, workload.New(state), time.Time{})
 	require.NoError(w, err)
-	return &Trial{restorer: &restorer{swarm: &swarm{index: index}}, recorded: inventory}
+	return &Trial{restorer: &restorer{restoreView: &restoreView{swarm: &swarm{index: index}}}, recorded: inventory}
 }
 
 // TestDrillsChooseBackups has the states in which a node's newest backup is missing, or is not the one that a recovery uses.

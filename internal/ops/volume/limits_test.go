@@ -41,7 +41,7 @@ func (w *world) restoreAndRedeploy(name, words string) {
 			once.Do(func() { w.redeploy(name) })
 		}
 	}
-	if _, err := w.open().newRestorer(w.Context(), o).restore(w.Context(), name); !errors.Is(err, ErrHoldEnded) {
+	if _, err := w.open().newManualRestore(w.Context(), o).restore(w.Context(), name); !errors.Is(err, ErrHoldEnded) {
 		w.Errorf("got the error %v, want %v", err, ErrHoldEnded)
 	}
 	if hold, _, _ := w.Hold(w.Context(), name); !hold.IsRestoring("a") || len(w.inventory().Model.Running()) > 0 {

@@ -101,7 +101,7 @@ func testShareLostWithNode(w *world) {
 	p := &recovery.Plan{}
 	p.Services = &recovery.ServicePlan{Shares: r.checkShares(w.Context(), &p.Evidence, w.inventory())["app"]}
 	restore := func() []recovery.Problem {
-		problems, err := w.open().newRestorer(w.Context(), w.restoreOptions(RestoreOptions{})).recover(w.Context(), p, nil)
+		problems, err := w.open().newRecoveryRun(w.Context(), w.restoreOptions(RestoreOptions{})).recover(w.Context(), p, nil)
 		require.NoError(w, err)
 		return problems
 	}

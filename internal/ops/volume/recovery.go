@@ -207,15 +207,31 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 	}
 	o := r.RestoreOptions
 	o.At = r.Point(&p.Evidence)
-	return s.newRestorer(ctx, o).recover(ctx, p, nodeIDs)
+	return s.newRecoveryRun(ctx, o).recover(ctx, p, nodeIDs)
+}
+
+// recoveryRun is the data step of a recovery. It turns the promises of the plan into steps, and records what became of them.
+type recoveryRun struct {
+	*restorer
+	// lastSteps are those that the latest phase has begun.
+	lastSteps []*Step
+}
+
+func (s *swarm) newRecoveryRun(ctx context.Context, o RestoreOptions) *recoveryRun {
+	return &recoveryRun{restorer: s.newRestorer(ctx, o)}
+}
+
+func (r *recoveryRun) preparationFor(p *recovery.Plan) *preparation {
+	prepared := r.newPreparation()
+	prepared.isRecovery = true
+	prepared.replacesLost = p.KeepOld
+	return prepared
 }
 
 // recover restores the images and the data that the plan has chosen. It leaves the release of the running services
 // to the caller.
-func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
+func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem, err error) {
 	defer r.reportWarnings()
-	r.isRecovery = true
-	r.replacesLost = p.KeepOld
 	if len(r.inventory.Services)+len(p.Services.Images)+len(p.Services.Restores) == 0 {
 		return nil, nil
 	}
@@ -247,15 +263,16 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 		step.isFinal = promises[step].Final
 	}
 	steps = append(steps, r.heldShareSteps(ctx, p, nodeIDs)...)
-	r.prepare(ctx, steps)
+	prepared := r.preparationFor(p)
+	prepared.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })
-	r.carryOutBatches(ctx, p, images, steps)
+	r.carryOutBatches(ctx, p, prepared, images, steps)
 	problems = slices.Concat(imageProblems(images), problems, r.recordResults(ctx, steps, promises))
 	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
 	}
 	if len(moved) > 0 {
-		failed, err := r.replaceMoved(ctx, moved, nodeIDs, isGuarded)
+		failed, err := r.replaceMoved(ctx, p, moved, nodeIDs, isGuarded)
 		if problems = append(problems, failed...); err != nil {
 			return problems, err
 		}
@@ -266,8 +283,8 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 			return problems, err
 		}
 	}
-	r.releasesStopped = true
-	if err := r.releaseRestored(ctx, isGuarded); err != nil {
+	// The remaining services had no task before, and may still be unable to get one.
+	if err := r.releaseRestored(ctx, r.lastSteps, recovery.ReleaseOptions{Wait: time.Second, Force: true}, isGuarded); err != nil {
 		return problems, err
 	}
 	if len(problems) > 1 { // a store that has gone away is their common cause
@@ -279,7 +296,7 @@ func (r *restorer) recover(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 }
 
 // recordResults takes steps that have been carried out.
-func (r *restorer) recordResults(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup) (problems []recovery.Problem) {
+func (r *recoveryRun) recordResults(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup) (problems []recovery.Problem) {
 	r.noteRestored(ctx, steps)
 	for _, step := range steps {
 		if promise := promises[step]; promise != nil {
@@ -311,7 +328,7 @@ func (s *Step) shortcomings() (problems []recovery.Problem) {
 }
 
 // holdFailed keeps the service of a failed step from starting on an empty volume when it is scaled up, and returns its problem.
-func (r *restorer) holdFailed(ctx context.Context, step *Step) recovery.Problem {
+func (r *recoveryRun) holdFailed(ctx context.Context, step *Step) recovery.Problem {
 	needsTask := step.Backup != nil && step.isDump()
 	consequence := ", so it is held"
 	switch {
@@ -328,7 +345,7 @@ func (r *restorer) holdFailed(ctx context.Context, step *Step) recovery.Problem 
 	}
 }
 
-func (r *restorer) recoveredImageSteps(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (steps []*Step) {
+func (r *recoveryRun) recoveredImageSteps(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (steps []*Step) {
 	for _, b := range chosen {
 		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
@@ -348,7 +365,7 @@ func imageProblems(steps []*Step) (problems []recovery.Problem) {
 }
 
 // chooseNow returns the backups for a plan that has not chosen them.
-func (r *restorer) chooseNow(nodeIDs map[string]string) (chosen []recovery.DataBackup) {
+func (r *recoveryRun) chooseNow(nodeIDs map[string]string) (chosen []recovery.DataBackup) {
 	for _, s := range r.inventory.Services {
 		for old, now := range nodeIDs {
 			if home, found := homeOn(s, now, old); found {
@@ -373,7 +390,7 @@ func homeOn(s *inventory.Service, nodeIDs ...string) (workload.Home, bool) {
 
 // recoveryStep returns the step that restores b on a node, or nil if nothing is left to do. It also returns nil for
 // a held service without a node, which the recovery itself reports.
-func (r *restorer) recoveryStep(ctx context.Context, p *recovery.Plan, b recovery.DataBackup, nodeID string) *Step {
+func (r *recoveryRun) recoveryStep(ctx context.Context, p *recovery.Plan, b recovery.DataBackup, nodeID string) *Step {
 	s := r.inventory.Service(b.Service)
 	if s == nil {
 		return nil

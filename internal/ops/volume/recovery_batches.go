@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -26,18 +25,16 @@ type batch struct {
 func (b *batch) steps() []*Step { return slices.Concat(b.images, b.data) }
 
 // carryOutBatches is loadImages and carryOut for prepared steps. A service starts as soon as its own batch is done.
-func (r *restorer) carryOutBatches(ctx context.Context, p *recovery.Plan, images, data []*Step) {
-	r.steps = pending(data)
+func (r *recoveryRun) carryOutBatches(ctx context.Context, p *recovery.Plan, prepared *preparation, images, data []*Step) {
+	r.lastSteps = pending(data)
 	all := r.formBatches(images, data)
 	progress := newBatchProgress(all, r.Progress)
 	runInTurn(all, func(b *batch) {
 		progress.begin(b)
-		own := *r
-		own.shareMutex = &sync.Mutex{}
-		own.loadImages(ctx, b.images)
-		own.noteHealthChecks(ctx, b)
-		own.switchImagesForDumps(ctx, p, b.data)
-		own.carryOut(ctx, b.data)
+		r.loadImages(ctx, b.images)
+		r.noteHealthChecks(ctx, b)
+		r.switchImagesForDumps(ctx, p, b.data)
+		r.newExecution(prepared).carryOut(ctx, b.data)
 		progress.end(b)
 	})
 }
@@ -69,7 +66,7 @@ func runInTurn(all []*batch, run func(*batch)) {
 }
 
 // formBatches returns the smallest batch first.
-func (r *restorer) formBatches(images, data []*Step) (all []*batch) {
+func (r *recoveryRun) formBatches(images, data []*Step) (all []*batch) {
 	const last = "" // no service has this name
 	sets := r.linkServices(data)
 	for _, step := range pending(data) {
@@ -115,7 +112,7 @@ func (b *batch) rank() int64 {
 }
 
 // mayNeedOtherServices reports whether the task that loads a dump may need a registry in the swarm, or its networks.
-func (r *restorer) mayNeedOtherServices(step *Step, images []*Step) bool {
+func (r *recoveryRun) mayNeedOtherServices(step *Step, images []*Step) bool {
 	s := step.service
 	hasImage := r.inventory.Model.Policy().NamesOutsideRegistry(s.Image) || slices.ContainsFunc(pending(images), func(image *Step) bool {
 		return image.Service == step.Service && image.node.ID == step.node.ID
@@ -124,7 +121,7 @@ func (r *restorer) mayNeedOtherServices(step *Step, images []*Step) bool {
 }
 
 // linkServices joins the services whose data overlaps, also through a service without a step.
-func (r *restorer) linkServices(steps []*Step) serviceSets {
+func (r *recoveryRun) linkServices(steps []*Step) serviceSets {
 	sets := serviceSets{}
 	sharers := r.findSharers(pending(steps))
 	used := make([]workload.Places, len(steps))
@@ -175,7 +172,7 @@ func (sets serviceSets) join(a, b string) {
 }
 
 // noteHealthChecks completes the check of the steps whose image was missing then.
-func (r *restorer) noteHealthChecks(ctx context.Context, b *batch) {
+func (r *recoveryRun) noteHealthChecks(ctx context.Context, b *batch) {
 	for _, step := range pending(b.data) {
 		if len(b.images) == 0 || !step.needsSlowStart(volumes.FoundImage{ID: "any", HasHealthCheck: true}) {
 			continue

@@ -44,15 +44,15 @@ func (r *Recovery) SwitchImage(ctx context.Context, p *recovery.Plan, service st
 	if err := s.readBackups(ctx, r.Point(&p.Evidence)); err != nil {
 		return false, err
 	}
-	restorer := s.newRestorer(ctx, r.RestoreOptions)
-	if lacks, err := restorer.lacksImage(ctx, b); !lacks {
+	run := s.newRecoveryRun(ctx, r.RestoreOptions)
+	if lacks, err := run.lacksImage(ctx, b); !lacks {
 		return false, err
 	}
-	return true, restorer.switchImage(ctx, b)
+	return true, run.switchImage(ctx, b)
 }
 
 // lacksImage asks the nodes on which a service gets no container whether they have its image.
-func (r *restorer) lacksImage(ctx context.Context, b recovery.DataBackup) (lacks bool, failed error) {
+func (r *recoveryRun) lacksImage(ctx context.Context, b recovery.DataBackup) (lacks bool, failed error) {
 	unprepared := r.inventory.Model.UnpreparedOn(b.Service)
 	request := node.Request{Op: node.Survey, Images: map[string]string{b.Service: b.Image}}
 	for _, n := range r.nodes {
@@ -70,7 +70,7 @@ func (r *restorer) lacksImage(ctx context.Context, b recovery.DataBackup) (lacks
 }
 
 // switchImage loads an image as its restoredName wherever the service may run, and updates the service.
-func (r *restorer) switchImage(ctx context.Context, b recovery.DataBackup) error {
+func (r *recoveryRun) switchImage(ctx context.Context, b recovery.DataBackup) error {
 	model := r.inventory.Model
 	s, exists := find(model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 	if !exists {
@@ -100,7 +100,7 @@ func (r *restorer) switchImage(ctx context.Context, b recovery.DataBackup) error
 }
 
 // switchImagesForDumps cannot wait for a registry in the swarm, because a dump is loaded into a running task.
-func (r *restorer) switchImagesForDumps(ctx context.Context, p *recovery.Plan, steps []*Step) {
+func (r *recoveryRun) switchImagesForDumps(ctx context.Context, p *recovery.Plan, steps []*Step) {
 	for _, own := range groupBy(pending(steps), serviceOf) {
 		b, found := pinnedImage(p, own[0].Service)
 		if !found || !slices.ContainsFunc(own, (*Step).isDump) {

@@ -26,10 +26,10 @@ func testImageSwitch(w *world) {
 	w.edit("web", func(s *workload.Service) { s.Labels[workload.StackImageLabel] = "registry.internal:5000/web:2" })
 	w.backUp("")
 	b := recovery.DataBackup{Service: "web", Image: pinned, Name: w.backups(workload.ImageOf("web").String())[0].Name()}
-	open := func() *restorer {
+	open := func() *recoveryRun {
 		s := w.open()
 		require.NoError(w, s.readBackups(w.Context(), w.point))
-		return s.newRestorer(w.Context(), w.restoreOptions(RestoreOptions{}))
+		return s.newRecoveryRun(w.Context(), w.restoreOptions(RestoreOptions{}))
 	}
 	for nodeID, want := range map[string]bool{"n1": false, "n2": true} {
 		w.state.Tasks = []workload.Task{{ID: "t", ServiceID: "web", Slot: 1, NodeID: nodeID, State: "rejected", Error: "connection refused"}}

@@ -35,7 +35,7 @@ func (s *Step) refusedData() (all []workload.Data) {
 	return all
 }
 
-func (r *restorer) remedyFor(failed *Step) string {
+func (r *recoveryRun) remedyFor(failed *Step) string {
 	if errors.Is(failed.err, ErrNoIdentity) {
 		return "Repeat this command with --kit FILE. If the kit has no identity, add --identity FILE."
 	}
@@ -54,14 +54,12 @@ func acceptAdvice(service string) string {
 }
 
 // replaceMoved restores the services that run without the data of a lost node, and keeps what they have written since.
-func (r *restorer) replaceMoved(ctx context.Context, moved []*recovery.DataBackup, nodeIDs map[string]string,
+func (r *recoveryRun) replaceMoved(ctx context.Context, p *recovery.Plan, moved []*recovery.DataBackup, nodeIDs map[string]string,
 	isGuarded func(*inventory.Service) bool,
 ) ([]recovery.Problem, error) {
 	if err := r.refresh(ctx); err != nil {
 		return nil, err
 	}
-	r.KeepOld = true
-	defer func() { r.KeepOld = false }()
 	var steps []*Step
 	promises := map[*Step]*recovery.DataBackup{}
 	for _, b := range moved {
@@ -70,26 +68,29 @@ func (r *restorer) replaceMoved(ctx context.Context, moved []*recovery.DataBacku
 			promises[step] = b
 		}
 	}
-	return r.restoreRunning(ctx, steps, promises, isGuarded)
+	prepared := r.preparationFor(p)
+	prepared.keepOld = true
+	return r.restoreRunning(ctx, prepared, steps, promises, isGuarded)
 }
 
 // restoreRunning carries out the steps of services that the recovery itself may not have held, and releases those.
-func (r *restorer) restoreRunning(ctx context.Context, steps []*Step, promises map[*Step]*recovery.DataBackup,
+func (r *recoveryRun) restoreRunning(ctx context.Context, prepared *preparation, steps []*Step, promises map[*Step]*recovery.DataBackup,
 	isGuarded func(*inventory.Service) bool,
 ) ([]recovery.Problem, error) {
-	r.prepare(ctx, steps)
+	prepared.prepare(ctx, steps)
 	if err := r.prefetch(ctx, steps); err != nil {
 		return nil, err
 	}
-	r.carryOut(ctx, steps)
+	r.lastSteps = pending(steps)
+	r.newExecution(prepared).carryOut(ctx, steps)
 	problems := r.recordResults(ctx, steps, promises)
-	return problems, r.releaseRestored(ctx, func(s *inventory.Service) bool {
+	return problems, r.releaseRestored(ctx, r.lastSteps, r.usualRelease(), func(s *inventory.Service) bool {
 		return isGuarded(s) || len(r.inventory.Model.NodesOf(s.Name))+s.Replicas == 0
 	})
 }
 
 // movedStep returns nil if the restore is no longer needed, or if its node is unknown.
-func (r *restorer) movedStep(ctx context.Context, b *recovery.DataBackup, nodeID string) *Step {
+func (r *recoveryRun) movedStep(ctx context.Context, b *recovery.DataBackup, nodeID string) *Step {
 	s := r.inventory.Service(b.Service)
 	if s == nil || b.Restored {
 		r.settle(b, nodeID)
@@ -134,7 +135,7 @@ func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings []string) {
 
 // movedProblems reports the services that run without the data of a lost node, until the operator has restored
 // that data or has accepted the new.
-func (r *restorer) movedProblems(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem) {
+func (r *recoveryRun) movedProblems(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem) {
 	for _, b := range p.Services.Moved {
 		s := r.inventory.Service(b.Service)
 		if s == nil || b.Name == "" {

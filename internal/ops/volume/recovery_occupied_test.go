@@ -64,7 +64,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			w.editNode("n1", func(n *workload.Node) { n.Ready = true })
 			c.takePlace(w)
 			restore := func() []recovery.Problem {
-				problems, err := w.open().newRestorer(t.Context(), r.RestoreOptions).recover(t.Context(), p, nil)
+				problems, err := w.open().newRecoveryRun(t.Context(), r.RestoreOptions).recover(t.Context(), p, nil)
 				require.NoError(t, err)
 				return problems
 			}

@@ -21,7 +21,7 @@ func (s *Step) fulfill(promise *recovery.DataBackup) {
 }
 
 // settle records what an earlier run or the operator has done about a promised restore. Without evidence, it records nothing.
-func (r *restorer) settle(promise *recovery.DataBackup, nodeID string) {
+func (r *recoveryRun) settle(promise *recovery.DataBackup, nodeID string) {
 	if promise.Restored || promise.Kept != "" {
 		return
 	}
@@ -46,7 +46,7 @@ func (r *restorer) settle(promise *recovery.DataBackup, nodeID string) {
 }
 
 // wasRestored reports whether the service of b has had a restore on a node since b was made.
-func (r *restorer) wasRestored(b recovery.DataBackup, nodeID string) bool {
+func (r *recoveryRun) wasRestored(b recovery.DataBackup, nodeID string) bool {
 	return r.inventory.Model.Policy().Runs.RestoredAt(b.Service, nodeID).After(b.Started)
 }
 
@@ -62,7 +62,7 @@ func (s *Step) isIdleWithData() bool {
 }
 
 // settleIdle reports whether a service without tasks needs no restore because of the files that its prepared step has found.
-func (r *restorer) settleIdle(step *Step, promise *recovery.DataBackup) bool {
+func (r *recoveryRun) settleIdle(step *Step, promise *recovery.DataBackup) bool {
 	if !step.isIdleWithData() {
 		return false
 	}
@@ -75,7 +75,7 @@ func (r *restorer) settleIdle(step *Step, promise *recovery.DataBackup) bool {
 }
 
 // stillMissing returns the data that the plan has promised for a node, and that no restore has supplied since.
-func (r *restorer) stillMissing(p *recovery.Plan, fates workload.Fates, nodeIDs map[string]string, nodeID string) (missing []workload.Data) {
+func (r *recoveryRun) stillMissing(p *recovery.Plan, fates workload.Fates, nodeIDs map[string]string, nodeID string) (missing []workload.Data) {
 	for old, now := range nodeIDs {
 		if now == nodeID {
 			missing = append(missing, fates.Promised(old)...)

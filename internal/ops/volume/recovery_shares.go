@@ -167,7 +167,7 @@ func (s *swarm) viewerOn(nodeID string) viewer {
 
 // heldShareSteps returns the steps for the held services that have all their data on shares, of which one is lost. A plan without
 // the kit promises them no backup, so they would stay held after a repeated run has restored the share for its other users.
-func (r *restorer) heldShareSteps(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (steps []*Step) {
+func (r *recoveryRun) heldShareSteps(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (steps []*Step) {
 	for _, b := range r.chooseNow(nodeIDs) {
 		isPromised := slices.ContainsFunc(p.Services.Restores, func(other recovery.DataBackup) bool { return other.Service == b.Service })
 		if isPromised || !p.Services.Shares.Of(b.Service).HasLoss() || len(r.inventory.Model.TiedData(b.Service)) > 0 {
@@ -181,7 +181,7 @@ func (r *restorer) heldShareSteps(ctx context.Context, p *recovery.Plan, nodeIDs
 }
 
 // recoverShares restores the lost shares of the services for which the plan has no other restore, and no move.
-func (r *restorer) recoverShares(ctx context.Context, p *recovery.Plan, isGuarded func(*inventory.Service) bool) (problems []recovery.Problem, err error) {
+func (r *recoveryRun) recoverShares(ctx context.Context, p *recovery.Plan, isGuarded func(*inventory.Service) bool) (problems []recovery.Problem, err error) {
 	if err := r.refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -203,12 +203,12 @@ func (r *restorer) recoverShares(ctx context.Context, p *recovery.Plan, isGuarde
 			r.Progress(fmt.Sprintf("warning: the data of service %s on a share was not checked: %v. The next backup checks it.", s.Name, err))
 		}
 	}
-	failed, err := r.restoreRunning(ctx, steps, nil, isGuarded)
+	failed, err := r.restoreRunning(ctx, r.preparationFor(p), steps, nil, isGuarded)
 	return append(problems, failed...), err
 }
 
 // shareStep returns nil if the shares of a service are intact, or if it waits for other data anyway.
-func (r *restorer) shareStep(ctx context.Context, s *inventory.Service) (*Step, error) {
+func (r *recoveryRun) shareStep(ctx context.Context, s *inventory.Service) (*Step, error) {
 	hold, _ := s.Hold()
 	begun, isBegun := find(hold.Restoring, func(old workload.Restoring) bool { return old.OnlyLost })
 	homes := homesOf(s)

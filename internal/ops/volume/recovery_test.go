@@ -80,7 +80,7 @@ func (w *world) loseAll(mapping map[string]string, edits ...func(*recovery.Plan)
 	}
 	return func() []recovery.Problem {
 		r.At = w.point
-		restorer := w.open().newRestorer(w.Context(), r.RestoreOptions)
+		restorer := w.open().newRecoveryRun(w.Context(), r.RestoreOptions)
 		for _, now := range mapping {
 			restorer.logins[now] = "unix:///"
 		}

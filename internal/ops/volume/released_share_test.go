@@ -72,7 +72,7 @@ func testReleasedShareFiles(w *world) {
 // testReleasedFailover wants the backup after the failover, although the release has called it suspect.
 func testReleasedFailover(w *world) {
 	w.deploy("app", labels("=true"), bindAt(releasedLab+"share/app", "/data"))
-	r := w.open().newRestorer(w.Context(), w.restoreOptions(releasedOptions))
+	r := w.open().newManualRestore(w.Context(), w.restoreOptions(releasedOptions))
 	_, err := r.readSource(w.Context(), "app")
 	require.NoError(w, err)
 	s := r.inventory.Service("app")

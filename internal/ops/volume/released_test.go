@@ -268,13 +268,13 @@ func testReleasedRestoreJournal(w *world) {
 	require.NoError(w, json.Unmarshal([]byte(text), &journal))
 	id := journal[dir]
 
-	r := w.open().newRestorer(w.Context(), w.restoreOptions(releasedOptions))
+	r := w.open().newManualRestore(w.Context(), w.restoreOptions(releasedOptions))
 	_, err := r.readSource(w.Context(), "ledger")
 	require.NoError(w, err)
 	steps, err := r.plan(w.Context(), r.inventory.Service("ledger"))
 	require.NoError(w, err)
 	steps[0].restoring.ID = id
-	require.NoError(w, r.begin(w.Context(), steps))
+	require.NoError(w, r.newExecution(r.prepared).begin(w.Context(), steps))
 	w.write(dir, nodetest.Files(w.T, released+"files/ledger"))
 
 	step := w.mustRestore("ledger", releasedOptions)

@@ -69,42 +69,78 @@ func confirm(given, kind string, actions []string) error {
 	return nil
 }
 
-func (r *restorer) confirm(actions []string) error {
+func (r *manualRestore) confirm(actions []string) error {
 	return confirm(r.Token, fmt.Sprintf("%s %v", r.self.ClusterID, r.KeepOld), actions)
 }
 
-type restorer struct {
+// restoreView is what all phases of a restore know. Its methods change nothing in the swarm or on a node.
+type restoreView struct {
 	RestoreOptions
 	*swarm
-	// origin is the service whose backups are restored, if they are not the swarm's own for the service that gets
-	// them. foreign has these backups, and foreignImages the backups of its image.
-	origin                 string
-	foreign, foreignImages []*volumes.Backup
-	// latest has the newest backups if the inventory has only those up to At.
-	latest *inventory.Inventory
-	// newWorkers are the node IDs of Workers.
-	newWorkers []string
-	// restored has the result of findRestored by node ID, and steps are those that carryOut has begun.
-	restored map[string][]*volumes.Backup
-	steps    []*Step
-	// sharers wait for those steps.
-	sharers []sharer
-	// replacesLost is KeepOld for the files that a recovery knows not to be the data.
-	isRecovery, replacesLost bool
+	// origin is the service whose backups are restored, if they are not the swarm's own for the service that gets them.
+	origin string
 	// isTrial means that the swarm is the sandbox of a drill.
 	isTrial bool
-	// releasesStopped means that the services to release had no task before, and may still be unable to get one.
-	releasesStopped bool
 	// indexMutex guards the index while the nodes work.
-	indexMutex *sync.Mutex
-	// images is shared by all batches of a recovery.
-	images *imageLoads
+	indexMutex sync.Mutex
+}
+
+// restorer has the actions that several phases need. It holds and releases services, downloads files, and loads images.
+type restorer struct {
+	*restoreView
+	images imageLoads
+}
+
+// preparation decides what happens to each mount. It only looks, and so has no restorer.
+type preparation struct {
+	*restoreView
+	// keepOld replaces the option KeepOld, because a recovery needs it for the services that have moved.
+	keepOld bool
+	// replacesLost is keepOld for the files that a recovery knows not to be the data.
+	isRecovery, replacesLost bool
+	// latest has the newest backups if the inventory has only those up to At.
+	latest *inventory.Inventory
+	// restored has the result of findRestored by node ID.
+	restored map[string][]*volumes.Backup
+}
+
+func (v *restoreView) newPreparation() *preparation {
+	return &preparation{restoreView: v, keepOld: v.KeepOld}
+}
+
+// execution stops services and replaces their data, in one call of carryOut. Concurrent executions share only the restorer.
+type execution struct {
+	*restorer
+	// restored comes from the preparation, and is only read.
+	restored map[string][]*volumes.Backup
+	// steps are those that carryOut has begun, and sharers wait for them.
+	steps   []*Step
+	sharers []sharer
 	// shareMutex lets one node at a time write to shares, because one path may be inside another.
-	shareMutex *sync.Mutex
+	shareMutex sync.Mutex
+}
+
+func (r *restorer) newExecution(prepared *preparation) *execution {
+	return &execution{restorer: r, restored: prepared.restored}
+}
+
+// manualRestore is the command `volume restore`. It chooses the steps, has them confirmed, and releases the services afterwards.
+type manualRestore struct {
+	*restorer
+	prepared *preparation
+	// foreign has the backups of origin, and foreignImages the backups of its image.
+	foreign, foreignImages []*volumes.Backup
+	// newWorkers are the node IDs of Workers.
+	newWorkers []string
+}
+
+func (s *swarm) newManualRestore(ctx context.Context, o RestoreOptions) *manualRestore {
+	r := s.newRestorer(ctx, o)
+	return &manualRestore{restorer: r, prepared: r.newPreparation()}
 }
 
 func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
-	r := &restorer{RestoreOptions: o, swarm: s, images: &imageLoads{}, indexMutex: &sync.Mutex{}, shareMutex: &sync.Mutex{}}
+	r := &restorer{restoreView: &restoreView{RestoreOptions: o, swarm: s}}
 	for _, other := range o.Hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
 			r.addLogin(st.NodeID, other.Client)
@@ -121,10 +157,10 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 	if err != nil {
 		return nil, err
 	}
-	return s.newRestorer(ctx, o).restore(ctx, service)
+	return s.newManualRestore(ctx, o).restore(ctx, service)
 }
 
-func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, err error) {
+func (r *manualRestore) restore(ctx context.Context, service string) (steps []*Step, err error) {
 	defer r.reportWarnings()
 	if service, err = r.readSource(ctx, service); err != nil {
 		return nil, err
@@ -168,29 +204,35 @@ func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, 
 	if err := errorOf(images); err != nil {
 		return steps, err
 	}
-	r.carryOut(ctx, steps)
+	begun := pending(steps)
+	r.newExecution(r.prepared).carryOut(ctx, steps)
 	r.noteRestored(ctx, steps)
+	return steps, r.releaseAfter(ctx, s, steps, begun)
+}
+
+// releaseAfter releases each service that may run after the steps, and returns all errors of the restore.
+func (r *manualRestore) releaseAfter(ctx context.Context, s *inventory.Service, steps, begun []*Step) error {
 	if failed := errorOf(steps); failed != nil {
 		if !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done && !s.canceled }) {
-			failed = errors.Join(failed, r.release(ctx, s))
+			failed = errors.Join(failed, r.release(ctx, s, begun, r.usualRelease()))
 		}
-		return steps, failed
+		return failed
 	}
-	failed := r.releaseRestored(ctx, func(other *inventory.Service) bool { // another restore may be running
+	failed := r.releaseRestored(ctx, begun, r.usualRelease(), func(other *inventory.Service) bool { // another restore may be running
 		hold, _ := other.Hold()
 		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return s.isRecordedIn(hold) })
 	})
 	failed = errors.Join(failed, keptDoubts(steps))
 	hadWork := slices.ContainsFunc(steps, func(s *Step) bool { return !s.isNeedless() })
 	if _, wasHeld := s.Hold(); !wasHeld && !hadWork {
-		return steps, failed
+		return failed
 	}
 	// The service itself comes last, because its hold lets an interrupted call continue.
-	return steps, errors.Join(failed, r.releaseUnlessWaiting(ctx, s))
+	return errors.Join(failed, r.releaseUnlessWaiting(ctx, s, begun))
 }
 
 // actionsOf returns what a token confirms. The result is the same after an interruption.
-func (r *restorer) actionsOf(steps []*Step) (actions []string) {
+func (r *manualRestore) actionsOf(steps []*Step) (actions []string) {
 	for _, step := range steps {
 		actions = append(actions, step.Backup.Name(), step.node.ID)
 		actions = append(actions, r.usersOf(step)...)
@@ -217,7 +259,7 @@ func (s *Step) isRecordedIn(hold workload.Hold) bool {
 	return hold.Restored[s.node.ID] == s.Backup.Name() || slices.Contains(slices.Collect(maps.Values(hold.Restored)), sharesOnly+s.Backup.Name())
 }
 
-func (r *restorer) needsConfirmation(s *Step) bool {
+func (r *manualRestore) needsConfirmation(s *Step) bool {
 	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
 	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
 	movesData := r.KeepOld && len(s.Present) > len(s.Kept)
@@ -225,7 +267,7 @@ func (r *restorer) needsConfirmation(s *Step) bool {
 }
 
 // plan also returns the steps if a node has refused one of them.
-func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
+func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
 	homes, err := r.homesToRestore(s)
 	if err != nil {
 		return nil, err
@@ -244,7 +286,7 @@ func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Ste
 	if steps, err = r.planSteps(s, homes); err != nil {
 		return nil, err
 	}
-	r.prepare(ctx, steps)
+	r.prepared.prepare(ctx, steps)
 	r.warnOfFailures(steps)
 	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
 		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
@@ -252,7 +294,7 @@ func (r *restorer) plan(ctx context.Context, s *inventory.Service) (steps []*Ste
 	return steps, nil
 }
 
-func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *inventory.Service) error {
+func (r *manualRestore) releaseUnlessWaiting(ctx context.Context, s *inventory.Service, begun []*Step) error {
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
@@ -264,33 +306,25 @@ func (r *restorer) releaseUnlessWaiting(ctx context.Context, s *inventory.Servic
 	if home, waits := find(now.Homes, func(h workload.Home) bool { return h.Awaited && hold.IsMissing(h.NodeID) }); waits {
 		return fmt.Errorf("%w: service %s stays held, because it still waits for %s", recovery.ErrServicesDown, s.Name, home)
 	}
-	return r.release(ctx, s)
+	return r.release(ctx, s, begun, r.usualRelease())
 }
 
-func (r *restorer) release(ctx context.Context, s *inventory.Service) error {
-	if isNeverHeld(s) {
-		return nil
-	}
-	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
-	o := recovery.ReleaseOptions{Wait: r.Wait}
-	if r.releasesStopped {
-		o = recovery.ReleaseOptions{Wait: time.Second, Force: true}
-	}
-	return r.releaseWatching(ctx, s, o)
+func (r *restorer) usualRelease() recovery.ReleaseOptions {
+	return recovery.ReleaseOptions{Wait: r.Wait}
 }
 
 // releaseRestored releases the services that have all their data, also from a shared volume or from a run that
 // was interrupted.
-func (r *restorer) releaseRestored(ctx context.Context, skip func(*inventory.Service) bool) error {
+func (r *restorer) releaseRestored(ctx context.Context, begun []*Step, o recovery.ReleaseOptions, skip func(*inventory.Service) bool) error {
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
 	var failed error
 	for _, s := range r.inventory.Services {
 		hold, held := s.Hold()
-		hasEnded := len(hold.Restored) > 0 || (held && slices.ContainsFunc(r.steps, func(step *Step) bool { return step.canceled && step.Service == s.Name }))
+		hasEnded := len(hold.Restored) > 0 || (held && slices.ContainsFunc(begun, func(step *Step) bool { return step.canceled && step.Service == s.Name }))
 		if hasEnded && len(hold.Restoring) == 0 && !skip(s) && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
-			failed = errors.Join(failed, r.release(ctx, s))
+			failed = errors.Join(failed, r.release(ctx, s, begun, o))
 		}
 	}
 	return failed

@@ -19,13 +19,13 @@ func (s *Step) replacesTask() bool { return s.Isolates || s.unchecked }
 
 // loadDumps loads the dumps of one service. An isolated or unchecked task is then replaced by one with the networks, the
 // ports and the health check of the service.
-func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
+func (e *execution) loadDumps(ctx context.Context, steps []*Step) {
 	s := steps[0].service
 	replacesTasks := slices.ContainsFunc(steps, (*Step).replacesTask)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		step := onNode[0]
 		step.untouched = false
-		step.err = r.loadFromAnyStore(ctx, step)
+		step.err = e.loadFromAnyStore(ctx, step)
 		switch {
 		case lacksRootPassword(step.Backup, step.err):
 			step.err = fmt.Errorf("%w. Supply the one that root had at the backup with %s", errNoRootPassword, rootPasswordCommands(s.Name))
@@ -33,37 +33,37 @@ func (r *restorer) loadDumps(ctx context.Context, steps []*Step) {
 			step.err = fmt.Errorf("%w. If the restore command needs a network, set the label %s=false", step.err, workload.IsolateLabel)
 		}
 		if step.err != nil || replacesTasks { // a half-loaded database must not serve
-			step.err = errors.Join(step.err, data.Forbid(context.WithoutCancel(ctx), r.editor, step.node.ID, step.label))
+			step.err = errors.Join(step.err, data.Forbid(context.WithoutCancel(ctx), e.editor, step.node.ID, step.label))
 		}
 		if step.err == nil && step.Isolates {
 			step.report("connecting the service to its networks")
 		}
 		if step.err == nil && replacesTasks { // an update may start the new task before it stops the old one
-			_, step.err = r.ask(ctx, step, step.fills[0], node.AwaitExit)
+			_, step.err = e.ask(ctx, step, step.fills[0], node.AwaitExit)
 		}
 	})
 	if replacesTasks {
-		fail(steps, r.renewTasks(ctx, s, false, false))
-		r.awaitRenewal(ctx, s)
+		fail(steps, e.renewTasks(ctx, s, false, false))
+		e.awaitRenewal(ctx, s)
 	}
 	for _, step := range pending(steps) {
-		step.err = r.finish(ctx, step)
+		step.err = e.finish(ctx, step)
 	}
 }
 
 // loadFromAnyStore empties the mounts again before it tries another copy.
-func (r *restorer) loadFromAnyStore(ctx context.Context, step *Step) error {
+func (e *execution) loadFromAnyStore(ctx context.Context, step *Step) error {
 	f := step.fills[0]
-	err := r.load(ctx, step)
+	err := e.load(ctx, step)
 	if !errors.Is(err, node.ErrUnreadable) {
 		return err
 	}
-	for _, b := range r.otherCopies(ctx, f.backup) {
-		if err = errors.Join(r.switchTo(ctx, step, f, b, err), data.Forbid(ctx, r.editor, step.node.ID, step.label)); err == nil {
-			err = r.fillMounts(ctx, step)
+	for _, b := range e.otherCopies(ctx, f.backup) {
+		if err = errors.Join(e.switchTo(ctx, step, f, b, err), data.Forbid(ctx, e.editor, step.node.ID, step.label)); err == nil {
+			err = e.fillMounts(ctx, step)
 		}
 		if err == nil {
-			err = r.load(ctx, step)
+			err = e.load(ctx, step)
 		}
 		if !errors.Is(err, node.ErrUnreadable) {
 			break
@@ -72,22 +72,22 @@ func (r *restorer) loadFromAnyStore(ctx context.Context, step *Step) error {
 	return err
 }
 
-func (r *restorer) load(ctx context.Context, step *Step) error {
-	r.awaitRenewal(ctx, step.service)
-	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
+func (e *execution) load(ctx context.Context, step *Step) error {
+	e.awaitRenewal(ctx, step.service)
+	if err := data.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
-	if err := r.editHeld(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
+	if err := e.editHeld(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
 		return err
 	}
-	_, err := r.ask(ctx, step, step.fills[0], node.Load)
+	_, err := e.ask(ctx, step, step.fills[0], node.Load)
 	return err
 }
 
 // renewTasks gives a service new tasks even if its restart policy allows none, unless that would disturb other
 // replicas without need.
-func (r *restorer) renewTasks(ctx context.Context, s *inventory.Service, isolated, unchecked bool) error {
-	return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+func (e *execution) renewTasks(ctx context.Context, s *inventory.Service, isolated, unchecked bool) error {
+	return e.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 		if isolated != s.Isolated || unchecked != s.Unchecked || s.Replicas == 1 {
 			s.Restarts++
 		}
@@ -101,11 +101,11 @@ func (r *restorer) renewTasks(ctx context.Context, s *inventory.Service, isolate
 const renewalTimeout = 10 * time.Second
 
 // awaitRenewal waits until no task from before renewTasks is waiting for a node.
-func (r *restorer) awaitRenewal(ctx context.Context, s *inventory.Service) {
+func (e *execution) awaitRenewal(ctx context.Context, s *inventory.Service) {
 	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
 	defer cancel()
 	_ = await.Until(ctx, 100*time.Millisecond, func() (bool, error) { // the node loads a dump only into an isolated task
-		now, err := r.editor.Workloads(ctx)
+		now, err := e.editor.Workloads(ctx)
 		service, _ := find(now.Services, func(other workload.Service) bool { return other.ID == s.ID })
 		return !slices.ContainsFunc(now.Tasks, func(t workload.Task) bool {
 			return t.ServiceID == s.ID && t.NodeID == "" && t.Desired != "shutdown" && t.Restarts != service.Restarts

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // warnOfFailures adds the caution that a backup lacks if it was made right after the first failure.
-func (r *restorer) warnOfFailures(steps []*Step) {
+func (r *manualRestore) warnOfFailures(steps []*Step) {
 	for _, step := range steps {
 		if !step.Backup.WasFailing() && r.inventory.IsStillFailing(step.Backup, step.home.NodeID) {
 			step.Warnings = append(step.Warnings, step.Backup.FailingCaution())
@@ -19,11 +20,15 @@ func (r *restorer) warnOfFailures(steps []*Step) {
 	}
 }
 
-// releaseWatching releases a service. It watches the new tasks for longer if the service kept failing before the
+// release ends the hold of a service. It watches the new tasks for longer if the service kept failing before the
 // restore, or during the backup. If they do not run, the remedy names the backup from before the failures.
-func (r *restorer) releaseWatching(ctx context.Context, s *inventory.Service, o recovery.ReleaseOptions) error {
+func (r *restorer) release(ctx context.Context, s *inventory.Service, begun []*Step, o recovery.ReleaseOptions) error {
+	if isNeverHeld(s) {
+		return nil
+	}
+	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
 	var remedies []string
-	for _, step := range r.steps {
+	for _, step := range begun {
 		if step.Service != s.Name || !step.Done {
 			continue
 		}

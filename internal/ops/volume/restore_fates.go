@@ -20,8 +20,8 @@ import (
 //  3. check has the node verify what is left, and refuses a step with a problem.
 
 // look sets the states of the mounts of a step, also of those that it has delegated. It is skipped where they cannot matter.
-func (r *restorer) look(ctx context.Context, step *Step) error {
-	seeksLoss := r.isRecovery || step.restoring.OnlyLost
+func (p *preparation) look(ctx context.Context, step *Step) error {
+	seeksLoss := p.isRecovery || step.restoring.OnlyLost
 	if len(step.exempt) == 0 && !step.isFinal {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (r *restorer) look(ctx context.Context, step *Step) error {
 				mounts[i].Measurement = volumes.Measurement{}
 			}
 		}
-		result, err := r.inspect(ctx, step, f, mounts)
+		result, err := p.inspect(ctx, step, f, mounts)
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (r *restorer) look(ctx context.Context, step *Step) error {
 			}
 		}
 	}
-	if step.restoring.OnlyLost && !r.isRecovery {
+	if step.restoring.OnlyLost && !p.isRecovery {
 		step.resumeOnlyLost()
 	}
 	return nil
@@ -70,7 +70,7 @@ func (s *Step) resumeOnlyLost() {
 }
 
 // inspect asks the node which of these mounts of a fill have files. It measures those that have a measurement in the backup.
-func (r *restorer) inspect(ctx context.Context, step *Step, f *fill, mounts []node.Mount) (node.Result, error) {
+func (p *preparation) inspect(ctx context.Context, step *Step, f *fill, mounts []node.Mount) (node.Result, error) {
 	if len(mounts) == 0 {
 		return node.Result{}, nil
 	}
@@ -82,7 +82,7 @@ func (r *restorer) inspect(ctx context.Context, step *Step, f *fill, mounts []no
 		m.Uncovered = true
 		request.Mounts = append(request.Mounts, m)
 	}
-	result, err := r.call(ctx, step.node, request, func(string) {})
+	result, err := p.call(ctx, step.node, request, func(string) {})
 	step.measured = append(step.measured, result.Measured...)
 	return result, err
 }
@@ -101,7 +101,7 @@ func stateIn(result node.Result, s *inventory.Service, b *volumes.Backup, nodeID
 }
 
 // fateOf takes what the node has found last.
-func (r *restorer) fateOf(step *Step, m node.Mount, isPresent bool) workload.MountFate {
+func (p *preparation) fateOf(step *Step, m node.Mount, isPresent bool) workload.MountFate {
 	hasOwnDisk := m.Shared || slices.Contains(step.attached, m.Data) || (!m.ByHand && len(m.Options) > 0)
 	state, wasSeen := step.states[m.Data]
 	facts := workload.MountFacts{
@@ -111,7 +111,7 @@ func (r *restorer) fateOf(step *Step, m node.Mount, isPresent bool) workload.Mou
 		WasMissing: !hasOwnDisk && slices.Contains(step.missing, m.Data),
 		IsFinal:    step.isFinal && !m.Shared,
 	}
-	facts.KeepOld = r.KeepOld || (r.replacesLost && (facts.IsFinal || state == workload.Depleted))
+	facts.KeepOld = p.keepOld || (p.replacesLost && (facts.IsFinal || state == workload.Depleted))
 	if !isPresent {
 		facts.State = workload.Empty
 	} else if !wasSeen || state == workload.Empty {
@@ -121,14 +121,14 @@ func (r *restorer) fateOf(step *Step, m node.Mount, isPresent bool) workload.Mou
 }
 
 // spare adapts a request to the results of look. A node can only replace all present files of a request, or none.
-func (r *restorer) spare(step *Step, f *fill) error {
+func (p *preparation) spare(step *Step, f *fill) error {
 	fates := make([]workload.MountFate, len(f.request.Mounts))
 	for i, m := range f.request.Mounts {
 		if state, wasSeen := step.states[m.Data]; wasSeen && !m.Uncovered {
-			fates[i] = r.fateOf(step, m, state != workload.Empty)
+			fates[i] = p.fateOf(step, m, state != workload.Empty)
 		}
 	}
-	f.request.KeepOld = r.KeepOld || slices.Contains(fates, workload.Replace)
+	f.request.KeepOld = p.keepOld || slices.Contains(fates, workload.Replace)
 	for i, m := range f.request.Mounts {
 		if err := problemOf(fates[i], m.Data); err != nil && f.request.KeepOld {
 			return err
@@ -180,16 +180,16 @@ func problemOf(fate workload.MountFate, d workload.Data) error {
 }
 
 // check refuses a restore that would leave the service without some data, or would do nothing.
-func (r *restorer) check(ctx context.Context, step *Step) (problem error) {
+func (p *preparation) check(ctx context.Context, step *Step) (problem error) {
 	var restored, blocked, elsewhere []workload.Data
 	step.Present = nil
 	step.attached = nil
 	lacksData := false
 	for _, f := range step.fills {
-		if err := r.spare(step, f); err != nil {
+		if err := p.spare(step, f); err != nil {
 			return err
 		}
-		result, err := r.checkOnNode(ctx, step, f)
+		result, err := p.checkOnNode(ctx, step, f)
 		if err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (r *restorer) check(ctx context.Context, step *Step) (problem error) {
 				continue
 			}
 			isPresent := slices.Contains(result.Present, m.Data)
-			fate := r.fateOf(step, m, isPresent)
+			fate := p.fateOf(step, m, isPresent)
 			problem = cmp.Or(problem, problemOf(fate, m.Data))
 			switch {
 			case m.Uncovered:
@@ -244,8 +244,8 @@ func (s *Step) checkBlocked(restored, blocked, elsewhere []workload.Data) error 
 	return nil
 }
 
-func (r *restorer) checkOnNode(ctx context.Context, step *Step, f *fill) (node.Result, error) {
-	if _, err := r.checkMounted(ctx, step.node, f.delegated); err != nil {
+func (p *preparation) checkOnNode(ctx context.Context, step *Step, f *fill) (node.Result, error) {
+	if _, err := p.checkMounted(ctx, step.node, f.delegated); err != nil {
 		return node.Result{}, err
 	}
 	request := f.request
@@ -255,9 +255,9 @@ func (r *restorer) checkOnNode(ctx context.Context, step *Step, f *fill) (node.R
 	if step.Backup.Image != nil {
 		request.Images = map[string]string{step.service.ID: step.service.Image}
 	}
-	result, err := r.call(ctx, step.node, request, func(string) {})
-	if request.ToStop = r.usersOf(step); err != nil && len(request.ToStop) > 0 { // an earlier release refuses this field
-		result, err = r.call(ctx, step.node, request, func(string) {})
+	result, err := p.call(ctx, step.node, request, func(string) {})
+	if request.ToStop = p.usersOf(step); err != nil && len(request.ToStop) > 0 { // an earlier release refuses this field
+		result, err = p.call(ctx, step.node, request, func(string) {})
 	}
 	if err != nil {
 		return result, err
@@ -266,6 +266,6 @@ func (r *restorer) checkOnNode(ctx context.Context, step *Step, f *fill) (node.R
 	step.attached = append(step.attached, result.Attached...)
 	image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
 	step.startsSlowly = step.needsSlowStart(image)
-	step.ImageCautions = imageCautions(r.inventory, step.service.Service, step.Backup, image.Fingerprint)
+	step.ImageCautions = imageCautions(p.inventory, step.service.Service, step.Backup, image.Fingerprint)
 	return result, nil
 }

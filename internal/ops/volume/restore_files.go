@@ -40,7 +40,7 @@ func (r *restorer) discard(ctx context.Context, step *Step) {
 
 // stage completes all downloads of a service before any request replaces files, so that a failure leaves it wholly as it was.
 // A node does that by itself within one request.
-func (r *restorer) stage(ctx context.Context, own []*Step) {
+func (e *execution) stage(ctx context.Context, own []*Step) {
 	requests := 0
 	for _, step := range own {
 		requests += len(step.activeFills())
@@ -50,7 +50,7 @@ func (r *restorer) stage(ctx context.Context, own []*Step) {
 	}
 	eachGroup(pending(own), nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
-			step.err = r.stageStep(ctx, step)
+			step.err = e.stageStep(ctx, step)
 		}
 	})
 	failed, hasFailed := find(own, func(s *Step) bool { return s.err != nil })
@@ -59,16 +59,16 @@ func (r *restorer) stage(ctx context.Context, own []*Step) {
 	}
 	fail(pending(own), fmt.Errorf("nothing was replaced, because the restore on %s has failed", failed.Hostname))
 	for _, step := range own {
-		r.discard(ctx, step)
+		e.discard(ctx, step)
 	}
 }
 
-func (r *restorer) stageStep(ctx context.Context, step *Step) error {
-	if err := r.awaitUsers(ctx, step); err != nil {
+func (e *execution) stageStep(ctx context.Context, step *Step) error {
+	if err := e.awaitUsers(ctx, step); err != nil {
 		return err
 	}
 	for _, f := range step.activeFills() {
-		if _, err := r.ask(ctx, step, f, node.Stage); err != nil && !node.IsUnknownOp(err) {
+		if _, err := e.ask(ctx, step, f, node.Stage); err != nil && !node.IsUnknownOp(err) {
 			return err
 		}
 	}
@@ -85,23 +85,23 @@ func (s *Step) activeFills() (all []*fill) {
 }
 
 // awaitUsers makes sure that no task on another node uses what a step writes. Its own node waits for the others.
-func (r *restorer) awaitUsers(ctx context.Context, step *Step) error {
-	if err := r.beginSharers(ctx, step); err != nil || len(step.sharedWrites()) == 0 {
+func (e *execution) awaitUsers(ctx context.Context, step *Step) error {
+	if err := e.beginSharers(ctx, step); err != nil || len(step.sharedWrites()) == 0 {
 		return err
 	}
-	return r.awaitRemoteUsers(ctx, step)
+	return e.awaitRemoteUsers(ctx, step)
 }
 
-func (r *restorer) fillMounts(ctx context.Context, step *Step) error {
+func (e *execution) fillMounts(ctx context.Context, step *Step) error {
 	if len(step.sharedWrites()) > 0 {
-		r.shareMutex.Lock()
-		defer r.shareMutex.Unlock()
+		e.shareMutex.Lock()
+		defer e.shareMutex.Unlock()
 	}
-	if err := r.awaitUsers(ctx, step); err != nil {
+	if err := e.awaitUsers(ctx, step); err != nil {
 		return err
 	}
 	for _, f := range step.activeFills() {
-		result, err := r.ask(ctx, step, f, node.Restore)
+		result, err := e.ask(ctx, step, f, node.Restore)
 		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
 		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
@@ -137,10 +137,10 @@ func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (re
 	return result, err
 }
 
-func (r *restorer) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
-	r.indexMutex.Lock()
-	defer r.indexMutex.Unlock()
-	return slices.DeleteFunc(r.index.Copies(ctx, b.Name()), func(other *volumes.Backup) bool { return other.Store.URL() == b.Store.URL() })
+func (v *restoreView) otherCopies(ctx context.Context, b *volumes.Backup) []*volumes.Backup {
+	v.indexMutex.Lock()
+	defer v.indexMutex.Unlock()
+	return slices.DeleteFunc(v.index.Copies(ctx, b.Name()), func(other *volumes.Backup) bool { return other.Store.URL() == b.Store.URL() })
 }
 
 func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {

@@ -17,10 +17,10 @@ import (
 )
 
 // isForeign reports whether the backups come from another service, another swarm or a chosen timeline.
-func (r *restorer) isForeign() bool { return r.origin != "" }
+func (v *restoreView) isForeign() bool { return v.origin != "" }
 
 // readSource reads the backups of a service, and returns the name of the service that gets them.
-func (r *restorer) readSource(ctx context.Context, service string) (into string, err error) {
+func (r *manualRestore) readSource(ctx context.Context, service string) (into string, err error) {
 	cluster := cmp.Or(r.Cluster, r.self.ClusterID)
 	if k := r.host.Kit(); k != nil {
 		cluster = cmp.Or(r.Cluster, k.Cluster)
@@ -70,7 +70,7 @@ func (r *restorer) readSource(ctx context.Context, service string) (into string,
 }
 
 // readOwnBackups also reads the backups after At, because only those know which data is in doubt now.
-func (r *restorer) readOwnBackups(ctx context.Context) error {
+func (r *manualRestore) readOwnBackups(ctx context.Context) error {
 	model := r.inventory.Model
 	if err := r.readBackups(ctx, r.At); err != nil || r.At.IsZero() {
 		return err
@@ -78,12 +78,12 @@ func (r *restorer) readOwnBackups(ctx context.Context) error {
 	notes := slices.Clone(r.index.Notes)
 	newest, err := r.index.Newest(ctx, "", time.Time{})
 	r.index.Notes = notes
-	r.latest = inventory.New(model, newest)
+	r.prepared.latest = inventory.New(model, newest)
 	return err
 }
 
 // includeVolume returns the name of a service that stands for the volume.
-func (r *restorer) includeVolume(ctx context.Context) (string, error) {
+func (r *manualRestore) includeVolume(ctx context.Context) (string, error) {
 	var p workload.Policy
 	if strings.Contains(r.IntoVolume, "/") || p.AddInclusion(r.IntoVolume) != nil {
 		return "", host.Usagef("--into-volume %q is not the name of a volume. For a directory, use --target", r.IntoVolume)
@@ -96,7 +96,7 @@ func (r *restorer) includeVolume(ctx context.Context) (string, error) {
 }
 
 // addHome chooses the node for a volume, or for a service without tasks.
-func (r *restorer) addHome(s *inventory.Service) error {
+func (r *manualRestore) addHome(s *inventory.Service) error {
 	names := []string{r.On}
 	if b, _, err := r.pick(r.foreign, r.From); r.On == "" && err == nil && s.IsIncluded() {
 		names = []string{b.NodeID, b.Hostname, r.self.NodeID}
@@ -123,7 +123,7 @@ func describeTarget(s *inventory.Service) string {
 }
 
 // planForeign is planStep for the backups of another service or swarm.
-func (r *restorer) planForeign(s *inventory.Service, home workload.Home) (*Step, error) {
+func (r *manualRestore) planForeign(s *inventory.Service, home workload.Home) (*Step, error) {
 	from := r.From
 	if from == "" && len(homesOf(s)) > 1 {
 		from = home.Hostname
@@ -163,7 +163,7 @@ func (r *restorer) planForeign(s *inventory.Service, home workload.Home) (*Step,
 
 // matchMounts returns the data of a home that each part of b fills: the one at the same path in the container, or
 // else the one with the same name, or else the only one.
-func (r *restorer) matchMounts(s *inventory.Service, home workload.Home, b *volumes.Backup) (map[workload.Data]workload.Data, error) {
+func (r *manualRestore) matchMounts(s *inventory.Service, home workload.Home, b *volumes.Backup) (map[workload.Data]workload.Data, error) {
 	if r.IntoVolume != "" {
 		p, err := r.choosePart(b)
 		return map[workload.Data]workload.Data{p.Data: home.Data[0]}, err
@@ -194,7 +194,7 @@ func (r *restorer) matchMounts(s *inventory.Service, home workload.Home, b *volu
 	return names, nil
 }
 
-func (r *restorer) choosePart(b *volumes.Backup) (volumes.Part, error) {
+func (r *manualRestore) choosePart(b *volumes.Backup) (volumes.Part, error) {
 	var paths []string
 	parts := slices.DeleteFunc(slices.Clone(b.Parts), func(p volumes.Part) bool {
 		paths = append(paths, b.PathOf(p))

@@ -16,16 +16,16 @@ import (
 )
 
 // imageStep returns the step that loads the backup of a service's image on a node.
-func (r *restorer) imageStep(s workload.Service, n workload.Node, b *volumes.Backup) *Step {
+func (v *restoreView) imageStep(s workload.Service, n workload.Node, b *volumes.Backup) *Step {
 	return &Step{
-		Service: s.Name, Hostname: n.Name(), Backup: b, node: n, report: stepsOf(r.Progress, s.Name, n.Name()),
+		Service: s.Name, Hostname: n.Name(), Backup: b, node: n, report: stepsOf(v.Progress, s.Name, n.Name()),
 		service: &inventory.Service{DataService: workload.DataService{Service: s}},
 	}
 }
 
 // recoveredImageStep returns the step that loads the image backup which the plan has chosen by name. If the
 // replacement host has another platform, it gets the backup for its own platform.
-func (r *restorer) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
+func (r *recoveryRun) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
 	step := r.imageStep(s, n, r.index.Find(ctx, name))
 	if step.Backup == nil {
 		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, name)
@@ -41,7 +41,7 @@ func (r *restorer) recoveredImageStep(ctx context.Context, s workload.Service, n
 }
 
 // imageSteps returns a step for each ready node on which a service may run, if its image has a backup for that platform.
-func (r *restorer) imageSteps(name string) (steps []*Step) {
+func (r *manualRestore) imageSteps(name string) (steps []*Step) {
 	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
 	for _, n := range r.nodes {
 		b := r.inventory.ImageToLoad(s, n)
@@ -107,7 +107,7 @@ func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 }
 
 // restoreImage is the restore of a service without data.
-func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
+func (r *manualRestore) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
 	if err := data.RestoreUpdateSettings(ctx, r.editor, r.inventory.Model.Services()); err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (r *restorer) restoreImage(ctx context.Context, steps []*Step) ([]*Step, er
 // restorePrunedImage loads the image of a service whose data needs no restore. It takes the results of a plan that has
 // failed, and returns the steps of the nodes that lacked the image. A node without the data does not get the
 // image, because Swarm could then start the service there.
-func (r *restorer) restorePrunedImage(ctx context.Context, s *inventory.Service, planned []*Step, refusal error) []*Step {
+func (r *manualRestore) restorePrunedImage(ctx context.Context, s *inventory.Service, planned []*Step, refusal error) []*Step {
 	wantsData := r.KeepOld || r.Suspect || r.From != "" || !r.At.IsZero() || len(r.Mounts) > 0 || r.isForeign()
 	needsData := slices.ContainsFunc(planned, func(step *Step) bool { return !step.isIntact || step.home.Awaited })
 	isExcluded := errors.Is(refusal, ErrNoBackup) && !s.Requested()

@@ -16,14 +16,14 @@ import (
 // The options and the specs of the services decide which mounts a restore covers. The contents of the mounts never do.
 
 // limitToMounts sets Step.LeftOut from the option Mounts.
-func (r *restorer) limitToMounts(step *Step, all []*Step) error {
-	if len(r.Mounts) == 0 || r.IntoVolume != "" {
+func (p *preparation) limitToMounts(step *Step, all []*Step) error {
+	if len(p.Mounts) == 0 || p.IntoVolume != "" {
 		return nil
 	}
 	s := step.service
-	data := slices.DeleteFunc(step.data(all), func(d workload.Data) bool { return !r.sourceOf(step, d, all).backup.Covers(d) })
+	data := slices.DeleteFunc(step.data(all), func(d workload.Data) bool { return !p.sourceOf(step, d, all).backup.Covers(d) })
 	var chosen []workload.Data
-	for _, name := range r.Mounts {
+	for _, name := range p.Mounts {
 		named := dataNamed(s, data, name)
 		if len(named) == 0 {
 			return host.Usagef("--mount %q: the service has no such mount with a backup. Choose among %s", name, words.List(s.Targets(data...)))
@@ -34,8 +34,8 @@ func (r *restorer) limitToMounts(step *Step, all []*Step) error {
 	for _, d := range step.LeftOut {
 		left, isCovered := step.Backup.Part(d)
 		splits := func(other workload.Data) bool {
-			p, _ := step.Backup.Part(other)
-			return p.IsOneDatabaseWith(left) || (isCovered && step.loads(d) && step.loads(other))
+			part, _ := step.Backup.Part(other)
+			return part.IsOneDatabaseWith(left) || (isCovered && step.loads(d) && step.loads(other))
 		}
 		flag := "--mount " + sanitize.ShellWord(cmp.Or(s.Targets(d)...))
 		if other, found := find(chosen, splits); found {
@@ -86,16 +86,16 @@ func (s *Step) isChosenIn(hold workload.Hold, d workload.Data) bool {
 }
 
 // findExempt returns the data that the option KeepOld does not replace.
-func (r *restorer) findExempt(step *Step, all []*Step) []workload.Data {
+func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 	data := step.data(all)
 	switch {
-	case len(r.Mounts) > 0:
+	case len(p.Mounts) > 0:
 		return nil
 	case step.restoring.OnlyLost:
 		return data
-	case r.isRecovery, len(r.Workers) > 0:
+	case p.isRecovery, len(p.Workers) > 0:
 		return slices.Clone(step.shared)
-	case r.isTrial:
+	case p.isTrial:
 		return nil
 	}
 	home := workload.Home{NodeID: step.node.ID, Hostname: step.Hostname, Data: data}
@@ -103,7 +103,7 @@ func (r *restorer) findExempt(step *Step, all []*Step) []workload.Data {
 	if step.names != nil { // it does not follow a move
 		b.NodeID = home.NodeID
 	}
-	exempt := step.outside(r.inventory.ReplacedByDefault(step.service, home, &b), data)
+	exempt := step.outside(p.inventory.ReplacedByDefault(step.service, home, &b), data)
 	hold, _ := step.service.Hold()
 	return slices.DeleteFunc(exempt, func(d workload.Data) bool {
 		isOtherReplica := !b.Covers(d) && !slices.Contains(step.shared, d)
@@ -158,7 +158,7 @@ func (s *Step) chosenTargets() []string {
 
 // asksForMore reports whether a new step would change more than the finished one on the same node has. step is nil if
 // the options choose no backup.
-func (r *restorer) asksForMore(step, finished *Step) bool {
+func (r *manualRestore) asksForMore(step, finished *Step) bool {
 	if !r.KeepOld && len(r.Mounts) == 0 {
 		return false
 	}
@@ -168,9 +168,9 @@ func (r *restorer) asksForMore(step, finished *Step) bool {
 	probe := *step
 	probe.shared = r.findShared(step, nil)
 	isSame := step.Backup.Name() == finished.Backup.Name() && step.node.ID == finished.node.ID
-	if !isSame || r.limitToMounts(&probe, nil) != nil {
+	if !isSame || r.prepared.limitToMounts(&probe, nil) != nil {
 		return true
 	}
-	spared := slices.Concat(probe.LeftOut, r.findExempt(&probe, nil))
+	spared := slices.Concat(probe.LeftOut, r.prepared.findExempt(&probe, nil))
 	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
 }

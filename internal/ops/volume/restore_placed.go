@@ -27,22 +27,22 @@ func (s *Step) notePlaced(f *fill, result node.Result) error {
 }
 
 // checkDelegated fails unless the mounts that a step has left to others are in place.
-func (r *restorer) checkDelegated(ctx context.Context, step *Step, all []*Step) error {
+func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step) error {
 	for _, f := range step.fills {
 		for _, m := range f.delegated {
 			owners := step.neighbors(m, all)
-			if r.isPlaced(step.place(m.Data), owners) {
+			if e.isPlaced(step.place(m.Data), owners) {
 				continue
 			}
 			hasFailed := func(other *Step) bool {
-				return other.err != nil && other.Backup != nil && r.fillsPlace(other.Backup, other.node.ID, step.place(m.Data))
+				return other.err != nil && other.Backup != nil && e.fillsPlace(other.Backup, other.node.ID, step.place(m.Data))
 			}
 			if other, found := find(owners, hasFailed); found {
 				return sharerError(other)
 			}
 			return step.unplacedError(m.Data)
 		}
-		if err := r.checkVisible(ctx, step.node, f.delegated); err != nil {
+		if err := e.checkVisible(ctx, step.node, f.delegated); err != nil {
 			return err
 		}
 	}
@@ -55,8 +55,8 @@ func (s *Step) neighbors(m node.Mount, all []*Step) []*Step {
 }
 
 // isPlaced reports whether a node has confirmed the files of a place, in an earlier run or to one of the steps.
-func (r *restorer) isPlaced(at workload.Place, steps []*Step) bool {
-	return slices.ContainsFunc(r.restored[at.NodeID], func(b *volumes.Backup) bool { return r.fillsPlace(b, at.NodeID, at) }) ||
+func (e *execution) isPlaced(at workload.Place, steps []*Step) bool {
+	return slices.ContainsFunc(e.restored[at.NodeID], func(b *volumes.Backup) bool { return e.fillsPlace(b, at.NodeID, at) }) ||
 		slices.ContainsFunc(steps, func(s *Step) bool { return s.places(s.placed...).Contain(at) })
 }
 

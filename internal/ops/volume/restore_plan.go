@@ -215,7 +215,7 @@ func listData(all []workload.Data) string {
 func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump && !s.skipsDump }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
-func (r *restorer) finishedStep(s *inventory.Service, home workload.Home) *Step {
+func (r *manualRestore) finishedStep(s *inventory.Service, home workload.Home) *Step {
 	hold, _ := s.Hold()
 	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
 	if !found || home.Awaited {
@@ -245,7 +245,7 @@ func homesOf(s *inventory.Service) (homes []workload.Home) {
 }
 
 // homesToRestore returns the homes that the service waits for or has just got, or else all.
-func (r *restorer) homesToRestore(s *inventory.Service) ([]workload.Home, error) {
+func (r *manualRestore) homesToRestore(s *inventory.Service) ([]workload.Home, error) {
 	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
 	if len(homes) == 0 {
 		homes = homesOf(s)
@@ -268,7 +268,7 @@ func (r *restorer) homesToRestore(s *inventory.Service) ([]workload.Home, error)
 }
 
 // targetOf returns the node that gets the data of a home.
-func (r *restorer) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
+func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
 	hold, _ := s.Hold()
 	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
 	names := []string{begun.To, home.NodeID, home.Hostname}
@@ -304,26 +304,26 @@ func defaultBackup(it *inventory.Item) (b, skipped *volumes.Backup) {
 }
 
 // chooseBackup applies the options to defaultBackup.
-func (r *restorer) chooseBackup(s *inventory.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
+func (v *restoreView) chooseBackup(s *inventory.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
 	it := itemOf(s, home)
-	if r.From != "" {
-		named, _ := find(r.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == r.From || b.NodeID == r.From })
-		it = &inventory.Item{Backup: named, Good: r.inventory.LastGood(named)}
+	if v.From != "" {
+		named, _ := find(v.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == v.From || b.NodeID == v.From })
+		it = &inventory.Item{Backup: named, Good: v.inventory.LastGood(named)}
 	}
 	b, skipped = defaultBackup(it)
 	switch {
-	case skipped != nil && r.Suspect:
+	case skipped != nil && v.Suspect:
 		return skipped, nil, nil
 	case skipped != nil && b == nil:
 		return nil, nil, noGoodBackup(skipped)
 	case b == nil:
-		return nil, nil, r.noBackup(cmp.Or(r.From, home.Hostname))
+		return nil, nil, v.noBackup(cmp.Or(v.From, home.Hostname))
 	}
 	return b, skipped, nil
 }
 
 // planSteps leaves out the homes whose data another step restores on a share.
-func (r *restorer) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
+func (r *manualRestore) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
 	isCovered := func(home workload.Home) bool {
 		return slices.ContainsFunc(steps, func(step *Step) bool { return step.standsFor(home) })
 	}
@@ -344,7 +344,7 @@ func (r *restorer) planSteps(s *inventory.Service, homes []workload.Home) (steps
 }
 
 // planStep does not repeat what an interrupted run of the same command has finished.
-func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
+func (r *manualRestore) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
 	step, err := r.chooseStep(s, home)
 	if finished := r.finishedStep(s, home); finished != nil && !r.asksForMore(step, finished) {
 		return finished, nil
@@ -353,7 +353,7 @@ func (r *restorer) planStep(s *inventory.Service, home workload.Home) (*Step, er
 }
 
 // chooseStep chooses the backup and the node for a home.
-func (r *restorer) chooseStep(s *inventory.Service, home workload.Home) (*Step, error) {
+func (r *manualRestore) chooseStep(s *inventory.Service, home workload.Home) (*Step, error) {
 	if r.isForeign() {
 		return r.planForeign(s, home)
 	}
@@ -368,10 +368,10 @@ func (r *restorer) chooseStep(s *inventory.Service, home workload.Home) (*Step, 
 }
 
 // newStep continues the restore that the service's hold has for the same backup and nodes.
-func (r *restorer) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
+func (v *restoreView) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
 	step := &Step{
 		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
-		home: home, node: target, service: s, model: r.model(), report: stepsOf(r.Progress, cmp.Or(r.IntoVolume, s.Name), target.Name()),
+		home: home, node: target, service: s, model: v.model(), report: stepsOf(v.Progress, cmp.Or(v.IntoVolume, s.Name), target.Name()),
 	}
 	if b == nil {
 		return step

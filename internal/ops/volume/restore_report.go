@@ -22,22 +22,22 @@ import (
 // This file says what a restore leaves undone, and prints the commands that would do it.
 
 // commandFor returns the command that replaces this data on the node of a step with b.
-func (r *restorer) commandFor(step *Step, b *volumes.Backup, data ...workload.Data) workload.RestoreCommand {
+func (v *restoreView) commandFor(step *Step, b *volumes.Backup, data ...workload.Data) workload.RestoreCommand {
 	home := workload.Home{NodeID: step.node.ID, Hostname: step.Hostname, Data: step.home.Data}
-	return r.inventory.RestoreOf(step.service, home, b, data)
+	return v.inventory.RestoreOf(step.service, home, b, data)
 }
 
 // describeKept adds the facts about each mount that a prepared step leaves as it is. It fails if a service that waits for its data
 // would start without some of it.
-func (r *restorer) describeKept(ctx context.Context, step *Step, all []*Step) error {
+func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step) error {
 	lacksData := step.node.ID != step.home.NodeID || (step.home.Awaited && !step.isResumed)
 	for _, d := range step.unrestored() {
-		f := r.sourceOf(step, d, all)
+		f := p.sourceOf(step, d, all)
 		stored, isCovered := f.backup.Part(d)
 		if !isCovered {
 			continue
 		}
-		now, isMeasured := r.measure(ctx, step, f, stored)
+		now, isMeasured := p.measure(ctx, step, f, stored)
 		flag := "--mount " + sanitize.ShellWord(cmp.Or(step.service.Targets(d)...))
 		if lacksData && isMeasured && now.Files == 0 && slices.Contains(step.LeftOut, d) {
 			return host.Usagef("the service would start without %s, which is empty: add %s", d, flag)
@@ -46,14 +46,14 @@ func (r *restorer) describeKept(ctx context.Context, step *Step, all []*Step) er
 		if isMeasured {
 			facts = fmt.Sprintf("It has %s, and the backup has %s.", describeAmount(now), describeAmount(stored))
 		}
-		remedy := "run " + r.commandFor(step, step.Backup, d).String()
+		remedy := "run " + p.commandFor(step, step.Backup, d).String()
 		if step.names != nil {
 			remedy = "repeat this command with --keep-old " + flag
 		}
 		step.Unrestored = append(step.Unrestored, fmt.Sprintf("The %s stays as it is. %s Only if the backup should replace it, %s.", d, facts, remedy))
 	}
 	for _, m := range step.mounts() {
-		if r.KeepOld && !r.sourceOf(step, m.Data, all).backup.Covers(m.Data) {
+		if p.keepOld && !p.sourceOf(step, m.Data, all).backup.Covers(m.Data) {
 			step.Unrestored = append(step.Unrestored, fmt.Sprintf("The backup has no copy of %s.", m.Data))
 		}
 	}
@@ -61,13 +61,13 @@ func (r *restorer) describeKept(ctx context.Context, step *Step, all []*Step) er
 }
 
 // measure reports false after any error, because a mount that the restore leaves alone must not keep it from working.
-func (r *restorer) measure(ctx context.Context, step *Step, f *fill, stored volumes.Part) (now volumes.Part, isMeasured bool) {
-	isSame := func(p volumes.Part) bool { return p.Data == stored.Data }
+func (p *preparation) measure(ctx context.Context, step *Step, f *fill, stored volumes.Part) (now volumes.Part, isMeasured bool) {
+	isSame := func(part volumes.Part) bool { return part.Data == stored.Data }
 	if now, isMeasured = find(step.measured, isSame); isMeasured || stored.Files == 0 {
 		return now, isMeasured
 	}
-	m := r.mountFor(step.service, stored, slices.Contains(step.shared, stored.Data))
-	result, err := r.inspect(ctx, step, f, []node.Mount{m})
+	m := p.mountFor(step.service, stored, slices.Contains(step.shared, stored.Data))
+	result, err := p.inspect(ctx, step, f, []node.Mount{m})
 	if err == nil && !slices.Contains(slices.Concat(result.Present, step.Present), stored.Data) {
 		return volumes.Part{}, true
 	}
@@ -79,7 +79,7 @@ func describeAmount(p volumes.Part) string {
 }
 
 // describeSources names the data that a step restores from another backup than its own, and the files that other services lose.
-func (r *restorer) describeSources(step *Step, all []*Step) {
+func (p *preparation) describeSources(step *Step, all []*Step) {
 	step.Sources = map[string]string{}
 	for _, d := range slices.Concat(step.restores(), step.shared) {
 		if b := sourceAt(step.place(d), all); b != nil && b.Name() != step.Backup.Name() && step.Sources[d.String()] == "" {
@@ -90,7 +90,7 @@ func (r *restorer) describeSources(step *Step, all []*Step) {
 	}
 	for _, c := range step.copiesOf(step.writes()) {
 		if len(c.Backup.ExcludedFiles) > 0 && step.names == nil {
-			r.describeExcluded(step, c)
+			p.describeExcluded(step, c)
 		}
 	}
 }
@@ -107,10 +107,10 @@ func sourceAt(at workload.Place, all []*Step) *volumes.Backup {
 	return nil
 }
 
-func (r *restorer) describeExcluded(step *Step, c volumes.DataCopy) {
+func (p *preparation) describeExcluded(step *Step, c volumes.DataCopy) {
 	at := step.model.PlaceOf(step.Service, step.home.NodeID, c.Data)
 	isCompared := map[string]bool{c.Backup.Service: true}
-	for _, other := range slices.Concat(r.inventory.GoodCopies(at), cmp.Or(r.latest, r.inventory).GoodCopies(at)) {
+	for _, other := range slices.Concat(p.inventory.GoodCopies(at), cmp.Or(p.latest, p.inventory).GoodCopies(at)) {
 		b := other.Backup
 		wasCompared := isCompared[b.Service]
 		isCompared[b.Service] = true
@@ -137,10 +137,10 @@ func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
 }
 
 // describeSuspect offers the skipped backup for the mounts of the step, or says that the step has no suspect backup.
-func (r *restorer) describeSuspect(step *Step) {
+func (p *preparation) describeSuspect(step *Step) {
 	copies := step.copiesOf(step.restores())
 	isSuspect := func(c volumes.DataCopy) bool { return len(c.Backup.Suspect) > 0 }
-	if r.Suspect && !slices.ContainsFunc(copies, isSuspect) {
+	if p.Suspect && !slices.ContainsFunc(copies, isSuspect) {
 		step.Warnings = append(step.Warnings, "This backup is not suspect. `swarmdr volume list` shows whether a suspect one exists, and its time for --at.")
 	}
 	if step.Skipped == nil || step.names != nil {
@@ -151,12 +151,12 @@ func (r *restorer) describeSuspect(step *Step) {
 		step.Skipped = nil
 		return
 	}
-	step.SkippedCommand = r.commandFor(step, step.Skipped, step.restores()...).String()
+	step.SkippedCommand = p.commandFor(step, step.Skipped, step.restores()...).String()
 }
 
 // findKeptDoubts notes the doubts about data that a step leaves as it is. It asks the newest backups, whichever one is restored.
-func (r *restorer) findKeptDoubts(step *Step) {
-	inv := cmp.Or(r.latest, r.inventory)
+func (p *preparation) findKeptDoubts(step *Step) {
+	inv := cmp.Or(p.latest, p.inventory)
 	s := cmp.Or(inv.Service(step.Service), &inventory.Service{})
 	it := itemOf(s, step.home)
 	if it == nil || len(step.unrestored()) == 0 {

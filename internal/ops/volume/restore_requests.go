@@ -32,53 +32,53 @@ func (f *fill) fills(d workload.Data) bool {
 
 // prepare makes the requests of the steps, and has the nodes check them. It changes nothing. A step that cannot
 // succeed gets an error.
-func (r *restorer) prepare(ctx context.Context, steps []*Step) {
-	r.findRestored(ctx)
+func (p *preparation) prepare(ctx context.Context, steps []*Step) {
+	p.findRestored(ctx)
 	var restoredShares workload.Places
 	for _, step := range steps {
 		if step.err == nil {
-			step.shared = r.findShared(step, step.data(steps))
+			step.shared = p.findShared(step, step.data(steps))
 		}
 		if step.Done {
 			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.shared)...)...)
-			r.findKeptDoubts(step)
+			p.findKeptDoubts(step)
 		}
 	}
 	steps = pending(steps)
 	for _, step := range steps {
-		step.exempt = r.findExempt(step, steps)
-		if step.err = r.limitToMounts(step, steps); step.err == nil {
-			step.err = r.addFills(ctx, step, steps)
+		step.exempt = p.findExempt(step, steps)
+		if step.err = p.limitToMounts(step, steps); step.err == nil {
+			step.err = p.addFills(ctx, step, steps)
 		}
 	}
 	spareSharesEverywhere(steps)
 	steps = pending(steps)
 	divide(steps, restoredShares, true)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
-		divide(onNode, r.restoredOn(onNode[0].node.ID), false)
-		severalAtOnce(onNode, func(step *Step) { step.err = r.look(ctx, step) })
+		divide(onNode, p.restoredOn(onNode[0].node.ID), false)
+		severalAtOnce(onNode, func(step *Step) { step.err = p.look(ctx, step) })
 	})
 	steps = pending(steps)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
-		severalAtOnce(onNode, func(step *Step) { step.err = r.check(ctx, step) })
+		severalAtOnce(onNode, func(step *Step) { step.err = p.check(ctx, step) })
 	})
 	for _, step := range steps {
 		if step.reclaimKept(steps) {
-			step.err = r.check(ctx, step)
+			step.err = p.check(ctx, step)
 		}
 	}
 	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
-		severalAtOnce(onNode, func(step *Step) { step.err = r.describeKept(ctx, step, steps) })
+		severalAtOnce(onNode, func(step *Step) { step.err = p.describeKept(ctx, step, steps) })
 	})
 	for _, step := range pending(steps) {
-		step.err = r.checkRemoteUsers(ctx, step)
+		step.err = p.checkRemoteUsers(ctx, step)
 		step.Done = step.isNeedless()
-		r.describeSources(step, steps)
-		r.findKeptDoubts(step)
-		r.describeSuspect(step)
+		p.describeSources(step, steps)
+		p.findKeptDoubts(step)
+		p.describeSuspect(step)
 		step.Stops = step.Stops && !step.Done
 	}
-	r.noteHolds(pending(steps))
+	p.noteHolds(pending(steps))
 }
 
 // isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
@@ -89,22 +89,22 @@ func (s *Step) isNeedless() bool {
 	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
 }
 
-func (r *restorer) restoredOn(nodeID string) (all workload.Places) {
-	for _, b := range r.restored[nodeID] {
-		for _, p := range b.Parts {
-			all = append(all, r.model().PlaceOf(b.Service, nodeID, p.Data))
+func (p *preparation) restoredOn(nodeID string) (all workload.Places) {
+	for _, b := range p.restored[nodeID] {
+		for _, part := range b.Parts {
+			all = append(all, p.model().PlaceOf(b.Service, nodeID, part.Data))
 		}
 	}
 	return all
 }
 
-func (r *restorer) mountFor(s *inventory.Service, p volumes.Part, isShared bool) node.Mount {
+func (v *restoreView) mountFor(s *inventory.Service, p volumes.Part, isShared bool) node.Mount {
 	p.Shared = isShared
-	isChosen := isShared && r.inventory.Model.IsChosen(s.Service, p.Data)
+	isChosen := isShared && v.inventory.Model.IsChosen(s.Service, p.Data)
 	return node.Mount{Part: p, Options: s.MountOf(p.Data).Options, ChosenShare: isChosen}
 }
 
-func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
+func (p *preparation) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
 	s := step.service
 	b := step.Backup
 	wanted := step.home.Data
@@ -114,7 +114,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 	step.fills = []*fill{{backup: b, names: step.names}}
 	step.keepSurvivingDatabase(step.LeftOut)
 	for _, d := range step.withoutLeftOut(step.data(all)) {
-		source := r.sourceOf(step, d, all)
+		source := p.sourceOf(step, d, all)
 		from := source.backup
 		part, covered := from.Part(d)
 		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
@@ -126,7 +126,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 			f = source
 			step.fills = append(step.fills, f)
 		}
-		m := r.mountFor(s, part, slices.Contains(step.shared, d))
+		m := p.mountFor(s, part, slices.Contains(step.shared, d))
 		m.Uncovered = !covered
 		f.request.Mounts = append(f.request.Mounts, m)
 		step.Copies = step.Copies || (covered && !m.Shared && !slices.Contains(itemOf(s, step.home).Data, d))
@@ -135,7 +135,7 @@ func (r *restorer) addFills(ctx context.Context, step *Step, all []*Step) (err e
 		return err
 	}
 	for _, f := range step.fills {
-		if err := r.setSource(ctx, step, f); err != nil {
+		if err := p.setSource(ctx, step, f); err != nil {
 			return err
 		}
 		if err := f.addOptions(); err != nil {
@@ -172,13 +172,13 @@ func (s *Step) data(all []*Step) []workload.Data {
 }
 
 // sourceOf returns an empty fill for the backup of the node on which a replica has last used its data.
-func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
+func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 	if step.names == nil && slices.Contains(step.shared, d) {
-		return r.sharedSource(step, d)
+		return p.sharedSource(step, d)
 	}
 	usedUntil := func(b *volumes.Backup) time.Time {
-		if p, found := b.Part(d); p.Idle || !found || !p.HasFiles() {
-			return p.UsedUntil
+		if part, found := b.Part(d); part.Idle || !found || !part.HasFiles() {
+			return part.UsedUntil
 		}
 		return b.Started
 	}
@@ -196,21 +196,21 @@ func (r *restorer) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 }
 
 // setSource completes the request of a fill for its backup.
-func (r *restorer) setSource(ctx context.Context, step *Step, f *fill) (err error) {
-	r.indexMutex.Lock()
-	defer r.indexMutex.Unlock()
+func (v *restoreView) setSource(ctx context.Context, step *Step, f *fill) (err error) {
+	v.indexMutex.Lock()
+	defer v.indexMutex.Unlock()
 	b := f.backup
 	request := &f.request
 	request.ServiceID = step.service.ID
 	request.Method = cmp.Or(request.Method, b.Method)
-	request.Timeout = r.Wait
+	request.Timeout = v.Wait
 	request.Repository = b.Repository
 	request.Snapshots = b.SnapshotIDs()
 	request.RestoreID = step.restoring.ID
-	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
+	if request.Password, err = v.password(ctx, v.host, v.index, b); err != nil {
 		return err
 	}
-	if _, isRoot := r.logins[step.node.ID]; isRoot { // an agent uses its own credentials
+	if _, isRoot := v.logins[step.node.ID]; isRoot { // an agent uses its own credentials
 		backend, err := host.ResticBackend(b.Store)
 		if err != nil {
 			return err

@@ -15,13 +15,13 @@ import (
 )
 
 // model resolves the places of a restore. The sandbox of a drill has none of the shares that its swarm has noted.
-func (r *restorer) model() *workload.Model {
-	if !r.isTrial {
-		return r.inventory.Model
+func (v *restoreView) model() *workload.Model {
+	if !v.isTrial {
+		return v.inventory.Model
 	}
-	policy := r.inventory.Model.Policy()
+	policy := v.inventory.Model.Policy()
 	policy.Runs.Shared = nil
-	return r.inventory.Model.WithPolicy(policy)
+	return v.inventory.Model.WithPolicy(policy)
 }
 
 // places resolves data of the step on its node.
@@ -32,9 +32,9 @@ func (s *Step) places(data ...workload.Data) workload.Places {
 func (s *Step) place(d workload.Data) workload.Place { return s.model.PlaceOf(s.Service, s.node.ID, d) }
 
 // fillsPlace reports whether the restore of a backup on a node supplies all files of a place.
-func (r *restorer) fillsPlace(b *volumes.Backup, nodeID string, at workload.Place) bool {
+func (e *execution) fillsPlace(b *volumes.Backup, nodeID string, at workload.Place) bool {
 	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
-		own := r.model().PlaceOf(b.Service, nodeID, p.Data)
+		own := e.model().PlaceOf(b.Service, nodeID, p.Data)
 		return own.Contains(at) && (p.HasFiles() || at.Contains(own))
 	})
 }
@@ -144,20 +144,20 @@ func (s sharer) restoring(step *Step) workload.Restoring {
 }
 
 // mayHold reports whether a service may be stopped for a step. A restore beside the original leaves other services alone.
-func (r *restorer) mayHold(step *Step, s *inventory.Service) bool {
-	isCopy := r.isTrial || r.IntoService != "" || r.IntoVolume != ""
+func (v *restoreView) mayHold(step *Step, s *inventory.Service) bool {
+	isCopy := v.isTrial || v.IntoService != "" || v.IntoVolume != ""
 	return !s.Job && !isNeverHeld(s) && (!isCopy || s.ID == step.service.ID)
 }
 
 // findSharers returns the homes that wait for data, and those that the pending steps must stop.
-func (r *restorer) findSharers(steps []*Step) (all []sharer) {
-	for _, s := range r.inventory.Services {
+func (v *restoreView) findSharers(steps []*Step) (all []sharer) {
+	for _, s := range v.inventory.Services {
 		for _, home := range s.Homes {
 			hasStep := slices.ContainsFunc(steps, func(own *Step) bool {
 				return own.Service == s.Name && (own.home.NodeID == home.NodeID || own.node.ID == home.NodeID)
 			})
 			if !home.Awaited {
-				home.Data = r.disturbed(steps, s, home)
+				home.Data = v.disturbed(steps, s, home)
 			}
 			if !hasStep && len(home.Data) > 0 {
 				all = append(all, sharer{s, home})
@@ -167,10 +167,10 @@ func (r *restorer) findSharers(steps []*Step) (all []sharer) {
 	return all
 }
 
-func (r *restorer) disturbed(steps []*Step, s *inventory.Service, home workload.Home) (all []workload.Data) {
+func (v *restoreView) disturbed(steps []*Step, s *inventory.Service, home workload.Home) (all []workload.Data) {
 	for _, step := range steps {
 		for _, d := range step.disturbs(s, home) {
-			if r.mayHold(step, s) && !slices.Contains(all, d) {
+			if v.mayHold(step, s) && !slices.Contains(all, d) {
 				all = append(all, d)
 			}
 		}
@@ -179,18 +179,18 @@ func (r *restorer) disturbed(steps []*Step, s *inventory.Service, home workload.
 }
 
 // sharersOf returns the sharers that must wait for a step.
-func (r *restorer) sharersOf(step *Step) []sharer {
-	return slices.DeleteFunc(slices.Clone(r.sharers), func(s sharer) bool {
-		hasStepThere := slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.service.Name && own.node.ID == s.nodeFor(step) })
+func (e *execution) sharersOf(step *Step) []sharer {
+	return slices.DeleteFunc(slices.Clone(e.sharers), func(s sharer) bool {
+		hasStepThere := slices.ContainsFunc(e.steps, func(own *Step) bool { return own.Service == s.service.Name && own.node.ID == s.nodeFor(step) })
 		return hasStepThere || !step.affects(s.places(step))
 	})
 }
 
 // usersOf returns the IDs of the other services that a step may stop. The result does not change when they are held.
-func (r *restorer) usersOf(step *Step) (ids []string) {
-	for _, s := range r.inventory.Services {
+func (v *restoreView) usersOf(step *Step) (ids []string) {
+	for _, s := range v.inventory.Services {
 		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.concerns(sharer{s, h}.places(step)) })
-		if uses && s.ID != step.service.ID && r.mayHold(step, s) {
+		if uses && s.ID != step.service.ID && v.mayHold(step, s) {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -198,8 +198,8 @@ func (r *restorer) usersOf(step *Step) (ids []string) {
 }
 
 // noteHolds sets Step.Holds.
-func (r *restorer) noteHolds(steps []*Step) {
-	for _, s := range r.findSharers(steps) {
+func (p *preparation) noteHolds(steps []*Step) {
+	for _, s := range p.findSharers(steps) {
 		for _, step := range steps {
 			if !s.home.Awaited && step.affects(s.places(step)) {
 				step.Holds = append(step.Holds, HeldUser{s.service.Name, s.home.Hostname})
@@ -209,13 +209,13 @@ func (r *restorer) noteHolds(steps []*Step) {
 }
 
 // holdSharers stops the other tasks that use the data of a step.
-func (r *restorer) holdSharers(ctx context.Context, step *Step) error {
-	for _, s := range r.sharersOf(step) {
+func (e *execution) holdSharers(ctx context.Context, step *Step) error {
+	for _, s := range e.sharersOf(step) {
 		if s.home.Awaited {
 			continue
 		}
-		stepsOf(r.Progress, s.service.Name, s.home.Hostname)("holding the service, because it uses " + listData(s.home.Data))
-		_, err := r.hold(ctx, s.service, s.home, func(spec *workload.Service) {
+		stepsOf(e.Progress, s.service.Name, s.home.Hostname)("holding the service, because it uses " + listData(s.home.Data))
+		_, err := e.hold(ctx, s.service, s.home, func(spec *workload.Service) {
 			spec.BeginRestore(s.restoring(step))
 			spec.LimitRestore(s.home.NodeID, s.targets(step))
 		})
@@ -227,27 +227,27 @@ func (r *restorer) holdSharers(ctx context.Context, step *Step) error {
 }
 
 // beginSharers also takes the node label from the sharers for which an interrupted run has only recorded the restore.
-func (r *restorer) beginSharers(ctx context.Context, step *Step) error {
-	for _, s := range r.sharersOf(step) {
+func (e *execution) beginSharers(ctx context.Context, step *Step) error {
+	for _, s := range e.sharersOf(step) {
 		if hold, _ := s.service.Hold(); hold.IsRestoring(s.home.NodeID) {
-			if err := data.Forbid(ctx, r.editor, s.home.NodeID, hold.NodeLabel); err != nil {
+			if err := data.Forbid(ctx, e.editor, s.home.NodeID, hold.NodeLabel); err != nil {
 				return err
 			}
 		}
 	}
-	return r.editSharers(ctx, step, (*workload.Service).BeginRestore)
+	return e.editSharers(ctx, step, (*workload.Service).BeginRestore)
 }
 
 // editSharers records a restore in the services that share its data, because a half-restored volume must not
 // release them. A service keeps an unfinished restore of its own, unless the step has all its data and so replaces
 // that restore.
-func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
-	for _, s := range r.sharersOf(step) {
-		hasMore := slices.ContainsFunc(s.places(step), func(at workload.Place) bool { return !r.fillsPlace(step.Backup, step.node.ID, at) })
+func (e *execution) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
+	for _, s := range e.sharersOf(step) {
+		hasMore := slices.ContainsFunc(s.places(step), func(at workload.Place) bool { return !e.fillsPlace(step.Backup, step.node.ID, at) })
 		isOwn := func(old workload.Restoring) bool {
 			return old.From == s.home.NodeID && strings.HasPrefix(old.Backup, s.service.Name+"/")
 		}
-		err = errors.Join(err, r.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) {
+		err = errors.Join(err, e.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) {
 			if hold, _ := spec.Hold(); !hasMore || !slices.ContainsFunc(hold.Restoring, isOwn) {
 				edit(spec, s.restoring(step))
 			}
@@ -257,29 +257,29 @@ func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workl
 }
 
 // allowSharers lets the services that share data with a finished step start on each node on which their data is complete.
-func (r *restorer) allowSharers(ctx context.Context, step *Step, done []*Step) error {
-	for _, s := range r.sharers {
+func (e *execution) allowSharers(ctx context.Context, step *Step, done []*Step) error {
+	for _, s := range e.sharers {
 		nodeID := s.nodeFor(step)
 		needed := s.places(step)
 		isMissing := func(at workload.Place) bool {
-			return !r.isPlaced(at, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.hasFound(at) })
+			return !e.isPlaced(at, done) && !slices.ContainsFunc(done, func(s *Step) bool { return s.hasFound(at) })
 		}
 		isUnfinished := func(other *Step) bool { return !other.Done && other.affects(needed) }
-		if !step.concerns(needed) || slices.ContainsFunc(needed, isMissing) || slices.ContainsFunc(r.steps, isUnfinished) {
+		if !step.concerns(needed) || slices.ContainsFunc(needed, isMissing) || slices.ContainsFunc(e.steps, isUnfinished) {
 			continue
 		}
-		if n, _ := r.node(nodeID); n.Ready && n.ID != step.node.ID && s.home.Awaited { // it may be a new host
+		if n, _ := e.node(nodeID); n.Ready && n.ID != step.node.ID && s.home.Awaited { // it may be a new host
 			var mounts []node.Mount
 			for _, at := range needed {
 				part, _ := step.Backup.Part(at.Data)
-				mounts = append(mounts, r.mountFor(s.service, part, step.places(step.shared...).Contain(at)))
+				mounts = append(mounts, e.mountFor(s.service, part, step.places(step.shared...).Contain(at)))
 			}
-			if err := r.checkVisible(ctx, n, mounts); err != nil {
+			if err := e.checkVisible(ctx, n, mounts); err != nil {
 				step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s stays held on %s: %v.", s.service.Name, n.Name(), err))
 				continue
 			}
 		}
-		if err := r.allow(ctx, s.service, nodeID); err != nil {
+		if err := e.allow(ctx, s.service, nodeID); err != nil {
 			return err
 		}
 	}
@@ -287,38 +287,38 @@ func (r *restorer) allowSharers(ctx context.Context, step *Step, done []*Step) e
 }
 
 // allow lets a held service start on a node, unless a restore is unfinished there.
-func (r *restorer) allow(ctx context.Context, s *inventory.Service, nodeID string) error {
-	hold, held, err := r.manager.Hold(ctx, s.ID)
+func (e *execution) allow(ctx context.Context, s *inventory.Service, nodeID string) error {
+	hold, held, err := e.manager.Hold(ctx, s.ID)
 	if err != nil || !held || hold.IsRestoring(nodeID) {
 		return err
 	}
-	if err := data.Allow(ctx, r.editor, nodeID, hold.NodeLabel); err != nil {
+	if err := data.Allow(ctx, e.editor, nodeID, hold.NodeLabel); err != nil {
 		return err
 	}
-	return r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
+	return e.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)
 }
 
 // isUntouched reports whether no step has changed any of these places.
-func (r *restorer) isUntouched(at workload.Places) bool {
-	return !slices.ContainsFunc(r.steps, func(s *Step) bool { return !s.untouched && s.affects(at) })
+func (e *execution) isUntouched(at workload.Places) bool {
+	return !slices.ContainsFunc(e.steps, func(s *Step) bool { return !s.untouched && s.affects(at) })
 }
 
 // resumeSharers starts the tasks again that were stopped for a failed step, if their data is unchanged.
-func (r *restorer) resumeSharers(ctx context.Context, step *Step) (failed error) {
-	stopped := slices.DeleteFunc(r.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !r.isUntouched(s.places(step)) })
+func (e *execution) resumeSharers(ctx context.Context, step *Step) (failed error) {
+	stopped := slices.DeleteFunc(e.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !e.isUntouched(s.places(step)) })
 	for _, s := range stopped {
-		err := r.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) { spec.CancelRestore(s.restoring(step)) })
+		err := e.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) { spec.CancelRestore(s.restoring(step)) })
 		if err == nil {
-			err = r.allow(ctx, s.service, s.home.NodeID)
+			err = e.allow(ctx, s.service, s.home.NodeID)
 		}
 		failed = errors.Join(failed, err)
 	}
 	for _, s := range stopped {
 		_, wasHeld := s.service.Hold()
-		hasStep := slices.ContainsFunc(r.steps, func(own *Step) bool { return own.Service == s.service.Name })
-		hold, held, err := r.manager.Hold(ctx, s.service.ID)
+		hasStep := slices.ContainsFunc(e.steps, func(own *Step) bool { return own.Service == s.service.Name })
+		hold, held, err := e.manager.Hold(ctx, s.service.ID)
 		if held && !wasHeld && !hasStep && len(hold.Restoring) == 0 {
-			err = r.release(ctx, s.service)
+			err = e.release(ctx, s.service, e.steps, e.usualRelease())
 		}
 		failed = errors.Join(failed, err)
 	}
@@ -326,19 +326,19 @@ func (r *restorer) resumeSharers(ctx context.Context, step *Step) (failed error)
 }
 
 // findRestored notes the backups that earlier runs have restored for services that are still held.
-func (r *restorer) findRestored(ctx context.Context) {
-	r.restored = map[string][]*volumes.Backup{}
-	for _, s := range r.inventory.Services {
-		if len(r.inventory.Model.TiedData(s.Name)) == 0 { // it may have taken only the shared parts of a backup
+func (p *preparation) findRestored(ctx context.Context) {
+	p.restored = map[string][]*volumes.Backup{}
+	for _, s := range p.inventory.Services {
+		if len(p.inventory.Model.TiedData(s.Name)) == 0 { // it may have taken only the shared parts of a backup
 			continue
 		}
 		hold, _ := s.Hold()
 		for nodeID, name := range hold.Restored {
-			if r.KeepOld || hold.IsRestoring(nodeID) || strings.HasPrefix(name, sharesOnly) {
+			if p.keepOld || hold.IsRestoring(nodeID) || strings.HasPrefix(name, sharesOnly) {
 				continue
 			}
-			if b := r.index.Find(ctx, name); b != nil {
-				r.restored[nodeID] = append(r.restored[nodeID], b)
+			if b := p.index.Find(ctx, name); b != nil {
+				p.restored[nodeID] = append(p.restored[nodeID], b)
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func TestRestoreWithOtherUsersContinues(t *testing.T) {
 				dir := c.deploy(w)
 				w.write(dir, files{"photo": "damaged"})
 				o := w.confirmedOptions()
-				r := w.open().newRestorer(w.Context(), o)
+				r := w.open().newManualRestore(w.Context(), o)
 				editor := &failingEditor{world: w}
 				editor.left.Store(updates)
 				r.editor = editor
@@ -108,7 +108,7 @@ func (e *failingEditor) EditNodeLabels(ctx context.Context, id string, edit func
 func (w *world) confirmedOptions() RestoreOptions {
 	w.Helper()
 	o := w.restoreOptions(RestoreOptions{KeepOld: true})
-	_, err := w.open().newRestorer(w.Context(), o).restore(w.Context(), "app")
+	_, err := w.open().newManualRestore(w.Context(), o).restore(w.Context(), "app")
 	unconfirmed, ok := errors.AsType[UnconfirmedError](err)
 	if !ok {
 		w.Fatalf("got the error %v, want a token", err)
@@ -129,7 +129,7 @@ func (w *world) restoreWatched(o RestoreOptions, watch func(nodeID string, r nod
 		}
 		return send(ctx, n, request, onStep)
 	}
-	return s.newRestorer(w.Context(), o).restore(w.Context(), "app")
+	return s.newManualRestore(w.Context(), o).restore(w.Context(), "app")
 }
 
 func (w *world) wantAllReleased() {

@@ -16,55 +16,55 @@ import (
 
 // carryOut restores the data of any number of services, and leaves each step done or with an error. The nodes
 // work concurrently. The dumps come last, because their tasks may need another service, such as a registry.
-func (r *restorer) carryOut(ctx context.Context, steps []*Step) {
-	r.steps = pending(steps)
-	r.sharers = r.findSharers(r.steps)
-	for _, own := range groupBy(r.steps, serviceOf) {
+func (e *execution) carryOut(ctx context.Context, steps []*Step) {
+	e.steps = pending(steps)
+	e.sharers = e.findSharers(e.steps)
+	for _, own := range groupBy(e.steps, serviceOf) {
 		if isNeverHeld(own[0].service) {
 			continue
 		}
-		if err := r.begin(ctx, own); err != nil {
+		if err := e.begin(ctx, own); err != nil {
 			fail(own, fmt.Errorf("hold the service: %w", err))
 		}
 	}
-	begun := pending(r.steps)
+	begun := pending(e.steps)
 	for _, step := range begun {
 		step.untouched = true
-		step.err = r.holdSharers(ctx, step)
+		step.err = e.holdSharers(ctx, step)
 	}
 	for _, own := range groupBy(begun, serviceOf) {
-		r.stage(ctx, own)
+		e.stage(ctx, own)
 	}
-	r.restoreFiles(ctx, begun, steps)
-	eachGroup(slices.DeleteFunc(pending(r.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { r.loadDumps(ctx, own) })
-	r.finishFiles(ctx, r.steps, true)
-	eachGroup(begun, serviceOf, func(own []*Step) { r.holdAgain(ctx, own) })
+	e.restoreFiles(ctx, begun, steps)
+	eachGroup(slices.DeleteFunc(pending(e.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { e.loadDumps(ctx, own) })
+	e.finishFiles(ctx, e.steps, true)
+	eachGroup(begun, serviceOf, func(own []*Step) { e.holdAgain(ctx, own) })
 	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done })
 	for _, step := range done {
-		step.err = r.allowSharers(ctx, step, done)
+		step.err = e.allowSharers(ctx, step, done)
 	}
 	unchanged := slices.DeleteFunc(begun, func(s *Step) bool { return s.Done || !s.untouched || ctx.Err() != nil })
 	for _, step := range unchanged {
-		if step.Stops && r.isUntouched(step.places(step.home.Data...)) {
-			step.err = errors.Join(step.err, r.cancel(ctx, step))
+		if step.Stops && e.isUntouched(step.places(step.home.Data...)) {
+			step.err = errors.Join(step.err, e.cancel(ctx, step))
 		}
 	}
 	for _, step := range unchanged {
-		step.err = errors.Join(step.err, r.resumeSharers(ctx, step))
+		step.err = errors.Join(step.err, e.resumeSharers(ctx, step))
 	}
 }
 
 // restoreFiles fills the mounts, and finishes the steps that need nothing else. A node with shares waits for the others.
-func (r *restorer) restoreFiles(ctx context.Context, begun, all []*Step) {
+func (e *execution) restoreFiles(ctx context.Context, begun, all []*Step) {
 	finish := func(steps []*Step) {
 		for _, step := range pending(steps) {
-			step.err = r.checkDelegated(ctx, step, all)
+			step.err = e.checkDelegated(ctx, step, all)
 		}
-		r.finishFiles(ctx, steps, false)
+		e.finishFiles(ctx, steps, false)
 	}
 	eachGroup(begun, nodeOf, func(onNode []*Step) {
 		for _, step := range pending(onNode) {
-			step.err = r.fillMounts(ctx, step)
+			step.err = e.fillMounts(ctx, step)
 		}
 		if !slices.ContainsFunc(onNode, (*Step).hasShares) {
 			finish(onNode)
@@ -84,12 +84,12 @@ var ErrHoldEnded = errors.New("an update of the service, such as `docker stack d
 
 // holdAgain stops a service that has lost its hold before all its steps were done. The steps get new IDs, so that
 // the next restore does not take what a task has written for its own files.
-func (r *restorer) holdAgain(ctx context.Context, steps []*Step) {
+func (e *execution) holdAgain(ctx context.Context, steps []*Step) {
 	s := steps[0].service
 	if isNeverHeld(s) || !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done }) {
 		return
 	}
-	if _, held, err := r.manager.Hold(ctx, s.ID); held || err != nil {
+	if _, held, err := e.manager.Hold(ctx, s.ID); held || err != nil {
 		return
 	}
 	for _, step := range steps {
@@ -98,13 +98,13 @@ func (r *restorer) holdAgain(ctx context.Context, steps []*Step) {
 			step.err = errors.Join(ErrHoldEnded, step.err)
 		}
 	}
-	fail(steps, r.begin(ctx, steps))
+	fail(steps, e.begin(ctx, steps))
 }
 
 // editHeld returns ErrHoldEnded for a service that is not held.
-func (r *restorer) editHeld(ctx context.Context, id string, edit func(*workload.Service)) error {
+func (e *execution) editHeld(ctx context.Context, id string, edit func(*workload.Service)) error {
 	held := false
-	err := r.editor.EditService(ctx, id, func(s *workload.Service) {
+	err := e.editor.EditService(ctx, id, func(s *workload.Service) {
 		if _, held = s.Hold(); held {
 			edit(s)
 		}
@@ -214,10 +214,10 @@ func (r *restorer) forbidElsewhere(ctx context.Context, s *inventory.Service, la
 }
 
 // begin records all steps of a service in one update, so that an interrupted restore leaves out none of their nodes.
-func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
+func (e *execution) begin(ctx context.Context, steps []*Step) (err error) {
 	for _, step := range steps {
 		step.report("holding the service")
-		step.label, err = r.hold(ctx, step.service, step.home, func(s *workload.Service) {
+		step.label, err = e.hold(ctx, step.service, step.home, func(s *workload.Service) {
 			for _, step := range steps {
 				s.AwaitData(step.home)
 				s.BeginRestore(step.restoring)
@@ -225,21 +225,21 @@ func (r *restorer) begin(ctx context.Context, steps []*Step) (err error) {
 			}
 		})
 		if err == nil {
-			err = data.Forbid(ctx, r.editor, step.node.ID, step.label)
+			err = data.Forbid(ctx, e.editor, step.node.ID, step.label)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if i := slices.IndexFunc(steps, (*Step).isDump); i >= 0 {
-		return r.renewTasks(ctx, steps[i].service, steps[i].Isolates, steps[i].unchecked)
+		return e.renewTasks(ctx, steps[i].service, steps[i].Isolates, steps[i].unchecked)
 	}
 	return nil
 }
 
 // finishFiles ends the steps without a dump whose data is complete. Unless isLast, it leaves those that share
 // data with a dump.
-func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) {
+func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool) {
 	for _, step := range pending(steps) {
 		needs := slices.DeleteFunc(slices.Clone(steps), func(other *Step) bool {
 			isOwn := other.Service == step.Service && other.node.ID == step.node.ID
@@ -249,7 +249,7 @@ func (r *restorer) finishFiles(ctx context.Context, steps []*Step, isLast bool) 
 			// Whether to use the backup of this service instead is for the operator to decide.
 			step.err = sharerError(other)
 		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {
-			step.err = r.finish(ctx, step)
+			step.err = e.finish(ctx, step)
 		}
 	}
 }
@@ -272,25 +272,25 @@ func (s *Step) needsSlowStart(image volumes.FoundImage) bool {
 }
 
 // finish lets the service start on the node of a step.
-func (r *restorer) finish(ctx context.Context, step *Step) error {
+func (e *execution) finish(ctx context.Context, step *Step) error {
 	if isNeverHeld(step.service) {
 		step.Done = true
-		return r.editSharers(ctx, step, (*workload.Service).FinishRestore)
+		return e.editSharers(ctx, step, (*workload.Service).FinishRestore)
 	}
 	if step.startsSlowly {
 		step.report("extending the start period of the health check while the database replays its log")
-		if err := r.editHeld(ctx, step.service.ID, (*workload.Service).BeginSlowStart); err != nil {
+		if err := e.editHeld(ctx, step.service.ID, (*workload.Service).BeginSlowStart); err != nil {
 			return err
 		}
-		r.awaitRenewal(ctx, step.service)
+		e.awaitRenewal(ctx, step.service)
 	}
-	if err := data.Allow(ctx, r.editor, step.node.ID, step.label); err != nil {
+	if err := data.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
-	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
+	if err := e.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
 		return err
 	}
-	err := r.editHeld(ctx, step.service.ID, func(s *workload.Service) {
+	err := e.editHeld(ctx, step.service.ID, func(s *workload.Service) {
 		if step.labels != nil {
 			*s = s.WithBackupLabels(step.labels)
 		}
@@ -303,16 +303,16 @@ func (r *restorer) finish(ctx context.Context, step *Step) error {
 }
 
 // cancel lets a service that was running return to its old data.
-func (r *restorer) cancel(ctx context.Context, step *Step) error {
+func (e *execution) cancel(ctx context.Context, step *Step) error {
 	step.report("starting the service on its old data again")
-	r.discard(ctx, step)
-	err := errors.Join(r.editSharers(ctx, step, (*workload.Service).CancelRestore), r.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
+	e.discard(ctx, step)
+	err := errors.Join(e.editSharers(ctx, step, (*workload.Service).CancelRestore), e.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
 		s.CancelRestore(step.restoring)
 		s.Isolated = false
 		s.Unchecked = false
 	}))
 	if err == nil {
-		err = data.Allow(ctx, r.editor, step.home.NodeID, step.label)
+		err = data.Allow(ctx, e.editor, step.home.NodeID, step.label)
 	}
 	step.canceled = err == nil
 	return err

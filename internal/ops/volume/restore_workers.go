@@ -24,7 +24,7 @@ func homeOfWorker(s *inventory.Service, name string) (workload.Home, bool) {
 
 // previewWorkers returns the steps that follow the replacement of the workers, and an error unless
 // their backups can be decrypted and the token confirms them.
-func (r *restorer) previewWorkers(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
+func (r *manualRestore) previewWorkers(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
 	var actions []string
 	for _, w := range r.Workers {
 		home, found := homeOfWorker(s, w.Name)
@@ -45,7 +45,7 @@ func (r *restorer) previewWorkers(ctx context.Context, s *inventory.Service) (st
 
 // replaceWorker replaces a lost worker with the host w, and is idempotent. It first holds all services with data on
 // the old node: a service that is pinned by host name would start on the new host at once, with an empty volume.
-func (r *restorer) replaceWorker(ctx context.Context, service string, w host.Manager) error {
+func (r *manualRestore) replaceWorker(ctx context.Context, service string, w host.Manager) error {
 	st, err := w.Client.Status(ctx)
 	if err != nil {
 		return err
@@ -78,6 +78,6 @@ func (r *restorer) replaceWorker(ctx context.Context, service string, w host.Man
 	return r.refresh(ctx)
 }
 
-func (r *restorer) isOnNewWorker(h workload.Home) bool {
+func (r *manualRestore) isOnNewWorker(h workload.Home) bool {
 	return slices.Contains(r.newWorkers, h.NodeID)
 }

@@ -348,7 +348,7 @@ func testSecondStore(w *world) {
 	dir := w.deployApp()
 	require.NoError(w, exec.Command("sh", "-c", `rm -f "$0"/volume-data/*/*/*/index/*`, w.store).Run())
 	w.empty(dir)
-	r := w.open().newRestorer(w.Context(), w.restoreOptions(RestoreOptions{}))
+	r := w.open().newManualRestore(w.Context(), w.restoreOptions(RestoreOptions{}))
 	r.logins["n1"] = "unix:///" // so that the manager chooses the store
 	_, err := r.restore(w.Context(), "app")
 	unconfirmed, _ := errors.AsType[UnconfirmedError](err)

@@ -61,5 +61,5 @@ func (w *world) copySwarm() *world {
 func (w *world) releaseRestored() {
 	w.Helper()
 	r := w.open().newRestorer(w.Context(), w.restoreOptions(RestoreOptions{}))
-	require.NoError(w, r.releaseRestored(w.Context(), func(*inventory.Service) bool { return false }))
+	require.NoError(w, r.releaseRestored(w.Context(), nil, r.usualRelease(), func(*inventory.Service) bool { return false }))
 }

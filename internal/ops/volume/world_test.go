@@ -324,7 +324,7 @@ func (w *world) restoreOptions(o RestoreOptions) RestoreOptions {
 
 // restore confirms the restore if it asks for that.
 func (w *world) restore(service string, o RestoreOptions) ([]*Step, error) {
-	steps, err := w.open().newRestorer(w.Context(), w.restoreOptions(o)).restore(w.Context(), service)
+	steps, err := w.open().newManualRestore(w.Context(), w.restoreOptions(o)).restore(w.Context(), service)
 	if unconfirmed, ok := errors.AsType[UnconfirmedError](err); ok && o.Token == "" {
 		o.Token = unconfirmed.Token
 		return w.restore(service, o)
