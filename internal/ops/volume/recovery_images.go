@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -15,15 +14,40 @@ import (
 
 var _ recovery.ImageSwitcher = (*Recovery)(nil)
 
-// restoredName returns the name under which a node finds an image that is named by a digest, which Docker's classic
-// store finds only in a registry. The image's own tag would not do: on a node or in the registry, it may mean another build.
-func restoredName(image string) string {
-	repository, digest, _ := strings.Cut(image, "@")
-	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
-		repository = repository[:i]
+// recoveredImageStep returns the step that loads the image backup which the plan has chosen by name. If the
+// replacement host has another platform, it gets the backup for its own platform.
+func (r *recoveryRun) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
+	step := r.imageStep(s, n, r.index.Find(ctx, name))
+	if step.Backup == nil {
+		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, name)
+		return step
 	}
-	_, hash, _ := strings.Cut(digest, ":")
-	return fmt.Sprintf("%s:restored-%.12s", repository, hash)
+	if r.inventory.ChooseImage([]*volumes.Backup{step.Backup}, s.Image, n.Platform.Name()) == nil {
+		step.Backup = r.inventory.ImageToLoad(s, n)
+	}
+	if step.Backup == nil {
+		step.err = fmt.Errorf("%w for the platform %s", ErrNoBackup, n.Platform.Name())
+	}
+	return step
+}
+
+func (r *recoveryRun) recoveredImageSteps(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (steps []*Step) {
+	for _, b := range chosen {
+		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
+		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
+			steps = append(steps, r.recoveredImageStep(ctx, s, n, b.Name))
+		}
+	}
+	return steps
+}
+
+func imageProblems(steps []*Step) (problems []recovery.Problem) {
+	for _, step := range steps {
+		if step.err != nil {
+			problems = append(problems, recovery.Problem{Service: step.Service, Node: step.Hostname, Reason: fmt.Sprintf("Its image was not loaded on %s: %v.", step.Hostname, step.err)})
+		}
+	}
+	return problems
 }
 
 // pinnedImage returns the plan's backup of an image that a service names by a digest.

@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // imageStep returns the step that loads the backup of a service's image on a node.
@@ -21,38 +19,6 @@ func (v *restoreView) imageStep(s workload.Service, n workload.Node, b *volumes.
 		Service: s.Name, Hostname: n.Name(), Backup: b, node: n, report: stepsOf(v.Progress, s.Name, n.Name()),
 		service: &inventory.Service{DataService: workload.DataService{Service: s}},
 	}
-}
-
-// recoveredImageStep returns the step that loads the image backup which the plan has chosen by name. If the
-// replacement host has another platform, it gets the backup for its own platform.
-func (r *recoveryRun) recoveredImageStep(ctx context.Context, s workload.Service, n workload.Node, name string) *Step {
-	step := r.imageStep(s, n, r.index.Find(ctx, name))
-	if step.Backup == nil {
-		step.err = fmt.Errorf("%w with the name %s", ErrNoBackup, name)
-		return step
-	}
-	if r.inventory.ChooseImage([]*volumes.Backup{step.Backup}, s.Image, n.Platform.Name()) == nil {
-		step.Backup = r.inventory.ImageToLoad(s, n)
-	}
-	if step.Backup == nil {
-		step.err = fmt.Errorf("%w for the platform %s", ErrNoBackup, n.Platform.Name())
-	}
-	return step
-}
-
-// imageSteps returns a step for each ready node on which a service may run, if its image has a backup for that platform.
-func (r *manualRestore) imageSteps(name string) (steps []*Step) {
-	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
-	for _, n := range r.nodes {
-		b := r.inventory.ImageToLoad(s, n)
-		if r.isForeign() {
-			b = r.inventory.ChooseImage(r.foreignImages, s.Image, n.Platform.Name())
-		}
-		if b != nil && n.Ready && r.inventory.Model.MayRun(s, n.ID) {
-			steps = append(steps, r.imageStep(s, n, b))
-		}
-	}
-	return steps
 }
 
 // imageLoads coordinates concurrent calls of loadImages.
@@ -106,40 +72,6 @@ func (r *restorer) loadImages(ctx context.Context, steps []*Step) {
 	}
 }
 
-// restoreImage is the restore of a service without data.
-func (r *manualRestore) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
-	if err := data.RestoreUpdateSettings(ctx, r.editor, r.inventory.Model.Services()); err != nil {
-		return nil, err
-	}
-	r.loadImages(ctx, steps)
-	if err := errorOf(steps); err != nil || slices.ContainsFunc(steps, func(s *Step) bool { return s.Done }) {
-		return steps, err
-	}
-	return nil, errors.New("the service has no data, and each node on which it may run has its image")
-}
-
-// restorePrunedImage loads the image of a service whose data needs no restore. It takes the results of a plan that has
-// failed, and returns the steps of the nodes that lacked the image. A node without the data does not get the
-// image, because Swarm could then start the service there.
-func (r *manualRestore) restorePrunedImage(ctx context.Context, s *inventory.Service, planned []*Step, refusal error) []*Step {
-	wantsData := r.KeepOld || r.Suspect || r.From != "" || !r.At.IsZero() || len(r.Mounts) > 0 || r.isForeign()
-	needsData := slices.ContainsFunc(planned, func(step *Step) bool { return !step.isIntact || step.home.Awaited })
-	isExcluded := errors.Is(refusal, ErrNoBackup) && !s.Requested()
-	if wantsData || needsData || (!isExcluded && !errors.Is(refusal, node.ErrHasData)) {
-		return nil
-	}
-	images := slices.DeleteFunc(r.imageSteps(s.Name), func(image *Step) bool {
-		home, isHome := homeOn(s, image.node.ID)
-		isChecked := slices.ContainsFunc(planned, func(step *Step) bool { return step.node.ID == home.NodeID || step.standsFor(home) })
-		return !isHome || (!isChecked && !isExcluded)
-	})
-	r.loadImages(ctx, images)
-	for _, image := range images {
-		image.Warnings = append(image.Warnings, "Only the image was restored, and the data of the service was left as it is.")
-	}
-	return slices.DeleteFunc(images, func(image *Step) bool { return !image.Done && image.err == nil })
-}
-
 // imageCautions returns the sentences about the image that a service starts on the data of b. fingerprint is set if
 // the node has an image with that name.
 func imageCautions(inv *inventory.Inventory, s workload.Service, b *volumes.Backup, fingerprint string) (all []string) {
@@ -153,4 +85,15 @@ func imageCautions(inv *inventory.Inventory, s workload.Service, b *volumes.Back
 		all = append(all, text)
 	}
 	return all
+}
+
+// restoredName returns the name under which a node finds an image that is named by a digest, which Docker's classic
+// store finds only in a registry. The image's own tag would not do: on a node or in the registry, it may mean another build.
+func restoredName(image string) string {
+	repository, digest, _ := strings.Cut(image, "@")
+	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
+		repository = repository[:i]
+	}
+	_, hash, _ := strings.Cut(digest, ":")
+	return fmt.Sprintf("%s:restored-%.12s", repository, hash)
 }

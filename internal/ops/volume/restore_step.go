@@ -1,24 +1,15 @@
 package volume
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
-)
-
-var (
-	// ErrNoBackup means that the stores have no backup that fits.
-	ErrNoBackup = errors.New("there is no backup")
-	// ErrNoNode means that the node of the data is not ready, and none has replaced it.
-	ErrNoNode = errors.New("no ready node replaces it")
 )
 
 // Step is the restore of one service's data on one node.
@@ -214,201 +205,26 @@ func listData(all []workload.Data) string {
 
 func (s *Step) isDump() bool { return s.Backup.Method == workload.Dump && !s.skipsDump }
 
-// finishedStep returns the step that an interrupted restore has completed for a home, or nil.
-func (r *manualRestore) finishedStep(s *inventory.Service, home workload.Home) *Step {
-	hold, _ := s.Hold()
-	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
-	if !found || home.Awaited {
-		return nil
-	}
-	n, _ := r.node(home.NodeID)
-	step := &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model()}
-	for _, d := range home.Data {
-		if step.isChosenIn(hold, d) {
-			step.placed = append(step.placed, d)
-		} else {
-			step.LeftOut = append(step.LeftOut, d)
-		}
-	}
-	return step
-}
-
-// homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
-func homesOf(s *inventory.Service) (homes []workload.Home) {
-	if len(s.Homes) > 0 {
-		return slices.Clone(s.Homes)
-	}
-	for _, it := range s.Items {
-		homes = append(homes, it.Home)
-	}
-	return homes
-}
-
-// homesToRestore returns the homes that the service waits for or has just got, or else all.
-func (r *manualRestore) homesToRestore(s *inventory.Service) ([]workload.Home, error) {
-	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
-	if len(homes) == 0 {
-		homes = homesOf(s)
-	}
-	from := r.From
-	flag := "--from"
-	if r.isForeign() { // From is no node of this service
-		from = ""
-		flag = "--on"
-	}
-	for _, name := range []string{from, r.On} {
-		if named := slices.DeleteFunc(slices.Clone(homes), func(h workload.Home) bool { return h.Hostname != name && h.NodeID != name }); len(named) > 0 {
-			return named, nil
-		}
-	}
-	if len(homes) > 1 && r.From+r.On != "" {
-		return nil, host.Usagef("service %s has data on %d nodes: name one of them with %s", s.Name, len(homes), flag)
-	}
-	return homes, nil
-}
-
-// targetOf returns the node that gets the data of a home.
-func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
-	hold, _ := s.Hold()
-	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
-	names := []string{begun.To, home.NodeID, home.Hostname}
-	if r.On != "" {
-		names = []string{r.On}
-	}
-	if n, found := r.readyNode(names...); found {
-		return n, nil
-	}
-	if r.On != "" {
-		return workload.Node{}, host.Usagef("--on %s: the swarm must have exactly one ready node with that host name or ID", r.On)
-	}
-	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
-}
-
-// readyNode returns the node for the first host name or ID that exactly one ready node has.
-func (s *swarm) readyNode(names ...string) (workload.Node, bool) {
-	for _, name := range names {
-		ready := slices.DeleteFunc(slices.Clone(s.nodes), func(n workload.Node) bool { return !n.Ready || (n.ID != name && n.Name() != name) })
-		if len(ready) == 1 {
-			return ready[0], true
-		}
-	}
-	return workload.Node{}, false
-}
-
-// defaultBackup returns the last good backup of an item, and the newer one if that is suspect.
-func defaultBackup(it *inventory.Item) (b, skipped *volumes.Backup) {
-	if it.Backup != it.Good {
-		skipped = it.Backup
-	}
-	return cmp.Or(it.Left, it.Good), skipped
-}
-
-// chooseBackup applies the options to defaultBackup.
-func (v *restoreView) chooseBackup(s *inventory.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
-	it := itemOf(s, home)
-	if v.From != "" {
-		named, _ := find(v.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == v.From || b.NodeID == v.From })
-		it = &inventory.Item{Backup: named, Good: v.inventory.LastGood(named)}
-	}
-	b, skipped = defaultBackup(it)
+// needsSlowStart reports whether a health check could kill the replay of a database server. image is zero if the node
+// lacks it. A service with several tasks is left alone, because the restart could move one to the data of another.
+func (s *Step) needsSlowStart(image volumes.FoundImage) bool {
+	isBaseBackup := s.Backup.Method == volumes.BaseBackup
+	hasServer := isBaseBackup || slices.ContainsFunc(s.Backup.Parts, func(p volumes.Part) bool { return node.IsServer(p.Database) })
+	runsOncePerNode := s.service.Global || s.service.Replicas == 1
 	switch {
-	case skipped != nil && v.Suspect:
-		return skipped, nil, nil
-	case skipped != nil && b == nil:
-		return nil, nil, noGoodBackup(skipped)
-	case b == nil:
-		return nil, nil, v.noBackup(cmp.Or(v.From, home.Hostname))
+	case s.isDump(), !hasServer, !runsOncePerNode, len(s.service.Homes) != 1, s.service.Finished:
+		return false
+	case s.service.HealthCheck != "":
+		return s.service.HealthCheck != "NONE"
+	case image.ID == "":
+		return isBaseBackup // only its replay takes longer than after a power cut
 	}
-	return b, skipped, nil
+	return image.HasHealthCheck
 }
 
-// planSteps leaves out the homes whose data another step restores on a share.
-func (r *manualRestore) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
-	isCovered := func(home workload.Home) bool {
-		return slices.ContainsFunc(steps, func(step *Step) bool { return step.standsFor(home) })
+func describeTarget(s *inventory.Service) string {
+	if s.IsIncluded() {
+		return listData(s.LocalData())
 	}
-	failures := make([]error, len(homes))
-	for i, home := range homes {
-		var step *Step
-		if step, failures[i] = r.planStep(s, home); failures[i] == nil && !isCovered(home) {
-			step.shared = r.findShared(step, nil)
-			steps = append(steps, step)
-		}
-	}
-	for i, err := range failures {
-		if err != nil && !isCovered(homes[i]) {
-			return nil, err
-		}
-	}
-	return steps, nil
-}
-
-// planStep does not repeat what an interrupted run of the same command has finished.
-func (r *manualRestore) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
-	step, err := r.chooseStep(s, home)
-	if finished := r.finishedStep(s, home); finished != nil && !r.asksForMore(step, finished) {
-		return finished, nil
-	}
-	return step, err
-}
-
-// chooseStep chooses the backup and the node for a home.
-func (r *manualRestore) chooseStep(s *inventory.Service, home workload.Home) (*Step, error) {
-	if r.isForeign() {
-		return r.planForeign(s, home)
-	}
-	b, skipped, err := r.chooseBackup(s, home)
-	if err != nil {
-		return nil, err
-	}
-	target, err := r.targetOf(s, home)
-	step := r.newStep(s, home, target, b)
-	step.Skipped = skipped
-	return step, err
-}
-
-// newStep continues the restore that the service's hold has for the same backup and nodes.
-func (v *restoreView) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
-	step := &Step{
-		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
-		home: home, node: target, service: s, model: v.model(), report: stepsOf(v.Progress, cmp.Or(v.IntoVolume, s.Name), target.Name()),
-	}
-	if b == nil {
-		return step
-	}
-	step.restoring = workload.Restoring{ID: volumes.NewRestoreID(b), From: home.NodeID, To: target.ID, Backup: b.Name()}
-	hold, _ := s.Hold()
-	for _, old := range hold.Restoring {
-		if old.From == home.NodeID && old.To == target.ID && old.Backup == b.Name() {
-			step.restoring = old
-			step.isResumed = true
-		}
-	}
-	return step
-}
-
-// checkService refuses a service that could not use the restored data.
-func checkService(step *Step) error {
-	s := step.service
-	b := step.Backup
-	renamed := func(p volumes.Part) bool {
-		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
-			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
-	}
-	isFilled := func(d workload.Data) bool {
-		return slices.ContainsFunc(step.fills, func(f *fill) bool { return f.fills(d) })
-	}
-	switch {
-	case s.Job:
-		return errors.New("a job cannot be held, so its data must be restored by hand")
-	case slices.ContainsFunc(b.Parts, renamed):
-		return fmt.Errorf("the name of a mount depends on its node, so the service would not find the data on %s: restore it by hand", step.Hostname)
-	case !slices.ContainsFunc(step.home.Data, isFilled):
-		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
-	case step.isDump() && !s.Global && s.Replicas == 0:
-		return errors.New("a dump needs a task to load it: scale the service to 1")
-	case step.isDump() && step.home.Tasks != 1:
-		return fmt.Errorf("a dump needs exactly one task on its node, but the service has %d", step.home.Tasks)
-	}
-	return nil
+	return "service " + s.Name
 }

@@ -3,11 +3,9 @@ package volume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -20,12 +18,6 @@ import (
 )
 
 // This file says what a restore leaves undone, and prints the commands that would do it.
-
-// commandFor returns the command that replaces this data on the node of a step with b.
-func (v *restoreView) commandFor(step *Step, b *volumes.Backup, data ...workload.Data) workload.RestoreCommand {
-	home := workload.Home{NodeID: step.node.ID, Hostname: step.Hostname, Data: step.home.Data}
-	return v.inventory.RestoreOf(step.service, home, b, data)
-}
 
 // describeKept adds the facts about each mount that a prepared step leaves as it is. It fails if a service that waits for its data
 // would start without some of it.
@@ -124,18 +116,6 @@ func (p *preparation) describeExcluded(step *Step, c volumes.DataCopy) {
 	}
 }
 
-// copiesOf returns the copies with which the step fills this data.
-func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
-	for _, d := range data {
-		if f, found := find(s.fills, func(f *fill) bool { return f.fills(d) }); found {
-			all = append(all, f.backup.CopyOf(d))
-		} else if s.Backup.Covers(d) { // an earlier run has restored it
-			all = append(all, s.Backup.CopyOf(d))
-		}
-	}
-	return all
-}
-
 // describeSuspect offers the skipped backup for the mounts of the step, or says that the step has no suspect backup.
 func (p *preparation) describeSuspect(step *Step) {
 	copies := step.copiesOf(step.restores())
@@ -181,43 +161,3 @@ func (p *preparation) findKeptDoubts(step *Step) {
 }
 
 func (s *Step) describeDoubts() string { return strings.Join(volumes.DescribeDoubts(s.doubts), "; ") }
-
-// keptDoubts returns ErrDoubtRemains for each step that has any.
-func keptDoubts(steps []*Step) (failed error) {
-	for _, s := range steps {
-		if len(s.doubts) > 0 {
-			err := fmt.Errorf("%w of %s: %s", ErrDoubtRemains, s.describeDestination(), s.describeDoubts())
-			failed = errors.Join(failed, SuspectError{err, s.doubtRemedy})
-		}
-	}
-	return failed
-}
-
-// noteRestored records the finished steps in the swarm, so that status knows of them, and an agent backs them up soon.
-func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
-	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done || s.isNeedless() })
-	if len(done) == 0 || r.IntoVolume != "" {
-		return
-	}
-	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		now := time.Now().UTC()
-		for _, s := range done {
-			at := workload.Placed{Service: s.Service, NodeID: s.node.ID}
-			for _, c := range s.copiesOf(s.placed) {
-				p.Runs.AddRestoredMount(workload.RestoredMount{Placed: at, Data: c.Data, At: now, Gaps: c.Gaps()})
-			}
-			if s.settlesNode() {
-				p.Runs.AddRestored(workload.Restored{Placed: at, At: now, ByMount: true})
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		r.Progress(fmt.Sprintf("warning: `swarmdr status` does not know of this restore until the next backup: %v", err))
-	}
-}
-
-// settlesNode reports whether the service has its local data on the node after a step.
-func (s *Step) settlesNode() bool {
-	return !slices.ContainsFunc(s.doubts, func(doubt volumes.Doubt) bool { return !slices.Contains(s.shared, doubt.Data) })
-}

@@ -1,107 +1,44 @@
 package volume
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// fill is the part of a step that comes from one backup.
-type fill struct {
-	backup  *volumes.Backup
-	request node.Request
-	// names is the argument with which backup was renamed.
-	names map[workload.Data]workload.Data
-	// delegated are the mounts that divide has left to other steps, or to an earlier run.
-	delegated []node.Mount
-}
-
-func (f *fill) fills(d workload.Data) bool {
-	return slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return m.Data == d && !m.Uncovered })
-}
-
-// prepare makes the requests of the steps, and has the nodes check them. It changes nothing. A step that cannot
-// succeed gets an error.
-func (p *preparation) prepare(ctx context.Context, steps []*Step) {
-	p.findRestored(ctx)
-	var restoredShares workload.Places
-	for _, step := range steps {
-		if step.err == nil {
-			step.shared = p.findShared(step, step.data(steps))
-		}
-		if step.Done {
-			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.shared)...)...)
-			p.findKeptDoubts(step)
-		}
+// checkService refuses a service that could not use the restored data.
+func checkService(step *Step) error {
+	s := step.service
+	b := step.Backup
+	renamed := func(p volumes.Part) bool {
+		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
+			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
 	}
-	steps = pending(steps)
-	for _, step := range steps {
-		step.exempt = p.findExempt(step, steps)
-		if step.err = p.limitToMounts(step, steps); step.err == nil {
-			step.err = p.addFills(ctx, step, steps)
-		}
+	isFilled := func(d workload.Data) bool {
+		return slices.ContainsFunc(step.fills, func(f *fill) bool { return f.fills(d) })
 	}
-	spareSharesEverywhere(steps)
-	steps = pending(steps)
-	divide(steps, restoredShares, true)
-	eachGroup(steps, nodeOf, func(onNode []*Step) {
-		divide(onNode, p.restoredOn(onNode[0].node.ID), false)
-		severalAtOnce(onNode, func(step *Step) { step.err = p.look(ctx, step) })
-	})
-	steps = pending(steps)
-	eachGroup(steps, nodeOf, func(onNode []*Step) {
-		severalAtOnce(onNode, func(step *Step) { step.err = p.check(ctx, step) })
-	})
-	for _, step := range steps {
-		if step.reclaimKept(steps) {
-			step.err = p.check(ctx, step)
-		}
+	switch {
+	case s.Job:
+		return errors.New("a job cannot be held, so its data must be restored by hand")
+	case slices.ContainsFunc(b.Parts, renamed):
+		return fmt.Errorf("the name of a mount depends on its node, so the service would not find the data on %s: restore it by hand", step.Hostname)
+	case !slices.ContainsFunc(step.home.Data, isFilled):
+		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
+	case step.isDump() && !s.Global && s.Replicas == 0:
+		return errors.New("a dump needs a task to load it: scale the service to 1")
+	case step.isDump() && step.home.Tasks != 1:
+		return fmt.Errorf("a dump needs exactly one task on its node, but the service has %d", step.home.Tasks)
 	}
-	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
-		severalAtOnce(onNode, func(step *Step) { step.err = p.describeKept(ctx, step, steps) })
-	})
-	for _, step := range pending(steps) {
-		step.err = p.checkRemoteUsers(ctx, step)
-		step.Done = step.isNeedless()
-		p.describeSources(step, steps)
-		p.findKeptDoubts(step)
-		p.describeSuspect(step)
-		step.Stops = step.Stops && !step.Done
-	}
-	p.noteHolds(pending(steps))
-}
-
-// isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
-func (s *Step) isNeedless() bool {
-	hasWork := slices.ContainsFunc(s.fills, func(f *fill) bool {
-		return len(f.delegated) > 0 || slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
-	})
-	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
-}
-
-func (p *preparation) restoredOn(nodeID string) (all workload.Places) {
-	for _, b := range p.restored[nodeID] {
-		for _, part := range b.Parts {
-			all = append(all, p.model().PlaceOf(b.Service, nodeID, part.Data))
-		}
-	}
-	return all
-}
-
-func (v *restoreView) mountFor(s *inventory.Service, p volumes.Part, isShared bool) node.Mount {
-	p.Shared = isShared
-	isChosen := isShared && v.inventory.Model.IsChosen(s.Service, p.Data)
-	return node.Mount{Part: p, Options: s.MountOf(p.Data).Options, ChosenShare: isChosen}
+	return nil
 }
 
 func (p *preparation) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
@@ -193,35 +130,6 @@ func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 		}
 	}
 	return &fill{backup: best, names: step.names}
-}
-
-// setSource completes the request of a fill for its backup.
-func (v *restoreView) setSource(ctx context.Context, step *Step, f *fill) (err error) {
-	v.indexMutex.Lock()
-	defer v.indexMutex.Unlock()
-	b := f.backup
-	request := &f.request
-	request.ServiceID = step.service.ID
-	request.Method = cmp.Or(request.Method, b.Method)
-	request.Timeout = v.Wait
-	request.Repository = b.Repository
-	request.Snapshots = b.SnapshotIDs()
-	request.RestoreID = step.restoring.ID
-	if request.Password, err = v.password(ctx, v.host, v.index, b); err != nil {
-		return err
-	}
-	if _, isRoot := v.logins[step.node.ID]; isRoot { // an agent uses its own credentials
-		backend, err := host.ResticBackend(b.Store)
-		if err != nil {
-			return err
-		}
-		request.Backend = &backend
-	}
-	return checkStored(ctx, b)
-}
-
-func (s *Step) loads(d workload.Data) bool {
-	return s.isDump() && volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
 }
 
 // restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded

@@ -7,12 +7,26 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
+
+// execution stops services and replaces their data, in one call of carryOut. Concurrent executions share only the restorer.
+type execution struct {
+	*restorer
+	// restored comes from the preparation, and is only read.
+	restored map[string][]*volumes.Backup
+	// steps are those that carryOut has begun, and sharers wait for them.
+	steps   []*Step
+	sharers []sharer
+	// shareMutex lets one node at a time write to shares, because one path may be inside another.
+	shareMutex sync.Mutex
+}
+
+func (r *restorer) newExecution(prepared *preparation) *execution {
+	return &execution{restorer: r, restored: prepared.restored}
+}
 
 // carryOut restores the data of any number of services, and leaves each step done or with an error. The nodes
 // work concurrently. The dumps come last, because their tasks may need another service, such as a registry.
@@ -73,12 +87,6 @@ func (e *execution) restoreFiles(ctx context.Context, begun, all []*Step) {
 	finish(begun)
 }
 
-// isNeverHeld reports whether data is restored without a hold. Included data has no service, and a hold would run a
-// finished service again. A global one has homes if it will run again anyway, on a new node.
-func isNeverHeld(s *inventory.Service) bool {
-	return s.IsIncluded() || (s.Finished && len(s.Homes) == 0)
-}
-
 // ErrHoldEnded means that the tasks of a service could start before its data was complete.
 var ErrHoldEnded = errors.New("an update of the service, such as `docker stack deploy`, ended its hold during the restore")
 
@@ -113,104 +121,6 @@ func (e *execution) editHeld(ctx context.Context, id string, edit func(*workload
 		return ErrHoldEnded
 	}
 	return err
-}
-
-func serviceOf(s *Step) string { return s.Service }
-func nodeOf(s *Step) string    { return s.node.ID }
-
-// pending returns the steps that are not done and have not failed.
-func pending(steps []*Step) []*Step {
-	return slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return s.Done || s.err != nil })
-}
-
-func fail(steps []*Step, err error) {
-	for _, s := range steps {
-		s.err = errors.Join(s.err, err)
-	}
-}
-
-func groupBy(steps []*Step, key func(*Step) string) (groups [][]*Step) {
-	for _, s := range steps {
-		if i := slices.IndexFunc(groups, func(g []*Step) bool { return key(g[0]) == key(s) }); i >= 0 {
-			groups[i] = append(groups[i], s)
-		} else {
-			groups = append(groups, []*Step{s})
-		}
-	}
-	return groups
-}
-
-func eachGroup(steps []*Step, key func(*Step) string, work func([]*Step)) {
-	var wg sync.WaitGroup
-	for _, group := range groupBy(steps, key) {
-		wg.Go(func() { work(group) })
-	}
-	wg.Wait()
-}
-
-// maxPerNode is how many services a node restores at a time. The node also limits its processes of restic, by its memory.
-const maxPerNode = 4
-
-func severalAtOnce(onNode []*Step, work func(*Step)) {
-	slots := make(chan struct{}, maxPerNode)
-	var wg sync.WaitGroup
-	for _, step := range onNode {
-		slots <- struct{}{}
-		wg.Go(func() {
-			work(step)
-			<-slots
-		})
-	}
-	wg.Wait()
-}
-
-// hold keeps a service from running on the node of a home. edit is applied together with the hold.
-func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
-	hold, held, err := r.manager.Hold(ctx, s.ID)
-	if err != nil {
-		return "", err
-	}
-	guard := s.NewGuard()
-	for _, h := range s.Homes {
-		for _, d := range h.Data {
-			if r.inventory.Model.IsShared(s.Name, d) { // a replica finds it on any node
-				delete(guard.Slots, d.String())
-			}
-		}
-	}
-	if old, wasHeld := s.Hold(); wasHeld { // if that hold has ended since, its other homes still lack their data
-		guard.Hold, guard.Present = old, slices.DeleteFunc(guard.Present, func(h workload.Home) bool { return h.Awaited })
-	}
-	labels := guard
-	labels.Missing = []workload.Home{home}
-	if held {
-		labels.NodeLabel = hold.NodeLabel
-		labels.Present = nil
-	} else if err := r.forbidElsewhere(ctx, s, labels.NodeLabel); err != nil {
-		return "", err
-	}
-	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
-		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-			if _, held := s.Hold(); !held {
-				guard.Apply(s)
-			}
-			s.AwaitData(home)
-			edit(s)
-		})
-	})
-}
-
-// forbidElsewhere removes the labels that an interrupted release has left on nodes which the service no longer uses.
-func (r *restorer) forbidElsewhere(ctx context.Context, s *inventory.Service, label string) error {
-	for _, n := range r.nodes {
-		if _, isHome := homeOn(s, n.ID); isHome || n.Labels[label] == "" {
-			continue
-		}
-		if err := data.Forbid(ctx, r.editor, n.ID, label); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // begin records all steps of a service in one update, so that an interrupted restore leaves out none of their nodes.
@@ -252,23 +162,6 @@ func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool)
 			step.err = e.finish(ctx, step)
 		}
 	}
-}
-
-// needsSlowStart reports whether a health check could kill the replay of a database server. image is zero if the node
-// lacks it. A service with several tasks is left alone, because the restart could move one to the data of another.
-func (s *Step) needsSlowStart(image volumes.FoundImage) bool {
-	isBaseBackup := s.Backup.Method == volumes.BaseBackup
-	hasServer := isBaseBackup || slices.ContainsFunc(s.Backup.Parts, func(p volumes.Part) bool { return node.IsServer(p.Database) })
-	runsOncePerNode := s.service.Global || s.service.Replicas == 1
-	switch {
-	case s.isDump(), !hasServer, !runsOncePerNode, len(s.service.Homes) != 1, s.service.Finished:
-		return false
-	case s.service.HealthCheck != "":
-		return s.service.HealthCheck != "NONE"
-	case image.ID == "":
-		return isBaseBackup // only its replay takes longer than after a power cut
-	}
-	return image.HasHealthCheck
 }
 
 // finish lets the service start on the node of a step.
@@ -316,14 +209,4 @@ func (e *execution) cancel(ctx context.Context, step *Step) error {
 	}
 	step.canceled = err == nil
 	return err
-}
-
-// errorOf names the service and the node of each failure.
-func errorOf(steps []*Step) (failed error) {
-	for _, s := range steps {
-		if s.err != nil {
-			failed = errors.Join(failed, fmt.Errorf("restore %s: %w", s.describeDestination(), s.err))
-		}
-	}
-	return failed
 }

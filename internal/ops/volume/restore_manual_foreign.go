@@ -16,9 +16,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// isForeign reports whether the backups come from another service, another swarm or a chosen timeline.
-func (v *restoreView) isForeign() bool { return v.origin != "" }
-
 // readSource reads the backups of a service, and returns the name of the service that gets them.
 func (r *manualRestore) readSource(ctx context.Context, service string) (into string, err error) {
 	cluster := cmp.Or(r.Cluster, r.self.ClusterID)
@@ -113,13 +110,6 @@ func (r *manualRestore) addHome(s *inventory.Service) error {
 		r.inventory.Add(s, n, d)
 	}
 	return nil
-}
-
-func describeTarget(s *inventory.Service) string {
-	if s.IsIncluded() {
-		return listData(s.LocalData())
-	}
-	return "service " + s.Name
 }
 
 // planForeign is planStep for the backups of another service or swarm.

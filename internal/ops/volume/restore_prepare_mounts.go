@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -68,10 +67,6 @@ func (s *Step) outside(replaced, all []workload.Data) []workload.Data {
 	})
 }
 
-func (s *Step) withoutLeftOut(data []workload.Data) []workload.Data {
-	return slices.DeleteFunc(slices.Clone(data), func(d workload.Data) bool { return slices.Contains(s.LeftOut, d) })
-}
-
 // isHalfRestored reports whether the hold of the service shows an unfinished restore of d on the node of the step.
 func (s *Step) isHalfRestored(d workload.Data) bool {
 	hold, _ := s.service.Hold()
@@ -121,56 +116,4 @@ func spareSharesEverywhere(steps []*Step) {
 			}
 		}
 	}
-}
-
-// mounts returns the mounts of all requests, and those that other steps fill.
-func (s *Step) mounts() (all []node.Mount) {
-	for _, f := range s.fills {
-		all = slices.Concat(all, f.request.Mounts, f.delegated)
-	}
-	return all
-}
-
-// unrestored returns the data of a prepared step that stays as it is.
-func (s *Step) unrestored() []workload.Data {
-	written := s.writes()
-	return slices.DeleteFunc(slices.Concat(s.Present, s.LeftOut), func(d workload.Data) bool { return slices.Contains(written, d) })
-}
-
-// restores returns the data that a prepared step fills or replaces, also through other steps.
-func (s *Step) restores() []workload.Data {
-	all := s.writes()
-	for _, f := range s.fills {
-		for _, m := range f.delegated {
-			all = append(all, m.Data)
-		}
-	}
-	return all
-}
-
-// chosenTargets returns the value for workload.Hold.Mounts.
-func (s *Step) chosenTargets() []string {
-	if len(s.unrestored()) == 0 {
-		return nil
-	}
-	return s.service.Targets(s.restores()...)
-}
-
-// asksForMore reports whether a new step would change more than the finished one on the same node has. step is nil if
-// the options choose no backup.
-func (r *manualRestore) asksForMore(step, finished *Step) bool {
-	if !r.KeepOld && len(r.Mounts) == 0 {
-		return false
-	}
-	if step == nil {
-		return r.From != ""
-	}
-	probe := *step
-	probe.shared = r.findShared(step, nil)
-	isSame := step.Backup.Name() == finished.Backup.Name() && step.node.ID == finished.node.ID
-	if !isSame || r.prepared.limitToMounts(&probe, nil) != nil {
-		return true
-	}
-	spared := slices.Concat(probe.LeftOut, r.prepared.findExempt(&probe, nil))
-	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
 }

@@ -134,3 +134,26 @@ func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
 		s.Superseded = append(s.Superseded, text)
 	}
 }
+
+// reclaimKept takes back the delegated mounts that no other step will fill, because existing data is in its way.
+func (s *Step) reclaimKept(all []*Step) (found bool) {
+	isKept := func(m node.Mount) bool {
+		at := s.place(m.Data)
+		willFill := func(other *Step) bool { return slices.ContainsFunc(other.places(other.writes()...), at.Is) }
+		keeps := func(other *Step) bool {
+			return other.places(other.Kept...).Contain(at) || (other.hasFound(at) && !other.places(other.writes()...).Contain(at))
+		}
+		others := s.neighbors(m, all)
+		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)
+	}
+	for _, f := range s.fills {
+		var kept []node.Mount
+		f.delegated, kept = splitMounts(f.delegated, isKept)
+		own, _ := splitMounts(f.request.Mounts, func(m node.Mount) bool {
+			return slices.ContainsFunc(kept, func(back node.Mount) bool { return back.Data == m.Data })
+		})
+		f.request.Mounts = slices.Concat(own, kept)
+		found = found || len(kept) > 0
+	}
+	return found
+}

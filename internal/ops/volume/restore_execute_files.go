@@ -1,0 +1,80 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// stage completes all downloads of a service before any request replaces files, so that a failure leaves it wholly as it was.
+// A node does that by itself within one request.
+func (e *execution) stage(ctx context.Context, own []*Step) {
+	requests := 0
+	for _, step := range own {
+		requests += len(step.activeFills())
+	}
+	if requests < 2 || !slices.ContainsFunc(own, func(s *Step) bool { return s.Stops || len(s.Present) > len(s.Kept) }) {
+		return
+	}
+	eachGroup(pending(own), nodeOf, func(onNode []*Step) {
+		for _, step := range onNode {
+			step.err = e.stageStep(ctx, step)
+		}
+	})
+	failed, hasFailed := find(own, func(s *Step) bool { return s.err != nil })
+	if !hasFailed {
+		return
+	}
+	fail(pending(own), fmt.Errorf("nothing was replaced, because the restore on %s has failed", failed.Hostname))
+	for _, step := range own {
+		e.discard(ctx, step)
+	}
+}
+
+func (e *execution) stageStep(ctx context.Context, step *Step) error {
+	if err := e.awaitUsers(ctx, step); err != nil {
+		return err
+	}
+	for _, f := range step.activeFills() {
+		if _, err := e.ask(ctx, step, f, node.Stage); err != nil && !node.IsUnknownOp(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitUsers makes sure that no task on another node uses what a step writes. Its own node waits for the others.
+func (e *execution) awaitUsers(ctx context.Context, step *Step) error {
+	if err := e.beginSharers(ctx, step); err != nil || len(step.sharedWrites()) == 0 {
+		return err
+	}
+	return e.awaitRemoteUsers(ctx, step)
+}
+
+func (e *execution) fillMounts(ctx context.Context, step *Step) error {
+	if len(step.sharedWrites()) > 0 {
+		e.shareMutex.Lock()
+		defer e.shareMutex.Unlock()
+	}
+	if err := e.awaitUsers(ctx, step); err != nil {
+		return err
+	}
+	for _, f := range step.activeFills() {
+		result, err := e.ask(ctx, step, f, node.Restore)
+		step.untouched = step.untouched && result.Untouched
+		step.OldPaths = append(step.OldPaths, result.OldPaths...)
+		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
+			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
+		}
+		if err != nil {
+			return err
+		}
+		if err := step.notePlaced(f, result); err != nil {
+			return err
+		}
+	}
+	return nil
+}

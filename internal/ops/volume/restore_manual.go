@@ -1,0 +1,177 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// manualRestore is the command `volume restore`. It chooses the steps, has them confirmed, and releases the services afterwards.
+type manualRestore struct {
+	*restorer
+	prepared *preparation
+	// foreign has the backups of origin, and foreignImages the backups of its image.
+	foreign, foreignImages []*volumes.Backup
+	// newWorkers are the node IDs of Workers.
+	newWorkers []string
+}
+
+func (s *swarm) newManualRestore(ctx context.Context, o RestoreOptions) *manualRestore {
+	r := s.newRestorer(ctx, o)
+	return &manualRestore{restorer: r, prepared: r.newPreparation()}
+}
+
+// Restore restores the data of a service and starts its tasks there. All services that use the data are held meanwhile.
+// After an error, they run again if the data is unchanged. Otherwise they stay held, and the same call continues. It
+// returns the steps even with an error.
+func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions) ([]*Step, error) {
+	s, err := openSwarm(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	return s.newManualRestore(ctx, o).restore(ctx, service)
+}
+
+func (r *manualRestore) restore(ctx context.Context, service string) (steps []*Step, err error) {
+	defer r.reportWarnings()
+	if service, err = r.readSource(ctx, service); err != nil {
+		return nil, err
+	}
+	s, err := r.service(service)
+	if images := r.imageSteps(service); err != nil && len(images) > 0 {
+		return r.restoreImage(ctx, images)
+	}
+	if err == nil && len(r.Workers) > 0 {
+		if steps, err = r.previewWorkers(ctx, s); err != nil {
+			return steps, err
+		}
+		for _, w := range r.Workers {
+			if err := r.replaceWorker(ctx, service, w); err != nil {
+				return nil, fmt.Errorf("replace worker %s: %w", w.Name, err)
+			}
+		}
+		s, err = r.service(service)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if steps, err = r.plan(ctx, s); err != nil {
+		if images := r.restorePrunedImage(ctx, s, steps, err); len(images) > 0 {
+			return images, errorOf(images)
+		}
+		return nil, fmt.Errorf("restore %s: %w", describeTarget(s), err)
+	}
+	if len(r.Workers) == 0 && len(pending(steps)) > 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
+		if err := r.confirm(r.actionsOf(steps)); err != nil {
+			return steps, err
+		}
+	}
+	if err := r.prefetch(ctx, steps); err != nil {
+		return steps, err
+	}
+	images := slices.DeleteFunc(r.imageSteps(service), func(image *Step) bool {
+		return !slices.ContainsFunc(steps, func(s *Step) bool { return s.node.ID == image.node.ID })
+	})
+	r.loadImages(ctx, images)
+	if err := errorOf(images); err != nil {
+		return steps, err
+	}
+	begun := pending(steps)
+	r.newExecution(r.prepared).carryOut(ctx, steps)
+	r.noteRestored(ctx, steps)
+	return steps, r.releaseAfter(ctx, s, steps, begun)
+}
+
+// releaseAfter releases each service that may run after the steps, and returns all errors of the restore.
+func (r *manualRestore) releaseAfter(ctx context.Context, s *inventory.Service, steps, begun []*Step) error {
+	if failed := errorOf(steps); failed != nil {
+		if !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done && !s.canceled }) {
+			failed = errors.Join(failed, r.release(ctx, s, begun, r.usualRelease()))
+		}
+		return failed
+	}
+	failed := r.releaseRestored(ctx, begun, r.usualRelease(), func(other *inventory.Service) bool { // another restore may be running
+		hold, _ := other.Hold()
+		return other.ID == s.ID || !slices.ContainsFunc(steps, func(s *Step) bool { return s.isRecordedIn(hold) })
+	})
+	failed = errors.Join(failed, keptDoubts(steps))
+	hadWork := slices.ContainsFunc(steps, func(s *Step) bool { return !s.isNeedless() })
+	if _, wasHeld := s.Hold(); !wasHeld && !hadWork {
+		return failed
+	}
+	// The service itself comes last, because its hold lets an interrupted call continue.
+	return errors.Join(failed, r.releaseUnlessWaiting(ctx, s, begun))
+}
+
+// actionsOf returns what a token confirms. The result is the same after an interruption.
+func (r *manualRestore) actionsOf(steps []*Step) (actions []string) {
+	for _, step := range steps {
+		actions = append(actions, step.Backup.Name(), step.node.ID)
+		actions = append(actions, r.usersOf(step)...)
+		kept := step.unrestored()
+		for _, d := range step.home.Data {
+			if r.isForeign() || !slices.Contains(step.shared, d) || slices.Contains(kept, d) {
+				continue
+			}
+			if name := r.sharedSource(step, d).backup.Name(); name != step.Backup.Name() {
+				actions = append(actions, name)
+			}
+		}
+		if r.KeepOld && len(kept) > 0 {
+			actions = append(actions, "keep "+listData(kept))
+		}
+		if r.isForeign() {
+			actions = append(actions, step.service.ID)
+		}
+	}
+	return actions
+}
+
+func (s *Step) isRecordedIn(hold workload.Hold) bool {
+	return hold.Restored[s.node.ID] == s.Backup.Name() || slices.Contains(slices.Collect(maps.Values(hold.Restored)), sharesOnly+s.Backup.Name())
+}
+
+func (r *manualRestore) needsConfirmation(s *Step) bool {
+	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
+	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
+	movesData := r.KeepOld && len(s.Present) > len(s.Kept)
+	return isForeign || interrupts || movesData || s.Skipped != nil
+}
+
+func (r *manualRestore) releaseUnlessWaiting(ctx context.Context, s *inventory.Service, begun []*Step) error {
+	if err := r.refresh(ctx); err != nil {
+		return err
+	}
+	now, err := r.service(s.ID)
+	if err != nil {
+		return err
+	}
+	hold, _ := now.Hold()
+	if home, waits := find(now.Homes, func(h workload.Home) bool { return h.Awaited && hold.IsMissing(h.NodeID) }); waits {
+		return fmt.Errorf("%w: service %s stays held, because it still waits for %s", recovery.ErrServicesDown, s.Name, home)
+	}
+	return r.release(ctx, s, begun, r.usualRelease())
+}
+
+// keptDoubts returns ErrDoubtRemains for each step that has any.
+func keptDoubts(steps []*Step) (failed error) {
+	for _, s := range steps {
+		if len(s.doubts) > 0 {
+			err := fmt.Errorf("%w of %s: %s", ErrDoubtRemains, s.describeDestination(), s.describeDoubts())
+			failed = errors.Join(failed, SuspectError{err, s.doubtRemedy})
+		}
+	}
+	return failed
+}
+
+func (r *manualRestore) confirm(actions []string) error {
+	return confirm(r.Token, fmt.Sprintf("%s %v", r.self.ClusterID, r.KeepOld), actions)
+}

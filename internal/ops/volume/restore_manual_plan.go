@@ -1,0 +1,173 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// plan also returns the steps if a node has refused one of them.
+func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps []*Step, err error) {
+	homes, err := r.homesToRestore(s)
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Workers) > 0 { // the confirmation covers only these hosts
+		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
+			return !r.isOnNewWorker(h) || (!h.Awaited && r.finishedStep(s, h) == nil)
+		})
+		if len(homes) == 0 {
+			return nil, errors.New("the service is not waiting for data on the new host")
+		}
+	}
+	if len(homes) == 0 {
+		return nil, ErrNoBackup
+	}
+	if steps, err = r.planSteps(s, homes); err != nil {
+		return nil, err
+	}
+	r.prepared.prepare(ctx, steps)
+	r.warnOfFailures(steps)
+	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
+		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
+	}
+	return steps, nil
+}
+
+// finishedStep returns the step that an interrupted restore has completed for a home, or nil.
+func (r *manualRestore) finishedStep(s *inventory.Service, home workload.Home) *Step {
+	hold, _ := s.Hold()
+	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
+	if !found || home.Awaited {
+		return nil
+	}
+	n, _ := r.node(home.NodeID)
+	step := &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model()}
+	for _, d := range home.Data {
+		if step.isChosenIn(hold, d) {
+			step.placed = append(step.placed, d)
+		} else {
+			step.LeftOut = append(step.LeftOut, d)
+		}
+	}
+	return step
+}
+
+// homesToRestore returns the homes that the service waits for or has just got, or else all.
+func (r *manualRestore) homesToRestore(s *inventory.Service) ([]workload.Home, error) {
+	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
+	if len(homes) == 0 {
+		homes = homesOf(s)
+	}
+	from := r.From
+	flag := "--from"
+	if r.isForeign() { // From is no node of this service
+		from = ""
+		flag = "--on"
+	}
+	for _, name := range []string{from, r.On} {
+		if named := slices.DeleteFunc(slices.Clone(homes), func(h workload.Home) bool { return h.Hostname != name && h.NodeID != name }); len(named) > 0 {
+			return named, nil
+		}
+	}
+	if len(homes) > 1 && r.From+r.On != "" {
+		return nil, host.Usagef("service %s has data on %d nodes: name one of them with %s", s.Name, len(homes), flag)
+	}
+	return homes, nil
+}
+
+// targetOf returns the node that gets the data of a home.
+func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
+	hold, _ := s.Hold()
+	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
+	names := []string{begun.To, home.NodeID, home.Hostname}
+	if r.On != "" {
+		names = []string{r.On}
+	}
+	if n, found := r.readyNode(names...); found {
+		return n, nil
+	}
+	if r.On != "" {
+		return workload.Node{}, host.Usagef("--on %s: the swarm must have exactly one ready node with that host name or ID", r.On)
+	}
+	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
+}
+
+// planSteps leaves out the homes whose data another step restores on a share.
+func (r *manualRestore) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
+	isCovered := func(home workload.Home) bool {
+		return slices.ContainsFunc(steps, func(step *Step) bool { return step.standsFor(home) })
+	}
+	failures := make([]error, len(homes))
+	for i, home := range homes {
+		var step *Step
+		if step, failures[i] = r.planStep(s, home); failures[i] == nil && !isCovered(home) {
+			step.shared = r.findShared(step, nil)
+			steps = append(steps, step)
+		}
+	}
+	for i, err := range failures {
+		if err != nil && !isCovered(homes[i]) {
+			return nil, err
+		}
+	}
+	return steps, nil
+}
+
+// planStep does not repeat what an interrupted run of the same command has finished.
+func (r *manualRestore) planStep(s *inventory.Service, home workload.Home) (*Step, error) {
+	step, err := r.chooseStep(s, home)
+	if finished := r.finishedStep(s, home); finished != nil && !r.asksForMore(step, finished) {
+		return finished, nil
+	}
+	return step, err
+}
+
+// chooseStep chooses the backup and the node for a home.
+func (r *manualRestore) chooseStep(s *inventory.Service, home workload.Home) (*Step, error) {
+	if r.isForeign() {
+		return r.planForeign(s, home)
+	}
+	b, skipped, err := r.chooseBackup(s, home)
+	if err != nil {
+		return nil, err
+	}
+	target, err := r.targetOf(s, home)
+	step := r.newStep(s, home, target, b)
+	step.Skipped = skipped
+	return step, err
+}
+
+// asksForMore reports whether a new step would change more than the finished one on the same node has. step is nil if
+// the options choose no backup.
+func (r *manualRestore) asksForMore(step, finished *Step) bool {
+	if !r.KeepOld && len(r.Mounts) == 0 {
+		return false
+	}
+	if step == nil {
+		return r.From != ""
+	}
+	probe := *step
+	probe.shared = r.findShared(step, nil)
+	isSame := step.Backup.Name() == finished.Backup.Name() && step.node.ID == finished.node.ID
+	if !isSame || r.prepared.limitToMounts(&probe, nil) != nil {
+		return true
+	}
+	spared := slices.Concat(probe.LeftOut, r.prepared.findExempt(&probe, nil))
+	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
+}
+
+// warnOfFailures adds the caution that a backup lacks if it was made right after the first failure.
+func (r *manualRestore) warnOfFailures(steps []*Step) {
+	for _, step := range steps {
+		if !step.Backup.WasFailing() && r.inventory.IsStillFailing(step.Backup, step.home.NodeID) {
+			step.Warnings = append(step.Warnings, step.Backup.FailingCaution())
+		}
+	}
+}

@@ -1,0 +1,169 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// preparation decides what happens to each mount. It only looks, and so has no restorer.
+type preparation struct {
+	*restoreView
+	// keepOld replaces the option KeepOld, because a recovery needs it for the services that have moved.
+	keepOld bool
+	// replacesLost is keepOld for the files that a recovery knows not to be the data.
+	isRecovery, replacesLost bool
+	// latest has the newest backups if the inventory has only those up to At.
+	latest *inventory.Inventory
+	// restored has the result of findRestored by node ID.
+	restored map[string][]*volumes.Backup
+}
+
+func (v *restoreView) newPreparation() *preparation {
+	return &preparation{restoreView: v, keepOld: v.KeepOld}
+}
+
+// prepare makes the requests of the steps, and has the nodes check them. It changes nothing. A step that cannot
+// succeed gets an error.
+func (p *preparation) prepare(ctx context.Context, steps []*Step) {
+	p.findRestored(ctx)
+	var restoredShares workload.Places
+	for _, step := range steps {
+		if step.err == nil {
+			step.shared = p.findShared(step, step.data(steps))
+		}
+		if step.Done {
+			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.shared)...)...)
+			p.findKeptDoubts(step)
+		}
+	}
+	steps = pending(steps)
+	for _, step := range steps {
+		step.exempt = p.findExempt(step, steps)
+		if step.err = p.limitToMounts(step, steps); step.err == nil {
+			step.err = p.addFills(ctx, step, steps)
+		}
+	}
+	spareSharesEverywhere(steps)
+	steps = pending(steps)
+	divide(steps, restoredShares, true)
+	eachGroup(steps, nodeOf, func(onNode []*Step) {
+		divide(onNode, p.restoredOn(onNode[0].node.ID), false)
+		severalAtOnce(onNode, func(step *Step) { step.err = p.look(ctx, step) })
+	})
+	steps = pending(steps)
+	eachGroup(steps, nodeOf, func(onNode []*Step) {
+		severalAtOnce(onNode, func(step *Step) { step.err = p.check(ctx, step) })
+	})
+	for _, step := range steps {
+		if step.reclaimKept(steps) {
+			step.err = p.check(ctx, step)
+		}
+	}
+	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
+		severalAtOnce(onNode, func(step *Step) { step.err = p.describeKept(ctx, step, steps) })
+	})
+	for _, step := range pending(steps) {
+		step.err = p.checkRemoteUsers(ctx, step)
+		step.Done = step.isNeedless()
+		p.describeSources(step, steps)
+		p.findKeptDoubts(step)
+		p.describeSuspect(step)
+		step.Stops = step.Stops && !step.Done
+	}
+	p.noteHolds(pending(steps))
+}
+
+// isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
+func (s *Step) isNeedless() bool {
+	hasWork := slices.ContainsFunc(s.fills, func(f *fill) bool {
+		return len(f.delegated) > 0 || slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
+	})
+	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
+}
+
+func (p *preparation) restoredOn(nodeID string) (all workload.Places) {
+	for _, b := range p.restored[nodeID] {
+		for _, part := range b.Parts {
+			all = append(all, p.model().PlaceOf(b.Service, nodeID, part.Data))
+		}
+	}
+	return all
+}
+
+// noteHolds sets Step.Holds.
+func (p *preparation) noteHolds(steps []*Step) {
+	for _, s := range p.findSharers(steps) {
+		for _, step := range steps {
+			if !s.home.Awaited && step.affects(s.places(step)) {
+				step.Holds = append(step.Holds, HeldUser{s.service.Name, s.home.Hostname})
+			}
+		}
+	}
+}
+
+// findRestored notes the backups that earlier runs have restored for services that are still held.
+func (p *preparation) findRestored(ctx context.Context) {
+	p.restored = map[string][]*volumes.Backup{}
+	for _, s := range p.inventory.Services {
+		if len(p.inventory.Model.TiedData(s.Name)) == 0 { // it may have taken only the shared parts of a backup
+			continue
+		}
+		hold, _ := s.Hold()
+		for nodeID, name := range hold.Restored {
+			if p.keepOld || hold.IsRestoring(nodeID) || strings.HasPrefix(name, sharesOnly) {
+				continue
+			}
+			if b := p.index.Find(ctx, name); b != nil {
+				p.restored[nodeID] = append(p.restored[nodeID], b)
+			}
+		}
+	}
+}
+
+// remoteUsers returns the homes on other nodes that use what a step writes to a share.
+func (p *preparation) remoteUsers(step *Step) (all []sharer) {
+	for _, s := range p.inventory.Services {
+		for _, home := range s.Homes {
+			if home.NodeID != step.node.ID && len(step.disturbs(s, home)) > 0 {
+				all = append(all, sharer{service: s, home: home})
+			}
+		}
+	}
+	return all
+}
+
+// checkRemoteUsers fails unless the restore can stop the tasks on other nodes, and can see that they have stopped.
+func (p *preparation) checkRemoteUsers(ctx context.Context, step *Step) error {
+	for _, written := range step.places(step.sharedWrites()...) {
+		for _, u := range step.model.UsersOf(written) {
+			s := cmp.Or(p.inventory.Service(u.Service), &inventory.Service{})
+			isRemoteVolume := s.MountOf(u.Data).Source == "" // no hold covers it
+			if u.Runs && isRemoteVolume && len(step.disturbsMount(u.Place, u.Writes)) > 0 {
+				return fmt.Errorf("service %s still uses %s, as %s: scale it to 0 first", u.Service, written.Data, u.Data)
+			}
+		}
+	}
+	for _, user := range p.remoteUsers(step) {
+		use := fmt.Sprintf("%s on %s", listData(step.disturbs(user.service, user.home)), user.home.Hostname)
+		switch n, _ := p.node(user.home.NodeID); {
+		case !n.Ready && user.home.Awaited:
+		case !n.Ready:
+			step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s has used %s, which is down. Make sure that this host no longer writes to the share.", user.service.Name, use))
+		case !p.mayHold(step, user.service):
+			return fmt.Errorf("service %s still uses %s: stop it first", user.service.Name, use)
+		default:
+			if _, err := p.call(ctx, n, node.Request{Op: node.Inspect}, func(string) {}); err != nil {
+				return fmt.Errorf("service %s uses %s, and that node must confirm that its tasks have stopped: %w", user.service.Name, use, err)
+			}
+		}
+	}
+	return nil
+}

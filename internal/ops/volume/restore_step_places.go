@@ -1,0 +1,162 @@
+package volume
+
+import (
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+func (s *Step) loads(d workload.Data) bool {
+	return s.isDump() && volumes.IsLoadedInto(s.Backup.Method, s.Backup.Parts, d)
+}
+
+func (s *Step) withoutLeftOut(data []workload.Data) []workload.Data {
+	return slices.DeleteFunc(slices.Clone(data), func(d workload.Data) bool { return slices.Contains(s.LeftOut, d) })
+}
+
+// mounts returns the mounts of all requests, and those that other steps fill.
+func (s *Step) mounts() (all []node.Mount) {
+	for _, f := range s.fills {
+		all = slices.Concat(all, f.request.Mounts, f.delegated)
+	}
+	return all
+}
+
+// unrestored returns the data of a prepared step that stays as it is.
+func (s *Step) unrestored() []workload.Data {
+	written := s.writes()
+	return slices.DeleteFunc(slices.Concat(s.Present, s.LeftOut), func(d workload.Data) bool { return slices.Contains(written, d) })
+}
+
+// restores returns the data that a prepared step fills or replaces, also through other steps.
+func (s *Step) restores() []workload.Data {
+	all := s.writes()
+	for _, f := range s.fills {
+		for _, m := range f.delegated {
+			all = append(all, m.Data)
+		}
+	}
+	return all
+}
+
+// chosenTargets returns the value for workload.Hold.Mounts.
+func (s *Step) chosenTargets() []string {
+	if len(s.unrestored()) == 0 {
+		return nil
+	}
+	return s.service.Targets(s.restores()...)
+}
+
+// copiesOf returns the copies with which the step fills this data.
+func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
+	for _, d := range data {
+		if f, found := find(s.fills, func(f *fill) bool { return f.fills(d) }); found {
+			all = append(all, f.backup.CopyOf(d))
+		} else if s.Backup.Covers(d) { // an earlier run has restored it
+			all = append(all, s.Backup.CopyOf(d))
+		}
+	}
+	return all
+}
+
+// neighbors returns the steps that could fill a mount of s.
+func (s *Step) neighbors(m node.Mount, all []*Step) []*Step {
+	return slices.DeleteFunc(slices.Clone(all), func(other *Step) bool { return other.node.ID != s.node.ID && !m.Shared })
+}
+
+// hasFound reports whether the node had existing data in a place, or in a path above it.
+func (s *Step) hasFound(at workload.Place) bool { return s.places(s.Present...).Contain(at) }
+
+func splitMounts(all []node.Mount, matches func(node.Mount) bool) (others, matching []node.Mount) {
+	for _, m := range all {
+		if matches(m) {
+			matching = append(matching, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	return others, matching
+}
+
+// places resolves data of the step on its node.
+func (s *Step) places(data ...workload.Data) workload.Places {
+	return s.model.PlacesOf(s.Service, s.node.ID, data...)
+}
+
+func (s *Step) place(d workload.Data) workload.Place { return s.model.PlaceOf(s.Service, s.node.ID, d) }
+
+// parts returns the data that the step has a backup for, or that an earlier run has restored.
+func (s *Step) parts() []workload.Data {
+	if s.fills == nil && s.Done {
+		return slices.Clone(s.placed)
+	}
+	all := slices.Concat(s.sharedWrites(), s.Kept)
+	for _, p := range s.Backup.Parts {
+		all = append(all, p.Data)
+	}
+	return s.withoutLeftOut(all)
+}
+
+// writes returns the data that the step fills or replaces.
+func (s *Step) writes() (all []workload.Data) {
+	for _, f := range s.fills {
+		for _, m := range f.request.Mounts {
+			if !m.Uncovered && (f.request.KeepOld || !slices.Contains(s.Present, m.Data)) {
+				all = append(all, m.Data)
+			}
+		}
+	}
+	return all
+}
+
+// concerns reports whether any of these places belongs to the step, even if it keeps their files.
+func (s *Step) concerns(at workload.Places) bool { return s.places(s.parts()...).Overlap(at) }
+
+// affects reports whether these places on one node are incomplete until the step is done.
+func (s *Step) affects(at workload.Places) bool {
+	if len(at) > 0 && at[0].NodeID == s.node.ID {
+		return s.concerns(at)
+	}
+	return s.places(s.writes()...).Overlap(at)
+}
+
+// disturbs returns the data that the step writes and that the tasks of a home use.
+func (s *Step) disturbs(user *inventory.Service, home workload.Home) (all []workload.Data) {
+	for _, used := range s.model.PlacesOf(user.Name, home.NodeID, home.Data...) {
+		all = append(all, s.disturbsMount(used, user.Writes(used.Data))...)
+	}
+	return all
+}
+
+// disturbsMount returns the part of a mount that the step writes, unless the mount only reads from above. The node applies
+// the same rule to its containers.
+func (s *Step) disturbsMount(used workload.Place, writes bool) (all []workload.Data) {
+	for _, written := range s.places(s.writes()...) {
+		spares := func(other workload.Place) bool {
+			return written.Contains(other) && !other.Contains(written) && other.Contains(used)
+		}
+		switch {
+		case !written.Overlaps(used), slices.ContainsFunc(s.places(s.fills[0].request.Except...), spares):
+		case written.Contains(used):
+			all = append(all, used.Data)
+		case writes:
+			all = append(all, written.Data)
+		}
+	}
+	return all
+}
+
+// standsFor reports whether the step restores all data of another home, because that data is on shares.
+func (s *Step) standsFor(home workload.Home) bool {
+	return !slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !slices.Contains(s.home.Data, d) || !slices.Contains(s.shared, d) })
+}
+
+func (s *Step) hasShares() bool { return len(s.shared) > 0 }
+
+// sharedWrites returns the part of writes that other nodes see.
+func (s *Step) sharedWrites() []workload.Data {
+	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.shared, d) })
+}
