@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -66,7 +65,15 @@ func isUnavailable(err error) bool {
 	return errors.Is(err, node.ErrNotMounted) || errors.Is(err, mounts.ErrBlocked)
 }
 
-// plan completes the inventory, and returns the jobs. Those that cannot begin have an error.
+// plan completes the inventory, and returns the jobs. Those that cannot begin have an error. It only reads the surveys,
+// so it pauses no task, and an interruption leaves nothing.
+//
+//  1. addFound adds the data that only the nodes know of.
+//  2. assignShares chooses one node to copy each share.
+//  3. planService makes a job for each node with data of a service. For each job, planJob calls the next three.
+//  4. chooseData divides the data into what is copied, excluded, and refused.
+//  5. findDatabases and findOtherWriters show what a live copy would damage, and what a pause cannot protect.
+//  6. planMethod chooses between a live copy, a pause, a base backup and a dump.
 func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*survey) (jobs []*job) {
 	for _, s := range services {
 		if s.Policy != nil {
@@ -75,39 +82,43 @@ func (r *backupRun) plan(services []*inventory.Service, surveys map[string]*surv
 	}
 	r.copiedElsewhere = r.assignShares(services, surveys)
 	for _, s := range services {
-		if s.Policy == nil {
-			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: s.Err})
+		jobs = append(jobs, r.planService(s, surveys)...)
+	}
+	return jobs
+}
+
+func (r *backupRun) planService(s *inventory.Service, surveys map[string]*survey) (jobs []*job) {
+	if s.Policy == nil {
+		return []*job{{Outcome: Outcome{Service: s.Name}, service: s, err: s.Err}}
+	}
+	if len(s.Items) == 0 {
+		isInsistedOn := s.IsIncluded() || (!s.ByPolicy && len(r.Services) > 0)
+		switch err := r.notFound(surveys); {
+		case !isInsistedOn && errors.Is(err, errNoData):
+			r.withoutData = append(r.withoutData, s.Name)
+		case !isInsistedOn:
+			r.Progress(fmt.Sprintf("%s: %v", s.Name, err))
+			r.unsearched = append(r.unsearched, s.Name)
+		default:
+			jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: err})
+		}
+	}
+	for _, it := range s.Items {
+		v := cmp.Or(surveys[it.NodeID], &survey{err: errors.New("the node has left the swarm")})
+		if v.err != nil && r.inventory.CoverageOf(s, it).Unchanged {
+			stepsOf(r.Progress, s.Name, it.Hostname)(fmt.Sprintf("keeping the last backup, because no task has used the data since, and %v", v.err))
 			continue
 		}
-		if len(s.Items) == 0 {
-			isInsistedOn := s.IsIncluded() || (!s.ByPolicy && len(r.Services) > 0)
-			switch err := r.notFound(surveys); {
-			case !isInsistedOn && errors.Is(err, errNoData):
-				r.withoutData = append(r.withoutData, s.Name)
-			case !isInsistedOn:
-				r.Progress(fmt.Sprintf("%s: %v", s.Name, err))
-				r.unsearched = append(r.unsearched, s.Name)
-			default:
-				jobs = append(jobs, &job{Outcome: Outcome{Service: s.Name}, service: s, err: err})
-			}
+		if isVacated(s, it, v) {
+			continue
 		}
-		for _, it := range s.Items {
-			v := cmp.Or(surveys[it.NodeID], &survey{err: errors.New("the node has left the swarm")})
-			if v.err != nil && r.inventory.CoverageOf(s, it).Unchanged {
-				stepsOf(r.Progress, s.Name, it.Hostname)(fmt.Sprintf("keeping the last backup, because no task has used the data since, and %v", v.err))
-				continue
-			}
-			if isVacated(s, it, v) {
-				continue
-			}
-			j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
-			if j.err = r.planJob(j, v); !errors.Is(j.err, errOnlyShared) {
-				jobs = append(jobs, j)
-			}
-			for _, f := range j.found {
-				if r.isAmbiguous(s, f, surveys) {
-					j.ambiguous = append(j.ambiguous, f.Data)
-				}
+		j := &job{Outcome: Outcome{Service: s.Name, Hostname: it.Hostname}, service: s, item: it, dumped: map[workload.Data]string{}}
+		if j.err = r.planJob(j, v); !errors.Is(j.err, errOnlyShared) {
+			jobs = append(jobs, j)
+		}
+		for _, f := range j.found {
+			if r.isAmbiguous(s, f, surveys) {
+				j.ambiguous = append(j.ambiguous, f.Data)
 			}
 		}
 	}
@@ -157,8 +168,31 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
 	}
+	if err := r.chooseData(j, v, wanted); err != nil {
+		return err
+	}
+	if err := j.checkSearch(); err != nil {
+		return err
+	}
+	r.findDatabases(j)
+	j.otherWriters = map[workload.Data]string{}
+	j.findOtherWriters(r.inventory.Model)
+	if err := r.planMethod(j, v); err != nil {
+		return err
+	}
+	if errors.Is(s.Err, workload.ErrSettingsGone) && !s.ByPolicy {
+		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
+	}
+	j.noteUnseen(v)
+	j.noteManual()
+	return nil
+}
+
+// chooseData fails if nothing is left to copy.
+func (r *backupRun) chooseData(j *job, v *survey, wanted []workload.Data) error {
+	s := j.service
 	j.mounts = map[workload.Data]node.Mount{}
-	for _, d := range it.Data {
+	for _, d := range j.item.Data {
 		switch f := v.find(d); {
 		case !slices.Contains(wanted, d):
 			j.template.Excluded = append(j.template.Excluded, d)
@@ -174,14 +208,14 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 	} else if len(j.found) == 0 {
 		return errors.Join(j.gaps, ErrNothingLeft)
 	}
-	if err := j.checkSearch(); err != nil {
-		return err
-	}
-	r.findDatabases(j)
-	j.otherWriters = map[workload.Data]string{}
-	j.findOtherWriters(r.inventory.Model)
+	return nil
+}
+
+func (r *backupRun) planMethod(j *job, v *survey) error {
+	s := j.service
 	j.dump = r.dumpSettings(s)
-	j.files, j.running = slices.Clone(j.found), len(j.tasks(v))
+	j.files = slices.Clone(j.found)
+	j.running = len(j.tasks(v))
 	switch {
 	case s.Policy.Automatic:
 		j.longerPause = r.inventory.LongerPause(s)
@@ -198,29 +232,6 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 		j.warnf("No task was running, so the files were copied in place of a dump.")
 	default:
 		j.planDump()
-	}
-	if errors.Is(s.Err, workload.ErrSettingsGone) && !s.ByPolicy {
-		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
-	}
-	j.noteUnseen(v)
-	j.noteManual()
-	return nil
-}
-
-// dumpSettings returns the settings with the commands of the dump, or nil if the service does not state them.
-// A service whose other settings are invalid keeps its own commands, because
-// only the node of its last backup could decrypt the remembered ones.
-func (r *backupRun) dumpSettings(s *inventory.Service) *workload.DataService {
-	if s.Policy.Method != workload.Dump {
-		return nil
-	}
-	if !s.Remembered {
-		return &s.DataService
-	}
-	policy := r.inventory.Model.Policy()
-	policy.Volumes = workload.AllData // it skips the invalid settings
-	if valid := workload.Resolve(s.Service, policy, nil); valid.Policy != nil && valid.Policy.Method == workload.Dump {
-		return &valid
 	}
 	return nil
 }
@@ -253,80 +264,4 @@ func (r *backupRun) explainRefusal(j *job, f node.Found) error {
 	}
 	return fmt.Errorf("%w. Run `swarmdr setup --bind-path %s` on %s, or %s",
 		f.Err(), sanitize.ShellWord(f.Source), j.Hostname, inventory.ExcludeCommand(j.Service, j.service.MountsOf(f.Data)...))
-}
-
-func (j *job) writableMounts(f node.Found) []workload.Mount {
-	if f.File || !slices.Contains(j.item.InUse, f.Data) {
-		return nil
-	}
-	return slices.DeleteFunc(j.service.MountsOf(f.Data), func(m workload.Mount) bool { return m.ReadOnly })
-}
-
-// findServers returns the directories of database servers that the task writes to. isKnown means that they belong to one
-// server, and that each mount has at most one.
-func (j *job) findServers() (servers map[workload.Data]node.Database, isKnown bool) {
-	servers = map[workload.Data]node.Database{}
-	mains := 0
-	count := 0
-	for _, f := range j.found {
-		for _, d := range f.Databases {
-			if !d.Server || !isVisible(d, j.writableMounts(f)) || isInOtherMount(f, d, j.found) {
-				continue
-			}
-			servers[f.Data], count = d, count+1
-			if !d.Auxiliary {
-				mains++
-			}
-		}
-	}
-	return servers, mains == 1 && count == len(servers)
-}
-
-// planDump decides which directories the dump replaces. In doubt, the files are copied too.
-func (j *job) planDump() {
-	var writable []node.Found
-	isNamed := false
-	for _, f := range j.found {
-		var named []workload.Mount
-		named, isNamed = j.service.Policy.DumpedMounts(f.Data)
-		if len(named) > 0 && !f.File && slices.Contains(j.item.InUse, f.Data) {
-			j.dumped[f.Data] = path.Clean(named[0].Subpath)
-		}
-		if len(j.writableMounts(f)) > 0 {
-			writable = append(writable, f)
-		}
-	}
-	servers, isKnown := j.findServers()
-	switch {
-	case isNamed:
-	case isKnown:
-		for d, server := range servers {
-			j.dumped[d] = server.Path
-			if server.Alone && j.service.MountOf(d).Subpath == "" {
-				j.dumped[d] = volumes.WholeMount
-			}
-		}
-	case len(writable) == 1:
-		d := writable[0].Data
-		j.dumped[d] = path.Clean(j.service.MountOf(d).Subpath)
-		j.warnf("It is not known whether the dump covers all of %s. Its files are in the backup too, but a restore replaces them by the dump. If that is right, set the label %s=%s.",
-			d, workload.DumpMountsLabel, j.service.MountOf(d).Target)
-		return
-	case len(writable) > 1:
-		j.warnf("It is not known which mount the dump covers, so a restore loads it on top of a live copy of all mounts. Name that mount in the label %s.", workload.DumpMountsLabel)
-	}
-	j.files = slices.DeleteFunc(j.files, func(f node.Found) bool { return j.dumped[f.Data] == volumes.WholeMount })
-}
-
-func isVisible(server node.Database, mounts []workload.Mount) bool {
-	return slices.ContainsFunc(mounts, func(m workload.Mount) bool {
-		return volumes.IsWithin(path.Join("/", server.Path), path.Join("/", m.Subpath))
-	})
-}
-
-// isInOtherMount reports whether a mount inside f has the server.
-func isInOtherMount(f node.Found, server node.Database, all []node.Found) bool {
-	return slices.ContainsFunc(all, func(inner node.Found) bool {
-		return len(inner.Path) > len(f.Path) && volumes.IsWithin(path.Join(f.Path, server.Path), inner.Path)
-	})
 }

@@ -123,7 +123,7 @@ func (r *recoveryRun) mayNeedOtherServices(step *Step, images []*Step) bool {
 // linkServices joins the services whose data overlaps, also through a service without a step.
 func (r *recoveryRun) linkServices(steps []*Step) serviceSets {
 	sets := serviceSets{}
-	sharers := r.findSharers(pending(steps))
+	dependents := r.findDependents(pending(steps))
 	used := make([]workload.Places, len(steps))
 	for i, step := range steps {
 		used[i] = step.allPlaces()
@@ -132,7 +132,7 @@ func (r *recoveryRun) linkServices(steps []*Step) serviceSets {
 				sets.join(step.Service, other.Service)
 			}
 		}
-		for _, s := range sharers {
+		for _, s := range dependents {
 			if used[i].Overlap(s.places(step)) {
 				sets.join(step.Service, s.service.Name)
 			}

@@ -24,8 +24,8 @@ func replaceAdvice(command workload.RestoreCommand, hostname string) string {
 func (s *Step) refusedData() (all []workload.Data) {
 	wrong, _ := errors.AsType[wrongFilesError](s.err)
 	isAboutShare := slices.Contains(s.shared, wrong.data)
-	for _, f := range s.fills {
-		for _, m := range f.request.Mounts {
+	for _, dl := range s.downloads {
+		for _, m := range dl.request.Mounts {
 			hasSurvived := slices.Contains(s.attached, m.Data) || (isAboutShare && !s.states[m.Data].IsLost())
 			if m.Data == wrong.data || (!m.Uncovered && !hasSurvived) {
 				all = append(all, m.Data)

@@ -7,28 +7,28 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
-// sharer is a home without a step of its own, whose tasks must wait for the data of other steps.
-type sharer struct {
+// dependent is a home without a step of its own, whose tasks must wait for the data of other steps.
+type dependent struct {
 	service *inventory.Service
 	// Unless home is Awaited, the restore stops its tasks, and its Data has only what the restore writes.
 	home workload.Home
 }
 
-// nodeFor returns the ID of the node on which the sharer runs after a step. A home that waits follows its data.
-func (s sharer) nodeFor(step *Step) string {
+// nodeFor returns the ID of the node on which the dependent runs after a step. A home that waits follows its data.
+func (s dependent) nodeFor(step *Step) string {
 	if s.home.Awaited && s.home.NodeID == step.home.NodeID {
 		return step.node.ID
 	}
 	return s.home.NodeID
 }
 
-// places resolves the data of the sharer on the node on which it runs after a step.
-func (s sharer) places(step *Step) workload.Places {
+// places resolves the data of the dependent on the node on which it runs after a step.
+func (s dependent) places(step *Step) workload.Places {
 	return step.model.PlacesOf(s.service.Name, s.nodeFor(step), s.home.Data...)
 }
 
-// targets returns the paths in the container at which the sharer sees what it waits for.
-func (s sharer) targets(step *Step) []string {
+// targets returns the paths in the container at which the dependent sees what it waits for.
+func (s dependent) targets(step *Step) []string {
 	home, _ := homeOn(s.service, s.home.NodeID)
 	return s.service.Targets(slices.DeleteFunc(slices.Clone(home.Data), func(d workload.Data) bool {
 		return !s.places(step).Overlap(step.model.PlacesOf(s.service.Name, home.NodeID, d))
@@ -38,8 +38,8 @@ func (s sharer) targets(step *Step) []string {
 // sharesOnly precedes the name of a backup in a hold if the node gets only the parts that are on shares.
 const sharesOnly = "shares of "
 
-// restoring returns the record of a step for the hold of the sharer.
-func (s sharer) restoring(step *Step) workload.Restoring {
+// restoring returns the record of a step for the hold of the dependent.
+func (s dependent) restoring(step *Step) workload.Restoring {
 	record := step.restoring
 	record.From = s.home.NodeID
 	record.To = s.nodeFor(step)
@@ -56,8 +56,8 @@ func (v *restoreView) mayHold(step *Step, s *inventory.Service) bool {
 	return !s.Job && !isNeverHeld(s) && (!isCopy || s.ID == step.service.ID)
 }
 
-// findSharers returns the homes that wait for data, and those that the pending steps must stop.
-func (v *restoreView) findSharers(steps []*Step) (all []sharer) {
+// findDependents returns the homes that wait for data, and those that the pending steps must stop.
+func (v *restoreView) findDependents(steps []*Step) (all []dependent) {
 	for _, s := range v.inventory.Services {
 		for _, home := range s.Homes {
 			hasStep := slices.ContainsFunc(steps, func(own *Step) bool {
@@ -67,7 +67,7 @@ func (v *restoreView) findSharers(steps []*Step) (all []sharer) {
 				home.Data = v.disturbed(steps, s, home)
 			}
 			if !hasStep && len(home.Data) > 0 {
-				all = append(all, sharer{s, home})
+				all = append(all, dependent{s, home})
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (v *restoreView) disturbed(steps []*Step, s *inventory.Service, home worklo
 // usersOf returns the IDs of the other services that a step may stop. The result does not change when they are held.
 func (v *restoreView) usersOf(step *Step) (ids []string) {
 	for _, s := range v.inventory.Services {
-		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.concerns(sharer{s, h}.places(step)) })
+		uses := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return step.concerns(dependent{s, h}.places(step)) })
 		if uses && s.ID != step.service.ID && v.mayHold(step, s) {
 			ids = append(ids, s.ID)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// fill is the part of a step that comes from one backup.
-type fill struct {
+// download is the part of a step that comes from one backup. It has the request for the node.
+type download struct {
 	backup  *volumes.Backup
 	request node.Request
 	// names is the argument with which backup was renamed.
@@ -21,8 +21,8 @@ type fill struct {
 	delegated []node.Mount
 }
 
-func (f *fill) fills(d workload.Data) bool {
-	return slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return m.Data == d && !m.Uncovered })
+func (dl *download) covers(d workload.Data) bool {
+	return slices.ContainsFunc(dl.request.Mounts, func(m node.Mount) bool { return m.Data == d && !m.Uncovered })
 }
 
 // prefetch downloads the files for the tasks that a restore will stop. After an error, it removes them again.
@@ -30,9 +30,9 @@ func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
 	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops && len(s.Holds) == 0 })
 	eachGroup(running, nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
-			for _, f := range step.fills {
-				if step.err == nil && len(f.request.Mounts) > 0 {
-					_, step.err = r.ask(ctx, step, f, node.Fetch)
+			for _, dl := range step.downloads {
+				if step.err == nil && len(dl.request.Mounts) > 0 {
+					_, step.err = r.ask(ctx, step, dl, node.Fetch)
 				}
 			}
 		}
@@ -47,24 +47,24 @@ func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
 }
 
 func (r *restorer) discard(ctx context.Context, step *Step) {
-	for _, f := range step.fills {
-		_, _ = r.ask(context.WithoutCancel(ctx), step, f, node.Discard) // the next restore replaces what is left
+	for _, dl := range step.downloads {
+		_, _ = r.ask(context.WithoutCancel(ctx), step, dl, node.Discard) // the next restore replaces what is left
 	}
 }
 
-func (s *Step) activeFills() (all []*fill) {
-	for _, f := range s.fills {
-		if len(f.request.Mounts) > 0 {
-			all = append(all, f)
+func (s *Step) activeDownloads() (all []*download) {
+	for _, dl := range s.downloads {
+		if len(dl.request.Mounts) > 0 {
+			all = append(all, dl)
 		}
 	}
 	return all
 }
 
 // ask tries the backup's copies in the other stores if restic cannot read the first.
-func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (result node.Result, err error) {
+func (r *restorer) ask(ctx context.Context, step *Step, dl *download, op node.Op) (result node.Result, err error) {
 	try := func() error {
-		request := f.request
+		request := dl.request
 		request.Op = op
 		result, err = r.call(ctx, step.node, request, step.report)
 		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
@@ -73,21 +73,21 @@ func (r *restorer) ask(ctx context.Context, step *Step, f *fill, op node.Op) (re
 	if !errors.Is(try(), node.ErrUnreadable) || op == node.Load {
 		return result, err
 	}
-	for _, b := range r.otherCopies(ctx, f.backup) {
-		if r.switchTo(ctx, step, f, b, err) != nil || !errors.Is(try(), node.ErrUnreadable) {
+	for _, b := range r.otherCopies(ctx, dl.backup) {
+		if r.switchTo(ctx, step, dl, b, err) != nil || !errors.Is(try(), node.ErrUnreadable) {
 			break
 		}
 	}
 	return result, err
 }
 
-func (r *restorer) switchTo(ctx context.Context, step *Step, f *fill, b *volumes.Backup, cause error) error {
+func (r *restorer) switchTo(ctx context.Context, step *Step, dl *download, b *volumes.Backup, cause error) error {
 	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
-	b = b.Renamed(f.names)
-	f.backup = b
-	for i, m := range f.request.Mounts {
-		f.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
-		f.request.Mounts[i].Shared = m.Shared
+	b = b.Renamed(dl.names)
+	dl.backup = b
+	for i, m := range dl.request.Mounts {
+		dl.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
+		dl.request.Mounts[i].Shared = m.Shared
 	}
-	return r.setSource(ctx, step, f)
+	return r.setSource(ctx, step, dl)
 }

@@ -17,9 +17,9 @@ type execution struct {
 	*restorer
 	// restored comes from the preparation, and is only read.
 	restored map[string][]*volumes.Backup
-	// steps are those that carryOut has begun, and sharers wait for them.
-	steps   []*Step
-	sharers []sharer
+	// steps are those that carryOut has begun, and dependents wait for them.
+	steps      []*Step
+	dependents []dependent
 	// shareMutex lets one node at a time write to shares, because one path may be inside another.
 	shareMutex sync.Mutex
 }
@@ -29,10 +29,35 @@ func (r *restorer) newExecution(prepared *preparation) *execution {
 }
 
 // carryOut restores the data of any number of services, and leaves each step done or with an error. The nodes
-// work concurrently. The dumps come last, because their tasks may need another service, such as a registry.
+// work concurrently. The holds and the journals of the nodes let a new call continue after any interruption.
+//
+//  1. holdAll stops the services. An interruption leaves them held, with their data unchanged.
+//  2. stage downloads the files. An interruption also leaves staging directories.
+//  3. restoreFiles replaces the data, and lets each complete service start. An interruption may leave a mount half replaced, under its hold.
+//  4. loadDumps comes later, because its tasks may need another service, such as a registry. An interrupted load begins again.
+//  5. finishFiles lets the services start that have waited for a dump.
+//  6. holdAgain stops each incomplete service whose hold a deployment has ended.
+//  7. startDependents and resumeUnchanged let the other services start whose data is complete, or was never touched.
+//
+// The restored services then run, but are still held. The caller releases them.
 func (e *execution) carryOut(ctx context.Context, steps []*Step) {
 	e.steps = pending(steps)
-	e.sharers = e.findSharers(e.steps)
+	e.dependents = e.findDependents(e.steps)
+	begun := e.holdAll(ctx)
+	for _, own := range groupBy(begun, serviceOf) {
+		e.stage(ctx, own)
+	}
+	e.restoreFiles(ctx, begun, steps)
+	dumps := slices.DeleteFunc(pending(e.steps), func(s *Step) bool { return !s.isDump() })
+	eachGroup(dumps, serviceOf, func(own []*Step) { e.loadDumps(ctx, own) })
+	e.finishFiles(ctx, e.steps, true)
+	eachGroup(begun, serviceOf, func(own []*Step) { e.holdAgain(ctx, own) })
+	e.startDependents(ctx, steps)
+	e.resumeUnchanged(ctx, begun)
+}
+
+// holdAll holds the services and their dependents. It returns the steps whose own service has not failed in that.
+func (e *execution) holdAll(ctx context.Context) (begun []*Step) {
 	for _, own := range groupBy(e.steps, serviceOf) {
 		if isNeverHeld(own[0].service) {
 			continue
@@ -41,30 +66,30 @@ func (e *execution) carryOut(ctx context.Context, steps []*Step) {
 			fail(own, fmt.Errorf("hold the service: %w", err))
 		}
 	}
-	begun := pending(e.steps)
+	begun = pending(e.steps)
 	for _, step := range begun {
 		step.untouched = true
-		step.err = e.holdSharers(ctx, step)
+		step.err = e.holdDependents(ctx, step)
 	}
-	for _, own := range groupBy(begun, serviceOf) {
-		e.stage(ctx, own)
-	}
-	e.restoreFiles(ctx, begun, steps)
-	eachGroup(slices.DeleteFunc(pending(e.steps), func(s *Step) bool { return !s.isDump() }), serviceOf, func(own []*Step) { e.loadDumps(ctx, own) })
-	e.finishFiles(ctx, e.steps, true)
-	eachGroup(begun, serviceOf, func(own []*Step) { e.holdAgain(ctx, own) })
+	return begun
+}
+
+func (e *execution) startDependents(ctx context.Context, steps []*Step) {
 	done := slices.DeleteFunc(slices.Clone(steps), func(s *Step) bool { return !s.Done })
 	for _, step := range done {
-		step.err = e.allowSharers(ctx, step, done)
+		step.err = e.allowDependents(ctx, step, done)
 	}
-	unchanged := slices.DeleteFunc(begun, func(s *Step) bool { return s.Done || !s.untouched || ctx.Err() != nil })
+}
+
+func (e *execution) resumeUnchanged(ctx context.Context, begun []*Step) {
+	unchanged := slices.DeleteFunc(slices.Clone(begun), func(s *Step) bool { return s.Done || !s.untouched || ctx.Err() != nil })
 	for _, step := range unchanged {
 		if step.Stops && e.isUntouched(step.places(step.home.Data...)) {
 			step.err = errors.Join(step.err, e.cancel(ctx, step))
 		}
 	}
 	for _, step := range unchanged {
-		step.err = errors.Join(step.err, e.resumeSharers(ctx, step))
+		step.err = errors.Join(step.err, e.resumeDependents(ctx, step))
 	}
 }
 
@@ -157,7 +182,7 @@ func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool)
 		})
 		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.
-			step.err = sharerError(other)
+			step.err = sharedFailure(other)
 		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {
 			step.err = e.finish(ctx, step)
 		}
@@ -168,7 +193,7 @@ func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool)
 func (e *execution) finish(ctx context.Context, step *Step) error {
 	if isNeverHeld(step.service) {
 		step.Done = true
-		return e.editSharers(ctx, step, (*workload.Service).FinishRestore)
+		return e.editDependents(ctx, step, (*workload.Service).FinishRestore)
 	}
 	if step.startsSlowly {
 		step.report("extending the start period of the health check while the database replays its log")
@@ -180,7 +205,7 @@ func (e *execution) finish(ctx context.Context, step *Step) error {
 	if err := data.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
-	if err := e.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
+	if err := e.editDependents(ctx, step, (*workload.Service).FinishRestore); err != nil {
 		return err
 	}
 	err := e.editHeld(ctx, step.service.ID, func(s *workload.Service) {
@@ -199,7 +224,7 @@ func (e *execution) finish(ctx context.Context, step *Step) error {
 func (e *execution) cancel(ctx context.Context, step *Step) error {
 	step.report("starting the service on its old data again")
 	e.discard(ctx, step)
-	err := errors.Join(e.editSharers(ctx, step, (*workload.Service).CancelRestore), e.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
+	err := errors.Join(e.editDependents(ctx, step, (*workload.Service).CancelRestore), e.editor.EditService(ctx, step.service.ID, func(s *workload.Service) {
 		s.CancelRestore(step.restoring)
 		s.Isolated = false
 		s.Unchecked = false

@@ -13,17 +13,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
-// sharersOf returns the sharers that must wait for a step.
-func (e *execution) sharersOf(step *Step) []sharer {
-	return slices.DeleteFunc(slices.Clone(e.sharers), func(s sharer) bool {
+// dependentsOf returns the dependents that must wait for a step.
+func (e *execution) dependentsOf(step *Step) []dependent {
+	return slices.DeleteFunc(slices.Clone(e.dependents), func(s dependent) bool {
 		hasStepThere := slices.ContainsFunc(e.steps, func(own *Step) bool { return own.Service == s.service.Name && own.node.ID == s.nodeFor(step) })
 		return hasStepThere || !step.affects(s.places(step))
 	})
 }
 
-// holdSharers stops the other tasks that use the data of a step.
-func (e *execution) holdSharers(ctx context.Context, step *Step) error {
-	for _, s := range e.sharersOf(step) {
+// holdDependents stops the other tasks that use the data of a step.
+func (e *execution) holdDependents(ctx context.Context, step *Step) error {
+	for _, s := range e.dependentsOf(step) {
 		if s.home.Awaited {
 			continue
 		}
@@ -39,23 +39,23 @@ func (e *execution) holdSharers(ctx context.Context, step *Step) error {
 	return nil
 }
 
-// beginSharers also takes the node label from the sharers for which an interrupted run has only recorded the restore.
-func (e *execution) beginSharers(ctx context.Context, step *Step) error {
-	for _, s := range e.sharersOf(step) {
+// beginDependents also takes the node label from the dependents for which an interrupted run has only recorded the restore.
+func (e *execution) beginDependents(ctx context.Context, step *Step) error {
+	for _, s := range e.dependentsOf(step) {
 		if hold, _ := s.service.Hold(); hold.IsRestoring(s.home.NodeID) {
 			if err := data.Forbid(ctx, e.editor, s.home.NodeID, hold.NodeLabel); err != nil {
 				return err
 			}
 		}
 	}
-	return e.editSharers(ctx, step, (*workload.Service).BeginRestore)
+	return e.editDependents(ctx, step, (*workload.Service).BeginRestore)
 }
 
-// editSharers records a restore in the services that share its data, because a half-restored volume must not
+// editDependents records a restore in the services that share its data, because a half-restored volume must not
 // release them. A service keeps an unfinished restore of its own, unless the step has all its data and so replaces
 // that restore.
-func (e *execution) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
-	for _, s := range e.sharersOf(step) {
+func (e *execution) editDependents(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
+	for _, s := range e.dependentsOf(step) {
 		hasMore := slices.ContainsFunc(s.places(step), func(at workload.Place) bool { return !e.fillsPlace(step.Backup, step.node.ID, at) })
 		isOwn := func(old workload.Restoring) bool {
 			return old.From == s.home.NodeID && strings.HasPrefix(old.Backup, s.service.Name+"/")
@@ -69,9 +69,9 @@ func (e *execution) editSharers(ctx context.Context, step *Step, edit func(*work
 	return err
 }
 
-// allowSharers lets the services that share data with a finished step start on each node on which their data is complete.
-func (e *execution) allowSharers(ctx context.Context, step *Step, done []*Step) error {
-	for _, s := range e.sharers {
+// allowDependents lets the services that share data with a finished step start on each node on which their data is complete.
+func (e *execution) allowDependents(ctx context.Context, step *Step, done []*Step) error {
+	for _, s := range e.dependents {
 		nodeID := s.nodeFor(step)
 		needed := s.places(step)
 		isMissing := func(at workload.Place) bool {
@@ -116,9 +116,9 @@ func (e *execution) isUntouched(at workload.Places) bool {
 	return !slices.ContainsFunc(e.steps, func(s *Step) bool { return !s.untouched && s.affects(at) })
 }
 
-// resumeSharers starts the tasks again that were stopped for a failed step, if their data is unchanged.
-func (e *execution) resumeSharers(ctx context.Context, step *Step) (failed error) {
-	stopped := slices.DeleteFunc(e.sharersOf(step), func(s sharer) bool { return s.home.Awaited || !e.isUntouched(s.places(step)) })
+// resumeDependents starts the tasks again that were stopped for a failed step, if their data is unchanged.
+func (e *execution) resumeDependents(ctx context.Context, step *Step) (failed error) {
+	stopped := slices.DeleteFunc(e.dependentsOf(step), func(s dependent) bool { return s.home.Awaited || !e.isUntouched(s.places(step)) })
 	for _, s := range stopped {
 		err := e.editor.EditService(ctx, s.service.ID, func(spec *workload.Service) { spec.CancelRestore(s.restoring(step)) })
 		if err == nil {

@@ -39,7 +39,7 @@ func (e *execution) loadDumps(ctx context.Context, steps []*Step) {
 			step.report("connecting the service to its networks")
 		}
 		if step.err == nil && replacesTasks { // an update may start the new task before it stops the old one
-			_, step.err = e.ask(ctx, step, step.fills[0], node.AwaitExit)
+			_, step.err = e.ask(ctx, step, step.downloads[0], node.AwaitExit)
 		}
 	})
 	if replacesTasks {
@@ -53,13 +53,13 @@ func (e *execution) loadDumps(ctx context.Context, steps []*Step) {
 
 // loadFromAnyStore empties the mounts again before it tries another copy.
 func (e *execution) loadFromAnyStore(ctx context.Context, step *Step) error {
-	f := step.fills[0]
+	dl := step.downloads[0]
 	err := e.load(ctx, step)
 	if !errors.Is(err, node.ErrUnreadable) {
 		return err
 	}
-	for _, b := range e.otherCopies(ctx, f.backup) {
-		if err = errors.Join(e.switchTo(ctx, step, f, b, err), data.Forbid(ctx, e.editor, step.node.ID, step.label)); err == nil {
+	for _, b := range e.otherCopies(ctx, dl.backup) {
+		if err = errors.Join(e.switchTo(ctx, step, dl, b, err), data.Forbid(ctx, e.editor, step.node.ID, step.label)); err == nil {
 			err = e.fillMounts(ctx, step)
 		}
 		if err == nil {
@@ -80,7 +80,7 @@ func (e *execution) load(ctx context.Context, step *Step) error {
 	if err := e.editHeld(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
 		return err
 	}
-	_, err := e.ask(ctx, step, step.fills[0], node.Load)
+	_, err := e.ask(ctx, step, step.downloads[0], node.Load)
 	return err
 }
 

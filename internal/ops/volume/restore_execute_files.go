@@ -14,7 +14,7 @@ import (
 func (e *execution) stage(ctx context.Context, own []*Step) {
 	requests := 0
 	for _, step := range own {
-		requests += len(step.activeFills())
+		requests += len(step.activeDownloads())
 	}
 	if requests < 2 || !slices.ContainsFunc(own, func(s *Step) bool { return s.Stops || len(s.Present) > len(s.Kept) }) {
 		return
@@ -38,8 +38,8 @@ func (e *execution) stageStep(ctx context.Context, step *Step) error {
 	if err := e.awaitUsers(ctx, step); err != nil {
 		return err
 	}
-	for _, f := range step.activeFills() {
-		if _, err := e.ask(ctx, step, f, node.Stage); err != nil && !node.IsUnknownOp(err) {
+	for _, dl := range step.activeDownloads() {
+		if _, err := e.ask(ctx, step, dl, node.Stage); err != nil && !node.IsUnknownOp(err) {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (e *execution) stageStep(ctx context.Context, step *Step) error {
 
 // awaitUsers makes sure that no task on another node uses what a step writes. Its own node waits for the others.
 func (e *execution) awaitUsers(ctx context.Context, step *Step) error {
-	if err := e.beginSharers(ctx, step); err != nil || len(step.sharedWrites()) == 0 {
+	if err := e.beginDependents(ctx, step); err != nil || len(step.sharedWrites()) == 0 {
 		return err
 	}
 	return e.awaitRemoteUsers(ctx, step)
@@ -62,17 +62,17 @@ func (e *execution) fillMounts(ctx context.Context, step *Step) error {
 	if err := e.awaitUsers(ctx, step); err != nil {
 		return err
 	}
-	for _, f := range step.activeFills() {
-		result, err := e.ask(ctx, step, f, node.Restore)
+	for _, dl := range step.activeDownloads() {
+		result, err := e.ask(ctx, step, dl, node.Restore)
 		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
-		if d, found := find(result.Present, func(d workload.Data) bool { return f.fills(d) && !slices.Contains(step.Present, d) }); found && !f.request.KeepOld && err == nil {
+		if d, found := find(result.Present, func(d workload.Data) bool { return dl.covers(d) && !slices.Contains(step.Present, d) }); found && !dl.request.KeepOld && err == nil {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
 		if err != nil {
 			return err
 		}
-		if err := step.notePlaced(f, result); err != nil {
+		if err := step.notePlaced(dl, result); err != nil {
 			return err
 		}
 	}

@@ -12,9 +12,9 @@ import (
 
 // notePlaced takes the answer to a node.Restore that has succeeded. It fails unless the node has filled each mount, or
 // has kept existing data there.
-func (s *Step) notePlaced(f *fill, result node.Result) error {
-	for _, m := range f.request.Mounts {
-		isKept := !f.request.KeepOld && slices.Contains(result.Present, m.Data)
+func (s *Step) notePlaced(dl *download, result node.Result) error {
+	for _, m := range dl.request.Mounts {
+		isKept := !dl.request.KeepOld && slices.Contains(result.Present, m.Data)
 		switch {
 		case m.Uncovered, isKept:
 		case result.Placed == nil, slices.Contains(result.Placed, m.Data): // an earlier release confirms the request as a whole
@@ -28,8 +28,8 @@ func (s *Step) notePlaced(f *fill, result node.Result) error {
 
 // checkDelegated fails unless the mounts that a step has left to others are in place.
 func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step) error {
-	for _, f := range step.fills {
-		for _, m := range f.delegated {
+	for _, dl := range step.downloads {
+		for _, m := range dl.delegated {
 			owners := step.neighbors(m, all)
 			if e.isPlaced(step.place(m.Data), owners) {
 				continue
@@ -38,11 +38,11 @@ func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step)
 				return other.err != nil && other.Backup != nil && e.fillsPlace(other.Backup, other.node.ID, step.place(m.Data))
 			}
 			if other, found := find(owners, hasFailed); found {
-				return sharerError(other)
+				return sharedFailure(other)
 			}
 			return step.unplacedError(m.Data)
 		}
-		if err := e.checkVisible(ctx, step.node, f.delegated); err != nil {
+		if err := e.checkVisible(ctx, step.node, dl.delegated); err != nil {
 			return err
 		}
 	}
@@ -59,7 +59,7 @@ func (s *Step) unplacedError(d workload.Data) error {
 	return fmt.Errorf("%s has not confirmed that the files of %s are in place", s.Hostname, d)
 }
 
-func sharerError(failed *Step) error {
+func sharedFailure(failed *Step) error {
 	return fmt.Errorf("it shares data with service %s, whose restore has failed", failed.Service)
 }
 

@@ -40,11 +40,11 @@ func (r *restorer) loadImage(ctx context.Context, step *Step) error {
 	tag, _, _ := strings.Cut(step.service.Image, "@")
 	defer r.images.enter(step.node.ID+" "+tag, 1)()
 	defer r.images.enter(step.node.ID, maxPerNode)()
-	f := &fill{backup: step.Backup, request: node.Request{Image: step.service.Image, Fingerprint: step.Backup.CheckedFingerprint()}}
-	if err := r.setSource(ctx, step, f); err != nil {
+	dl := &download{backup: step.Backup, request: node.Request{Image: step.service.Image, Fingerprint: step.Backup.CheckedFingerprint()}}
+	if err := r.setSource(ctx, step, dl); err != nil {
 		return err
 	}
-	result, err := r.ask(ctx, step, f, node.LoadImage)
+	result, err := r.ask(ctx, step, dl, node.LoadImage)
 	if step.Done = err == nil && !result.Untouched; step.Done {
 		r.images.loaded.Store(step.service.Image, true)
 	}

@@ -41,7 +41,7 @@ func TestSharedVolumeMustBePlaced(t *testing.T) {
 
 func TestNodeConfirmsEachMount(t *testing.T) {
 	d := workload.Data{Kind: workload.Volume, Source: "v"}
-	f := &fill{request: node.Request{Mounts: []node.Mount{{Part: volumes.Part{Data: d}}}}}
+	f := &download{request: node.Request{Mounts: []node.Mount{{Part: volumes.Part{Data: d}}}}}
 	for answer, want := range map[string]struct{ isPlaced, fails bool }{
 		`{"placed":[{"kind":"volume","source":"v"}]}`: {isPlaced: true},
 		`{"placed":[]}`: {fails: true},

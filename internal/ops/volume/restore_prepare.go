@@ -30,11 +30,26 @@ func (v *restoreView) newPreparation() *preparation {
 	return &preparation{restoreView: v, keepOld: v.KeepOld}
 }
 
-// prepare makes the requests of the steps, and has the nodes check them. It changes nothing. A step that cannot
-// succeed gets an error.
+// prepare makes the requests of the steps, and has the nodes check them. It changes nothing, so an interruption leaves
+// nothing. A step that cannot succeed gets an error.
+//
+//  1. findRestored and findShares read what earlier runs have done, and which data is on shares.
+//  2. chooseDownloads applies the options, and chooses the backup of each mount.
+//  3. divideAndLook gives each place to one step, and asks the nodes which mounts have files.
+//  4. checkAll decides about each mount, and has the nodes look for obstacles.
+//  5. describeAll says what is kept and which other services must stop. It refuses a step if one of them cannot be stopped.
 func (p *preparation) prepare(ctx context.Context, steps []*Step) {
 	p.findRestored(ctx)
-	var restoredShares workload.Places
+	restoredShares := p.findShares(steps)
+	p.chooseDownloads(ctx, pending(steps))
+	p.divideAndLook(ctx, pending(steps), restoredShares)
+	steps = pending(steps)
+	p.checkAll(ctx, steps)
+	p.describeAll(ctx, steps)
+}
+
+// findShares sets the shared data of each step, and returns the shares of the finished ones.
+func (p *preparation) findShares(steps []*Step) (restoredShares workload.Places) {
 	for _, step := range steps {
 		if step.err == nil {
 			step.shared = p.findShared(step, step.data(steps))
@@ -44,21 +59,28 @@ func (p *preparation) prepare(ctx context.Context, steps []*Step) {
 			p.findKeptDoubts(step)
 		}
 	}
-	steps = pending(steps)
+	return restoredShares
+}
+
+func (p *preparation) chooseDownloads(ctx context.Context, steps []*Step) {
 	for _, step := range steps {
 		step.exempt = p.findExempt(step, steps)
 		if step.err = p.limitToMounts(step, steps); step.err == nil {
-			step.err = p.addFills(ctx, step, steps)
+			step.err = p.addDownloads(ctx, step, steps)
 		}
 	}
 	spareSharesEverywhere(steps)
-	steps = pending(steps)
+}
+
+func (p *preparation) divideAndLook(ctx context.Context, steps []*Step, restoredShares workload.Places) {
 	divide(steps, restoredShares, true)
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		divide(onNode, p.restoredOn(onNode[0].node.ID), false)
 		severalAtOnce(onNode, func(step *Step) { step.err = p.look(ctx, step) })
 	})
-	steps = pending(steps)
+}
+
+func (p *preparation) checkAll(ctx context.Context, steps []*Step) {
 	eachGroup(steps, nodeOf, func(onNode []*Step) {
 		severalAtOnce(onNode, func(step *Step) { step.err = p.check(ctx, step) })
 	})
@@ -67,6 +89,9 @@ func (p *preparation) prepare(ctx context.Context, steps []*Step) {
 			step.err = p.check(ctx, step)
 		}
 	}
+}
+
+func (p *preparation) describeAll(ctx context.Context, steps []*Step) {
 	eachGroup(pending(steps), nodeOf, func(onNode []*Step) {
 		severalAtOnce(onNode, func(step *Step) { step.err = p.describeKept(ctx, step, steps) })
 	})
@@ -83,8 +108,8 @@ func (p *preparation) prepare(ctx context.Context, steps []*Step) {
 
 // isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
 func (s *Step) isNeedless() bool {
-	hasWork := slices.ContainsFunc(s.fills, func(f *fill) bool {
-		return len(f.delegated) > 0 || slices.ContainsFunc(f.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
+	hasWork := slices.ContainsFunc(s.downloads, func(dl *download) bool {
+		return len(dl.delegated) > 0 || slices.ContainsFunc(dl.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
 	})
 	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
 }
@@ -100,7 +125,7 @@ func (p *preparation) restoredOn(nodeID string) (all workload.Places) {
 
 // noteHolds sets Step.Holds.
 func (p *preparation) noteHolds(steps []*Step) {
-	for _, s := range p.findSharers(steps) {
+	for _, s := range p.findDependents(steps) {
 		for _, step := range steps {
 			if !s.home.Awaited && step.affects(s.places(step)) {
 				step.Holds = append(step.Holds, HeldUser{s.service.Name, s.home.Hostname})
@@ -129,11 +154,11 @@ func (p *preparation) findRestored(ctx context.Context) {
 }
 
 // remoteUsers returns the homes on other nodes that use what a step writes to a share.
-func (p *preparation) remoteUsers(step *Step) (all []sharer) {
+func (p *preparation) remoteUsers(step *Step) (all []dependent) {
 	for _, s := range p.inventory.Services {
 		for _, home := range s.Homes {
 			if home.NodeID != step.node.ID && len(step.disturbs(s, home)) > 0 {
-				all = append(all, sharer{service: s, home: home})
+				all = append(all, dependent{service: s, home: home})
 			}
 		}
 	}

@@ -31,8 +31,8 @@ func divide(steps []*Step, taken workload.Places, shared bool) {
 				others = append(others, c.Place)
 			}
 		}
-		for _, f := range step.fills {
-			f.leaveTo(others, func(m node.Mount) bool {
+		for _, dl := range step.downloads {
+			dl.leaveTo(others, func(m node.Mount) bool {
 				at := step.place(m.Data)
 				isTaken := slices.ContainsFunc(others, at.Is) || slices.ContainsFunc(covered, at.Is) || (m.Uncovered && all.Contain(at))
 				return m.Shared == shared && isTaken
@@ -42,22 +42,22 @@ func divide(steps []*Step, taken workload.Places, shared bool) {
 }
 
 // leaveTo delegates some mounts, and keeps the node from writing to the places of other steps.
-func (f *fill) leaveTo(others workload.Places, isDelegated func(node.Mount) bool) {
-	own, delegated := splitMounts(f.request.Mounts, isDelegated)
-	f.request.Mounts = own
-	f.delegated = append(f.delegated, delegated...)
+func (dl *download) leaveTo(others workload.Places, isDelegated func(node.Mount) bool) {
+	own, delegated := splitMounts(dl.request.Mounts, isDelegated)
+	dl.request.Mounts = own
+	dl.delegated = append(dl.delegated, delegated...)
 	for _, m := range delegated {
 		if m.ByHand && m.Shared { // this node must still create the volume
 			m.Uncovered = true
-			f.request.Mounts = append(f.request.Mounts, m)
+			dl.request.Mounts = append(dl.request.Mounts, m)
 		}
 	}
 	for _, at := range others {
 		if at.Path != "" {
-			f.request.Except = append(f.request.Except, workload.Data{Kind: workload.Bind, Source: at.Path})
+			dl.request.Except = append(dl.request.Except, workload.Data{Kind: workload.Bind, Source: at.Path})
 		}
 	}
-	slices.SortFunc(f.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
+	slices.SortFunc(dl.request.Except, func(a, b workload.Data) int { return cmp.Compare(a.Source, b.Source) })
 }
 
 // chooseOwners prefers the step that loads a dump into a place, and then the one with the best copy.
@@ -68,10 +68,10 @@ func chooseOwners(steps []*Step, taken workload.Places, shared bool) (claims []c
 	}
 	var offers, best []offer
 	for _, step := range steps {
-		for _, f := range step.fills {
-			for _, m := range f.request.Mounts {
+		for _, dl := range step.downloads {
+			for _, m := range dl.request.Mounts {
 				if at := step.place(m.Data); m.Shared == shared && !m.Uncovered && !slices.ContainsFunc(taken, at.Is) {
-					offers = append(offers, offer{claim{at, step}, f.backup.CopyOf(m.Data)})
+					offers = append(offers, offer{claim{at, step}, dl.backup.CopyOf(m.Data)})
 				}
 			}
 		}
@@ -146,13 +146,13 @@ func (s *Step) reclaimKept(all []*Step) (found bool) {
 		others := s.neighbors(m, all)
 		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)
 	}
-	for _, f := range s.fills {
+	for _, dl := range s.downloads {
 		var kept []node.Mount
-		f.delegated, kept = splitMounts(f.delegated, isKept)
-		own, _ := splitMounts(f.request.Mounts, func(m node.Mount) bool {
+		dl.delegated, kept = splitMounts(dl.delegated, isKept)
+		own, _ := splitMounts(dl.request.Mounts, func(m node.Mount) bool {
 			return slices.ContainsFunc(kept, func(back node.Mount) bool { return back.Data == m.Data })
 		})
-		f.request.Mounts = slices.Concat(own, kept)
+		dl.request.Mounts = slices.Concat(own, kept)
 		found = found || len(kept) > 0
 	}
 	return found

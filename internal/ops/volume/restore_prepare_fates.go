@@ -26,14 +26,14 @@ func (p *preparation) look(ctx context.Context, step *Step) error {
 		return nil
 	}
 	step.states = map[workload.Data]workload.DataState{}
-	for _, f := range step.fills {
-		mounts, _ := splitMounts(slices.Concat(f.request.Mounts, f.delegated), func(m node.Mount) bool { return m.Uncovered })
+	for _, dl := range step.downloads {
+		mounts, _ := splitMounts(slices.Concat(dl.request.Mounts, dl.delegated), func(m node.Mount) bool { return m.Uncovered })
 		for i, m := range mounts {
 			if !seeksLoss || (!m.Shared && !step.isFinal) { // the plan of a recovery has decided about the disks of the hosts
 				mounts[i].Measurement = volumes.Measurement{}
 			}
 		}
-		result, err := p.inspect(ctx, step, f, mounts)
+		result, err := p.inspect(ctx, step, dl, mounts)
 		if err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func (p *preparation) look(ctx context.Context, step *Step) error {
 			case !slices.Contains(result.Present, m.Data):
 				step.states[m.Data] = workload.Empty
 			case seeksLoss:
-				step.states[m.Data] = stateIn(result, step.service, f.backup, step.node.ID, m.Data)
+				step.states[m.Data] = stateIn(result, step.service, dl.backup, step.node.ID, m.Data)
 			default:
 				step.states[m.Data] = workload.Unchecked
 			}
@@ -69,14 +69,14 @@ func (s *Step) resumeOnlyLost() {
 	}
 }
 
-// inspect asks the node which of these mounts of a fill have files. It measures those that have a measurement in the backup.
-func (p *preparation) inspect(ctx context.Context, step *Step, f *fill, mounts []node.Mount) (node.Result, error) {
+// inspect asks the node which of these mounts of a download have files. It measures those that have a measurement in the backup.
+func (p *preparation) inspect(ctx context.Context, step *Step, dl *download, mounts []node.Mount) (node.Result, error) {
 	if len(mounts) == 0 {
 		return node.Result{}, nil
 	}
 	request := node.Request{
-		Op: node.Check, ServiceID: step.service.ID, RestoreID: step.restoring.ID, Except: f.request.Except,
-		ExcludeFiles: f.backup.ExcludedFiles, KeepOld: true, // so that the node does not object to an interrupted restore
+		Op: node.Check, ServiceID: step.service.ID, RestoreID: step.restoring.ID, Except: dl.request.Except,
+		ExcludeFiles: dl.backup.ExcludedFiles, KeepOld: true, // so that the node does not object to an interrupted restore
 	}
 	for _, m := range mounts {
 		m.Uncovered = true
@@ -121,20 +121,20 @@ func (p *preparation) fateOf(step *Step, m node.Mount, isPresent bool) workload.
 }
 
 // spare adapts a request to the results of look. A node can only replace all present files of a request, or none.
-func (p *preparation) spare(step *Step, f *fill) error {
-	fates := make([]workload.MountFate, len(f.request.Mounts))
-	for i, m := range f.request.Mounts {
+func (p *preparation) spare(step *Step, dl *download) error {
+	fates := make([]workload.MountFate, len(dl.request.Mounts))
+	for i, m := range dl.request.Mounts {
 		if state, wasSeen := step.states[m.Data]; wasSeen && !m.Uncovered {
 			fates[i] = p.fateOf(step, m, state != workload.Empty)
 		}
 	}
-	f.request.KeepOld = p.keepOld || slices.Contains(fates, workload.Replace)
-	for i, m := range f.request.Mounts {
-		if err := problemOf(fates[i], m.Data); err != nil && f.request.KeepOld {
+	dl.request.KeepOld = p.keepOld || slices.Contains(fates, workload.Replace)
+	for i, m := range dl.request.Mounts {
+		if err := problemOf(fates[i], m.Data); err != nil && dl.request.KeepOld {
 			return err
 		}
-		if fates[i].IsSpared() || (fates[i] == workload.KeepPresent && f.request.KeepOld) {
-			f.request.Mounts[i].Uncovered = true
+		if fates[i].IsSpared() || (fates[i] == workload.KeepPresent && dl.request.KeepOld) {
+			dl.request.Mounts[i].Uncovered = true
 			step.noteKept(m)
 		}
 	}
@@ -185,20 +185,20 @@ func (p *preparation) check(ctx context.Context, step *Step) (problem error) {
 	step.Present = nil
 	step.attached = nil
 	lacksData := false
-	for _, f := range step.fills {
-		if err := p.spare(step, f); err != nil {
+	for _, dl := range step.downloads {
+		if err := p.spare(step, dl); err != nil {
 			return err
 		}
-		result, err := p.checkOnNode(ctx, step, f)
+		result, err := p.checkOnNode(ctx, step, dl)
 		if err != nil {
 			return err
 		}
-		for _, m := range f.delegated {
+		for _, m := range dl.delegated {
 			if m.Shared {
 				elsewhere = append(elsewhere, m.Data)
 			}
 		}
-		for _, m := range f.request.Mounts {
+		for _, m := range dl.request.Mounts {
 			if m.Uncovered && m.ByHand { // it is kept or delegated, and the node only creates its volume
 				continue
 			}
@@ -244,11 +244,11 @@ func (s *Step) checkBlocked(restored, blocked, elsewhere []workload.Data) error 
 	return nil
 }
 
-func (p *preparation) checkOnNode(ctx context.Context, step *Step, f *fill) (node.Result, error) {
-	if _, err := p.checkMounted(ctx, step.node, f.delegated); err != nil {
+func (p *preparation) checkOnNode(ctx context.Context, step *Step, dl *download) (node.Result, error) {
+	if _, err := p.checkMounted(ctx, step.node, dl.delegated); err != nil {
 		return node.Result{}, err
 	}
-	request := f.request
+	request := dl.request
 	request.Op = node.Check
 	request.Password = ""
 	request.Command = nil

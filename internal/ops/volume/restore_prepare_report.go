@@ -24,12 +24,12 @@ import (
 func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step) error {
 	lacksData := step.node.ID != step.home.NodeID || (step.home.Awaited && !step.isResumed)
 	for _, d := range step.unrestored() {
-		f := p.sourceOf(step, d, all)
-		stored, isCovered := f.backup.Part(d)
+		dl := p.sourceOf(step, d, all)
+		stored, isCovered := dl.backup.Part(d)
 		if !isCovered {
 			continue
 		}
-		now, isMeasured := p.measure(ctx, step, f, stored)
+		now, isMeasured := p.measure(ctx, step, dl, stored)
 		flag := "--mount " + sanitize.ShellWord(cmp.Or(step.service.Targets(d)...))
 		if lacksData && isMeasured && now.Files == 0 && slices.Contains(step.LeftOut, d) {
 			return host.Usagef("the service would start without %s, which is empty: add %s", d, flag)
@@ -53,13 +53,13 @@ func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step)
 }
 
 // measure reports false after any error, because a mount that the restore leaves alone must not keep it from working.
-func (p *preparation) measure(ctx context.Context, step *Step, f *fill, stored volumes.Part) (now volumes.Part, isMeasured bool) {
+func (p *preparation) measure(ctx context.Context, step *Step, dl *download, stored volumes.Part) (now volumes.Part, isMeasured bool) {
 	isSame := func(part volumes.Part) bool { return part.Data == stored.Data }
 	if now, isMeasured = find(step.measured, isSame); isMeasured || stored.Files == 0 {
 		return now, isMeasured
 	}
 	m := p.mountFor(step.service, stored, slices.Contains(step.shared, stored.Data))
-	result, err := p.inspect(ctx, step, f, []node.Mount{m})
+	result, err := p.inspect(ctx, step, dl, []node.Mount{m})
 	if err == nil && !slices.Contains(slices.Concat(result.Present, step.Present), stored.Data) {
 		return volumes.Part{}, true
 	}

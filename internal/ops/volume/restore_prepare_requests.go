@@ -24,7 +24,7 @@ func checkService(step *Step) error {
 			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
 	}
 	isFilled := func(d workload.Data) bool {
-		return slices.ContainsFunc(step.fills, func(f *fill) bool { return f.fills(d) })
+		return slices.ContainsFunc(step.downloads, func(dl *download) bool { return dl.covers(d) })
 	}
 	switch {
 	case s.Job:
@@ -41,14 +41,14 @@ func checkService(step *Step) error {
 	return nil
 }
 
-func (p *preparation) addFills(ctx context.Context, step *Step, all []*Step) (err error) {
+func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step) (err error) {
 	s := step.service
 	b := step.Backup
 	wanted := step.home.Data
 	if s.Policy != nil {
 		wanted = s.Policy.Choose(wanted)
 	}
-	step.fills = []*fill{{backup: b, names: step.names}}
+	step.downloads = []*download{{backup: b, names: step.names}}
 	step.keepSurvivingDatabase(step.LeftOut)
 	for _, d := range step.withoutLeftOut(step.data(all)) {
 		source := p.sourceOf(step, d, all)
@@ -58,28 +58,28 @@ func (p *preparation) addFills(ctx context.Context, step *Step, all []*Step) (er
 		if !covered && (!slices.Contains(wanted, d) || wasLeftOut) {
 			continue
 		}
-		f, found := find(step.fills, func(f *fill) bool { return f.backup.Name() == from.Name() && maps.Equal(f.names, source.names) })
+		dl, found := find(step.downloads, func(dl *download) bool { return dl.backup.Name() == from.Name() && maps.Equal(dl.names, source.names) })
 		if !found {
-			f = source
-			step.fills = append(step.fills, f)
+			dl = source
+			step.downloads = append(step.downloads, dl)
 		}
 		m := p.mountFor(s, part, slices.Contains(step.shared, d))
 		m.Uncovered = !covered
-		f.request.Mounts = append(f.request.Mounts, m)
+		dl.request.Mounts = append(dl.request.Mounts, m)
 		step.Copies = step.Copies || (covered && !m.Shared && !slices.Contains(itemOf(s, step.home).Data, d))
 	}
 	if err := checkService(step); err != nil {
 		return err
 	}
-	for _, f := range step.fills {
-		if err := p.setSource(ctx, step, f); err != nil {
+	for _, dl := range step.downloads {
+		if err := p.setSource(ctx, step, dl); err != nil {
 			return err
 		}
-		if err := f.addOptions(); err != nil {
+		if err := dl.addOptions(); err != nil {
 			return err
 		}
 	}
-	if request := &step.fills[0].request; b.Dump != "" && !step.skipsDump {
+	if request := &step.downloads[0].request; b.Dump != "" && !step.skipsDump {
 		step.Isolates = (s.Exposed || s.Isolated) && (s.Policy == nil || !s.Policy.Connected)
 		step.unchecked = b.HasBuiltInDump()
 		request.Isolated = step.Isolates
@@ -108,8 +108,8 @@ func (s *Step) data(all []*Step) []workload.Data {
 	return needed
 }
 
-// sourceOf returns an empty fill for the backup of the node on which a replica has last used its data.
-func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
+// sourceOf returns an empty download for the backup of the node on which a replica has last used its data.
+func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *download {
 	if step.names == nil && slices.Contains(step.shared, d) {
 		return p.sharedSource(step, d)
 	}
@@ -129,7 +129,7 @@ func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *fill {
 			best = other.Backup
 		}
 	}
-	return &fill{backup: best, names: step.names}
+	return &download{backup: best, names: step.names}
 }
 
 // restoreCommand returns the command that loads the dump of a step. It prefers the service's label to the recorded

@@ -54,40 +54,50 @@ type Step struct {
 	Done     bool     `json:"done"`
 	OldPaths []string `json:"old_paths,omitempty"`
 
+	// Whoever chooses the step sets the following fields.
+
 	home      workload.Home
 	node      workload.Node
 	restoring workload.Restoring
 	service   *inventory.Service
 	model     *workload.Model
-	fills     []*fill // the first is from Backup
-	label     string  // of the hold, for nodes
-	// placed is the data that the node has confirmed to be in place.
-	placed []workload.Data
-	// paths are node.Result.Paths.
-	paths []string
-	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
-	attached []workload.Data
-	// shared is the data that is on a share. exempt is the result of findExempt.
-	shared, exempt []workload.Data
-	// states is the result of look, and may be nil. measured describes the present files.
-	states   map[workload.Data]workload.DataState
-	measured []volumes.Part
-	// doubts are about the data that stays as it is, and doubtRemedy ends them.
-	doubts      []volumes.Doubt
-	doubtRemedy string
-	// excluded is the part of Warnings about files that only the backup of another service has.
-	excluded []string
 	// missing and isFinal are what the plan of a recovery knows. See workload.MountFacts.
 	missing []workload.Data
 	isFinal bool
 	// isResumed means that the hold of the service has this restore already.
 	isResumed bool
-	// isIntact means that no mount is empty for which the backup has data.
-	isIntact bool
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)
-	err    error
+
+	stepPreparation
+	stepExecution
+
+	// err is set by the phase that fails. The later phases then skip the step.
+	err error
+}
+
+// stepPreparation is what a preparation has found and decided about a step.
+type stepPreparation struct {
+	downloads []*download // the first is from Backup
+	// shared is the data that is on a share. exempt is the result of findExempt.
+	shared, exempt []workload.Data
+	// states is the result of look, and may be nil. measured describes the present files.
+	states   map[workload.Data]workload.DataState
+	measured []volumes.Part
+	// paths are node.Result.Paths.
+	paths []string
+	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
+	attached []workload.Data
+	// isIntact means that no mount is empty for which the backup has data.
+	isIntact bool
+
+	// doubts are about the data that stays as it is, and doubtRemedy ends them.
+	doubts      []volumes.Doubt
+	doubtRemedy string
+	// excluded is the part of Warnings about files that only the backup of another service has.
+	excluded []string
+
 	// unchecked means that the service has no health check while its dump is loaded. A built-in command waits for its
 	// server by itself, and a check may need what only the dump has.
 	unchecked bool
@@ -95,11 +105,18 @@ type Step struct {
 	startsSlowly bool
 	// skipsDump means that the database has survived on the disk of its volume.
 	skipsDump bool
+	// labels are set if the service gets back the labels of its dump.
+	labels map[string]string
+}
+
+// stepExecution is how far an execution has come with a step.
+type stepExecution struct {
+	label string // of the hold, for nodes
+	// placed is the data that the node has confirmed to be in place.
+	placed []workload.Data
 	// untouched means that the step has begun, but has not changed any data. canceled means that
 	// the service may run on its old data again.
 	untouched, canceled bool
-	// labels are set if the service gets back the labels of its dump.
-	labels map[string]string
 }
 
 // HeldUser names the tasks of a service on one node.
@@ -158,7 +175,7 @@ func (s *Step) source() *volumes.Backup {
 		restored := *s.Backup
 		restored.Parts = nil
 		for _, p := range s.Backup.Parts {
-			isRestored := s.fills == nil || slices.Contains(s.restores(), p.Data)
+			isRestored := s.downloads == nil || slices.Contains(s.restores(), p.Data)
 			if !isRestored || slices.Contains(s.unrestored(), p.Data) || s.Sources[p.Data.String()] != "" {
 				restored.Bytes = max(restored.Bytes-p.Size, restored.DumpBytes)
 			} else {

@@ -19,8 +19,8 @@ func (s *Step) withoutLeftOut(data []workload.Data) []workload.Data {
 
 // mounts returns the mounts of all requests, and those that other steps fill.
 func (s *Step) mounts() (all []node.Mount) {
-	for _, f := range s.fills {
-		all = slices.Concat(all, f.request.Mounts, f.delegated)
+	for _, dl := range s.downloads {
+		all = slices.Concat(all, dl.request.Mounts, dl.delegated)
 	}
 	return all
 }
@@ -34,8 +34,8 @@ func (s *Step) unrestored() []workload.Data {
 // restores returns the data that a prepared step fills or replaces, also through other steps.
 func (s *Step) restores() []workload.Data {
 	all := s.writes()
-	for _, f := range s.fills {
-		for _, m := range f.delegated {
+	for _, dl := range s.downloads {
+		for _, m := range dl.delegated {
 			all = append(all, m.Data)
 		}
 	}
@@ -53,8 +53,8 @@ func (s *Step) chosenTargets() []string {
 // copiesOf returns the copies with which the step fills this data.
 func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
 	for _, d := range data {
-		if f, found := find(s.fills, func(f *fill) bool { return f.fills(d) }); found {
-			all = append(all, f.backup.CopyOf(d))
+		if dl, found := find(s.downloads, func(dl *download) bool { return dl.covers(d) }); found {
+			all = append(all, dl.backup.CopyOf(d))
 		} else if s.Backup.Covers(d) { // an earlier run has restored it
 			all = append(all, s.Backup.CopyOf(d))
 		}
@@ -90,7 +90,7 @@ func (s *Step) place(d workload.Data) workload.Place { return s.model.PlaceOf(s.
 
 // parts returns the data that the step has a backup for, or that an earlier run has restored.
 func (s *Step) parts() []workload.Data {
-	if s.fills == nil && s.Done {
+	if s.downloads == nil && s.Done {
 		return slices.Clone(s.placed)
 	}
 	all := slices.Concat(s.sharedWrites(), s.Kept)
@@ -102,9 +102,9 @@ func (s *Step) parts() []workload.Data {
 
 // writes returns the data that the step fills or replaces.
 func (s *Step) writes() (all []workload.Data) {
-	for _, f := range s.fills {
-		for _, m := range f.request.Mounts {
-			if !m.Uncovered && (f.request.KeepOld || !slices.Contains(s.Present, m.Data)) {
+	for _, dl := range s.downloads {
+		for _, m := range dl.request.Mounts {
+			if !m.Uncovered && (dl.request.KeepOld || !slices.Contains(s.Present, m.Data)) {
 				all = append(all, m.Data)
 			}
 		}
@@ -139,7 +139,7 @@ func (s *Step) disturbsMount(used workload.Place, writes bool) (all []workload.D
 			return written.Contains(other) && !other.Contains(written) && other.Contains(used)
 		}
 		switch {
-		case !written.Overlaps(used), slices.ContainsFunc(s.places(s.fills[0].request.Except...), spares):
+		case !written.Overlaps(used), slices.ContainsFunc(s.places(s.downloads[0].request.Except...), spares):
 		case written.Contains(used):
 			all = append(all, used.Data)
 		case writes:

@@ -100,12 +100,12 @@ func (v *restoreView) mountFor(s *inventory.Service, p volumes.Part, isShared bo
 	return node.Mount{Part: p, Options: s.MountOf(p.Data).Options, ChosenShare: isChosen}
 }
 
-// setSource completes the request of a fill for its backup.
-func (v *restoreView) setSource(ctx context.Context, step *Step, f *fill) (err error) {
+// setSource completes the request of a download for its backup.
+func (v *restoreView) setSource(ctx context.Context, step *Step, dl *download) (err error) {
 	v.indexMutex.Lock()
 	defer v.indexMutex.Unlock()
-	b := f.backup
-	request := &f.request
+	b := dl.backup
+	request := &dl.request
 	request.ServiceID = step.service.ID
 	request.Method = cmp.Or(request.Method, b.Method)
 	request.Timeout = v.Wait
@@ -155,20 +155,20 @@ func (v *restoreView) findShared(step *Step, more []workload.Data) []workload.Da
 }
 
 // sharedSource returns the copy of shared data that the options choose.
-func (v *restoreView) sharedSource(step *Step, d workload.Data) *fill {
+func (v *restoreView) sharedSource(step *Step, d workload.Data) *download {
 	b := step.Backup
 	if b.Covers(d) && (v.From != "" || len(b.Suspect) > 0) {
-		return &fill{backup: b}
+		return &download{backup: b}
 	}
 	if newest := step.service.NewestShared(d); v.Suspect && newest != nil && newest.Dump == "" && !newest.HasGood(d) {
-		return &fill{backup: newest}
+		return &download{backup: newest}
 	}
 	c := v.inventory.SharedCopy(step.service, b, d)
 	if c.Data == d {
-		return &fill{backup: c.Backup}
+		return &download{backup: c.Backup}
 	}
 	names := map[workload.Data]workload.Data{c.Data: d}
-	return &fill{backup: c.Backup.Renamed(names), names: names}
+	return &download{backup: c.Backup.Renamed(names), names: names}
 }
 
 // checkMounted fails if a node lacks the share of one of the mounts, which another node fills. It returns those with files.

@@ -9,6 +9,16 @@
 //	move       stops the writers and makes the last backups, before the swarm moves to new hosts
 //	drill      verifies backups, and restores them into a sandbox
 //	policy     changes the policy, and reports the effects of the change
+//
+// A manualRestore, a recoveryRun or a Trial chooses what to restore. A preparation then checks that and changes nothing, and
+// an execution stops the services and replaces their data. They use these terms:
+//
+//	home       a node on which a service has data or waits for it, with that data (workload.Home)
+//	step       the restore of one home
+//	place      the files that a mount stands for, whatever its name is (workload.Place)
+//	delegated  a mount that another step restores, because both have the same place
+//	dependent  a home without a step, whose tasks must wait because they use the place of one
+//	promise    a restore in the confirmed plan of a recovery, which the run must make or account for
 package volume
 
 import (

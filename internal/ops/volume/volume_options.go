@@ -24,15 +24,15 @@ func (j *job) noteOptions(b *volumes.Backup, c node.Copy) {
 }
 
 // addOptions gives the recorded options to the mounts that have none. The request must have its password.
-func (f *fill) addOptions() (err error) {
-	for i := range f.request.Mounts {
-		m := &f.request.Mounts[i]
-		recorded, found := f.backup.VolumeOptions[m.Source]
+func (dl *download) addOptions() (err error) {
+	for i := range dl.request.Mounts {
+		m := &dl.request.Mounts[i]
+		recorded, found := dl.backup.VolumeOptions[m.Source]
 		if !found || m.Uncovered || len(m.Options) > 0 {
 			continue
 		}
 		m.ByHand = true
-		if m.Options, err = recorded.Decrypt(f.request.Password); err != nil {
+		if m.Options, err = recorded.Decrypt(dl.request.Password); err != nil {
 			return fmt.Errorf("%s: %w", m.Data, err)
 		}
 	}
@@ -48,5 +48,5 @@ func (s *Step) keepSurvivingDatabase(attached []workload.Data) {
 	s.skipsDump = true
 	s.Isolates = false
 	s.unchecked = false
-	s.fills[0].request.Method = workload.Live
+	s.downloads[0].request.Method = workload.Live
 }
