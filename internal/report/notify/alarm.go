@@ -3,7 +3,6 @@ package notify
 import (
 	"cmp"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +20,9 @@ const (
 func (f finding) describe(r *health.Report) (lines []string) {
 	for line := range strings.SplitSeq(f.text, "\n") {
 		lines = append(lines, withoutRemedy(line))
+	}
+	if f.severity != quorum.StatusOK {
+		lines[0] = f.severity.String() + ": " + lines[0]
 	}
 	lines = append(lines, f.concerned(r, strings.Join(lines, " "))...)
 	return append(lines, runLine(f.nextStep(r)))
@@ -42,34 +44,6 @@ func withoutRemedy(text string) string {
 		}
 	}
 	return kept
-}
-
-var (
-	// haveSimpleRemedy are the codes whose command is harmless, and whose text quotes no output of another program.
-	haveSimpleRemedy = []string{
-		quorum.CodeNotSetUp, quorum.CodeDisabled, quorum.CodeNoKit, quorum.CodeSigner, quorum.CodeKeyWrong, quorum.CodeOutdated, quorum.CodeDataStale,
-	}
-	// simpleRemedy matches a text that ends with its only command, which has no condition and no placeholder.
-	simpleRemedy = regexp.MustCompile("^[^`]*\\. Run `([-a-z0-9_. ]+)`(?: on (\\S+))?$")
-	// diagnosedOnSubject are the codes for which status shows more on the affected host.
-	diagnosedOnSubject = []string{quorum.CodeCause, quorum.CodeUnfinished, quorum.CodeLocked, quorum.CodeDisk}
-)
-
-// nextStep leaves each choice between remedies to status, because an alarm may be hours old when somebody reads it.
-func (f finding) nextStep(r *health.Report) (host, command string) {
-	remedy := simpleRemedy.FindStringSubmatch(f.text)
-	switch {
-	case remedy != nil && slices.Contains(haveSimpleRemedy, f.code):
-		return cmp.Or(remedy[2], r.Local.Hostname), remedy[1]
-	case f.code == quorum.CodeHostReplaced:
-		_, host, _ = strings.Cut(f.text, "`"+statusCommand+"` on ")
-		return host, statusCommand
-	case slices.Contains(diagnosedOnSubject, f.code):
-		return f.subject, statusCommand
-	case strings.HasPrefix(f.key, missing): // status does not show why
-		return r.Local.Hostname, "journalctl -e -u swarmdr"
-	}
-	return r.Local.Hostname, statusCommand
 }
 
 // concerned returns sentences with the hosts and the services that text does not name.
@@ -148,6 +122,14 @@ func servicesWith(r *health.Report, fits func(health.DataBackup) bool) (names []
 
 func managersWith(r *health.Report, reach string) []health.Member {
 	return slices.DeleteFunc(slices.Clone(r.Quorum.Managers), func(m health.Member) bool { return m.Reach != reach })
+}
+
+// managerNamed returns the zero value if no manager has that name.
+func managerNamed(r *health.Report, name string) health.Member {
+	if i := slices.Index(hostnames(r.Quorum.Managers), name); i >= 0 {
+		return r.Quorum.Managers[i]
+	}
+	return health.Member{}
 }
 
 func hostnames(managers []health.Member) (names []string) {

@@ -51,7 +51,8 @@ func autopilotFindings(r *health.Report) (all []finding) {
 }
 
 // topic returns the part of a finding's text that stays the same while its problem lasts: the
-// first sentence without its cause, the details of an error, and numbers.
+// first sentence without its cause, the details of an error, and numbers. Earlier releases have saved this key,
+// and their agents send it, so another one would repeat their alarms.
 func topic(text string) string {
 	const clauses = 3 // the source, the problem, and the step
 	text, _, _ = strings.Cut(text, ". ")

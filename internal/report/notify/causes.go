@@ -74,7 +74,7 @@ func groupByNode(r *health.Report, all []finding) []finding {
 	}
 	group := *failureOf[servicesOn[nodes[0]][0]]
 	group.key = failingNodes
-	lines := []string{"warning: the backups of all services on " + words.ListSome(nodes, maxNames) + " fail", strings.TrimPrefix(group.text, "warning: ")}
+	lines := []string{"the backups of all services on " + words.ListSome(nodes, maxNames) + " fail", group.text}
 	group.text = strings.Join(append(lines, dataOn(r, "", nodes...)...), "\n")
 	for _, services := range servicesOn {
 		for _, name := range services {

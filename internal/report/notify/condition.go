@@ -18,6 +18,8 @@ type finding struct {
 	// swarm means that all agents see it, and only one of them reports it.
 	swarm         bool
 	text, runbook string
+	// severity precedes the text in a message. The schedules and the autopilot have none.
+	severity quorum.Status
 	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
@@ -51,7 +53,10 @@ func findings(r *health.Report) []finding {
 		all = append(all, scheduleFindings(r, s)...)
 	}
 	if isQuorumCritical(r) {
-		all = append(all, finding{key: lostQuorum, kind: Quorum, swarm: true, text: "critical: " + r.Quorum.Sentence, runbook: quorumRunbook(r), code: quorum.CodeLost})
+		all = append(all, finding{
+			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: r.Quorum.Sentence, runbook: quorumRunbook(r),
+			code: quorum.CodeLost,
+		})
 	}
 	for _, f := range r.ProblemsToNotify() {
 		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
@@ -82,7 +87,7 @@ func findings(r *health.Report) []finding {
 
 func findingOf(f quorum.Finding) finding {
 	return finding{
-		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: f.Status.String() + ": " + f.Text, runbook: f.Runbook,
+		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: f.Text, runbook: f.Runbook,
 		code: f.Code, subject: f.Subject,
 	}
 }

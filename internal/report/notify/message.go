@@ -28,7 +28,7 @@ func (f finding) message(r *health.Report, c Condition) Message {
 	}
 	lines = append(lines, fmt.Sprintf("Since %s. %s", formatTime(c.Since), origin(r)))
 	m := compose("swarmdr "+r.Local.Hostname+": "+reminder+lines[0], lines)
-	m.Critical = strings.HasPrefix(f.text, "critical: ")
+	m.Critical = f.severity == quorum.StatusCritical
 	return m
 }
 

@@ -42,7 +42,8 @@ func reason(err error) string {
 const (
 	timedOut  = "it did not answer in time"
 	wrongForm = "its service needs another URL format. See shoutrrr.nickfedor.com"
-	// permanently is appended to the reason if a retry would be refused too.
+	// permanently is appended to the reason if a retry would be refused too. It is part of the protocol between an agent
+	// and its child, which may be of different releases, so it must not change.
 	permanently = " (" + refusal + ")"
 	refusal     = "a permanent refusal"
 )
