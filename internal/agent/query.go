@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
@@ -48,6 +49,8 @@ type Observed struct {
 	Data           *health.DataBackups `json:"data_backups,omitempty"`
 	Changes        []health.Change     `json:"changes,omitempty"`
 	ChangesAt      time.Time           `json:"changes_at,omitzero"`
+	// SnapshotsBlocked means that SnapshotsError is a mounts.ErrBlocked.
+	SnapshotsBlocked bool `json:"snapshots_blocked,omitempty"`
 	// ServicesError explains why Data is nil although the swarm has a leader.
 	ServicesError string `json:"services_error,omitempty"`
 	// Roots are the CA certificates of the swarm, in PEM.
@@ -119,6 +122,7 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 	answer.Data, answer.ServicesError = queryData(ctx, h, r.Local.ClusterID)
 	if err != nil {
 		answer.SnapshotsError = err.Error()
+		answer.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 	}
 	answer.Spool, err = health.ReadSpool(ctx, h)
 	return answer, err

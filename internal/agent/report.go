@@ -16,7 +16,7 @@ func (w *watcher) report() *health.Report {
 	changes := w.a.changes.last()
 	r := &health.Report{
 		At: w.at, Version: w.a.host().Options().Version, Local: w.result.Local, Quorum: w.result.Quorum, Lease: w.result.Lease,
-		Schedules: w.a.schedules(), Data: store.Data,
+		Schedules: w.a.schedules(), Data: store.Data, SnapshotsBlocked: store.SnapshotsBlocked,
 		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Stores: store.Stores, Spool: store.Spool,
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}

@@ -73,10 +73,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	r.Local.Returned = records.Agent.Local.Returned
 	r.Replaced = nil // the caller decides that again
 	r.Quorum = now.Quorum
-	r.SnapshotsError = ""
-	if err != nil {
-		r.SnapshotsError = err.Error()
-	}
+	r.setSnapshotsError(err)
 	if !now.SnapshotsAt.IsZero() {
 		r.Snapshots = now.Snapshots
 		r.SnapshotsAt = now.SnapshotsAt

@@ -43,9 +43,11 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	}
 	switch {
 	case r.SnapshotsError != "":
-		add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", strings.ReplaceAll(r.SnapshotsError, "\n", "; "))
+		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", strings.ReplaceAll(r.SnapshotsError, "\n", "; "))
+		all.Last().MountBlocked = r.SnapshotsBlocked
 	case r.Data != nil && r.Data.Error != "":
-		add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", r.Data.Error)
+		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", r.Data.Error)
+		all.Last().MountBlocked = r.Data.MountBlocked
 	}
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "no backup has succeeded yet")

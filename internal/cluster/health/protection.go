@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -93,6 +95,7 @@ func (a *assessment) findNode(n NodeReport) {
 	case n.Err == nil && len(n.Blocked) > 0:
 		add(quorum.CodeDataNode, "on %s, %s. Check the file server, and the network to it. The backups of all other data continue",
 			n.Name(), strings.Join(n.Blocked, "; "))
+		a.Findings.Last().MountBlocked = true
 	case n.NotMounted != nil:
 		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
 	case n.Err == nil || len(services) == 0:
@@ -107,6 +110,7 @@ func (a *assessment) findNode(n NodeReport) {
 		add(quorum.CodeRestic, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
 	default:
 		add(quorum.CodeDataNode, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
+		a.Findings.Last().MountBlocked = errors.Is(n.Err, mounts.ErrBlocked)
 	}
 }
 

@@ -4,6 +4,7 @@
 package health
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // Report is everything that one agent knows. It never changes once it is published.
@@ -28,6 +31,8 @@ type Report struct {
 	Snapshots      []Snapshot `json:"snapshots"`
 	SnapshotsAt    time.Time  `json:"snapshots_at"`
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
+	// SnapshotsBlocked means that SnapshotsError is a mounts.ErrBlocked.
+	SnapshotsBlocked bool `json:"-"`
 	// Stores describe what a recovery would find in each store that could be read.
 	Stores []quorum.Store `json:"stores,omitempty"`
 	// Data is nil if the services are not known.
@@ -61,6 +66,11 @@ func (r *Report) Services() (*workload.Model, error) { return r.services, r.serv
 
 // SetServicesError records why an agent cannot list the services.
 func (r *Report) SetServicesError(err error) { r.servicesErr = err }
+
+func (r *Report) setSnapshotsError(err error) {
+	r.SnapshotsError = errlist.Text(err)
+	r.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
+}
 
 // Quorum is a verdict and its evidence.
 type Quorum struct {

@@ -53,7 +53,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 		r.Stores = append(r.Stores, l.store)
 	}
 	if failed != nil {
-		r.SnapshotsError = failed.Error()
+		r.setSnapshotsError(failed)
 	}
 	if len(all) > 0 {
 		r.SnapshotsAt = time.Now()

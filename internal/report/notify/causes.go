@@ -7,7 +7,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -17,7 +16,7 @@ func explains(r *health.Report, cause, f finding) bool {
 	runs := func(command string) bool { return strings.HasPrefix(cause.subject+" ", command+" ") }
 	switch {
 	case cause.code == quorum.CodeStore && f.code == quorum.CodeDataNode: // one NAS usually has both
-		return mounts.NamesBlocked(cause.text) && mounts.NamesBlocked(f.text)
+		return cause.isMountBlocked && f.isMountBlocked
 	case cause.code != quorum.CodeSchedule:
 		return r.Explains(quorum.Finding{Code: cause.code, Subject: cause.subject}, quorum.Finding{Code: f.code, Subject: f.subject})
 	case cause.isStoreFailure && health.IsHealedByBackup(f.code):

@@ -24,6 +24,7 @@ type finding struct {
 	code, subject string
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
 	heals, isStoreFailure bool
+	isMountBlocked        bool
 	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning.
 	isSilenced, isUrgentCause bool
 }
@@ -88,7 +89,7 @@ func findings(r *health.Report) []finding {
 func findingOf(f quorum.Finding) finding {
 	return finding{
 		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: f.Text, runbook: f.Runbook,
-		code: f.Code, subject: f.Subject,
+		code: f.Code, subject: f.Subject, isMountBlocked: f.MountBlocked,
 	}
 }
 

@@ -112,7 +112,7 @@ func add(t *testing.T, r *health.Report, word, value string) {
 	case "warning":
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: value})
 	case "blocked":
-		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: "the mount /" + value + " does not answer"})
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: "the mount /" + value + " does not answer", MountBlocked: true})
 	case "fail":
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Failures: n, Last: &health.Run{Exit: 6, Error: "store: no room"}})
 	case "missed":

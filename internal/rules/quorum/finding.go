@@ -19,6 +19,8 @@ type Finding struct {
 	Text    string `json:"text"`
 	// Runbook is the name of the runbook that helps, without .md, or empty.
 	Runbook string `json:"runbook,omitempty"`
+	// MountBlocked means that the cause is a mount that does not answer.
+	MountBlocked bool `json:"mount_blocked,omitempty"`
 }
 
 // The codes are stable: metrics, alerts and scripts depend on them.
@@ -160,6 +162,9 @@ type Findings []Finding
 func (f *Findings) Add(status Status, code, subject, format string, args ...any) {
 	f.AddFor(TraitsOf(code).Runbook, status, code, subject, format, args...)
 }
+
+// Last returns the finding that was just added.
+func (f *Findings) Last() *Finding { return &(*f)[len(*f)-1] }
 
 // AddFor is Add with another runbook.
 func (f *Findings) AddFor(runbook string, status Status, code, subject, format string, args ...any) {

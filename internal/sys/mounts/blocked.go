@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,9 +35,6 @@ const probeInterval = time.Second
 var ErrBlocked = errors.New("does not answer")
 
 func (m Mount) blocked() error { return fmt.Errorf("the mount %s %w", m.Point, ErrBlocked) }
-
-// NamesBlocked reports whether a text quotes such an error. Reports keep only the texts of errors.
-var NamesBlocked = regexp.MustCompile(`the mount /.* ` + ErrBlocked.Error()).MatchString
 
 // call is a goroutine that works on a mount.
 type call struct {
