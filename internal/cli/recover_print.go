@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -264,8 +263,7 @@ func warningsOfEvidence(p *recovery.Plan) (all []string) {
 		all = append(all, "If a service needs the manager role and has its data on a host that joins as a worker, it stays down until you promote that host.")
 	}
 	for _, m := range e.Managers {
-		// The evidence is stored as JSON, so only the text of the error is available.
-		if strings.Contains(m.Error, engine.ErrHostKeyChanged.Error()) {
+		if m.HostKeyChanged {
 			all = append(all, m.Host+": "+m.Error)
 		} else if m.Error != "" {
 			all = append(all, m.Host+": dockerd does not answer.")

@@ -75,6 +75,8 @@ var (
 	// ErrStopped is in the tree of Status's error for a dockerd that is known not to run: on its own
 	// host, nothing listens on its socket.
 	ErrStopped = errors.New("dockerd is not running")
+	// ErrHostKeyChanged is in the tree of Status's error if ssh knows another key for the host.
+	ErrHostKeyChanged = errors.New("has a new ssh host key")
 	// ErrUnknownWorker is returned by NewPlan for a node to promote that is not
 	// a worker in the log.
 	ErrUnknownWorker = errors.New("no worker of that name in the log")

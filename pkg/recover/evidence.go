@@ -142,6 +142,8 @@ type Manager struct {
 	Addr   string `json:"addr"`
 	Status Status `json:"status"`
 	Error  string `json:"error,omitempty"`
+	// HostKeyChanged means that Error is an ErrHostKeyChanged.
+	HostKeyChanged bool `json:"host_key_changed,omitempty"`
 	// Hostname is its host name in the swarm; Name may be its node ID.
 	Hostname string `json:"hostname,omitempty"`
 	// Leads means that its API names a leader, Stopped that dockerd is known not to run. LogError is

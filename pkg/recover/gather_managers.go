@@ -44,6 +44,7 @@ func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *P
 	var err error
 	if m.Status, err = d.Daemon.Status(ctx); err != nil {
 		m.Error, m.Stopped, m.hangs = err.Error(), errors.Is(err, ErrStopped), errors.Is(err, ErrTimeout)
+		m.HostKeyChanged = errors.Is(err, ErrHostKeyChanged)
 	}
 	m.Leads = m.Error == "" && m.Status.Control && hasLeader(ctx, d.Daemon)
 	if lister, ok := d.Daemon.(addressLister); ok && m.isEmpty() {

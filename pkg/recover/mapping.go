@@ -123,6 +123,7 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 			var err error
 			if w.Status, err = d.Daemon.Status(ctx); err != nil {
 				w.Error = err.Error()
+				w.HostKeyChanged = errors.Is(err, ErrHostKeyChanged)
 			}
 		})
 	}

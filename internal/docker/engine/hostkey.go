@@ -1,18 +1,18 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // ErrHostKeyChanged is returned for an ssh:// host whose key is not the one that ssh
 // knows, as after the host was rebuilt.
-var ErrHostKeyChanged = errors.New("has a new ssh host key")
+var ErrHostKeyChanged = recovery.ErrHostKeyChanged
 
 // hostKeyError turns the warning of ssh about a changed key into one line with the
 // remedy. It returns nil for any other output. The remedy is part of the error, because
