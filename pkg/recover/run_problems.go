@@ -34,13 +34,13 @@ func (p Problem) kind() string {
 	switch {
 	case p.Kind != "":
 		return p.Kind
-	case strings.HasPrefix(p.Reason, nodeDown):
+	case strings.HasPrefix(p.Reason, "Docker lists this manager as down"):
 		return problemNodeDown
-	case strings.HasPrefix(p.Reason, noOverlay):
+	case strings.HasPrefix(p.Reason, "Overlay networks do not work on this node"):
 		return problemNoOverlay
-	case p.Reason == oldAddresses:
+	case strings.HasPrefix(p.Reason, "The node has not connected to the managers at their new addresses"):
 		return problemOldAddresses
-	case strings.HasPrefix(p.Reason, outsideGossip):
+	case strings.HasPrefix(p.Reason, "The node is outside the managers' gossip"):
 		return problemOutsideGossip
 	}
 	return ""
