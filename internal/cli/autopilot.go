@@ -83,8 +83,8 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 	fmt.Fprintf(w, "\nlast checked %s ago:\n", age(s.At))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
-		if rest, ok := strings.CutPrefix(m.State, "fit"); ok { // JSON keeps the released value
-			m.State = "eligible" + rest
+		if m.Role == membership.RoleSpare && m.Eligible { // JSON keeps the released value
+			m.State = strings.Replace(m.State, "fit", "eligible", 1)
 		}
 		t.Row(sanitize.Text(m.Hostname), m.Role, sanitize.Text(cmp.Or(m.Zone, "-")), sanitize.Text(m.State))
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -211,10 +210,11 @@ func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {
 
 func quorumText(seen health.Result) string {
 	v := seen.Verdict
-	text := v.Describe() + stopText(seen.Quorum)
+	text := v.Describe()
 	if causes := seen.Quorum.Causes; len(causes) > 0 && !slices.ContainsFunc(v.Findings, func(f quorum.Finding) bool { return f.Status >= v.Status }) {
-		text = strings.Replace(text, ": ", ": "+sanitize.Text(causes[0].Text)+"\n  ", 1) // the cause alone has raised the status
+		text = v.DescribeCause(causes[0].Text) // the cause alone has raised the status
 	}
+	text += stopText(seen.Quorum)
 	if name := cmp.Or(cause.Runbook(seen.Quorum.Causes), seen.Verdict.Runbook()); name != "" {
 		text += fmt.Sprintf("what to do: swarmdr runbook %s\n", name)
 	}
@@ -249,7 +249,7 @@ func printCritical(s *terminal.Streams, format string, d health.DiagnosedError) 
 	case "json":
 		err = terminal.WriteJSON(s.Out, map[string]any{"status": d.Status(), "error": d.Error(), "causes": d.Causes})
 	case "nagios":
-		_, err = fmt.Fprintln(s.Out, strings.Replace(nagiosFailed(d), "UNKNOWN", "CRITICAL", 1))
+		_, err = fmt.Fprintln(s.Out, nagiosError("CRITICAL", d))
 	default:
 		verdict := s.Screen.Field(d.Status().String(), terminal.LabelWidth, terminal.Bad, "This manager has lost its swarm.")
 		_, err = fmt.Fprint(s.Out, verdict, "\n", status.CausesText(s.Screen, d.Causes))

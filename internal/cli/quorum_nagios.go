@@ -26,8 +26,10 @@ func nagiosLine(seen health.Result) string {
 	return fmt.Sprintf("QUORUM %s - %s | %s", strings.ToUpper(v.Status.String()), replaceBars(strings.Join(text, "; ")), strings.Join(perfdata(seen), " "))
 }
 
-func nagiosFailed(err error) string {
-	return "QUORUM UNKNOWN - " + replaceBars(sanitize.Text(err.Error()))
+func nagiosFailed(err error) string { return nagiosError("UNKNOWN", err) }
+
+func nagiosError(status string, err error) string {
+	return "QUORUM " + status + " - " + replaceBars(sanitize.Text(err.Error()))
 }
 
 // replaceBars keeps the text from looking like performance data.

@@ -95,7 +95,7 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 	}
 	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
 	printFirstLogins(b, q.Open())
-	if strings.Contains(missing, " --worker ") {
+	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager }) {
 		b.paragraph("Remove --worker from the next command for each worker that still runs. Otherwise it is replaced, with older data.")
 	}
 	b.paragraph("To give each node a host, fill in the new addresses. This confirms that the old managers stay off:")

@@ -99,10 +99,11 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		if b == nil {
 			continue
 		}
-		text := fmt.Sprintf("Backed up %s on %s: %s, %s, method %s, in %s.", workload.ParseSubject(o.Service).Describe(), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.DescribeMethod(), units.Seconds(b.Finished.Sub(b.Started)))
+		verb := "Backed up"
 		if len(b.Suspect) > 0 {
-			text = strings.Replace(text, "Backed up", "Stored a suspect backup of", 1)
+			verb = "Stored a suspect backup of"
 		}
+		text := fmt.Sprintf("%s %s on %s: %s, %s, method %s, in %s.", verb, workload.ParseSubject(o.Service).Describe(), o.Hostname, b.Mounts(), units.Size(b.Bytes), b.DescribeMethod(), units.Seconds(b.Finished.Sub(b.Started)))
 		for _, d := range b.Excluded {
 			text += " It excludes " + d.String() + "."
 		}

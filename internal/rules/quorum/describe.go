@@ -23,9 +23,16 @@ import (
 //
 // The worst finding comes first; !! marks critical ones and - advice. The text is for people
 // and may change.
-func (d Verdict) Describe() string {
+func (d Verdict) Describe() string { return fmt.Sprintf("%s: %s", d.Status, d.details()) }
+
+// DescribeCause is Describe with a cause above the headline.
+func (d Verdict) DescribeCause(cause string) string {
+	return fmt.Sprintf("%s: %s\n  %s", d.Status, sanitize.Text(cause), d.details())
+}
+
+func (d Verdict) details() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s\n", d.Status, d.Headline())
+	fmt.Fprintln(&b, d.Headline())
 	if d.Headline() != d.Sentence() {
 		fmt.Fprintf(&b, "  %s\n", d.Sentence())
 	}
