@@ -20,7 +20,7 @@ func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
 		{[]ServiceResult{{Service: "db", Result: health.Failed}}, health.Failed, "0s"},
 		{nil, health.Failed, "0s"},
 		{[]ServiceResult{{Service: "db", Result: health.NotTested, Reason: "no image"}, {Service: "web", Result: health.Passed}}, health.Failed, "0s"},
-		{[]ServiceResult{{Service: "db", Result: health.NotTested, Reason: optedOut}}, health.NotTested, "0s"},
+		{[]ServiceResult{{Service: "db", Result: health.NotTested, isOptedOut: true}}, health.NotTested, "0s"},
 		{[]ServiceResult{{Service: "db", Result: health.Passed}}, health.Passed, "5s"},
 	} {
 		r := &Report{Format: FormatVersion, Begun: begin, Ended: begin.Add(time.Duration(i) * time.Second), Phases: []Phase{}, OK: true, Started: step.started}

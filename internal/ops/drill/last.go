@@ -139,7 +139,7 @@ func (r *Report) carryForward(local, h *host.Host, agent *health.Drill) {
 		if s.Result == health.Passed && s.BuiltInDump {
 			one.DumpLoadedAt = r.Ended
 		}
-		if s.Result != health.NotTested || s.Reason == optedOut { // only the operator can withdraw a failure
+		if s.Result != health.NotTested || s.isOptedOut { // only the operator can withdraw a failure
 			own.Services = append(own.Services, one)
 		}
 	}

@@ -64,6 +64,9 @@ type ServiceResult struct {
 	// Checked means that it has a check command.
 	Checked  bool     `json:"checked,omitempty"`
 	Cautions []string `json:"cautions,omitempty"`
+
+	// isOptedOut means that Result is health.NotTested because a label requests that.
+	isOptedOut bool
 }
 
 // subject is a service that the drill tries to start.
@@ -218,7 +221,8 @@ func (r *rehearsal) admit(ctx context.Context, s *subject) {
 	}
 	switch {
 	case s.policy.Skip && !isNamed:
-		s.end(health.NotTested, "%s", optedOut)
+		s.result.isOptedOut = s.result.Result == "" // an earlier result stays
+		s.end(health.NotTested, "it has the label %s=false", workload.DrillLabel)
 	case s.Job:
 		s.end(health.NotTested, "it is a job")
 	case s.Finished:
@@ -248,8 +252,6 @@ func (r *rehearsal) admit(ctx context.Context, s *subject) {
 		s.result.Reason = s.Unrequested
 	}
 }
-
-const optedOut = "it has the label " + workload.DrillLabel + "=false"
 
 // start creates the services that have data without a backup last, because they may use the data of the others.
 func (r *rehearsal) start(ctx context.Context, subjects []*subject) error {
