@@ -34,6 +34,8 @@ type Answer struct {
 	Verdict Verdict `json:"verdict"`
 	Seen    string  `json:"seen"`
 	Do      string  `json:"do,omitempty"`
+	// Workaround is set if a warning needs no action, and explains why. Do repeats it.
+	Workaround string `json:"-"`
 }
 
 // Report holds the results of Check in the order of the tests.
@@ -54,6 +56,11 @@ func (r *Report) OK(name, seen string) { r.add(name, CheckOK, seen, "") }
 
 // Warn adds a warning and its remedy.
 func (r *Report) Warn(name, seen, do string) { r.add(name, CheckWarn, seen, do) }
+
+// WarnHandled adds a warning that needs no action, because the store has a workaround.
+func (r *Report) WarnHandled(name, seen, workaround string) {
+	*r = append(*r, Answer{Name: name, Verdict: CheckWarn, Seen: seen, Do: "none: " + workaround, Workaround: workaround})
+}
 
 // Fail adds a fault that makes the store unsuitable for backups, and its remedy.
 func (r *Report) Fail(name, seen, do string) { r.add(name, CheckFail, seen, do) }

@@ -123,7 +123,8 @@ func (e *editor) besideConfig(name string) string {
 	return filepath.Join(filepath.Dir(e.ConfigPath), name)
 }
 
-// workerStores is the comment on stores whose credentials may be too limited for a manager.
+// workerStores is the comment on stores whose credentials may be too limited for a manager. The files of
+// earlier releases have no other marker, so this text must not change.
 const workerStores = "# For this worker. After a promotion, `swarmdr setup` takes the managers' stores instead."
 
 // markWorkerStores does not mark a spare's configuration that is already suitable for a manager.

@@ -261,12 +261,12 @@ func (r *run) tryStore(ctx context.Context, store snapshot.Store) error {
 	return nil
 }
 
-// storeNotes returns each warning once. A remedy that begins with "none: " explains why nothing needs to be done.
+// storeNotes returns each warning once.
 func storeNotes(report snapshot.Report) (notes []string) {
 	for _, a := range report {
 		note := a.Seen + ": " + a.Do
-		if reason, isHandled := strings.CutPrefix(a.Do, "none: "); isHandled {
-			note = a.Seen + ". No action is needed: " + reason
+		if a.Workaround != "" {
+			note = a.Seen + ". No action is needed: " + a.Workaround
 		}
 		if a.Verdict == snapshot.CheckWarn && !slices.Contains(notes, note) {
 			notes = append(notes, note)

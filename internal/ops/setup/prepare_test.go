@@ -9,8 +9,8 @@ import (
 
 func TestStoreNotes(t *testing.T) {
 	var report snapshot.Report
-	report.Warn("small", "the server ignores If-None-Match", "none: swarmdr checks the name")
-	report.Warn("multipart", "the server ignores If-None-Match", "none: swarmdr checks the name")
+	report.WarnHandled("small", "the server ignores If-None-Match", "swarmdr checks the name")
+	report.WarnHandled("multipart", "the server ignores If-None-Match", "swarmdr checks the name")
 	report.Warn("disk", "the directory is in memory", "use a disk")
 	want := []string{
 		"the server ignores If-None-Match. No action is needed: swarmdr checks the name",

@@ -31,7 +31,7 @@ func (c *check) listings() bool {
 		unsorted = unsorted || reader.order.unsorted.Load()
 	}
 	if unsorted {
-		c.r.Warn("listing", "the server does not list names in order", "none: swarmdr reads whole listings and sorts them, which is slow with many deltas")
+		c.r.WarnHandled("listing", "the server does not list names in order", "swarmdr reads whole listings and sorts them, which is slow with many deltas")
 	} else {
 		c.r.OK("listing", "names are listed in order, across pages and from the middle")
 	}

@@ -28,9 +28,9 @@ func (c *check) checksum() bool {
 	case !c.s.checksums():
 		c.r.Warn("checksum", "switched off", "remove the store's checksum setting, so that swarmdr detects what the server accepts")
 	case f.Single.NoChecksum:
-		c.r.Warn("checksum", "the server rejects SHA-256", "none: "+withoutChecksum)
+		c.r.WarnHandled("checksum", "the server rejects SHA-256", withoutChecksum)
 	case f.Multipart.NoChecksum:
-		c.r.Warn("checksum", "the server rejects SHA-256 on the parts of an upload", "none: "+withoutChecksum)
+		c.r.WarnHandled("checksum", "the server rejects SHA-256 on the parts of an upload", withoutChecksum)
 	default:
 		c.wrongChecksum()
 	}
@@ -47,7 +47,7 @@ func (c *check) wrongChecksum() {
 	}
 	switch {
 	case err == nil:
-		c.r.Warn("checksum", "the server accepted a body with a wrong checksum", "none: each backup is read back and compared")
+		c.r.WarnHandled("checksum", "the server accepted a body with a wrong checksum", "each backup is read back and compared")
 	case u.id == "" || status(err) == 0:
 		c.r.Fail("checksum", plain(err).Error(), c.s.remedy(err, "multipart uploads"))
 	default:
@@ -70,9 +70,9 @@ func (c *check) condition(name string, found condition) {
 	case enforced:
 		c.r.OK(name, "If-None-Match rejects a name that already exists")
 	case rejected:
-		c.r.Warn(name, "the server rejects If-None-Match", "none: "+withoutCondition)
+		c.r.WarnHandled(name, "the server rejects If-None-Match", withoutCondition)
 	default:
-		c.r.Warn(name, "the server ignores If-None-Match", "none: "+withoutCondition)
+		c.r.WarnHandled(name, "the server ignores If-None-Match", withoutCondition)
 	}
 }
 
