@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode"
@@ -20,8 +21,11 @@ const (
 // nothing else changed. before is the object before the change, the zero Object if unknown. The text
 // is one line of printable characters without secrets.
 func Describe(before Object, a Action) string {
-	return printable(subject(before, a.Object) + ": " + describeAction(before, a))
+	return printable(subject(before, a.Object) + ": " + cmp.Or(describeAction(before, a), "touched"))
 }
+
+// IsChurn reports whether an action changes only what [Describe] omits.
+func IsChurn(before Object, a Action) bool { return describeAction(before, a) == "" }
 
 // Describe is [Describe] with the object in the state as before.
 func (st *State) Describe(a Action) string {
@@ -43,6 +47,7 @@ func subject(before, after Object) string {
 	return string(after.Kind)
 }
 
+// describeAction returns "" for an update that changed only churn.
 func describeAction(before Object, a Action) string {
 	at := rank(a.Object.Kind)
 	switch {
@@ -54,15 +59,12 @@ func describeAction(before Object, a Action) string {
 		return "updated" + summary(a.Object)
 	}
 	if a.Object.Kind == KindTask {
-		if text := compare(at, progressFields(before.raw), before, a); text != touched {
+		if text := compare(at, progressFields(before.raw), before, a); text != "" {
 			return text
 		}
 	}
 	return compare(at, nil, before, a)
 }
-
-// touched describes an update that changed only churn.
-const touched = "touched"
 
 func compare(at int, fields wire.Fields, before Object, a Action) string {
 	changes, err := kinds[at].shape().ChangesIn(fields, before.raw, a.Object.raw, false)
@@ -84,6 +86,8 @@ type describer struct {
 	known, other []string
 	more         int
 	seen         map[string]bool
+	// hasState means that a phrase describes the new state of a task.
+	hasState bool
 }
 
 func (d *describer) add(c *wire.Change) {
@@ -146,9 +150,6 @@ func (d *describer) phrase(path string, c *wire.Change) (phrase string, known bo
 // sentence puts the special phrases first.
 func (d *describer) sentence() string {
 	all := append(d.known, d.other...)
-	if len(all) == 0 {
-		return touched
-	}
 	shown := min(len(all), maxPhrases)
 	if more := len(all) - shown + d.more; more == 1 {
 		all = append(all[:shown], "and 1 more field")

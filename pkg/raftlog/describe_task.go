@@ -35,6 +35,7 @@ func progressFields(before []byte) wire.Fields {
 func (d *describer) taskPhrase(path string, c *wire.Change) (phrase string, known bool) {
 	switch path {
 	case "status.state":
+		d.hasState = true
 		return enumArrow(c, "new") + inParentheses(wire.Bytes(d.after, taskStatus, statusErr)), true
 	case "desiredState":
 		return "wanted " + enumArrow(c, "new"), true
@@ -63,14 +64,8 @@ func (d *describer) taskPhrase(path string, c *wire.Change) (phrase string, know
 
 // taskError returns "" if the phrase about the state already has the error.
 func (d *describer) taskError(c *wire.Change) string {
-	reason := inParentheses(wire.Bytes(d.after, taskStatus, statusErr))
-	for _, phrase := range d.known {
-		if reason != "" && strings.HasSuffix(phrase, reason) {
-			return ""
-		}
-	}
-	if c.After == "" {
+	if d.hasState || c.After == "" {
 		return ""
 	}
-	return "error" + reason
+	return "error" + inParentheses(wire.Bytes(d.after, taskStatus, statusErr))
 }

@@ -46,16 +46,25 @@ func RecentChanges(ctx context.Context, log *raftlog.Log) ([]Change, error) {
 
 type changesPrinter struct{ all []Change }
 
-func (p *changesPrinter) header() error                  { return nil }
-func (p *changesPrinter) prepare(*entry) error           { return nil }
-func (p *changesPrinter) describe(*entry, *replay) error { return nil }
+func (p *changesPrinter) header() error        { return nil }
+func (p *changesPrinter) prepare(*entry) error { return nil }
+
+// describe blanks the sentences about churn and about swarmdr's own objects.
+func (p *changesPrinter) describe(e *entry, r *replay) error {
+	for n, i := range e.passed {
+		a := e.Actions[i]
+		if strings.HasPrefix(a.Object.Name, ownPrefix) || raftlog.IsChurn(r.previous(&e.Entry, i), a) {
+			e.what[n] = ""
+		}
+	}
+	return nil
+}
 
 func (p *changesPrinter) print(e *entry) error {
-	for n, what := range e.what {
-		if strings.HasSuffix(what, ": touched") || (len(e.passed) > 0 && strings.HasPrefix(e.Actions[e.passed[n]].Object.Name, ownPrefix)) {
-			continue
+	for _, what := range e.what {
+		if what != "" {
+			p.all = append(p.all, Change{Index: e.Index, At: e.time, Text: what})
 		}
-		p.all = append(p.all, Change{Index: e.Index, At: e.time, Text: what})
 	}
 	p.all = p.all[max(0, len(p.all)-maxChanges):]
 	return nil
