@@ -11,7 +11,7 @@ func (l *Lab) CgroupPrefix() string { return l.cgroupPrefix() }
 func MountsBelow(dir string) (points []string, err error) {
 	mounts, err := mountsBelow(dir)
 	for _, m := range mounts {
-		points = append(points, m.point)
+		points = append(points, m.Mountpoint)
 	}
 	return points, err
 }

@@ -194,8 +194,8 @@ func (l *Lab) netNamespaces() []nsID {
 	}
 	var ids []nsID
 	for _, m := range mounts {
-		if m.fsType == "nsfs" {
-			ids = append(ids, namespaceID(m.point))
+		if m.FSType == "nsfs" {
+			ids = append(ids, namespaceID(m.Mountpoint))
 		}
 	}
 	return ids

@@ -2,10 +2,14 @@
 package mounts
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // Mount is a line of mountinfo, see proc_pid_mountinfo(5). It shows the directory Root of a file system at Point.
@@ -22,6 +26,7 @@ type Table []Mount
 
 // Read returns the mounts of this process, or none if the kernel's table cannot be read.
 func Read() Table {
+	// mountinfo.GetMounts reads the table of the calling thread, which may have its own mount namespace.
 	text, _ := os.ReadFile("/proc/self/mountinfo")
 	return Parse(string(text))
 }
@@ -29,13 +34,14 @@ func Read() Table {
 // Unescape decodes a path in the kernel's tables.
 var Unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 
-// Parse skips malformed lines.
-func Parse(mountinfo string) (all Table) {
-	for line := range strings.Lines(mountinfo) {
-		first, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
-		if a, b := strings.Split(first, " "), strings.Split(rest, " "); len(a) > 4 && len(b) > 1 {
-			all = append(all, Mount{a[0], a[1], a[2], Unescape(a[3]), Unescape(a[4]), b[0], Unescape(b[1]), b[len(b)-1], ""})
-		}
+// Parse returns no mounts for a malformed table.
+func Parse(text string) (all Table) {
+	lines, _ := mountinfo.GetMountsFromReader(strings.NewReader(text), nil)
+	for _, m := range lines {
+		all = append(all, Mount{
+			ID: strconv.Itoa(m.ID), Parent: strconv.Itoa(m.Parent), Device: fmt.Sprintf("%d:%d", m.Major, m.Minor),
+			Root: m.Root, Point: m.Mountpoint, Kind: m.FSType, Source: m.Source, Options: m.VFSOptions,
+		})
 	}
 	return all
 }
