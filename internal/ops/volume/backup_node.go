@@ -193,6 +193,9 @@ func (r *backupRun) verify(ctx context.Context, n workload.Node, jobs []*job) (n
 	result, err := r.call(ctx, n, request, func(text string) { r.Progress(n.Name() + ": " + text) })
 	if len(result.Damage) > 0 {
 		err = damageError(strings.Join(result.Damage, "; "))
+		if result.IndexDamaged {
+			err = restic.IndexError{Err: err}
+		}
 	}
 	return result, err
 }
@@ -201,7 +204,3 @@ type damageError string
 
 func (e damageError) Error() string { return string(e) }
 func (damageError) Unwrap() error   { return restic.ErrDamaged }
-
-func (e damageError) Is(target error) bool {
-	return target == restic.ErrIndexDamaged && restic.IsAboutIndex(string(e))
-}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"strings"
 )
 
 // ErrDamaged means that a repository has lost an object, or has one with wrong contents.
@@ -13,8 +14,14 @@ var ErrDamaged = errors.New("the repository is damaged")
 // ErrIndexDamaged accompanies ErrDamaged if the packs may be intact, so that RebuildIndex can help.
 var ErrIndexDamaged = errors.New("the index of the repository is damaged")
 
-// IsAboutIndex recognizes that case in the text of an ErrDamaged, which is all that nodes report and markers keep.
-var IsAboutIndex = regexp.MustCompile(`restic reports "not (be )?found in|/index/[0-9a-f]{64} do not match`).MatchString
+// IndexError adds ErrIndexDamaged to an ErrDamaged, and keeps its text.
+type IndexError struct{ Err error }
+
+func (e IndexError) Error() string   { return e.Err.Error() }
+func (e IndexError) Unwrap() []error { return []error{e.Err, ErrIndexDamaged} }
+
+// IsLegacyIndexError recognizes that case in the results and markers of earlier releases, which have only the text.
+var IsLegacyIndexError = regexp.MustCompile(`restic reports "not (be )?found in|/index/[0-9a-f]{64} do not match`).MatchString
 
 // RebuildIndex makes the index match one listing of the packs. It deletes no pack, so it can be repeated.
 func (r *Repository) RebuildIndex(ctx context.Context) error {
@@ -41,6 +48,9 @@ var (
 	contentsComplaint = regexp.MustCompile(`(?i)not (be )?found in (the )?(index|repository)|` +
 		`ciphertext verification failed|nonce is invalid|invalid data returned|hash does not match|wrong password or no key`)
 )
+
+// IsAboutIndex reports whether Contents is about a blob that the index lacks.
+func (c *Complaints) IsAboutIndex() bool { return strings.Contains(c.Contents, "found in") }
 
 func (c *Complaints) add(line []byte) {
 	pack := packComplaint.FindSubmatch(line)

@@ -57,10 +57,17 @@ func CurrentRepository(ctx context.Context, s snapshot.Store, first string) (cur
 	}
 }
 
+// indexDamageLine ends the marker of a restic.ErrIndexDamaged.
+const indexDamageLine = "damage=index\n"
+
 // MarkDamaged makes the node begin another repository, because restic would keep referring to the
 // data that is lost.
 func MarkDamaged(ctx context.Context, s snapshot.Store, repository string, cause error) error {
-	err := s.Put(ctx, repository+damagedMarker, func(w io.Writer) error { _, err := fmt.Fprintln(w, cause); return err })
+	text := fmt.Sprintln(cause)
+	if errors.Is(cause, restic.ErrIndexDamaged) {
+		text += indexDamageLine
+	}
+	err := s.Put(ctx, repository+damagedMarker, func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
 	if err != nil && !errors.Is(err, snapshot.ErrExist) {
 		return storeio.Error(s, err)
 	}
@@ -93,7 +100,8 @@ func isRepairable(ctx context.Context, s snapshot.Store, repository string) bool
 	}
 	top, _ := list(ctx, s, repository+configObject) // errors only change the advice
 	cause, _ := storeio.Get(ctx, s, repository+damagedMarker, maxObject)
-	return top[repository+configObject] > 0 && restic.IsAboutIndex(string(cause))
+	isIndex := strings.HasSuffix(string(cause), indexDamageLine) || restic.IsLegacyIndexError(string(cause))
+	return top[repository+configObject] > 0 && isIndex
 }
 
 // list returns the sizes of the objects by name.

@@ -25,6 +25,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -180,9 +181,11 @@ type Result struct {
 	Key        string `json:"key,omitempty"`
 	Copies     []Copy `json:"copies,omitempty"`
 	// Verified are the repositories that have passed Verify, and Damage describes those that it has marked.
-	Verified []Location        `json:"verified,omitempty"`
-	Damage   []string          `json:"damage,omitempty"`
-	Commands map[string]string `json:"commands,omitempty"`
+	Verified []Location `json:"verified,omitempty"`
+	Damage   []string   `json:"damage,omitempty"`
+	// IndexDamaged means that Damage has a restic.ErrIndexDamaged.
+	IndexDamaged bool              `json:"index_damaged,omitempty"`
+	Commands     map[string]string `json:"commands,omitempty"`
 	// Settings are what a replacement of this node needs, encrypted with the password of the repository.
 	Settings string `json:"settings,omitempty"`
 	// Version and Obstacles are the result of Inspect.
@@ -314,6 +317,7 @@ func ParseResult(data []byte) (r Result, err error) {
 		return r, fmt.Errorf("read the result: %w", err)
 	}
 	r.CommandOutput = cmp.Or(r.CommandOutput, earlier)
+	r.IndexDamaged = r.IndexDamaged || slices.ContainsFunc(r.Damage, restic.IsLegacyIndexError)
 	if r.Err() != nil && (r.CommandOutput != "" || r.CommandCode != 0) {
 		return r, commandError{r.Err(), engine.ExitError{Code: r.CommandCode, Output: r.CommandOutput}}
 	}

@@ -38,7 +38,11 @@ func (w *worker) checkRepository(ctx context.Context, r *repository) error {
 	case complaints.Contents == "":
 		return errors.Join(r.confirmPacks(ctx, complaints), failure)
 	case !complaints.Retried: // restic has read everything from the store, which has answered each request
-		return fmt.Errorf("%w: restic reports %q", restic.ErrDamaged, complaints.Contents)
+		err := fmt.Errorf("%w: restic reports %q", restic.ErrDamaged, complaints.Contents)
+		if complaints.IsAboutIndex() {
+			return restic.IndexError{Err: err}
+		}
+		return err
 	}
 	// restic also repeats a request whose answer is damaged.
 	return errors.Join(r.confirmHashes(ctx), failure)
@@ -129,8 +133,12 @@ func (r *repository) objects(ctx context.Context, prefix string) (names []string
 // checkHash verifies the hash of an object. It accepts a missing object, because a paused copy may remove its first
 // pass meanwhile. restic reports a missing pack.
 func (r *repository) checkHash(ctx context.Context, name string) error {
-	if err := volumes.CopyObject(ctx, io.Discard, r.store, name); !errors.Is(err, snapshot.ErrNotExist) {
-		return err
+	err := volumes.CopyObject(ctx, io.Discard, r.store, name)
+	switch {
+	case errors.Is(err, snapshot.ErrNotExist):
+		return nil
+	case errors.Is(err, restic.ErrDamaged) && strings.HasPrefix(name, r.Path+indexDir):
+		return restic.IndexError{Err: err}
 	}
-	return nil
+	return err
 }

@@ -26,6 +26,7 @@ func (w *worker) verify(ctx context.Context) error {
 		err := w.verifyRepository(ctx, r)
 		if errors.Is(err, restic.ErrDamaged) {
 			w.result.Damage = append(w.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), err))
+			w.result.IndexDamaged = w.result.IndexDamaged || errors.Is(err, restic.ErrIndexDamaged)
 			return volumes.MarkDamaged(ctx, r.store, r.Path, err)
 		}
 		if err == nil {
