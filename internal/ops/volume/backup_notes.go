@@ -110,7 +110,7 @@ func (r *backupRun) removed() map[string]time.Time {
 func (r *backupRun) outside(earlier []string, surveys map[string]*survey) (all []string) {
 	for _, n := range r.nodes {
 		v := surveys[n.ID]
-		suffix := " on " + n.Name()
+		suffix := " on " + n.Name() // managers of all releases store and read this format
 		for _, old := range earlier {
 			if strings.HasSuffix(old, suffix) && (!v.asked || v.err != nil) {
 				all = append(all, old)

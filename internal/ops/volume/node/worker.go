@@ -139,7 +139,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	return do(ctx)
 }
 
-// IsUnknownOp reports whether a node of an earlier release has refused an operation.
+// IsUnknownOp reports whether a node of an earlier release has refused an operation. It sends no code for that.
 func IsUnknownOp(err error) bool { return strings.HasPrefix(errlist.Text(err), "unknown operation ") }
 
 // The locks in the state directory. Only a prune and a repair need the repositories for themselves.
