@@ -2,10 +2,10 @@ package volume
 
 import (
 	"fmt"
-	"regexp"
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -17,8 +17,6 @@ const (
 	// stepOverhead is the download that takes about as long as a step without data, in bytes.
 	stepOverhead = 50e6
 )
-
-var isRoutineStep = regexp.MustCompile(`^(holding the service$|loading |restoring |moving .* into place$)`).MatchString
 
 // batchProgress reports how far the batches of a recovery are. It may be used concurrently.
 type batchProgress struct {
@@ -55,12 +53,21 @@ func newBatchProgress(all []*batch, report func(string)) *batchProgress {
 func (p *batchProgress) begin(b *batch) {
 	begun := time.Now()
 	for _, step := range b.steps() {
-		report := step.report
-		step.report = func(text string) {
-			if p.total.services <= maxDetailed || time.Since(begun) >= slowBatch || !isRoutineStep(text) {
-				report(text)
-			}
-		}
+		step.isQuiet = func() bool { return p.total.services > maxDetailed && time.Since(begun) < slowBatch }
+	}
+}
+
+func (s *Step) reportRoutine(text string) {
+	if s.isQuiet == nil || !s.isQuiet() {
+		s.report(text)
+	}
+}
+
+func (s *Step) reportFromNode(text string) {
+	if node.IsRoutineStep(text) {
+		s.reportRoutine(text)
+	} else {
+		s.report(text)
 	}
 }
 

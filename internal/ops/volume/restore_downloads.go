@@ -66,7 +66,7 @@ func (r *restorer) ask(ctx context.Context, step *Step, dl *download, op node.Op
 	try := func() error {
 		request := dl.request
 		request.Op = op
-		result, err = r.call(ctx, step.node, request, step.report)
+		result, err = r.call(ctx, step.node, request, step.reportFromNode)
 		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		return err
 	}

@@ -151,7 +151,7 @@ func (e *execution) editHeld(ctx context.Context, id string, edit func(*workload
 // begin records all steps of a service in one update, so that an interrupted restore leaves out none of their nodes.
 func (e *execution) begin(ctx context.Context, steps []*Step) (err error) {
 	for _, step := range steps {
-		step.report("holding the service")
+		step.reportRoutine("holding the service")
 		step.label, err = e.hold(ctx, step.service, step.home, func(s *workload.Service) {
 			for _, step := range steps {
 				s.AwaitData(step.home)

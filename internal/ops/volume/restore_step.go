@@ -69,6 +69,8 @@ type Step struct {
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)
+	// isQuiet reports whether routine progress is left out at the moment. It may be nil.
+	isQuiet func() bool
 
 	stepPreparation
 	stepExecution

@@ -97,7 +97,7 @@ func (w *worker) loadImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.reportProgress(r, "loading image "+tag)
+	w.reportProgress(r, stepLoading+"image "+tag)
 	var id string
 	err = w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
 		return imagearchive.Pipe(

@@ -333,7 +333,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		}
 		return t.setOwner()
 	}
-	w.step("moving %s into place", t.Data)
+	w.step(stepMoving+"%s"+stepIntoPlace, t.Data)
 	return t.moveIntoPlace()
 }
 

@@ -26,7 +26,7 @@ func (w *worker) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.reportProgress(r, "loading the dump into "+task.Name)
+	w.reportProgress(r, stepLoading+"the dump into "+task.Name)
 	return w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
 		if err := w.exec(ctx, task.ID, w.Command, in, nil); err != nil {
 			return fmt.Errorf("load the dump into %s: %w", task.Name, err)

@@ -212,7 +212,7 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	if t.isOnShare() {
 		r.MayLoseOwner = func(path string) bool { return !t.isContent(path) }
 	}
-	w.reportProgress(r, "restoring "+t.Data.String())
+	w.reportProgress(r, stepRestoring+t.Data.String())
 	return syncDuring(dir, func() error {
 		if err := restorePart(ctx, r, t.Part, dir); err != nil {
 			return err
