@@ -54,8 +54,8 @@ func testBlockedLibrary(w *world, nas nastest.NAS) {
 	w.write(local, photos)
 	w.mustRestore("db", RestoreOptions{KeepOld: true})
 	w.want(local, files{"app.db": sqlite})
-	if text := w.finding(quorum.CodeDataNode).Text; !strings.Contains(text, "on n1, the mount "+nas.Point+" does not answer") {
-		w.Errorf("status has the finding %q", text)
+	if f := w.finding(quorum.CodeDataNode); !f.MountBlocked || !strings.Contains(f.Text, "on n1, the mount "+nas.Point+" does not answer") {
+		w.Errorf("status has the finding %+v", f)
 	}
 	w.switchOn(nas)
 	nas.SwitchOff()
@@ -71,6 +71,11 @@ func testBlockedStore(w *world, nas nastest.NAS) {
 	w.write(dir, newer)
 	nas.SwitchOff()
 	w.backUp("the mount " + nas.Point + " does not answer")
+	r := w.report()
+	r.Local.ClusterID = w.cluster
+	if err := r.AddSnapshots(w.Context(), w.host, ""); !r.SnapshotsBlocked || !r.Data.MountBlocked {
+		w.Errorf("the blocked mount is not recognized in %q and %q", err, r.Data.Error)
+	}
 	w.empty(dir)
 	w.mustRestore("app", RestoreOptions{})
 	w.want(dir, newer)
