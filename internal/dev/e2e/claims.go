@@ -30,6 +30,7 @@ func Claims() []Claim {
 		{"docs/data.md", "", "", "TestDataGuide"},
 		{"docs/drills.md", "", "", "TestDataGuide"},
 		{"docs/services.md", "", "", "TestDataGuide"},
+		{"docs/shares.md", "", "", "TestSharesGuide"},
 		{"docs/lab.md", "", "", "TestLabDocument"},
 		{"docs/kit.md", "", "", "TestKitOfExistingInstallation"},
 		{"docs/notifications.md", "", "", "TestOpeningCommands"},

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/nastest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -79,6 +80,25 @@ func TestDataGuide(t *testing.T) {
 	}
 	v.Succeed("m1", "cmp restored/uploads/invoice.pdf "+v.VolumeDir("m1", "shop_uploads")+"/invoice.pdf")
 	v.AwaitInTask("shop_db", `psql -U postgres -Atc 'SELECT count(*) FROM orders' app | grep -x 2000`)
+}
+
+// TestSharesGuide follows docs/shares.md after the README's setup. With -rewrite, it records the output that the page shows.
+func TestSharesGuide(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	const guideShare = "/mnt/nfs"
+	share := nastest.Start(t).Dir
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
+	v.Succeed("m1", "cd "+share+" && mkdir uploads && head -c 84000 /dev/urandom >uploads/invoice.pdf")
+	v.Succeed("m1", "docker service create --quiet --no-resolve-image --name shop_web --mount type=bind,dst=/uploads,src="+share+"/uploads "+lab.TaskImage)
+	v.BeforeSetup()
+	v.SetUp("m1", "--store", v.Store(), "--new-kit", v.Dir+"/kit.txt", "--volumes", "all")
+	v.Fails("volume policy --share "+share, "volume", "backup") // it saves only the image
+	for _, l := range e2e.ClaimedBy(t, "TestSharesGuide") {
+		out := v.Succeed("m1", strings.ReplaceAll(l.Line, guideShare, share))
+		wantScreen(t, l, strings.ReplaceAll(out, share, guideShare))
+	}
+	v.Must("volume", "restore", "shop_web", "--target", v.Dir+"/restored", "--kit", v.Dir+"/kit.txt")
+	v.Succeed("m1", "cmp restored/uploads/invoice.pdf "+share+"/uploads/invoice.pdf")
 }
 
 func deployShop(v *e2e.VolumeRig) {
