@@ -13,7 +13,8 @@ import (
 
 const screenMarker = "<!-- screen: "
 
-// quotedScreen matches a marker with the path of a golden file, and the block below it.
+// quotedScreen matches a marker with the path of a golden file, and the block below it. The suffix #before:LABEL
+// limits the quotation to the lines above that label.
 var quotedScreen = regexp.MustCompile("(?ms)^(" + screenMarker + "(\\S+) -->\n```text\n).*?^```$")
 
 // TestScreens checks that the output in the manual is what the tests of the commands have recorded.
@@ -34,7 +35,12 @@ func withCurrentScreens(t *testing.T, page string) string {
 	}
 	return quotedScreen.ReplaceAllStringFunc(text, func(block string) string {
 		found := quotedScreen.FindStringSubmatch(block)
-		return found[1] + strings.Trim(read(t, "../"+found[2]), "\n") + "\n```"
+		file, label, isExcerpt := strings.Cut(found[2], "#before:")
+		screen := read(t, "../"+file)
+		if isExcerpt {
+			screen, _, _ = strings.Cut(screen, "\n"+label+" ")
+		}
+		return found[1] + strings.Trim(screen, "\n") + "\n```"
 	})
 }
 
