@@ -15,9 +15,9 @@ import (
 // batch has the steps of services that start together, because they use the same data. It does not depend on another batch.
 type batch struct {
 	images, data []*Step
-	// bytes is the size of the download, and nodeIDs are the nodes on which it takes a turn.
-	bytes   int64
-	nodeIDs []string
+	// files and bytes describe the download, and nodeIDs are the nodes on which it takes a turn.
+	files, bytes int64
+	nodeIDs      []string
 	// isLast means that it begins after all others.
 	isLast bool
 }
@@ -93,7 +93,13 @@ func (r *recoveryRun) formBatches(images, data []*Step) (all []*batch) {
 // measure gives a batch its turn only where its data is, because its image may go to each node of the swarm.
 func (b *batch) measure() {
 	for _, step := range pending(b.steps()) {
-		b.bytes += step.source().Bytes
+		source := step.source()
+		b.bytes += source.Bytes
+		for _, p := range source.Parts {
+			if p.HasFiles() {
+				b.files += p.Files
+			}
+		}
 	}
 	steps := b.data
 	if len(steps) == 0 {

@@ -60,3 +60,14 @@ func TestRunInTurn(t *testing.T) {
 		}
 	})
 }
+
+func TestProgressCountsFiles(t *testing.T) {
+	all := []*batch{{data: []*Step{{Service: "db"}}, files: 10, bytes: 9e6}, {data: []*Step{{Service: "mail"}}, files: 200000, bytes: 1e6}}
+	var got string
+	p := newBatchProgress(all, func(text string) { got = text })
+	p.reported = time.Time{}
+	p.end(all[0])
+	if want := "1 of 2 services are restored (9.0 MB of 10.0 MB, and 10 of 200010 files)."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 const (
@@ -14,15 +15,12 @@ const (
 	// With more than maxDetailed services, only a slow batch reports its routine steps.
 	maxDetailed = 10
 	slowBatch   = 30 * time.Second
-	// stepOverhead is the download that takes about as long as a step without data, in bytes.
-	stepOverhead = 50e6
 )
 
 // batchProgress reports how far the batches of a recovery are. It may be used concurrently.
 type batchProgress struct {
 	report func(string)
 	total  workAmount
-	begun  time.Time
 
 	mutex           sync.Mutex
 	ended, restored workAmount
@@ -30,20 +28,18 @@ type batchProgress struct {
 }
 
 type workAmount struct {
-	services, steps int
-	bytes           int64
+	services     int
+	files, bytes int64
 }
 
 func (a *workAmount) add(b *batch) {
 	a.services += len(groupBy(b.steps(), serviceOf))
-	a.steps += len(b.steps())
+	a.files += b.files
 	a.bytes += b.bytes
 }
 
-func (a *workAmount) effort() float64 { return float64(a.bytes) + stepOverhead*float64(a.steps) }
-
 func newBatchProgress(all []*batch, report func(string)) *batchProgress {
-	p := &batchProgress{report: report, begun: time.Now(), reported: time.Now()}
+	p := &batchProgress{report: report, reported: time.Now()}
 	for _, b := range all {
 		p.total.add(b)
 	}
@@ -71,6 +67,7 @@ func (s *Step) reportFromNode(text string) {
 	}
 }
 
+// end gives no estimate, because the batches that are done say little about the time that small files or a dump will take.
 func (p *batchProgress) end(b *batch) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -79,12 +76,14 @@ func (p *batchProgress) end(b *batch) {
 		p.restored.add(b)
 	}
 	left := p.total.services - p.ended.services
-	rest := time.Duration(float64(time.Since(p.begun)) * (p.total.effort()/p.ended.effort() - 1))
-	precedesWait := left <= maxPerNode && rest > slowBatch
+	precedesWait := left <= maxPerNode && p.total.services > maxDetailed
 	if left == 0 || (time.Since(p.reported) < progressInterval && !precedesWait) {
 		return
 	}
 	p.reported = time.Now()
-	p.report(fmt.Sprintf("%d of %d services are restored (%s of %s). The rest takes about %s.",
-		p.restored.services, p.total.services, units.Size(p.restored.bytes), units.Size(p.total.bytes), units.DescribeAge(max(rest, time.Second))))
+	amount := units.Size(p.restored.bytes) + " of " + units.Size(p.total.bytes)
+	if p.total.files > 0 {
+		amount += fmt.Sprintf(", and %d of %s", p.restored.files, words.Count(p.total.files, "file", "files"))
+	}
+	p.report(fmt.Sprintf("%d of %d services are restored (%s).", p.restored.services, p.total.services, amount))
 }
