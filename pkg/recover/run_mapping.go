@@ -106,7 +106,12 @@ func (r *run) restoreData(ctx context.Context) error {
 	for _, h := range hosts {
 		nodeIDs[h.NodeID] = h.now.NodeID
 	}
-	problems, err := data.Restore(ctx, p, nodeIDs)
+	d, err := r.members().editor(ctx)
+	if err != nil {
+		return err
+	}
+	var problems []Problem
+	restartDuring(ctx, d, p.expectedTasks(), func() { problems, err = data.Restore(ctx, p, nodeIDs) })
 	if err != nil {
 		problems = append(problems, Problem{Node: p.Evidence.Hostname, Reason: p.describeFailedRestore(err)})
 	}

@@ -188,6 +188,17 @@ func (p *Plan) workerProblems(swarm workload.Swarm, excused []string) (problems 
 	return problems
 }
 
+// expectedTasks returns how many tasks each service should run after the recovery, by its ID.
+func (p *Plan) expectedTasks() map[string]int {
+	expected := maps.Collect(maps.All(p.Services.Running))
+	for _, g := range p.guards() {
+		if !g.Finished { // a task that is still pending at the release could start anywhere
+			expected[g.ServiceID] = allTasks
+		}
+	}
+	return expected
+}
+
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
 func (r *run) checkServices(ctx context.Context) error {
@@ -198,12 +209,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err := r.startContainers(ctx); err != nil { // a service may need one, such as a registry
 		return err
 	}
-	before := maps.Collect(maps.All(r.plan().Services.Running))
-	for _, g := range r.plan().guards() {
-		if !g.Finished { // a task that is still pending at the release could start anywhere
-			before[g.ServiceID] = allTasks
-		}
-	}
+	before := r.plan().expectedTasks()
 	var excused []string
 	var workers []Problem
 	var nodes []workload.Node

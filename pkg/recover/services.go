@@ -356,34 +356,3 @@ func awaitServices(ctx context.Context, d ServiceEditor, wait serviceWait, expec
 	}
 	return model, short, data.RestoreUpdateSettings(ctx, d, model.Services())
 }
-
-// maxRestarts allows for a task that fails until its registry or its database is back.
-const maxRestarts = 3
-
-// restarter gives new tasks to services whose restart policy allows none, or whose slow start is over. It has their
-// state by ID.
-type restarter map[string]struct {
-	since time.Time
-	count int
-}
-
-// restart reports whether it has updated a service. Swarm needs a moment to create a task itself.
-func (all restarter) restart(ctx context.Context, d ServiceEditor, short []workload.Shortfall) (updated bool) {
-	for _, f := range short {
-		s := all[f.ServiceID]
-		switch {
-		case f.Replayed:
-			updated = d.EditService(ctx, f.ServiceID, (*workload.Service).EndSlowStart) == nil || updated // the next call tries again
-		case !f.Abandoned:
-			s.since = time.Time{}
-		case s.since.IsZero():
-			s.since = time.Now()
-		case s.count < maxRestarts && time.Since(s.since) > time.Duration(s.count+1)*steadyPeriod:
-			s.since = time.Time{}
-			s.count = s.count + 1
-			updated = d.EditService(ctx, f.ServiceID, func(s *workload.Service) { s.Restarts++ }) == nil || updated // the shortfall is reported otherwise
-		}
-		all[f.ServiceID] = s
-	}
-	return updated
-}
