@@ -20,9 +20,9 @@ import (
 const smallServices = 50
 
 // BenchmarkRecoverServices recovers one server with 50 services, each with an image and a volume of its own. It pairs this
-// tree with release 340655fe, and with a recovery that also has a volume of 5 GB.
+// tree with release 1fb436d2, and with a recovery that also has a volume of 5 GB.
 func BenchmarkRecoverServices(b *testing.B) {
-	release := labtest.BuildRelease(b, "340655fe")
+	release := labtest.BuildRelease(b, "1fb436d2")
 	v := newServicesBench(b)
 	small := v.backUpAll()
 	v.sh(`head -c 5000000000 /dev/urandom >"$data"/film`)
