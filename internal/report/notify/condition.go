@@ -167,8 +167,7 @@ func ended(r *health.Report, key string) (gone, known bool) {
 	if key == failingNodes && slices.ContainsFunc(r.Problems(), func(f quorum.Finding) bool { return f.Code == quorum.CodeDataFailed }) {
 		return false, false
 	}
-	if of, ok := strings.CutPrefix(key, critical); ok {
-		code, subject, _ := strings.Cut(of, " ")
+	if code, subject := splitKey(key); code != "" {
 		if code == quorum.CodeSnapshotBad {
 			return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
 		}

@@ -32,32 +32,6 @@ func (f finding) message(r *health.Report, c Condition) Message {
 	return m
 }
 
-func recoveryMessage(r *health.Report, key string, c Condition) Message {
-	text := "resolved: "
-	switch {
-	case strings.HasPrefix(key, failing):
-		text += "the schedule " + strings.TrimPrefix(key, failing) + " succeeds"
-	case strings.HasPrefix(key, missing):
-		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
-	case strings.HasPrefix(key, critical+quorum.CodeSwarmReplaced+" "):
-		text = "resolved: the new swarm was accepted, or the old swarm is back"
-	case strings.HasPrefix(key, critical+quorum.CodeHostReplaced+" "):
-		text += "the old " + strings.TrimPrefix(key, critical+quorum.CodeHostReplaced+" ") + " has left, has joined again, or was accepted"
-	case strings.HasPrefix(key, autopilotKey) && key != autopilotKey:
-		text = "no longer reported: " + strings.TrimPrefix(key, autopilotKey)
-	case key == lostQuorum:
-		text += r.Quorum.Sentence
-	default:
-		code, subject, _ := strings.Cut(strings.TrimPrefix(key, critical), " ")
-		text += "the finding " + code + " has cleared"
-		if subject != "" {
-			text += " for " + subject
-		}
-	}
-	lines := []string{text, fmt.Sprintf("It lasted from %s to %s. %s", formatTime(c.Since), formatTime(r.At), origin(r))}
-	return compose("swarmdr "+r.Local.Hostname+": "+text, lines)
-}
-
 // Test returns the message of `swarmdr notify test`.
 func Test(hostname string, at time.Time) Message {
 	text := "test: notifications work"

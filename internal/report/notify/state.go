@@ -39,6 +39,8 @@ type Condition struct {
 	Sender string `json:"sender,omitempty"`
 	// Silenced is when it last had a cause.
 	Silenced time.Time `json:"silenced,omitzero"`
+	// Unreachable names the managers that were unreachable while a finding with that code lasted.
+	Unreachable []string `json:"unreachable,omitempty"`
 }
 
 // clone copies s without Waiting. A condition whose message no target has received does not count as
@@ -162,6 +164,11 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Sender = ""
 	}
 	c.Seen = r.At
+	if f.code == quorum.CodeUnreachable {
+		names := slices.Concat(c.Unreachable, hostnames(managersWith(r, "unreachable")))
+		slices.Sort(names)
+		c.Unreachable = slices.Compact(names)
+	}
 	c.Warning = f.kind == Warning && (c.Warning || c.Notified.IsZero()) // an alarm stays one until its all-clear
 	if f.isSilenced {
 		c.Silenced = r.At
@@ -224,6 +231,9 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 	if !known || (notified && swarm && r.At.Sub(c.Seen) < resolveDelay) {
 		return nil
 	}
+	if notified && !gone && isHidden(r, key) {
+		return nil
+	}
 	isOwn := c.Sender == "" || (!hasPeer(r, c.Sender) && r.IsFirstAgent())
 	if notified && isOwn && peersOn(r, key).isActive {
 		return nil // it lasts on another manager
@@ -234,9 +244,9 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 		return nil // the agent that reported it also reports its end
 	}
 	if c.Warning {
-		return &event{key, Warning, recoveryMessage(r, key, c)}
+		return &event{key, Warning, allClear(r, key, c, now)}
 	}
-	return &event{key, Recovery, recoveryMessage(r, key, c)}
+	return &event{key, Recovery, allClear(r, key, c, now)}
 }
 
 func isOfSwarm(key string) bool {

@@ -88,10 +88,10 @@ func stopNAS(t *testing.T) {
 		"seq 6000 >"+localRows+" && refuses "+blocked+" timeout -s KILL 600 swarmdr volume backup local",
 		"swarmdr volume restore local --kit kit.txt --store file:///var/second --target copy && seq 6000 | cmp - $(find copy -name rows | grep . || echo none)",
 		"await 1500 grep "+blocked+" messages",
-		"! grep -i 'resolved.*store-error' messages && systemctl start nfs-server",
-		"await 900 grep -i 'resolved.*store-error' messages",
+		"! grep -i 'resolved.*stores can be read' messages && systemctl start nfs-server",
+		"await 900 grep -i 'resolved.*stores can be read' messages",
 		"await 300 swarmdr agent run hot", // its own retry may be running
-		"[ $(grep -vi resolved messages | grep -c /nfs/store) = 1 ] && [ $(grep -ci 'resolved.*store-error' messages) = 1 ]",
+		"[ $(grep -vi resolved messages | grep -c /nfs/store) = 1 ] && [ $(grep -ci 'resolved.*stores can be read' messages) = 1 ]",
 		"! grep -viE 'resolved|/nfs/store|disk is slow' messages", // the emulated disk is slow
 		"systemctl show --property NRestarts swarmdr | grep -x NRestarts=0")
 }

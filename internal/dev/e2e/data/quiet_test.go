@@ -260,7 +260,7 @@ func playStoreOutage(r *quietRig) {
 	r.wantMessages(1)
 	r.storeIsDown.Store(false)
 	r.awaitBackups(time.Now(), "files")
-	r.awaitMessages("resolved: the finding store-error has cleared", 1)
+	r.awaitMessages("resolved: the configured stores can be read again", 1)
 	time.Sleep(45 * time.Second)
 	r.wantMessages(2)
 }

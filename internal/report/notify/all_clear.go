@@ -1,0 +1,125 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// allClear is the message about a condition that has ended. remaining are the problems that have not.
+func allClear(r *health.Report, key string, c Condition, remaining []finding) Message {
+	text := "resolved: " + describeEnd(r, key, c)
+	if advice, ok := strings.CutPrefix(key, autopilotKey); ok && advice != "" {
+		text = "no longer reported: " + advice
+	}
+	lines := []string{text}
+	if len(remaining) > 0 {
+		lines = append(lines, "Other problems remain. "+runLine(r.Local.Hostname, statusCommand))
+	}
+	what := "It"
+	if code, _ := splitKey(key); code != "" {
+		what = "The finding " + code
+	}
+	lines = append(lines, fmt.Sprintf("%s lasted from %s to %s. %s", what, formatTime(c.Since), formatTime(r.At), origin(r)))
+	return compose("swarmdr "+r.Local.Hostname+": "+text, lines)
+}
+
+// splitKey returns empty strings for the keys of the schedules and the quorum.
+func splitKey(key string) (code, subject string) {
+	if rest, ok := strings.CutPrefix(key, critical); ok {
+		code, subject, _ = strings.Cut(rest, " ")
+	}
+	return code, subject
+}
+
+func describeEnd(r *health.Report, key string, c Condition) string {
+	code, subject := splitKey(key)
+	advice, isAdvice := findAdvice(r, code, subject)
+	switch {
+	case strings.HasPrefix(key, failing):
+		return "the schedule " + strings.TrimPrefix(key, failing) + " succeeds"
+	case strings.HasPrefix(key, missing):
+		return "the schedule " + strings.TrimPrefix(key, missing) + " ran"
+	case key == lostQuorum && r.Quorum.SingleManager:
+		return "the only manager is running again"
+	case key == lostQuorum:
+		return "the quorum is back"
+	case code == quorum.CodeUnreachable && len(c.Unreachable) > 0:
+		return describeReturn(r, c.Unreachable)
+	case code == quorum.CodeSingle && isAdvice, code == quorum.CodeNoMargin && r.Quorum.SingleManager:
+		return "the swarm is set up to have only one manager"
+	case isAdvice && code != quorum.CodeDynamic: // that advice is about another matter
+		return "no action is required any more, although " + advice.Problem()
+	case clearForManager[code] != "" && !isManager(r, subject):
+		return subject + " is no longer a manager"
+	}
+	text := clearForSwarm[code]
+	if subject != "" {
+		text = cmp.Or(clearForManager[code], clearForSubject[code], text)
+	}
+	if text == "" { // another release has saved the code
+		return "the finding " + strings.TrimSpace(code+" "+subject) + " is no longer reported"
+	}
+	return strings.ReplaceAll(text, "%s", subject)
+}
+
+func describeReturn(r *health.Report, managers []string) string {
+	var back, gone, parts []string
+	for _, name := range managers {
+		if isManager(r, name) {
+			back = append(back, name)
+		} else {
+			gone = append(gone, name)
+		}
+	}
+	if len(back) > 0 {
+		parts = append(parts, words.List(back)+words.Plural(len(back), " is", " are")+" reachable again")
+	}
+	if len(gone) > 0 {
+		parts = append(parts, words.List(gone)+words.Plural(len(gone), " is no longer a manager", " are no longer managers"))
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// isManager accepts a node ID too, which names a manager until its host name is known.
+func isManager(r *health.Report, name string) bool {
+	return slices.ContainsFunc(r.Quorum.Managers, func(m health.Member) bool { return m.Hostname == name || m.NodeID == name })
+}
+
+func findAdvice(r *health.Report, code, subject string) (quorum.Finding, bool) {
+	for _, f := range r.ProblemsToNotify() {
+		if f.Code == code && f.Subject == subject && f.Status == quorum.StatusOK {
+			return f, true
+		}
+	}
+	return quorum.Finding{}, false
+}
+
+// isHidden reports whether a finding may be absent only because of another problem, so that its all-clear would be wrong.
+func isHidden(r *health.Report, key string) bool {
+	code, subject := splitKey(key)
+	switch code {
+	case quorum.CodeUnreachable:
+		return len(managersWith(r, "reachable")) < len(r.Quorum.Managers)
+	case quorum.CodeNoMargin:
+		return r.Quorum.MayFail == 0 && !r.Quorum.SingleManager
+	case quorum.CodeLeader:
+		return !slices.ContainsFunc(r.Quorum.Managers, func(m health.Member) bool { return m.Leader })
+	case quorum.CodeStaleNode, quorum.CodeStale, quorum.CodeGossip, quorum.CodeRotation: // only the API shows these
+		return r.Quorum.Source == "log"
+	case quorum.CodeLocked, quorum.CodeDynamic, quorum.CodeLag, quorum.CodePort, quorum.CodeOneWay, quorum.CodeCut:
+		reach := managerNamed(r, subject).Reach
+		return reach == "unreachable" || reach == "unknown"
+	case quorum.CodeFsync: // an agent that has restarted does not know how long the disk has been slow
+		_, isSlow := findAdvice(r, code, subject)
+		return isSlow
+	case quorum.CodeOutdated:
+		return !hasSnapshotList(r)
+	}
+	return false
+}
