@@ -10,11 +10,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// explains extends Report.Explains to blocked mounts, and to the failing schedules, whose subject is their command here.
+// explains extends Report.Explains to the faults of dockerd, to blocked mounts, and to the failing schedules, whose subject is their command here.
 func explains(r *health.Report, cause, f finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
 	runs := func(command string) bool { return strings.HasPrefix(cause.subject+" ", command+" ") }
 	switch {
+	case cause.covers(r, f):
+		return true
 	case cause.code == quorum.CodeStore && f.code == quorum.CodeDataNode: // one NAS usually has both
 		return cause.isMountBlocked && f.isMountBlocked
 	case cause.code != quorum.CodeSchedule:

@@ -55,11 +55,11 @@ func findings(r *health.Report) []finding {
 	}
 	if isQuorumCritical(r) {
 		all = append(all, finding{
-			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: r.Quorum.Sentence, runbook: quorumRunbook(r),
-			code: quorum.CodeLost,
+			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: r.Quorum.Sentence + describeOutageCauses(r),
+			runbook: quorumRunbook(r), code: quorum.CodeLost,
 		})
 	}
-	for _, f := range r.ProblemsToNotify() {
+	for _, f := range coveredLast(r, r.ProblemsToNotify()) {
 		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
 			f.Text = words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down)
 		}

@@ -1,0 +1,66 @@
+package notify
+
+import (
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// A fault of dockerd is found twice: its host diagnoses it, and the check of the quorum sees a symptom. Only the more
+// urgent finding is sent.
+
+// symptoms has the code of the symptom for the runbook of a fault.
+var symptoms = map[string]string{
+	"disk-full":            quorum.CodeDisk,
+	"certificates-expired": quorum.CodeCertificate,
+	"new-addresses":        quorum.CodeDynamic,
+}
+
+// covers reports whether the alarm for f makes the one for other redundant.
+func (f finding) covers(r *health.Report, other finding) bool {
+	switch {
+	case f.key == lostQuorum:
+		return other.causesOutage(r)
+	case f.isSymptomOf(other):
+		return f.severity == quorum.StatusCritical
+	}
+	return other.isSymptomOf(f) && other.code == quorum.CodeDynamic // the only symptom that is never critical
+}
+
+func (f finding) isSymptomOf(fault finding) bool {
+	return fault.code == quorum.CodeCause && f.subject == fault.subject && f.code != "" && f.code == symptoms[fault.runbook]
+}
+
+// causesOutage reports whether f is a fault that alone leaves this host without a quorum. A critical fault keeps its own alarm.
+func (f finding) causesOutage(r *health.Report) bool {
+	if f.code != quorum.CodeCause || f.subject != r.Local.Hostname || f.severity == quorum.StatusCritical {
+		return false
+	}
+	isOnlyFailure := slices.Equal(hostnames(managersWith(r, "unreachable")), []string{f.subject})
+	return isOnlyFailure || symptoms[f.runbook] == quorum.CodeDynamic
+}
+
+// describeOutageCauses returns the texts of the faults that the alarm about the quorum covers.
+func describeOutageCauses(r *health.Report) (text string) {
+	for _, f := range r.Local.Causes {
+		if findingOf(f).causesOutage(r) {
+			text += "\n" + f.Text
+		}
+	}
+	return text
+}
+
+// coveredLast moves the faults with a critical symptom to the end. The faults of a host share one key, which the first one gets.
+func coveredLast(r *health.Report, problems []quorum.Finding) []quorum.Finding {
+	var first, last []quorum.Finding
+	for _, f := range problems {
+		coversIt := func(other quorum.Finding) bool { return findingOf(other).covers(r, findingOf(f)) }
+		if f.Code == quorum.CodeCause && slices.ContainsFunc(problems, coversIt) {
+			last = append(last, f)
+		} else {
+			first = append(first, f)
+		}
+	}
+	return append(first, last...)
+}

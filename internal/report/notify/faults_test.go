@@ -1,0 +1,48 @@
+package notify
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+func fault(host, runbook string) quorum.Finding {
+	return quorum.Finding{Code: quorum.CodeCause, Status: quorum.StatusWarning, Subject: host, Text: runbook, Runbook: runbook}
+}
+
+func TestOneAlarmForAFault(t *testing.T) {
+	symptom := func(code string, status quorum.Status) quorum.Finding {
+		return quorum.Finding{Code: code, Status: status, Subject: "m2", Text: code}
+	}
+	report := func(found ...quorum.Finding) *health.Report { return withM2("reachable", found...) }
+	noSpace := symptom(quorum.CodeDisk, quorum.StatusCritical)
+	full := fault("m2", "disk-full")
+	want := func(name string, got []string, titles ...string) {
+		if !slices.Equal(got, titles) {
+			t.Errorf("%s: got %q, want %q", name, got, titles)
+		}
+	}
+	const alarm, end = "critical: disk-low", "resolved: the disk of m2 has free space again"
+	want("full disk", titlesOf(report(noSpace, full), report()), alarm, end)
+	want("dockerd stays down", titlesOf(report(noSpace, full), report(full)), alarm, end, "warning: disk-full")
+	want("no inodes", titlesOf(report(full)), "warning: disk-full")
+	want("second fault", titlesOf(report(noSpace, full, fault("m2", "torn-wal"))), alarm, "warning: torn-wal")
+	want("second host", titlesOf(report(noSpace, fault("m1", "disk-full"))), alarm, "warning: disk-full")
+	want("certificate", titlesOf(report(symptom(quorum.CodeCertificate, quorum.StatusCritical), fault("m2", "certificates-expired"))), "critical: certificate-ends")
+	want("address", titlesOf(report(symptom(quorum.CodeDynamic, quorum.StatusWarning), fault("m2", "new-addresses"))), "warning: new-addresses")
+}
+
+func TestOutageAlarmNamesItsCause(t *testing.T) {
+	for reachOfM2, want := range map[string]int{"": 1, "unreachable": 2} {
+		r := withM2(reachOfM2, quorum.Finding{Code: quorum.CodeLost, Status: quorum.StatusCritical})
+		r.Quorum.Managers[0].Reach = "unreachable"
+		r.Local.Causes = []quorum.Finding{fault("m1", "engine-down")}
+		if got := alarmsOf(t, r, time.Hour); strings.Count(got, "Reported by") != want || !strings.Contains(got, "engine-down") {
+			t.Errorf("want %d alarms, and the fault:\n%s", want, got)
+		}
+	}
+}
