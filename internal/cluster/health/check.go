@@ -98,6 +98,8 @@ type Options struct {
 	Undelivered []string
 	// PageError is why the agent serves no status page.
 	PageError string
+	// FsyncSlowFor is the agent's Local.FsyncSlowFor, for a command that checks only once.
+	FsyncSlowFor time.Duration
 	// SingleManager means that one manager is intended. Cluster is the swarm that this host is expected to be in.
 	SingleManager bool
 	Cluster       host.ClusterRecord

@@ -25,6 +25,7 @@ func (f *survey) result(o Options) Result {
 	f.local.UnitDisabled = o.UnitDisabled
 	f.local.Undelivered = o.Undelivered
 	f.local.PageError = o.PageError
+	f.local.FsyncSlowFor = max(f.local.FsyncSlowFor, o.FsyncSlowFor)
 	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
@@ -148,7 +149,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 	f := &quorum.Facts{
 		Locked: l.State == "locked", Stopped: l.plannedOutage(), Held: l.Held,
 		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
-		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, CertificateNotBefore: l.CertificateNotBefore,
+		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, FsyncSlowFor: l.FsyncSlowFor, CertificateNotBefore: l.CertificateNotBefore,
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,

@@ -43,3 +43,13 @@ func TestSkewIsALowerBound(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFastCheckEndsASlowPeriod(t *testing.T) {
+	var p fsyncProbe
+	want := []time.Duration{0, time.Second, 0, 0, time.Second}
+	for i, isSlow := range []bool{true, true, false, true, true} {
+		if got := p.slowFor(isSlow, time.Unix(int64(i), 0)); got != want[i] {
+			t.Errorf("check %d: slow for %v, want %v", i, got, want[i])
+		}
+	}
+}

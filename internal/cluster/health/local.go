@@ -84,6 +84,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	local.setStatus(st, stErr, l.o.Status != nil)
 	local.UpSince = l.upSince(local.State == string(engine.StateActive) && !local.plannedOutage())
 	local.addError(fsyncErr)
+	local.FsyncSlowFor = l.fsync.slowFor(quorum.IsFsyncSlow(local.FsyncMin, local.Fsync), time.Now())
 	local.SignerUnlisted = l.o.SignerUnlisted != nil && l.o.SignerUnlisted()
 	local.At = time.Now()
 	return *local, nil

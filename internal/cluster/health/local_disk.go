@@ -100,9 +100,10 @@ const (
 
 // fsyncProbe times durable writes. It starts no new write while one hangs.
 type fsyncProbe struct {
-	mu      sync.Mutex
-	begin   time.Time
-	running chan timing // nil when none runs
+	mu        sync.Mutex
+	begin     time.Time
+	running   chan timing // nil when none runs
+	slowSince time.Time
 }
 
 type timing struct {
@@ -132,6 +133,20 @@ func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (fastest, slow
 		waited := time.Since(p.begin)
 		return waited, waited, nil
 	}
+}
+
+// slowFor records the result of a check, and returns how long all checks have been slow.
+func (p *fsyncProbe) slowFor(isSlow bool, now time.Time) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !isSlow {
+		p.slowSince = time.Time{}
+		return 0
+	}
+	if p.slowSince.IsZero() {
+		p.slowSince = now
+	}
+	return now.Sub(p.slowSince)
 }
 
 func sameDevice(dir, beside string) error {

@@ -197,6 +197,8 @@ type Local struct {
 	// Fsync and FsyncMin are the slowest and fastest of five synced 4 KiB writes.
 	Fsync    time.Duration `json:"fsync_ns"`
 	FsyncMin time.Duration `json:"fsync_least_ns"`
+	// FsyncSlowFor is how long every check has found the disk slow.
+	FsyncSlowFor time.Duration `json:"fsync_slow_for_ns,omitempty"`
 	// The validity of the node certificate, and the expiry of the CA.
 	CertificateNotBefore time.Time `json:"certificate_begins"`
 	CertificateNotAfter  time.Time `json:"certificate_ends"`

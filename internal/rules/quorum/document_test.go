@@ -102,7 +102,7 @@ func codeSections() []codeSection {
 			{CodeLocked, warning, "dockerd is waiting for the unlock key."},
 			{CodeHeld, warning, "The agent keeps dockerd stopped for a recovery on another manager."},
 			{CodeDisk, graded, f("Less than %s of disk space is left. Critical below %s.", units.DescribeSize(DiskWarn), units.DescribeSize(DiskCritical))},
-			{CodeFsync, graded, f("The fastest fsync takes %s or more, or the slowest %s or more. Critical if the fastest takes %[2]s or more.", units.Latency(FsyncWarn), units.Age(FsyncCritical))},
+			{CodeFsync, advice + ", " + graded, f("The fastest fsync takes %s or more, or the slowest %s or more. A warning once the agent has seen that for %s. Critical if the fastest takes %[2]s or more.", units.Latency(FsyncWarn), units.Age(FsyncCritical), units.DescribeAge(fsyncSpan))},
 			{CodeClock, graded, f("A manager's clock is off by %s or more. Critical from %s.", age(SkewWarn), age(SkewCritical))},
 			{CodeLag, graded, f("A manager's raft log is %d or more entries behind. Critical from %d.", LagWarn, LagCritical)},
 			{CodeChurn, graded, f("The leader has changed %d or more times within an hour. Critical from %d.", ChurnWarn, ChurnCritical)},

@@ -27,6 +27,8 @@ type Facts struct {
 	DiskFree, DiskSize int64  // bytes of the file system of the log
 	// The fastest and slowest of several synced writes beside the log.
 	FsyncMin, FsyncMax time.Duration
+	// FsyncSlowFor is how long every check has found the disk slow.
+	FsyncSlowFor time.Duration
 	// The validity of the node certificate, and the expiry of the CA.
 	CertificateNotBefore, CertificateNotAfter, RootNotAfter time.Time
 	// DynamicAddr means that the manager has no advertise address. Moved means that its host has lost

@@ -56,10 +56,25 @@ func findDisk(f *Findings, name string, h Facts) {
 	}
 	switch {
 	case h.FsyncMin >= FsyncWarn:
-		f.Add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))
+		f.Add(h.fsyncStatus(), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))
 	case h.FsyncMax >= FsyncCritical:
-		f.Add(StatusWarning, CodeFsync, name, "%s's disk is slow at times: one fsync took %s", name, units.Latency(h.FsyncMax))
+		f.Add(h.fsyncStatus(), CodeFsync, name, "%s's disk is slow at times: one fsync took %s", name, units.Latency(h.FsyncMax))
 	}
+}
+
+// IsFsyncSlow reports whether these times of synced writes are a finding.
+func IsFsyncSlow(fastest, slowest time.Duration) bool {
+	return fastest >= FsyncWarn || slowest >= FsyncCritical
+}
+
+func (h *Facts) fsyncStatus() Status {
+	switch {
+	case h.FsyncMin >= FsyncCritical:
+		return StatusCritical
+	case h.FsyncSlowFor >= fsyncSpan:
+		return StatusWarning
+	}
+	return StatusOK
 }
 
 // findCertificate prefers the manager's own report to the certificate on its port.

@@ -222,6 +222,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Index = uint64(number(t, value))
 	case "disk":
 		f.DiskFree, f.DiskSize = number(t, value), 1<<40
+	case "slow-for":
+		f.FsyncSlowFor = span(t, value)
 	case "fsync": // SHORTEST..LONGEST
 		fastest, worst, _ := strings.Cut(value, "..")
 		f.FsyncMin, f.FsyncMax = span(t, fastest), span(t, worst)

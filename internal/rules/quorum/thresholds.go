@@ -11,6 +11,8 @@ const (
 	// slowest is compared with FsyncCritical only.
 	FsyncWarn     = 10 * time.Millisecond
 	FsyncCritical = time.Second
+	// fsyncSpan is how long a disk must be slow for a warning. A backup or an image pull makes any disk slow for a while.
+	fsyncSpan = 5 * time.Minute
 
 	// DiskCritical is the disk space for the next log segment and the one that etcd preallocates,
 	// 64,000,000 bytes each. DiskWarn also leaves space for raft snapshots.
