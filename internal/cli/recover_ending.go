@@ -27,6 +27,8 @@ type runEnding struct {
 	At    time.Time `json:"at"`
 	Error string    `json:"error,omitempty"`
 	Hint  string    `json:"hint,omitempty"`
+	// ServicesDown means that the run has finished, and that its error is only about services.
+	ServicesDown bool `json:"services_down,omitempty"`
 }
 
 func endingPath(stateDir string) string { return filepath.Join(stateDir, "last-recovery-run.json") }
@@ -39,6 +41,7 @@ func recordEnding(s *terminal.Streams, stateDir, token string, result error) {
 	if result != nil {
 		e.Error = result.Error()
 		e.Hint = hint(result)
+		e.ServicesDown = errors.Is(result, recovery.ErrServicesDown)
 	}
 	data, err := json.Marshal(e)
 	if err == nil {
@@ -97,10 +100,11 @@ func printLatestRecovery(w io.Writer, screen terminal.Screen, stateDir string, u
 }
 
 // describeLatestRecovery places that text around the verdict of status. A success must not precede a new problem.
+// Nor must an error about services, because status shows their present state.
 func describeLatestRecovery(screen terminal.Screen, stateDir string, u *unfinishedRecovery) (above, below string) {
 	var b strings.Builder
 	printLatestRecovery(&b, screen, stateDir, u)
-	if e := readEnding(stateDir); b.Len() > 0 && u == nil && e != nil && e.Error == "" {
+	if e := readEnding(stateDir); b.Len() > 0 && u == nil && e != nil && (e.Error == "" || e.ServicesDown) {
 		return "", "\n" + strings.TrimSuffix(b.String(), "\n")
 	}
 	return b.String(), ""

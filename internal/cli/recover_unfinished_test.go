@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // The end of the input, as after a hangup, is no confirmation.
@@ -33,5 +34,15 @@ func TestEndingOfARunWithoutAJournal(t *testing.T) {
 	require.NoError(t, os.WriteFile(dir+"/recover.json", []byte(`{"undo": {"begun": "2999-01-01T00:00:00Z"}}`), 0o600))
 	if readEnding(dir) != nil {
 		t.Error("the ending is still shown after a rollback")
+	}
+}
+
+func TestOnlyAFailedRunPrecedesTheVerdict(t *testing.T) {
+	dir := t.TempDir()
+	for result, isAbove := range map[error]bool{nil: false, recovery.ErrServicesDown: false, io.EOF: true} {
+		recordEnding(&terminal.Streams{}, dir, "aaaaaaaaaa", result)
+		if above, below := describeLatestRecovery(terminal.Screen{}, dir, nil); (above != "") != isAbove || (below == "") != isAbove {
+			t.Errorf("%v: %q is above the verdict, and %q below", result, above, below)
+		}
 	}
 }
