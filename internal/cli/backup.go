@@ -177,6 +177,9 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 		return errors.Join(err, printRoll(s, result, o.json()))
 	}
 	result, err := backup.Run(ctx, h, o.backup)
+	if errors.Is(err, snapshot.ErrNoRecipient) {
+		return hinted{err, "to back up without `swarmdr setup`, write a passphrase to a file, and add `--recipient-passphrase-file FILE`. A restore needs that passphrase"}
+	}
 	if result == nil {
 		return err
 	}
