@@ -38,7 +38,8 @@ snapshot that no longer exists.
 The filters combine: an entry is shown if one of its changes passes all of them, and
 its other changes are hidden. --name accepts * and ?. The name of a task is
 SERVICE.SLOT. --stack includes the tasks of the stack's services. Membership changes
-are of the kind member.
+are of the kind member. --kind and --op hide the configs swarmdr-mark-* of hot
+backups, except with --name, --id or -o json.
 
 ` + timeHelp + `
 
@@ -85,6 +86,9 @@ func (o *logShowOptions) AddFlags(c *cobra.Command) {
 
 func (o *logShowOptions) Validate() (err error) {
 	o.parsed, err = o.filter()
+	if err == nil {
+		o.parsed.HidesBarriers = !o.json()
+	}
 	return cmp.Or(err, o.outputOptions.Validate())
 }
 

@@ -13,6 +13,9 @@ import (
 // stackLabel is on everything that `docker stack deploy` makes.
 const stackLabel = "com.docker.stack.namespace"
 
+// barrierPrefix begins the names of the configs that each hot backup creates and removes.
+const barrierPrefix = "swarmdr-mark-"
+
 // KindMember stands for membership changes in Filter.Kinds.
 const KindMember = "member"
 
@@ -35,6 +38,8 @@ type Filter struct {
 	ID           string    // an ID prefix
 	Stack        string
 	Op           raftlog.Op
+	// HidesBarriers omits the write barriers from a selection by kind or operation. Name and ID still find them.
+	HidesBarriers bool
 }
 
 // matchesAll reports whether the filter restricts only indexes and times.
@@ -77,13 +82,17 @@ func (f *Filter) matches(e *raftlog.Entry, passed []int) bool {
 
 func (f *Filter) matchesAction(a *raftlog.Action) bool {
 	o := &a.Object
-	if !f.matchesKind(string(o.Kind)) || !f.matchesOp(a.Op) {
+	if !f.matchesKind(string(o.Kind)) || !f.matchesOp(a.Op) || f.hides(o) {
 		return false
 	}
 	if !f.matchesName(o.Name) || !strings.HasPrefix(o.ID, f.ID) {
 		return false
 	}
 	return f.Stack == "" || o.Label(stackLabel) == f.Stack
+}
+
+func (f *Filter) hides(o *raftlog.Object) bool {
+	return f.HidesBarriers && f.Name == "" && f.ID == "" && o.Kind == "config" && strings.HasPrefix(o.Name, barrierPrefix)
 }
 
 func (f *Filter) matchesOp(op raftlog.Op) bool { return f.Op == "" || f.Op == op }
