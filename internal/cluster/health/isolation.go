@@ -31,3 +31,11 @@ func (r *Report) MayBeCutOff() bool {
 	runs := slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Self && m.Reach == quorum.Reachable.String() })
 	return runs && reach.Unreachable >= quorum.Majority(reach.Voters)
 }
+
+// OthersMayHaveQuorum reports whether this manager sees no quorum or no leader, but cannot know that of the others.
+func (r *Report) OthersMayHaveQuorum() bool {
+	q := r.Quorum
+	isDown := slices.ContainsFunc(q.Managers, func(m Member) bool { return m.Self && m.Reach != quorum.Reachable.String() })
+	isOutage := slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return quorum.IsOutage(f.Code) })
+	return r.MayBeCutOff() || (isOutage && isDown && q.Voters > q.Majority)
+}

@@ -19,8 +19,10 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 		problem = s.describeUnreachable(down)
 	case f.Code == quorum.CodeNoMargin:
 		problem = "One more failure of a manager can stop the swarm's API"
-	case f.Code == quorum.CodeLost && s.MayBeCutOff():
+	case f.Code == quorum.CodeLost && s.OthersMayHaveQuorum():
 		problem = s.describeIsolation()
+	case f.Code == quorum.CodeNoLeader && s.OthersMayHaveQuorum():
+		problem = "This manager is unreachable at its address, so it knows no leader. The managers that answer are a majority, and may have one"
 	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
 		problem = "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
 	case quorum.IsOutage(f.Code):

@@ -125,3 +125,22 @@ func TestEveryRiskIsShown(t *testing.T) {
 		}
 	}
 }
+
+func TestManagerThatIsDownDoesNotSpeakForTheOthers(t *testing.T) {
+	for others, want := range map[quorum.Reach]string{quorum.Unreachable: "cannot reach a quorum", quorum.Reachable: "has lost its address"} {
+		isMoved := others == quorum.Reachable
+		v := quorum.Judge(quorum.View{Self: "m1", LeaderKnown: isMoved, Voters: []quorum.Voter{
+			{ID: "m1", Reach: quorum.Unreachable, Facts: &quorum.Facts{Moved: isMoved, Locked: !isMoved}},
+			{ID: "m2", Reach: others},
+			{ID: "m3", Reach: others},
+		}})
+		q := health.Quorum{Sentence: v.Sentence(), Voters: v.Voters, Majority: v.Majority, Findings: v.Findings}
+		for _, m := range v.View.Voters {
+			q.Managers = append(q.Managers, health.Member{Hostname: m.ID, Reach: m.Reach.String(), Self: m.ID == "m1"})
+		}
+		text := status.Summarize(health.Report{Quorum: q}, true, true).Text(terminal.Screen{})
+		if !strings.HasPrefix(text, "critical   This manager ") || !strings.Contains(text, want) {
+			t.Errorf("want a verdict about this manager, and %q:\n%s", want, text)
+		}
+	}
+}

@@ -92,7 +92,8 @@ func sentenceAbout(subject, s string) string {
 	return sentence(s)
 }
 
-func quorumAnswer(q health.Quorum, f fault) answer {
+func quorumAnswer(r *health.Report, f fault) answer {
+	q := r.Quorum
 	a := answer{Question: "Is the quorum safe?", Lines: []line{{Text: sentence(text(q.Sentence))}}}
 	has := func(code string) bool {
 		return slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == code })
@@ -101,6 +102,10 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 	case q.Voters == 0 || (!q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority):
 		a.Grade = unknown
 		a.Short = "Unknown."
+	case r.OthersMayHaveQuorum():
+		a.Grade = critical
+		a.Short = "Not from here."
+		a.Lines = append(a.Lines, line{Text: "The other managers may still have one, so check there first."})
 	case !q.HasQuorum || (has(quorum.CodeNoLeader) && q.Status == critical):
 		a.Grade = critical
 		a.Short = "No."

@@ -30,14 +30,15 @@ func TestBannerAnswers(t *testing.T) {
 		report *health.Report
 		want   []string
 	}{
-		"healthy":  {three(), []string{"ok : No problems found.", "safe? Yes. You can lose 1 more", "when? Yes, to the snapshot of", "3 h ago", "do? Nothing."}},
-		"degraded": {degraded(), []string{"warning : manager-3 is unreachable.", "safe? At risk.", "Follow the runbook manager-broken"}},
-		"lost":     {lost(), []string{"critical : The quorum is lost", "safe? No. 1 of 3 managers reachable, 2 needed.", "surviving manager", "Follow the runbook quorum-lost"}},
-		"slow":     {slow(), []string{"warning : The disk is slow on manager-1, manager-2 and manager-3.", "safe? Yes."}},
-		"stale":    {stale(), []string{"safe? Unknown.", "when? Unknown.", "runbook agent-down"}},
-		"unasked":  {fromLog(), []string{"safe? Unknown.", "when? Probably,", "The last drill failed"}},
-		"single":   {one(), []string{"when? Not from a backup."}},
-		"no store": {unreachable(), []string{"warning : manager-2 is locked.", "when? Unknown. A store cannot be read."}},
+		"healthy":    {three(), []string{"ok : No problems found.", "safe? Yes. You can lose 1 more", "when? Yes, to the snapshot of", "3 h ago", "do? Nothing."}},
+		"degraded":   {degraded(), []string{"warning : manager-3 is unreachable.", "safe? At risk.", "Follow the runbook manager-broken"}},
+		"lost":       {lost(), []string{"critical : This manager cannot reach a quorum", "safe? Not from here. 1 of 3 managers reachable, 2 needed.", "may still have one", "surviving manager", "Follow the runbook quorum-lost"}},
+		"leaderless": {leaderless(), []string{"safe? No."}},
+		"slow":       {slow(), []string{"warning : The disk is slow on manager-1, manager-2 and manager-3.", "safe? Yes."}},
+		"stale":      {stale(), []string{"safe? Unknown.", "when? Unknown.", "runbook agent-down"}},
+		"unasked":    {fromLog(), []string{"safe? Unknown.", "when? Probably,", "The last drill failed"}},
+		"single":     {one(), []string{"when? Not from a backup."}},
+		"no store":   {unreachable(), []string{"warning : manager-2 is locked.", "when? Unknown. A store cannot be read."}},
 		"remedy": {
 			changed(three(), finds(quorum.Finding{Code: quorum.CodeKeyWrong, Status: quorum.StatusCritical, Subject: "m1", Text: "m1's key is out of date. Run `swarmdr setup` on m1"})),
 			[]string{"critical : m1's key is out of date. Is the quorum safe? Yes.", "do? Run swarmdr setup on m1."},
@@ -47,7 +48,7 @@ func TestBannerAnswers(t *testing.T) {
 			[]string{"warning : No copy of the key.", "when? Probably,"},
 		},
 		"cause":          {changed(degraded(), full), []string{"warning : m1: The disk is full. Is", "Follow the runbook disk-full"}},
-		"cause and lost": {changed(lost(), full), []string{"critical : The quorum is lost", "do? m1: The disk is full.", "Follow the runbook disk-full", "Then see the runbook quorum-lost"}},
+		"cause and lost": {changed(lost(), full), []string{"critical : This manager cannot reach a quorum", "do? m1: The disk is full.", "Follow the runbook disk-full", "Then see the runbook quorum-lost"}},
 		"newest is bad":  {changed(three(), func(r *health.Report) { r.Snapshots[0].Proof = "bad" }), []string{"warning : The newest snapshot of manager-1 is bad.", "6 h ago"}},
 		"all are bad":    {changed(three(), func(r *health.Report) { r.Snapshots = []health.Snapshot{{Proof: "bad"}} }), []string{"when? Not from the newest snapshot."}},
 		"shipped":        {changed(three(), shipped(health.ShippingStore{Index: 9})), []string{"when? Yes, up to the last write."}},

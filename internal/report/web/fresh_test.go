@@ -28,7 +28,7 @@ func TestStaysFresh(t *testing.T) {
 
 	now.Store(lost())
 	b.do(chromedp.Evaluate[chromedp.Void](back))
-	b.await(`document.querySelector("h1").textContent.includes("The quorum is lost")`)
+	b.await(`document.querySelector("h1").textContent.includes("This manager cannot reach a quorum")`)
 	if !ask[bool](b, `document.title.startsWith("critical: ") && !!document.querySelector("section.verdict.critical")`) {
 		t.Error("the verdict was read again in part")
 	}

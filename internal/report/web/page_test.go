@@ -49,7 +49,7 @@ func TestPageText(t *testing.T) {
 		"pinned":     {"safely for the quorum, but not for service db and 1 more"},
 		"three":      {"ok : No problems found", "This manager can be stopped safely.", "No findings", "No operation holds the lease"},
 		"piloted":    {"Mode act, 3 managers. Next: promote worker-2", "Eligible spares: 1 of 2", "failed: promote worker-1: <script>"},
-		"lost":       {"critical : The quorum is lost", "none: the quorum is lost", "the raft log on disk, because the Docker API is unavailable", "quorum-lost runbook quorum-lost"},
+		"lost":       {"critical : This manager cannot reach a quorum", "none: no quorum is reachable", "the raft log on disk, because the Docker API is unavailable", "quorum-lost runbook quorum-lost"},
 		"leaderless": {"critical : There is no leader", "Leader critical: none"},
 		"log":        {"unknown : Whether there is a quorum", "unknown: too few managers were checked", "3 not checked", "critical: Failed after 94.0 s", "start the engine: exit status 1", "Last successful drill: ok: Succeeded in 94.0 s", "The recovery itself took 41.0 s"},
 		"one":        {"At risk. You cannot lose another manager", "No schedule is configured", "The store has no snapshot of this swarm", "No drill has run yet", "No changes are known"},

@@ -52,7 +52,7 @@ func mayFail(q health.Quorum) line {
 	case !q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority:
 		return line{Grade: unknown, Text: "too few managers were checked"}
 	case !q.HasQuorum:
-		return line{Grade: critical, Text: "none: the quorum is lost"}
+		return line{Grade: critical, Text: "none: no quorum is reachable"}
 	case q.SingleManager:
 		return line{Text: "none: one manager is intended"}
 	case q.MayFail == 0:

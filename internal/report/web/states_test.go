@@ -192,7 +192,7 @@ func lost() *health.Report {
 	r := swarm(3, 0)
 	q := &r.Quorum
 	q.Source, q.Reachable, q.MayFail, q.HasQuorum, q.SafeToStop, q.Why = "log", 1, 0, false, false, "the quorum is lost"
-	q.Sentence = "the quorum is lost (3 managers, 1 reachable, 2 needed)"
+	q.Sentence = "this manager cannot reach a quorum (3 managers, 1 reachable, 2 needed)"
 	for i := range q.Managers {
 		q.Managers[i].Leader = false
 		if i > 0 {

@@ -116,7 +116,7 @@ func (v *view) verdict(r *health.Report, problems []problem, c clock) {
 	v.Grade = f.grade
 	v.Word = f.grade
 	v.Sentence = f.headline
-	v.Answers = []answer{quorumAnswer(r.Quorum, f), c.recoveryAnswer(r, problems, f), actionAnswer(f)}
+	v.Answers = []answer{quorumAnswer(r, f), c.recoveryAnswer(r, problems, f), actionAnswer(f)}
 	v.Stale = c.stale(r)
 	may := stop(r.Quorum)
 	if v.Stale != "" {

@@ -99,6 +99,8 @@ func (d Verdict) Sentence() string {
 		return "this manager cannot reach a quorum " + count
 	case !d.HasQuorum:
 		return "the quorum is lost " + count
+	case d.leaderless() && d.hasMoved():
+		return "this manager has lost its address, and knows no leader " + count
 	case d.leaderless() && d.View.Work != nil:
 		return "there is currently no leader " + count
 	case d.leaderless():
@@ -115,10 +117,19 @@ func (d Verdict) Sentence() string {
 	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"), count)
 }
 
-// mayBeCutOff reports whether the observer runs, and the unreachable managers are enough for a quorum of their own.
+// mayBeCutOff reports whether the other managers may have a quorum that the observer cannot see.
 func (d Verdict) mayBeCutOff() bool {
+	self, found := d.View.voter(d.View.Self)
+	if self.Reach == Reachable {
+		return d.Voters-d.Reachable-d.Unchecked >= d.Majority
+	}
+	return found && !d.HasQuorum && d.Voters > d.Majority
+}
+
+// hasMoved reports whether the observer has lost its address, so that no leader can reach it.
+func (d Verdict) hasMoved() bool {
 	self, _ := d.View.voter(d.View.Self)
-	return self.Reach == Reachable && d.Voters-d.Reachable-d.Unchecked >= d.Majority
+	return self.Facts != nil && self.Facts.Moved
 }
 
 func (m Voter) name() string { return sanitize.Text(cmp.Or(m.Hostname, m.ID)) }

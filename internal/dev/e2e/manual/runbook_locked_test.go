@@ -18,7 +18,7 @@ func runbookLockedAfterReboot(t *testing.T) {
 	r.Words["MANAGERS"] = flags(r, "m2", "m3")
 	r.At("Confirm the problem", "docker info").Said = []string{"locked"}
 	lost := r.At("Confirm the problem", "swarmdr quorum")
-	lost.Code, lost.Said = 2, []string{"the quorum is lost", "m1 is locked and is waiting for the unlock key"}
+	lost.Code, lost.Said = 2, []string{"this manager cannot reach a quorum", "m1 is locked and is waiting for the unlock key"}
 	r.At("Confirm the problem", "swarmdr key check").Said = []string{"current"}
 	r.At("Verify the result", "swarmdr quorum").Said = []string{"you can lose 1 more manager"}
 	r.Follow()
