@@ -222,20 +222,11 @@ func summarizeLogLoss(p *recovery.Plan) (lines []string) {
 			add("Because of --discard-tail: %s.", t.What)
 		}
 	}
-	var newer, unknown []string
-	for _, a := range p.Ahead {
-		newer = append(newer, a.Hostname)
-	}
-	for _, f := range p.Fences {
-		if f.Lost != "" && !slices.Contains(newer, f.Name) {
-			unknown = append(unknown, f.Name)
-		}
-	}
+	newer, unknown := restore.DiscardedLogs(p)
 	if len(newer) > 0 {
 		add("The newer changes to the swarm on %s.", words.List(newer))
 	}
 	if len(unknown) > 0 {
-		slices.Sort(unknown)
 		survivor := e.Hostname
 		if i := slices.Index(unknown, survivor); i >= 0 { // this host has a copy of that manager's disk
 			unknown[i] = "the old " + survivor

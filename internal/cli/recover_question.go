@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -283,18 +283,13 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 
 // askKeepOld reports whether the operator wants the backups of the services that have other files in place of their data.
 func (d *hostDialog) askKeepOld(p *recovery.Plan) bool {
-	var moved []string
-	for _, f := range p.Fates() {
-		if f.Action == workload.ReportMove && f.Backup != "" {
-			moved = append(moved, describeMoved(f))
-		}
-	}
+	l := volume.LossesOf(p, nil)
 	facts := ""
-	if len(moved) > 0 {
-		facts = "Swarm runs " + words.List(moved) + " without the earlier data. "
+	if len(l.Moved) > 0 {
+		facts = "Swarm runs " + words.List(describeEach(l.Moved, describeMoved)) + " without the earlier data. "
 	}
-	if names := servicesWithOtherFiles(p); len(names) > 0 && !p.KeepOld {
-		facts += "The present files of " + words.List(names) + " may be incomplete or outdated. "
+	if len(l.OtherFiles) > 0 && !p.KeepOld {
+		facts += "The present files of " + words.List(l.OtherFiles) + " may be incomplete or outdated. "
 	}
 	if facts == "" {
 		return false

@@ -159,6 +159,20 @@ func InterruptedHosts(p *recovery.Plan) []recovery.MappedHost {
 	})
 }
 
+// DiscardedLogs names the managers whose logs are newer than the recovered one, and those whose logs may be.
+func DiscardedLogs(p *recovery.Plan) (newer, unknown []string) {
+	for _, a := range p.Ahead {
+		newer = append(newer, a.Hostname)
+	}
+	for _, f := range p.Fences {
+		if f.Lost != "" && !slices.Contains(newer, f.Name) {
+			unknown = append(unknown, f.Name)
+		}
+	}
+	slices.Sort(unknown)
+	return newer, unknown
+}
+
 // restartedServices returns nothing for a snapshot, which does not show what runs now.
 func restartedServices(p *recovery.Plan) (names []string) {
 	if p.Services == nil || p.Evidence.Snapshot != nil {
