@@ -66,14 +66,17 @@ func newReplacedReport(known standing.Known, found volume.Leftovers, ssh []strin
 		"swarmdr setup",
 	})
 	r.Commands.Overrule = []string{"swarmdr recover accept"}
-	if v.IsOnlyRemoved() && !slices.ContainsFunc(r.Data, isStale) {
+	if v.IsOnlyRemoved() && !r.HasStale() {
 		r.Commands.Rejoin = append(r.Commands.Rejoin, "docker info --format 'NEWID is {{.Swarm.NodeID}}'")
 		r.Commands.Return = r.returnCommands()
 	}
 	return r
 }
 
-func isStale(l node.Leftover) bool { return !l.IsShared && l.CurrentOn != "" }
+// withAction selects the data by what Rejoin does with it.
+func (r *replacedReport) withAction(a volume.RejoinAction) func(node.Leftover) bool {
+	return func(l node.Leftover) bool { return r.OnRejoin(l) == a }
+}
 
 // instruction is a label, its text, and the commands below it.
 type instruction struct {
@@ -150,7 +153,7 @@ func (r *replacedReport) rejoinInstructions() []instruction {
 		role = "worker"
 	}
 	action := "Keep all data in place"
-	if slices.ContainsFunc(r.Data, r.isRenamed) {
+	if slices.ContainsFunc(r.Data, r.withAction(volume.RenameStale)) {
 		action = "Rename the stale data"
 	}
 	text := fmt.Sprintf("%s, and join as a drained node. `docker swarm join-token %s` on %s prints TOKEN and MANAGER:", action, role, v.By)
@@ -188,13 +191,13 @@ func (r *replacedReport) warnings() (all []string) {
 
 func (r *replacedReport) describeActivation() string {
 	text := "The node gets no tasks until you activate it, as the runbook shows. Do that only if no other node has its host name, and no stale data is left in place."
-	if left := r.list(func(l node.Leftover) bool { return isStale(l) && !r.isRenamed(l) }); left != "" {
+	if left := r.list(r.withAction(volume.KeepStale)); left != "" {
 		text += " Stale, but not safe to rename: " + left + "."
 	}
-	if left := r.list(func(l node.Leftover) bool { return !l.IsShared && !isStale(l) }); left != "" {
+	if left := r.list(r.withAction(volume.KeepOnlyCopy)); left != "" {
 		text += " Not renamed, because this may be the only copy: " + left + "."
 	}
-	if shared := r.list(func(l node.Leftover) bool { return l.IsShared }); shared != "" {
+	if shared := r.list(r.withAction(volume.KeepShared)); shared != "" {
 		text += " Not renamed, because it is shared: " + shared + "."
 	}
 	return text

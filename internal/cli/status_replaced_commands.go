@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -110,15 +111,9 @@ func (r *replacedReport) returnCommands() []string {
 	return lines
 }
 
-// isRenamed spares a stale directory that contains other data.
-func (r *replacedReport) isRenamed(l node.Leftover) bool {
-	isMovable := func(one node.Leftover) bool { return one.IsMovable && isStale(one) }
-	return isMovable(l) && !slices.ContainsFunc(r.Data, func(inner node.Leftover) bool { return volumes.IsWithin(inner.Path, l.Path) && !isMovable(inner) })
-}
-
 // renameCommands move a volume's files out of the volume, where `docker volume prune` would delete them.
 func (r *replacedReport) renameCommands() (lines []string) {
-	for _, l := range outermostLeftovers(r.Data, r.isRenamed) {
+	for _, l := range outermostLeftovers(r.Data, r.withAction(volume.RenameStale)) {
 		if l.DataRoot == "" {
 			lines = append(lines, moveOnceCommand(l.Path, l.Path+"."+r.oldName()))
 			continue
