@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -239,41 +240,40 @@ func workerCommand(p *recovery.Plan) string {
 
 func printWarnings(b *sheet, p *recovery.Plan) {
 	var all []remark
-	for _, text := range slices.Concat(p.Warnings, warningsOfEvidence(p)) {
-		subject, rest, _ := strings.Cut(text, ": ")
-		service, isService := strings.CutPrefix(subject, "service ")
-		host := slices.IndexFunc(p.Mapping, func(h recovery.MappedHost) bool { return cmp.Or(h.Host, "this host") == subject })
+	for _, w := range slices.Concat(p.WarningsWithSubjects(), warningsOfEvidence(p)) {
+		host := slices.IndexFunc(p.Mapping, func(h recovery.MappedHost) bool { return cmp.Or(h.Host, "this host") == w.Host })
 		switch {
-		case isService && !strings.Contains(service, " "):
-			all = append(all, remarkOn(service, rest))
+		case w.Service != "":
+			all = append(all, remarkOn(w.Service, w.Text))
 		case host >= 0:
-			all = append(all, remark{text, "For each of the hosts ", p.Mapping[host].String(), ": " + rest})
+			all = append(all, remark{w.String(), "For each of the hosts ", p.Mapping[host].String(), ": " + w.Text})
 		default:
-			all = append(all, remark{text: text})
+			all = append(all, remark{text: w.String()})
 		}
 	}
 	b.remarks("Warning", all)
 }
 
 // warningsOfEvidence returns the risks that are not among Plan.Warnings.
-func warningsOfEvidence(p *recovery.Plan) (all []string) {
+func warningsOfEvidence(p *recovery.Plan) (all workload.Warnings) {
 	e := &p.Evidence
+	warn := func(host, text string) { all = append(all, workload.Warning{Host: host, Text: text}) }
 	if p.JoinFault != "" {
-		all = append(all, "No host joins as a manager, because that could break the quorum. "+p.JoinFault+". If your build has the fix, add --patched-engine.")
-		all = append(all, "If a service needs the manager role and has its data on a host that joins as a worker, it stays down until you promote that host.")
+		warn("", "No host joins as a manager, because that could break the quorum. "+p.JoinFault+". If your build has the fix, add --patched-engine.")
+		warn("", "If a service needs the manager role and has its data on a host that joins as a worker, it stays down until you promote that host.")
 	}
 	for _, m := range e.Managers {
 		if m.HostKeyChanged {
-			all = append(all, m.Host+": "+m.Error)
+			warn(m.Host, m.Error)
 		} else if m.Error != "" {
-			all = append(all, m.Host+": dockerd does not answer.")
+			warn(m.Host, "dockerd does not answer.")
 		}
 		if m.LogError != "" {
-			all = append(all, m.Host+": cannot read its log: "+m.LogError)
+			warn(m.Host, "cannot read its log: "+m.LogError)
 		}
 	}
 	if f := e.Snapshot; f != nil && f.LocalError != "" {
-		all = append(all, e.Dir+" has an unreadable log: "+f.LocalError)
+		warn("", e.Dir+" has an unreadable log: "+f.LocalError)
 	}
 	var kept []string
 	for _, id := range p.Identities {
@@ -282,7 +282,7 @@ func warningsOfEvidence(p *recovery.Plan) (all []string) {
 		}
 	}
 	if len(kept) > 0 {
-		all = append(all, "The old certificates of "+words.List(kept)+" stay valid. If a disk was stolen, add --new-id NAME.")
+		warn("", "The old certificates of "+words.List(kept)+" stay valid. If a disk was stolen, add --new-id NAME.")
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -103,6 +104,8 @@ type Plan struct {
 	Evidence Evidence     `json:"evidence"`
 	Steps    []Step       `json:"steps"`
 	Token    string       `json:"token"`
+
+	subjects map[string]workload.Warning // by element of Warnings
 
 	promote  []string // the workers of PlanOptions, in the order of the steps
 	replaced string   // the raft ID of this host, if it is in PlanOptions.Replace and keeps its node ID

@@ -86,7 +86,7 @@ func (p *Plan) planServices() {
 	}
 	p.planData()
 	p.Steps = append(p.Steps, servicesStep)
-	p.Warnings = append(p.Warnings, model.Unguarded(disturbed)...)
+	p.Warn(model.WarnUnguarded(disturbed)...)
 }
 
 // hasData reports whether a service may run on a node from the start. A node that the recovery

@@ -129,13 +129,15 @@ func (t *Target) newPlan(ctx context.Context, e *recovery.Evidence, o Options) (
 
 // completePlan adds what the backups and the checks of the hosts show. It refuses a plan whose hosts are not ready.
 func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) error {
-	p.Warnings = append(p.Warnings, t.data.Warnings(p)...)
+	p.Warn(t.data.Warnings(p)...)
 	checks, err := t.checkHosts(ctx, p, forecasts, o)
 	if err != nil {
 		return err
 	}
 	for _, c := range checks {
-		p.Warnings = slices.Concat(p.Warnings, c.labeled(c.notes), c.labeled(c.warnings))
+		for _, text := range slices.Concat(c.notes, c.warnings) {
+			p.Warn(workload.Warning{Host: c.label(), Text: text})
+		}
 		if c.login.HasSudoRule {
 			p.SudoRules = append(p.SudoRules, c.label())
 		}

@@ -148,11 +148,14 @@ func localData(b *volumes.Backup) (all recovery.LocalData) {
 }
 
 // Warnings returns the warnings about the stores and the moved services, for the plan from the last call of Choose.
-func (r *Recovery) Warnings(p *recovery.Plan) []string {
+func (r *Recovery) Warnings(p *recovery.Plan) (all workload.Warnings) {
 	if r.index == nil || p.Services == nil {
 		return nil
 	}
-	return slices.Concat(r.index.Warnings, r.index.Notes, r.movedWarnings(p))
+	for _, text := range slices.Concat(r.index.Warnings, r.index.Notes) {
+		all = append(all, workload.Warning{Text: text})
+	}
+	return append(all, r.movedWarnings(p)...)
 }
 
 // Forecasts attaches the backups from the last call of Choose to the fates of its plan. It omits the data that the

@@ -117,7 +117,7 @@ func (r *recoveryRun) movedStep(ctx context.Context, b *recovery.DataBackup, nod
 }
 
 // movedWarnings announces the problems of movedProblems. It also names the services whose backups cannot be decrypted.
-func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings []string) {
+func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings workload.Warnings) {
 	fates := p.Fates()
 	for _, f := range r.forecasts {
 		if f.movedFrom == "" || fates.Of(f.Service, f.NodeID).Action != workload.ReportMove {
@@ -127,8 +127,9 @@ func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings []string) {
 		if f.Problem != "" {
 			flags += " and --kit FILE"
 		}
-		warnings = append(warnings, fmt.Sprintf("service %s: %s To restore its backup, and keep the present files under another name, plan again with %s.",
-			f.Service, workload.DescribeMove(f.Hostname, f.Backup.Hostname), flags))
+		text := fmt.Sprintf("%s To restore its backup, and keep the present files under another name, plan again with %s.",
+			workload.DescribeMove(f.Hostname, f.Backup.Hostname), flags)
+		warnings = append(warnings, workload.Warning{Service: f.Service, Text: text})
 	}
 	return warnings
 }

@@ -58,7 +58,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			}
 			p.Services = &recovery.ServicePlan{Moved: chosen}
 			p.Evidence.Peers = []recovery.Peer{{NodeID: "n1"}}
-			if warnings := r.Warnings(p); !strings.Contains(strings.Join(warnings, " "), "plan again with --keep-old") {
+			if warnings := r.Warnings(p).Strings(); !strings.Contains(strings.Join(warnings, " "), "plan again with --keep-old") {
 				t.Errorf("got the warnings %q", warnings)
 			}
 			w.editNode("n1", func(n *workload.Node) { n.Ready = true })

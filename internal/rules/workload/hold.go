@@ -262,17 +262,23 @@ func (s *service) misplaced(hold Hold, t slot, expand func(source string, slot i
 	return Data{}, false
 }
 
-// Unguarded returns a warning for each service that can start without its data in spite of
+// Unguarded returns the texts of [Model.WarnUnguarded].
+func (m *Model) Unguarded(restarts func(Home) bool) []string {
+	return m.WarnUnguarded(restarts).Strings()
+}
+
+// WarnUnguarded returns a warning for each service that can start without its data in spite of
 // [Model.Guards], if restarts reports true for one of its nodes.
-func (m *Model) Unguarded(restarts func(Home) bool) (warnings []string) {
+func (m *Model) WarnUnguarded(restarts func(Home) bool) (warnings Warnings) {
 	for _, s := range m.services {
 		if s.Global && len(s.data) > 0 && slices.ContainsFunc(s.finishedOn, func(id string) bool { return restarts(Home{NodeID: id}) }) {
-			warnings = append(warnings, fmt.Sprintf("service %s: It has finished, but Swarm runs a global service on each new node, and what it writes to its %s "+
-				"may then be in the way of a restore.", s.Name, listData(s.data)))
+			text := fmt.Sprintf("It has finished, but Swarm runs a global service on each new node, and what it writes to its %s "+
+				"may then be in the way of a restore.", listData(s.data))
+			warnings = append(warnings, Warning{Service: s.Name, Text: text})
 		}
 		if homes := m.homes(s); slices.ContainsFunc(homes, restarts) {
 			if text := s.unguarded(homes); text != "" {
-				warnings = append(warnings, "service "+s.Name+": "+text)
+				warnings = append(warnings, Warning{Service: s.Name, Text: text})
 			}
 		}
 	}
