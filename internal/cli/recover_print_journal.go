@@ -131,7 +131,7 @@ func printNextSteps(b *sheet, j *recovery.Journal) {
 			b.fieldf("To do", "%s could not keep its node ID %s. Update that ID in your stack files.", id.Name, id.NodeID)
 		}
 	}
-	if !slices.ContainsFunc(j.Problems, func(p recovery.Problem) bool { return strings.Contains(p.Remedy, workerCommand(&j.Plan)) }) {
+	if !slices.ContainsFunc(j.Problems, recovery.Problem.NeedsRedirect) {
 		printWorkers(b, "To do", &j.Plan, j.Redirected)
 	}
 	printPromotions(b, "To do", &j.Plan)

@@ -138,7 +138,7 @@ func (c *correction) refuseOtherHost(ctx context.Context, h MappedHost, d NamedD
 func (c *correction) refuseJoined(ctx context.Context, name string, h MappedHost) error {
 	j := c.journal
 	joined := refuseChange("the planned host for %s has joined the swarm already", name)
-	step := slices.IndexFunc(j.Plan.Steps, func(s Step) bool { return s.joinsManager(name) || s == h.replaceStep() })
+	step := slices.IndexFunc(j.Plan.Steps, func(s Step) bool { return s.joinsManager(name) || s.is(h.replaceStep()) })
 	if (j.IsDone(step) || !j.Recovered().IsZero()) && !j.hasFailedToReplace(h) {
 		return joined
 	}
@@ -246,10 +246,10 @@ func (j *Journal) remap(at int, h MappedHost) {
 	old := j.Plan.Mapping[at]
 	j.Plan.Mapping[at] = h
 	for i, s := range j.Plan.Steps {
-		switch s {
-		case old.replaceStep():
+		switch {
+		case s.is(old.replaceStep()):
 			j.Plan.Steps[i] = h.replaceStep()
-		case old.setUpStep():
+		case s.is(old.setUpStep()):
 			j.Plan.Steps[i] = h.setUpStep()
 		}
 	}

@@ -22,7 +22,7 @@ type joinedHost struct {
 // whose step comes later.
 func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	for _, h := range r.plan().Mapping {
-		if h.Worker && (r.journal.hasFailedToReplace(h) || !r.journal.IsDone(slices.Index(r.plan().Steps, h.replaceStep()))) {
+		if h.Worker && (r.journal.hasFailedToReplace(h) || !r.journal.IsDone(slices.IndexFunc(r.plan().Steps, h.replaceStep().is))) {
 			continue
 		}
 		d, err := r.mappedDaemon(h)
@@ -148,7 +148,7 @@ func (r *run) setUp(ctx context.Context, s Step) error {
 // setUpTogether sets up a host, and with RunOptions.ConcurrentSetUp all other hosts that are left.
 func (r *run) setUpTogether(ctx context.Context, next MappedHost) {
 	hosts := slices.DeleteFunc(slices.Clone(r.plan().Mapping), func(h MappedHost) bool {
-		i := slices.Index(r.plan().Steps, h.setUpStep())
+		i := slices.IndexFunc(r.plan().Steps, h.setUpStep().is)
 		isLeft := i >= 0 && !r.journal.IsDone(i) && !h.IsHere() && !r.journal.hasFailedToReplace(h)
 		return h.Option != next.Option && (!isLeft || !r.o.ConcurrentSetUp)
 	})

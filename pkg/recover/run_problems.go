@@ -46,6 +46,9 @@ func (p Problem) kind() string {
 	return ""
 }
 
+// NeedsRedirect reports whether it is about a worker that knows only the old addresses of the managers.
+func (p Problem) NeedsRedirect() bool { return p.kind() == problemOldAddresses }
+
 // replaceProblems stores the result of a check in place of its earlier result, which isOld selects.
 func (r *run) replaceProblems(ctx context.Context, isOld func(Problem) bool, found ...Problem) error {
 	problems := append(slices.DeleteFunc(slices.Clone(r.journal.Problems), isOld), found...)

@@ -129,3 +129,6 @@ func (r *run) runStepOnce(ctx context.Context, s Step) error {
 	}
 	return do(r, ctx, s)
 }
+
+// is ignores the text, which may differ in the journal of an earlier release.
+func (s Step) is(other Step) bool { return s.Kind == other.Kind && s.Target == other.Target }
