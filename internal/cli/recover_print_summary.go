@@ -252,7 +252,11 @@ func summarizeFences(p *recovery.Plan) (lines []string) {
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, held...))))
 	if len(names) > 0 {
-		lines = append(lines, "The old "+words.List(names)+" must be stopped, and stay so. If an old host returns, its agent keeps it locked and raises an alarm. "+
+		exception := ""
+		if len(p.Fences) == 0 { // this host has the address of the only manager
+			exception = ", unless this is the same machine"
+		}
+		lines = append(lines, "The old "+words.List(names)+" must be stopped, and stay so"+exception+". If an old host returns, its agent keeps it locked and raises an alarm. "+
 			"Without autolock, its containers start, and a second swarm can form (split brain). See `swarmdr runbook old-hosts-back`.")
 	}
 	if len(late) > 0 {

@@ -183,3 +183,9 @@ func TestPrintWorkers(t *testing.T) {
 		t.Errorf("got %s", b.String())
 	}
 }
+
+func TestPlanScreenOnTheSameMachine(t *testing.T) {
+	r := readRecovery(t, "only-server")
+	r.Plan.Evidence.Snapshot.SameMachine = true
+	checkRecoveryScreen(t, "plan-same-machine", r.Time, planScreen{planReport: r.Plan, flags: r.Flags}.print)
+}

@@ -75,6 +75,9 @@ type Fetched struct {
 	Notes []string `json:"notes,omitempty"`
 	// Here means that this host has the manager's address.
 	Here bool `json:"here"`
+	// SameMachine means that the caller has found this host to be the manager's machine, and not a copy of it.
+	// The token does not depend on it.
+	SameMachine bool `json:"same_machine,omitempty"`
 	// Local is the log that is already in the target directory, LocalError why it cannot
 	// be read. LocalCluster is the swarm of that directory, which may be a worker's. It
 	// is empty if there is none or it is not known.

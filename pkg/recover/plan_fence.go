@@ -134,7 +134,7 @@ func (p *Plan) OnTrust() (names []string) {
 		}
 	}
 	e := &p.Evidence
-	if s := e.Snapshot; s != nil && s.Here && !hasCertificateOf(e.Dir, e.Contents.NodeID) {
+	if s := e.Snapshot; s != nil && s.Here && !s.SameMachine && !hasCertificateOf(e.Dir, e.Contents.NodeID) {
 		names = append(names, e.Hostname)
 	}
 	slices.Sort(names)

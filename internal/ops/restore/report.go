@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -88,6 +90,7 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (R
 	}
 	if s := p.Evidence.Snapshot; s != nil {
 		s.Store = t.snapshot.Store.URL()
+		s.SameMachine = isSameMachine(p)
 	}
 	if o.NoSetup {
 		r.ShareWriters = t.data.ShareWriters(p)
@@ -98,6 +101,16 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (R
 		return Report{}, err
 	}
 	return r, nil
+}
+
+// isSameMachine reports whether the backups of volumes have found the recovered manager on this machine.
+func isSameMachine(p *recovery.Plan) bool {
+	if p.Services == nil {
+		return false
+	}
+	model := p.Services.Model
+	machine := node.MachineOf(filepath.Dir(p.Evidence.Dir))
+	return model.Policy().Runs.Machines.Has(model.Lineage().Own().ID, p.Evidence.Contents.NodeID, machine)
 }
 
 func unreadyNodes(e *recovery.Evidence, err error) []string {

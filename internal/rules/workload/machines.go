@@ -34,3 +34,9 @@ func (m Machines) With(timeline string, nodes []Node, found map[string]string, n
 	}
 	return next
 }
+
+// Has reports whether the backups have found a node on this machine. An earlier timeline shows nothing, because a
+// recovery may have moved the node.
+func (m Machines) Has(timeline, nodeID, machine string) bool {
+	return machine != "" && m.Timeline == timeline && m.ByNode[nodeID] == machine
+}

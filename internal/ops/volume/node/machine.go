@@ -15,12 +15,17 @@ func (w *worker) identifyMachine(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
+	return MachineOf(status.DataRoot)
+}
+
+// MachineOf returns the Result.Machine of this host, and needs no dockerd.
+func MachineOf(dataRoot string) string {
 	var root unix.Stat_t
-	if unix.Stat(status.DataRoot, &root) != nil {
+	if unix.Stat(dataRoot, &root) != nil {
 		return ""
 	}
 	// Most machines have only one of these files.
 	uuid, _ := os.ReadFile("/sys/class/dmi/id/product_uuid")
 	serial, _ := os.ReadFile("/sys/firmware/devicetree/base/serial-number")
-	return digest(fmt.Sprintln(uuid, serial, root.Ino, birthTime(status.DataRoot)))
+	return digest(fmt.Sprintln(uuid, serial, root.Ino, birthTime(dataRoot)))
 }
