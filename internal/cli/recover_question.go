@@ -93,6 +93,10 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 	if q.NeedsKit {
 		b.paragraph(whyKit(q) + " Copy it to this host as KITFILE.")
 	}
+	if q.NeedsFence && len(q.Nodes) == 1 {
+		b.paragraph("Run the next command with the address of this server. It confirms that the old server stays off:")
+		return b.String() + terminal.Command(0, "swarmdr recover plan"+missing+flags)
+	}
 	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
 	printFirstLogins(b, q.Open())
 	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager }) {
@@ -155,7 +159,11 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 		own = q.OwnAddress
 	}
 	if q.NeedsAddress {
-		own = d.askAddress("this host", q.OwnAddress)
+		question := addressQuestion("this host")
+		if !slices.ContainsFunc(q.Nodes, func(n recovery.OldNode) bool { return n.NodeID != self.NodeID }) {
+			question = "What is the address of this server?"
+		}
+		own = d.askAddress(question, q.OwnAddress)
 		d.set("advertise-addr", own)
 	}
 	if q.NeedsFence {
@@ -188,12 +196,16 @@ func (d *hostDialog) askSelf(q *restore.Question) recovery.OldNode {
 	return q.Self
 }
 
-func (d *hostDialog) askAddress(hostname, guess string) string {
+func addressQuestion(hostname string) string {
+	return "At which address will the other nodes reach " + hostname + "?"
+}
+
+func (d *hostDialog) askAddress(question, guess string) string {
 	label := "IP address"
 	if guess != "" {
 		label += " [" + guess + "]"
 	}
-	for question := "At which address will the other nodes reach " + hostname + "?"; d.err == nil; question = "That is not an IP address." {
+	for ; d.err == nil; question = "That is not an IP address." {
 		if answer := cmp.Or(d.prompt(d.c.Context(), question, label), guess); net.ParseIP(answer) != nil {
 			return answer
 		}

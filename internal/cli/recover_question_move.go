@@ -67,7 +67,7 @@ func isForDialog(m *restore.Move) bool {
 func (d *hostDialog) takeMove(m *restore.Move) {
 	for _, name := range slices.Sorted(maps.Keys(m.Addresses)) {
 		if m.Addresses[name] == "" {
-			m.Addresses[name] = d.askAddress(sanitize.Text(name), "")
+			m.Addresses[name] = d.askAddress(addressQuestion(sanitize.Text(name)), "")
 		}
 	}
 	for _, arg := range moveArgs(m) {

@@ -109,3 +109,18 @@ func TestRunEndsWithCleanup(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyServerIsNotAskedAboutOtherNodes(t *testing.T) {
+	var screen strings.Builder
+	s := &terminal.Streams{In: strings.NewReader("10.0.9.1\n"), Out: io.Discard, Err: &screen}
+	c := newRecoverPlanCommand(s)
+	c.SetContext(t.Context())
+	self := recovery.OldNode{NodeID: "id-vps", Name: "vps", Manager: true}
+	q := &restore.Question{Self: self, Nodes: []recovery.OldNode{self}, NeedsAddress: true, NeedsFence: true}
+	require.NoError(t, newHostDialog(c, s).askHosts(q))
+	for _, text := range []string{screen.String(), formatQuestion(s, q, "", false)} {
+		if !strings.Contains(text, "the address of this server") || strings.Contains(text, "node") {
+			t.Errorf("got:\n%s", text)
+		}
+	}
+}
