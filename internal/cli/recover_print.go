@@ -86,15 +86,13 @@ func (v planScreen) printHosts(b *sheet) {
 	rows := [][4]string{{"NODE", "ROLE", "HOST", "DATA FROM BACKUPS"}}
 	for _, h := range v.Mapping {
 		where := cmp.Or(h.Host, "this host")
-		if h.Shares != nil && h.Shares.Name == "" {
-			where = "this host"
-		}
 		if h.Hostname != "" && h.Hostname != h.Name {
 			where += ", named " + h.Hostname
 		}
 		role := "manager"
 		if h.Shares != nil {
-			role = "merged"
+			role = "removed"
+			where = h.Shares.String() + " takes its services"
 		} else if h.Worker || v.JoinsAsWorker(h) {
 			role = "worker"
 		}

@@ -133,7 +133,19 @@ func summarizeAction(p *recovery.Plan) string {
 		add("remove", removed)
 		add("join", joined)
 	}
-	add("replace", lostWorkers(p))
+	var replaced, withoutHost []string
+	for _, w := range e.NewWorkers {
+		if w.Shares == nil {
+			replaced = append(replaced, w.Hostname)
+		} else {
+			withoutHost = append(withoutHost, w.Hostname)
+		}
+	}
+	add("replace", replaced)
+	if len(withoutHost) > 0 {
+		add("remove", withoutHost)
+		parts = append(parts, "move "+words.Plural(len(withoutHost), "its", "their")+" services")
+	}
 	if p.Services != nil && (len(p.Services.Restores) > 0 || p.Services.Shares.HasLoss()) {
 		parts = append(parts, "restore the data")
 	}

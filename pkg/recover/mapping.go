@@ -215,8 +215,11 @@ func (p *Plan) planMapping() {
 }
 
 func (h MappedHost) replaceStep() Step {
+	if h.Shares != nil {
+		return Step{StepReplaceWorker, h.NodeID, fmt.Sprintf("remove %s, and move its services to %s", h.Name, h.Shares)}
+	}
 	text := "join %s as a worker, give it the place of %s, and remove that node"
-	if h.Member || h.Shares != nil {
+	if h.Member {
 		text = "give %s the place of %s, and remove that node"
 	}
 	return Step{StepReplaceWorker, h.NodeID, fmt.Sprintf(text, h.Host, h.Name)}

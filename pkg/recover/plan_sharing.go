@@ -15,6 +15,14 @@ type SharedHost struct {
 	Name string `json:"name,omitempty"`
 }
 
+// String names the host by its own node, because new hosts often have the same host name.
+func (h SharedHost) String() string {
+	if h.Name == "" {
+		return "this host"
+	}
+	return "the host of " + h.Name
+}
+
 // sharers returns the nodes whose places a host takes besides its own.
 func (p *Plan) sharers(h MappedHost) []MappedHost {
 	return slices.DeleteFunc(slices.Clone(p.Mapping), func(other MappedHost) bool { return other.Shares == nil || other.Shares.Name != h.Option })
