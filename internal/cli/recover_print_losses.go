@@ -26,6 +26,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	}
 	lines = append(lines, v.summarizeShares(b, l)...)
 	add(l.Lacking, describeHome, "The data of %s. This plan does not restore it, so each of these services stays down. Keep the old disks, which may have the only copy.")
+	add(l.InBackup, describeHome, "The data of %s, until you restore its backup. This plan does not restore it, so each of these services stays down. Keep any old disks, which may have more than the backups.")
 	add(l.Unconfirmed, describeHome, "The data of %s, unless that host still has it. The plan could not confirm that, so each of these services stays held. If the agent there is stopped, start it and plan again.")
 	add(l.Unchecked, describeHome, "The data of %s, unless the host returns with it. This plan has no usable backup of that data.")
 	add(l.Unplaced, describeHome, "The plan does not restore the data of %s. If such a host is lost, name a new one for it.")

@@ -55,6 +55,7 @@ func (p *Plan) Fates() (all workload.Fates) {
 // fateOf takes the zero value for data without a backup.
 func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) workload.Fate {
 	f := workload.Fate{Placed: at, Home: home, Backup: b.Name, MovedFrom: p.nodeName(b.MovedFrom)}
+	f.HasBackup = slices.ContainsFunc(p.Evidence.backups, func(other DataBackup) bool { return other.Image == "" && other.placed() == at })
 	f.Held = slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.Service == at.Service && g.IsMissing(at.NodeID) })
 	needs, isInspected := p.needsOf(home)
 	f.Missing = dataOf(at.Service, needs.Missing)

@@ -14,8 +14,8 @@ type Losses struct {
 	// Restored names the services that lose what they wrote after their backups. Oldest is the oldest of those backups.
 	Restored []string
 	Oldest   recovery.DataBackup
-	// Lacking data is missing and is not restored, so its service stays held.
-	Lacking workload.Fates
+	// Lacking data is missing and is not restored, so its service stays held. So is InBackup, but it can be restored later.
+	Lacking, InBackup workload.Fates
 	// Unconfirmed data may still be on its host, but its service stays held.
 	Unconfirmed workload.Fates
 	// Unchecked data has no usable backup. The run looks for it when its host returns.
@@ -38,7 +38,7 @@ type ShareLosses struct {
 	Unchecked []string
 }
 
-// LossesOf does no I/O. The forecasts affect only Restored and Oldest.
+// LossesOf does no I/O. The forecasts affect only Restored, Oldest, Lacking and InBackup.
 func LossesOf(p *recovery.Plan, forecasts []Forecast) (l Losses) {
 	if p.Services == nil {
 		return l
@@ -76,9 +76,15 @@ func (l *Losses) addFate(f workload.Fate, forecasts []Forecast) {
 			l.Replaced = append(l.Replaced, f)
 		}
 	case workload.StayHeld:
-		if len(f.Missing) == 0 && len(f.Unchecked) > 0 {
+		isBackup := func(b Forecast) bool {
+			return b.Service == f.Service && b.NodeID == f.NodeID && b.Backup.Method != workload.Save
+		}
+		switch {
+		case len(f.Missing) == 0 && len(f.Unchecked) > 0:
 			l.Unconfirmed = append(l.Unconfirmed, f)
-		} else {
+		case f.HasBackup, slices.ContainsFunc(forecasts, isBackup):
+			l.InBackup = append(l.InBackup, f)
+		default:
 			l.Lacking = append(l.Lacking, f)
 		}
 	case workload.CheckOnReturn:

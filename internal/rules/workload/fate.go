@@ -34,8 +34,9 @@ type Fate struct {
 	Missing, Unchecked []Data
 	// Held means that the service may not start on the node until the data is found or restored.
 	Held bool
-	// Backup is empty if none is usable.
-	Backup string
+	// Backup is empty if none is usable. HasBackup also counts one that the recovery has no key for.
+	Backup    string
+	HasBackup bool
 	// MovedFrom is the name of the node that the service has left. MovedAt is zero unless the tasks show the move.
 	MovedFrom string
 	MovedAt   time.Time

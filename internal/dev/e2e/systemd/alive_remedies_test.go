@@ -18,7 +18,7 @@ var triedRemedyRows = []aliveRow{
 		name: "reinstalled and joined", data: 1, starts: []int{0}, cause: reinstallAndJoin, losesVolume: true,
 		remedies: []aliveRemedy{{"swarmdr volume restore notes --kit FILE", restoreNotes}},
 		wants:    []string{"The data of notes on m2"},
-		forbids:  []string{"Start m2", "No loss is known"},
+		forbids:  []string{"Start m2", "No loss is known", "only copy"},
 	},
 	{name: "failed force-new-cluster", starts: []int{0}, cause: failToForceNewCluster},
 }
