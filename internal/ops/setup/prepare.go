@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -53,11 +55,18 @@ func (r *run) findEngine(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.others = slices.DeleteFunc(managers, func(p rpc.Peer) bool { return p.NodeID == r.node.NodeID })
+	r.others = slices.DeleteFunc(managers, r.isThisHost)
 	r.agents = &retryingAgents{agents, time.Now().Add(min(r.SettingsWait, refusalTimeout)), func(p rpc.Peer) {
 		r.progressf("Waiting", "the agent on %s does not accept this manager yet", p.Hostname)
 	}}
 	return nil
+}
+
+// isThisHost also matches the old node of a host that has joined again.
+func (r *run) isThisHost(p rpc.Peer) bool {
+	addr, _, _ := net.SplitHostPort(p.Addr)
+	self := quorum.NodeEntry{ID: r.node.NodeID, Hostname: r.node.Hostname, Host: r.node.NodeAddr, Ready: true}
+	return p.NodeID == self.ID || self.Succeeds(quorum.NodeEntry{ID: p.NodeID, Hostname: p.Hostname, Host: addr})
 }
 
 // findSettings fetches another manager's settings. On the first manager it asks the

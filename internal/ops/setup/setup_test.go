@@ -375,3 +375,12 @@ func TestSignersOfConcurrentSetups(t *testing.T) {
 		t.Errorf("m3 trusts %q, m2 has learned %q, and %q have no agent", trusted, all[1].learned, result.WithoutAgent)
 	}
 }
+
+func TestOwnOldNodeIsNoOtherManager(t *testing.T) {
+	r := &run{node: engine.Status{NodeID: "new", Hostname: "m2", NodeAddr: "10.0.0.2"}}
+	for addr, want := range map[string]bool{"10.0.0.2:2378": true, "10.0.0.3:2378": false, "": false} {
+		if got := r.isThisHost(rpc.Peer{NodeID: "old", Hostname: "m2", Addr: addr}); got != want {
+			t.Errorf("at %q: got %t", addr, got)
+		}
+	}
+}
