@@ -222,7 +222,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		if time.Since(began) > downTimeout && !warned {
 			warned = true
-			r.o.Progress(name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If that fails, restart dockerd and unlock it again")
+			r.o.Progress(name + " is down. " + unlockAdvice)
 		}
 		n, _ := nodeByID(nodes, id)
 		isManager = n.Manager

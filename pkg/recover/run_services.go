@@ -260,7 +260,7 @@ func (r *run) checkServices(ctx context.Context) error {
 		}
 	}
 	isOld := func(p Problem) bool {
-		return (p.Service != "" && p.Step == "") || p.kind() == problemOldAddresses || p.kind() == problemOutsideGossip
+		return (p.Service != "" && p.Step == "") || slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, p.kind())
 	}
 	if err := r.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
 		return err

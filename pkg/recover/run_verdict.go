@@ -25,13 +25,14 @@ type outcome struct {
 func (o outcome) verdict() (problems []Problem, release []string) {
 	fates := o.plan.Fates()
 	held := o.model.Held()
-	found := slices.Concat(o.endedHolds(), o.shortfalls(held), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
+	problems, short := o.absentDemoted()
+	found := slices.Concat(o.endedHolds(), shortfallProblems(short, held), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
 	for _, p := range found {
 		if !o.isExplained(p.Service, fates) && !hasProblem(problems, p.Service) {
 			problems = append(problems, p)
 		}
 	}
-	keepsHold := slices.Concat(o.failed, o.shortfalls(held), o.remainingHolds(held), o.brokenPromises())
+	keepsHold := slices.Concat(o.failed, shortfallProblems(o.short, held), o.remainingHolds(held), o.brokenPromises())
 	for _, h := range held {
 		if !hasProblem(keepsHold, h.Name) {
 			release = append(release, h.ID)
@@ -72,8 +73,8 @@ func (o outcome) endedHolds() (problems []Problem) {
 	return problems
 }
 
-func (o outcome) shortfalls(held []workload.Held) (problems []Problem) {
-	for _, f := range o.short {
+func shortfallProblems(short []workload.Shortfall, held []workload.Held) (problems []Problem) {
+	for _, f := range short {
 		reason := fmt.Sprintf("It runs %d of %s. %s", f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
 		p := Problem{Service: f.Service, Reason: reason, Remedy: f.Remedy}
 		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Remedy != p.Remedy {
