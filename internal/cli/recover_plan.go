@@ -130,6 +130,9 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 			return err
 		}
 		fmt.Fprintln(s.Out, question)
+		if errors.Is(err, recovery.ErrNotHere) && len(q.Nodes) == 1 {
+			return hinted{err, "to recover the server at a new address, run the command above, which sets --advertise-addr"}
+		}
 		if errors.Is(err, recovery.ErrNothingToDo) {
 			return hinted{err, "if a listed node is lost, run the command above. To remove it without a replacement, add --remove NAME to this one"}
 		}
