@@ -62,7 +62,7 @@ func checkRecoveryScreen(t *testing.T, name string, now time.Time, show func(*te
 }
 
 func TestPlanScreens(t *testing.T) {
-	for _, name := range []string{"worker", "manager", "quorum", "quorum-alone", "all-hosts", "only-server"} {
+	for _, name := range []string{"worker", "manager", "quorum", "quorum-alone", "all-hosts", "only-server", "no-new-host"} {
 		r := readRecovery(t, name)
 		v := planScreen{planReport: r.Plan, flags: r.Flags}
 		checkRecoveryScreen(t, "plan-"+name, r.Time, v.print)
