@@ -65,3 +65,13 @@ func TestResumedRunTakesOrRefusesChanges(t *testing.T) {
 		})
 	}
 }
+
+func TestStepOfAnEarlierReleaseIsFound(t *testing.T) {
+	h := MappedHost{NodeID: "id-m2", Name: "m2", Worker: true, Shares: &SharedHost{}}
+	released := Step{StepReplaceWorker, h.NodeID, "give ssh://m1 the place of m2, and remove that node"}
+	j := &Journal{Plan: Plan{Mapping: []MappedHost{h}, Steps: []Step{released}}}
+	j.remap(0, h)
+	if got := j.Plan.Steps[0]; got != h.replaceStep() {
+		t.Errorf("got %+v", got)
+	}
+}
