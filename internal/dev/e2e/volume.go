@@ -237,10 +237,11 @@ func (v *VolumeRig) nodeProcesses() (workers, guards []int) {
 		data, _ := os.ReadFile(file) // the process may have exited
 		args := strings.ReplaceAll(string(data), "\x00", " ")
 		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+		program, _, isNode := strings.Cut(args, " volume node --host "+v.Node("m1").DockerHost())
 		switch {
 		case strings.Contains(args, "restic"):
 			v.wantNoResticPassword(args)
-		case !strings.HasPrefix(args, Exe+" volume node --host "+v.Node("m1").DockerHost()):
+		case !isNode, program != Exe && program != v.Programs["m1"]:
 		case strings.Contains(args, "--guard"):
 			guards = append(guards, pid)
 		default:

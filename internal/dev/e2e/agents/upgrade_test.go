@@ -18,7 +18,7 @@ import (
 // host, an old and a new manager make backups of the whole swarm. At the end, a backup that the old release made restores.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
@@ -37,7 +37,7 @@ func upgradeFrom(t *testing.T, commit string) {
 	a.StartAgent(hosts...)
 	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
 	v.CreateService("far", "--constraint node.hostname==w1 --label swarmdr.backup.pause=true "+lab.TaskImage)
-	knowsShares := commit == "340655fe"
+	knowsShares := commit == "340655fe" || commit == "1fb436d2"
 	if knowsShares {
 		v.Succeed("w1", "mkdir "+share+"/site && echo old >"+share+"/site/page")
 		v.CreateBare("site", "--constraint node.hostname==w1 --mount type=bind,dst=/site,src="+share+"/site "+lab.TaskImage)
@@ -85,14 +85,18 @@ func upgradeFrom(t *testing.T, commit string) {
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe"} {
+	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe", "1fb436d2"} {
 		t.Run(commit, func(t *testing.T) { finishRecoveryOf(t, commit) })
 	}
 }
 
 func finishRecoveryOf(t *testing.T, commit string) {
 	old := labtest.BuildRelease(t, commit)
-	for _, step := range []string{"swap in", "compare every object", "restoring volume"} {
+	steps := []string{"swap in", "compare every object", "restoring volume"}
+	if commit == "1fb436d2" { // it restores services concurrently, and releases each by itself
+		steps = append(steps, "into place")
+	}
+	for _, step := range steps {
 		t.Run(step, func(t *testing.T) {
 			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
 			v.Programs = map[string]string{"m1": old, "w1": old}
