@@ -67,6 +67,7 @@ func FindKeyOnWorker(h *host.Host) (all quorum.Findings) {
 // FindReplaced returns the one finding of a replaced host.
 func FindReplaced(v *replacement.Verdict) (all quorum.Findings) {
 	all.Add(quorum.StatusCritical, quorum.CodeHostReplaced, v.Hostname, "%s. %s Run `swarmdr status` on %s", v, v.DescribeRunning(), oldHost(v.Hostname, v.Addr))
+	all.Last().OldHost = oldHost(v.Hostname, v.Addr)
 	return all
 }
 
@@ -79,6 +80,7 @@ func FindReturned(hostname, ip string, hasSuccessor bool) quorum.Finding {
 	var all quorum.Findings
 	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was %s, and is running again. The swarm gives it no tasks, but its disk may have "+
 		"writes that no backup has. Run `swarmdr status` on %s", hostname, fate, oldHost(hostname, ip))
+	all.Last().OldHost = oldHost(hostname, ip)
 	return all[0]
 }
 

@@ -22,6 +22,7 @@ type finding struct {
 	severity quorum.Status
 	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
+	oldHost       string
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
 	heals, isStoreFailure bool
 	isMountBlocked        bool
@@ -89,7 +90,7 @@ func findings(r *health.Report) []finding {
 func findingOf(f quorum.Finding) finding {
 	return finding{
 		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: f.Text, runbook: f.Runbook,
-		code: f.Code, subject: f.Subject, isMountBlocked: f.MountBlocked,
+		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked,
 	}
 }
 

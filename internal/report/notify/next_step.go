@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -34,9 +35,9 @@ func (f finding) nextStep(r *health.Report) (host, command string) {
 		if l := managerNamed(r, f.subject).Local; l != nil && l.KeySource.Kind == quorum.KeyFile && l.State != "locked" {
 			return f.subject, setupCommand
 		}
-	case quorum.CodeHostReplaced: // agents send the old host's address only in the text
-		_, host, _ = strings.Cut(f.text, "`"+statusCommand+"` on ")
-		return host, statusCommand
+	case quorum.CodeHostReplaced:
+		_, host, _ = strings.Cut(f.text, "`"+statusCommand+"` on ") // an agent of an earlier release sends only the text
+		return cmp.Or(f.oldHost, host), statusCommand
 	case quorum.CodeCause, quorum.CodeUnfinished, quorum.CodeLocked, quorum.CodeDisk: // status shows more on the affected host
 		return f.subject, statusCommand
 	}

@@ -21,6 +21,8 @@ type Finding struct {
 	Runbook string `json:"runbook,omitempty"`
 	// MountBlocked means that the cause is a mount that does not answer.
 	MountBlocked bool `json:"mount_blocked,omitempty"`
+	// OldHost describes the host of a CodeHostReplaced, whose successor may have the same name.
+	OldHost string `json:"old_host,omitempty"`
 }
 
 // The codes are stable: metrics, alerts and scripts depend on them.
