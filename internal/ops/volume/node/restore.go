@@ -299,7 +299,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if err := t.checkStillMounted(t.Data); err != nil {
 		return err
 	}
-	if old := j[w.oldKey(t)]; pathExists(old) {
+	if old := j[w.oldKey(t)]; old != "" && (t.resumed || pathExists(old)) { // an unfinished move may have left nothing
 		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
 	}
 	if t.resumed && !t.repeats {
