@@ -149,8 +149,8 @@ func summarizeAction(p *recovery.Plan) string {
 	if p.Services != nil && (len(p.Services.Restores) > 0 || p.Services.Shares.HasLoss()) {
 		parts = append(parts, "restore the data")
 	}
-	if hasStep(p, recovery.StepSetUp) {
-		parts = append(parts, "resume the backups (in a test copy of the swarm, prevent that with --no-setup)")
+	if hasStep(p, recovery.StepSetUp) { // --no-setup alone does not make a rehearsal safe, and only a plan warns of that
+		parts = append(parts, "resume the backups (before a rehearsal, read `swarmdr runbook rehearsal`)")
 	}
 	if last := len(parts) - 1; last > 0 {
 		parts[last] = "and " + parts[last]
