@@ -160,7 +160,7 @@ func (j *Journal) isSwapped() (bool, error) {
 // refuseRollbackByLog decides from the log if dockerd does not answer; cause is its error. An
 // interrupted rollback has already asked dockerd and stopped it.
 func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
-	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
+	verified, err := snapshot.VerifyLiveDir(j.Plan.Evidence.Dir, key)
 	switch {
 	case j.Joining && j.Undo == nil, err == nil && j.Plan.hasUnexpectedVoters(verified):
 		return fmt.Errorf("%w (last known state): %w", ErrJoined, cause)

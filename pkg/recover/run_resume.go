@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -179,7 +178,7 @@ func (j *Journal) isGone() bool {
 // hasUnexpectedVoters reports whether the log in place has voters that the recovery does not know,
 // because somebody joined them manually. An unreadable log counts as having none.
 func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
-	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
+	verified, err := snapshot.VerifyLiveDir(j.Plan.Evidence.Dir, key)
 	return err == nil && j.Plan.hasUnexpectedVoters(verified)
 }
 

@@ -25,7 +25,7 @@ var errVoterUnreachable = errors.New("its dockerd is unreachable")
 // one more manager have a vote. The other one may be locked after a reboot, or have no
 // log.
 func (r *run) restoreLeader(ctx context.Context, cause error) error {
-	verified, err := snapshot.VerifyDir(os.DirFS(r.plan().Evidence.Dir), r.o.Gather.Key)
+	verified, err := snapshot.VerifyLiveDir(r.plan().Evidence.Dir, r.o.Gather.Key)
 	if err != nil {
 		return errors.Join(cause, err)
 	}

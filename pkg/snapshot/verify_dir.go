@@ -164,14 +164,14 @@ func (p *VerifiedDir) Matches(m *Manifest) error {
 
 const maxLiveAttempts = 5
 
-// VerifyLiveDir verifies the directory of a manager that may be running. A log
-// that is being written can look damaged at its end, and files can vanish while
-// they are read, so it tries several times.
+// VerifyLiveDir verifies the directory of a manager that may be running. It tries several times,
+// because a log that is being written can look damaged at its end, files can vanish while they
+// are read, and dockerd can renew its key and certificate between the two reads.
 func VerifyLiveDir(dir string, key unlock.Key) (p *VerifiedDir, err error) {
 	for try := range maxLiveAttempts {
 		time.Sleep(time.Duration(try) * 100 * time.Millisecond)
 		p, err = VerifyDir(os.DirFS(dir), key)
-		if err == nil || (!isDamage(err) && !errors.Is(err, fs.ErrNotExist)) {
+		if err == nil || (!isDamage(err) && !isAny(err, fs.ErrNotExist, ErrMismatch)) {
 			return p, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
@@ -142,6 +143,22 @@ func TestVerifyDirRefuses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// dockerd writes a renewed certificate shortly after its key.
+func TestVerifyLiveDirDuringRenewal(t *testing.T) {
+	s := fixture.Copy(t, fixture.Autolock)
+	matching := parseCert(t, filepath.Join(s.Dir, nodeCert)).PublicKey
+	certify := func(public crypto.PublicKey) { reissue(func(c *x509.Certificate) { c.PublicKey = public })(t, s) }
+	certify(newKey(t).Public())
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := snapshot.VerifyLiveDir(s.Dir, s.Key); !errors.Is(err, snapshot.ErrMismatch) {
+			t.Errorf("a lasting mismatch: got %v", err)
+		}
+		time.AfterFunc(time.Millisecond, func() { certify(matching) })
+		_, err := snapshot.VerifyLiveDir(s.Dir, s.Key)
+		require.NoError(t, err)
+	})
 }
 
 func TestVerifyDirOfDamage(t *testing.T) {
