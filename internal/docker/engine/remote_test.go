@@ -110,10 +110,11 @@ func startSSHD(t *testing.T, lines ...string) (addr string, flags []string) {
 		}
 	}
 	addr = freeAddr(t)
+	// HOME keeps root's own .bashrc out of the sessions. A slow one makes the client open a second connection.
 	require.WriteFile(t, dir+"/conf", fmt.Sprintf(
 		"ListenAddress %s\nHostKey %s/host\nAuthorizedKeysFile %s/user.pub\nStrictModes no\nUsePAM yes\n"+
-			"PidFile none\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSetEnv PATH=%s\n%s\n",
-		addr, dir, dir, os.Getenv("PATH"), strings.Join(lines, "\n")))
+			"PidFile none\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSetEnv PATH=%s HOME=%s\n%s\n",
+		addr, dir, dir, os.Getenv("PATH"), dir, strings.Join(lines, "\n")))
 	require.NoError(t, os.MkdirAll("/run/sshd", 0o755))
 	run(t, exec.Command(sshd, "-D", "-e", "-f", dir+"/conf"))
 	require.Eventually(t, "sshd", func() error {
