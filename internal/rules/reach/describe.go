@@ -1,0 +1,74 @@
+package reach
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// Names returns the sorted names of nodes.
+func Names(nodes []Node) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Absent returns the other nodes that run, but do not take part in the swarm. Without a quorum, that is normal for a worker.
+func (d Diagnosis) Absent() []Node {
+	return slices.DeleteFunc(slices.Clone(d.Others), func(n Node) bool {
+		return !n.IsAbsent() || (n.Role == Worker && d.Quorum != Here)
+	})
+}
+
+// Explain returns what is wrong with absent nodes, and what brings them back. Both are sentences, and the last has no period.
+func Explain(absent ...Node) (problem, remedy string) {
+	var problems, remedies []string
+	for len(absent) > 0 {
+		first := absent[0]
+		differs := func(n Node) bool {
+			return n.State() != first.State() || n.Role != first.Role || n.port() != first.port()
+		}
+		problem, remedy := first.explain(Names(slices.DeleteFunc(slices.Clone(absent), differs)))
+		problems = append(problems, problem)
+		remedies = append(remedies, remedy)
+		absent = slices.DeleteFunc(slices.Clone(absent), func(n Node) bool { return !differs(n) })
+	}
+	return strings.Join(problems, ". "), strings.Join(remedies, ". ")
+}
+
+// explain describes the named nodes, which are all like n.
+func (n Node) explain(names []string) (problem, remedy string) {
+	hosts := words.List(names)
+	choose := func(one, many string) string { return words.Plural(len(names), one, many) }
+	runs := hosts + choose(" runs", " run")
+	returns := hosts + choose(" then returns by itself, with its data", " then return by themselves, with their data")
+	const plan = "Run `swarmdr recover plan` on a manager"
+
+	switch state := n.State(); {
+	case state == Moved:
+		return runs + choose(" at a new address", " at new addresses"), plan
+	case state == Stuck && n.Role == Promoted:
+		return runs + ", but " + choose("has", "have") + " the manager role without a vote", plan
+	case state == Stuck:
+		return runs + ", but the demotion has not finished", plan
+	case state == Locked:
+		return runs + ", but dockerd is locked there", "Run `swarmdr key unlock` on " + hosts
+	case state == Stopped:
+		return runs + ", but dockerd does not work there", "Run `swarmdr status` on " + hosts + ", which shows the cause"
+	case n.Role == Worker:
+		return runs + ", but dockerd there has no connection to port " + n.port() + " of the managers",
+			"Start dockerd on " + hosts + " if it is stopped, or else repair the network. " + returns
+	}
+	return runs + ", but the connection to " + choose("its", "their") + " port " + n.port() + " fails",
+		"Open port " + n.port() + " between the managers, in both directions. " + returns
+}
+
+func (n Node) port() string {
+	_, port, _ := net.SplitHostPort(n.Addr) // a worker has none
+	return cmp.Or(port, "2377") + "/tcp"
+}
