@@ -55,6 +55,7 @@ type Agent struct {
 	watcher   *watcher
 	sentry    *sentry
 	returned  returnedHosts
+	callers   callers
 	store     *observer
 	changes   *observer
 	kit       *observer

@@ -136,7 +136,7 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 		Known: l.knownVoters(ctx), Log: l.refreshVoters, ZoneLabel: l.a.config().ZoneLabel, Shipping: l.a.shippingHealth(),
 		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")), Undelivered: l.a.notifier.failing(), PageError: l.a.pageError,
 		SingleManager: l.a.host().IsSingleManager(), Cluster: host.ReadClusterRecord(l.a.initial.StateDir),
-		PatchedEngine: l.a.config().PatchedEngine, Replay: l.readVoters,
+		PatchedEngine: l.a.config().PatchedEngine, Replay: l.readVoters, Callers: l.a.callers.current(),
 		Ages: func(context.Context) (backup, drill quorum.Age) {
 			if r := l.a.Newest(); r != nil {
 				return r.Ages()

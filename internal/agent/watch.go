@@ -166,6 +166,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	}
 	local.Drill, local.Shipping = w.a.lastDrill(), w.a.shippingHealth()
 	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
+	local.Callers = w.a.callers.current()
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
 		if local.State != r.Local.State { // the check that drops the outdated causes runs at the same time as the peers ask

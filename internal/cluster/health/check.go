@@ -82,6 +82,8 @@ type Options struct {
 	Agents   Agents
 	// AskAgents returns the replies of the managers' agents by node ID, without the agents that fail.
 	AskAgents func(ctx context.Context) map[string]Local
+	// Callers is Local.Callers.
+	Callers map[string]string
 	// If the API does not answer, LastLease is used until it expires.
 	LastLease *Lease
 	// LastOutside is Quorum.Outside of an earlier check.

@@ -6,8 +6,10 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -25,6 +27,7 @@ func (f *survey) result(o Options) Result {
 	f.local.UnitDisabled = o.UnitDisabled
 	f.local.Undelivered = o.Undelivered
 	f.local.PageError = o.PageError
+	f.local.Callers = o.Callers
 	f.local.FsyncSlowFor = max(f.local.FsyncSlowFor, o.FsyncSlowFor)
 	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
@@ -67,6 +70,7 @@ func AddPeerFacts(view quorum.View, replies map[string]Local) {
 func (f *survey) annotateVoter(i int, zoneLabel string) {
 	v := &f.view.Voters[i]
 	v.Zone = v.Labels[zoneLabel]
+	v.CallsFrom = f.local.Callers[v.ID]
 	a, queried := f.replies[voterKey{v.ID, v.Addr}]
 	if queried {
 		f.applyProbe(v, a.port)
@@ -74,7 +78,10 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	switch {
 	case v.ID == f.self && f.localErr == nil && f.local.NodeID != "":
 		v.Facts = facts(f.local, 0)
-		v.Facts.Moved = a.port.Err != nil && f.local.lacksAddr(*v)
+		if addr, isKnown := f.local.address(*v); isKnown && a.port.Err != nil {
+			v.Facts.Moved = addr.IsGone()
+			v.Facts.LacksNewAddress = !addr.HasMoved(len(f.view.Voters) == 1)
+		}
 	case a.agent.err != nil:
 		v.AgentError, v.NotSetUp = a.agent.err.Error(), errors.As(a.agent.err, new(NotSetUpError))
 		if known, ok := errors.AsType[AgentError](a.agent.err); ok && v.Reach == quorum.Reachable {
@@ -85,16 +92,16 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	}
 }
 
-// lacksAddr reports whether this host has lost the address of its voter. A sole manager is the leader even without it.
-func (local Local) lacksAddr(self quorum.Voter) bool {
-	a := cause.Address{Advertised: cause.IPOf(self.Addr), Local: cause.IPOf(local.interfaceAddr), Reached: self.Reach == quorum.Reachable}
+// address compares the address of this host's voter with its interfaces.
+func (local Local) address(self quorum.Voter) (a cause.Address, isKnown bool) {
+	a = cause.Address{Advertised: cause.IPOf(self.Addr), Local: cause.IPOf(local.interfaceAddr), Reached: self.Reach == quorum.Reachable}
 	all, err := net.InterfaceAddrs()
 	for _, own := range all {
 		if prefix, err := netip.ParsePrefix(own.String()); err == nil {
 			a.Host = append(a.Host, prefix.Addr())
 		}
 	}
-	return err == nil && a.IsGone()
+	return a, err == nil
 }
 
 func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
@@ -147,7 +154,7 @@ func peer(id string, port probe.Result, closed []string) Peer {
 
 func facts(l Local, skew time.Duration) *quorum.Facts {
 	f := &quorum.Facts{
-		Locked: l.State == "locked", Stopped: l.plannedOutage(), Held: l.Held,
+		Locked: l.State == "locked", NotStarted: l.isNotStarted(), Stopped: l.plannedOutage(), Held: l.Held,
 		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
 		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, FsyncSlowFor: l.FsyncSlowFor, CertificateNotBefore: l.CertificateNotBefore,
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
@@ -159,6 +166,14 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
 	}
 	return f
+}
+
+// isNotStarted is false for a dockerd that is only slow, as it is without a leader.
+func (local Local) isNotStarted() bool {
+	if local.State == "" { // another agent sends only the text of the error
+		return strings.Contains(local.StateError, engine.ErrUnavailable.Error())
+	}
+	return local.State == string(engine.StateInactive) || local.State == string(engine.StateError)
 }
 
 func (f *survey) report(v quorum.Verdict) Quorum {
@@ -183,6 +198,7 @@ func (f *survey) member(v quorum.Voter) Member {
 		Self: v.ID == f.self, AgentError: v.AgentError, AgentRemedy: v.AgentRemedy, NotSetUp: v.NotSetUp,
 		Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
 		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Successor: v.Successor, Skew: agent.skew,
+		facts: cmp.Or(v.Facts, v.PeerFacts),
 	}
 	if v.Facts == nil {
 		return m

@@ -24,7 +24,8 @@ func TestLacksAddr(t *testing.T) {
 		"joined from behind NAT":  {gone, "", quorum.Reachable, false},
 		"joined, and unreachable": {gone, "", quorum.Unreachable, true},
 	} {
-		if got := (Local{interfaceAddr: c.founded}).lacksAddr(quorum.Voter{Addr: c.advertised + ":2377", Reach: c.reach}); got != c.want {
+		addr, isKnown := Local{interfaceAddr: c.founded}.address(quorum.Voter{Addr: c.advertised + ":2377", Reach: c.reach})
+		if got := addr.IsGone(); !isKnown || got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -1,9 +1,11 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 )
 
@@ -22,20 +24,33 @@ func (q Quorum) Reach() replacement.Reach {
 	return reach
 }
 
-// MayBeCutOff reports whether the unreachable managers had a quorum without this one, or this one runs and they are a majority.
-func (r *Report) MayBeCutOff() bool {
-	reach := r.Quorum.Reach()
-	if r.Partition != nil {
-		return reach.IsIsolated()
+// Diagnose tells the managers that run from those that may be lost.
+func (r *Report) Diagnose() reach.Diagnosis {
+	var view quorum.View
+	for _, m := range r.Quorum.Managers {
+		v := m.voter()
+		v.CallsFrom = r.Local.Callers[m.NodeID]
+		view.Voters = append(view.Voters, v)
+		if m.Self {
+			view.Self = v.ID
+		}
 	}
-	runs := slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Self && m.Reach == quorum.Reachable.String() })
-	return runs && reach.Unreachable >= quorum.Majority(reach.Voters)
+
+	var store reach.Store
+	if r.Partition != nil {
+		store = reach.Store{WentOn: true, Writer: r.Partition.Newest.NodeID}
+	}
+	hasLeader := slices.ContainsFunc(r.Quorum.Managers, func(m Member) bool { return m.Leader })
+	return view.Diagnose(r.Quorum.HasQuorum && hasLeader, store)
 }
 
-// OthersMayHaveQuorum reports whether this manager sees no quorum or no leader, but cannot know that of the others.
-func (r *Report) OthersMayHaveQuorum() bool {
-	q := r.Quorum
-	isDown := slices.ContainsFunc(q.Managers, func(m Member) bool { return m.Self && m.Reach != quorum.Reachable.String() })
-	isOutage := slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return quorum.IsOutage(f.Code) })
-	return r.MayBeCutOff() || (isOutage && isDown && q.Voters > q.Majority)
+func (m Member) voter() quorum.Voter {
+	v := quorum.Voter{
+		ID: cmp.Or(m.NodeID, m.Hostname), Hostname: m.Hostname, Addr: m.Addr, Reach: quorum.ParseReach(m.Reach),
+		Successor: m.Successor, NotAfter: m.CertificateNotAfter, Facts: m.facts,
+	}
+	if v.Facts == nil && m.Local != nil { // the report was read from JSON
+		v.Facts = facts(*m.Local, 0)
+	}
+	return v
 }

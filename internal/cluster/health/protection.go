@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -99,6 +100,9 @@ func (a *assessment) findNode(n NodeReport) {
 	case n.NotMounted != nil:
 		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
 	case n.Err == nil || len(services) == 0:
+	case !n.Ready && !n.Manager && n.AgentRuns:
+		problem, remedy := reach.Explain(reach.Node{Name: n.Name(), Link: reach.LinkDown, Answer: reach.Answered})
+		a.Findings.AddFor("split-brain", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "%s. %s", problem, remedy)
 	case !n.Ready && !n.Manager:
 		role := "has the data of " + words.List(local)
 		if len(local) == 0 {

@@ -133,6 +133,9 @@ type Member struct {
 	Successor string `json:"successor,omitempty"`
 	// Skew is a lower bound on how far its clock is ahead of ours.
 	Skew time.Duration `json:"skew_ns"`
+
+	// facts are nil in a report that was read from JSON.
+	facts *quorum.Facts
 }
 
 // Local is what a manager reports about itself. Zero times and numbers mean unknown.
@@ -210,6 +213,8 @@ type Local struct {
 	Drained bool `json:"drained"`
 	// Peers is how this manager reaches the others, by node ID.
 	Peers map[string]Peer `json:"peers"`
+	// Callers has the IP addresses from which unreachable managers ask this agent, by node ID. The agent sets it.
+	Callers map[string]string `json:"callers,omitempty"`
 	// PeersAt is the time of those probes, UpSince when dockerd last came up.
 	PeersAt time.Time `json:"peers_at,omitzero"`
 	UpSince time.Time `json:"up_since,omitzero"`

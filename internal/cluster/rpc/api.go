@@ -30,6 +30,11 @@ type Backend interface {
 	Run(ctx context.Context, schedule string) (health.Run, error)
 }
 
+// CallRecorder is a Backend that learns from which IP address another manager asks for its health.
+type CallRecorder interface {
+	RecordCall(nodeID, ip string)
+}
+
 // BackupRequest asks a manager to back itself up.
 type BackupRequest struct {
 	Mode string `json:"mode"` // cold, hot

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"maps"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -116,6 +117,10 @@ func (i *Identity) admit(next http.Handler) http.Handler {
 }
 
 func (a *api) getLocal(w http.ResponseWriter, r *http.Request) {
+	if recorder, records := a.backend.(CallRecorder); records && callerOf(r) != "" {
+		ip, _, _ := net.SplitHostPort(r.RemoteAddr)
+		recorder.RecordCall(callerOf(r), ip)
+	}
 	local, err := a.backend.Local(r.Context())
 	reply(w, answer{Local: &local}, err)
 }

@@ -39,19 +39,10 @@ func (r Record) findPartition(ctx context.Context, h *host.Host) *replacement.Pa
 	if cluster == "" {
 		return nil
 	}
-	stores := h.StoreConfigs()
-	commits := make([][]replacement.Commit, len(stores))
-	var wg sync.WaitGroup
-	for i, store := range stores {
-		wg.Go(func() {
-			var err error
-			if commits[i], err = readCommits(ctx, h, store, cluster); err != nil {
-				slog.Info("cannot search a store for writes of the other managers", "err", err)
-			}
-		})
+	all, err := ReadCommits(ctx, h, cluster)
+	if err != nil {
+		slog.Info("cannot search a store for writes of the other managers", "err", err)
 	}
-	wg.Wait()
-	all := slices.Concat(commits...)
 	if r.Partition != nil {
 		all = append(all, r.Partition.Newest)
 	}
@@ -60,7 +51,19 @@ func (r Record) findPartition(ctx context.Context, h *host.Host) *replacement.Pa
 	return r.Isolation.FindPartition(own, all)
 }
 
-// readCommits returns the newest commits of each timeline. With an error, it returns those that it has read.
+// ReadCommits returns the newest commits of each timeline in all stores. With an error, it returns those that it has read.
+func ReadCommits(ctx context.Context, h *host.Host, cluster string) ([]replacement.Commit, error) {
+	stores := h.StoreConfigs()
+	commits := make([][]replacement.Commit, len(stores))
+	errs := make([]error, len(stores))
+	var wg sync.WaitGroup
+	for i, store := range stores {
+		wg.Go(func() { commits[i], errs[i] = readCommits(ctx, h, store, cluster) })
+	}
+	wg.Wait()
+	return slices.Concat(commits...), errors.Join(errs...)
+}
+
 func readCommits(ctx context.Context, h *host.Host, c config.Store, cluster string) (all []replacement.Commit, err error) {
 	trusted, err := h.TrustedSigners()
 	if err != nil {

@@ -69,6 +69,9 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
+	if !n.Ready && !n.Manager && s.agentRuns != nil {
+		r.AgentRuns = s.agentRuns(ctx, n)
+	}
 	if len(result.Blocked) > 0 {
 		r.Blocked = s.confirmBlocked(ctx, n, result.Blocked)
 	} else if err == nil {

@@ -61,6 +61,8 @@ type swarm struct {
 	self    engine.Status
 	// send takes and returns the JSON of package node.
 	send func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error)
+	// agentRuns reports whether the agent of a node proves its identity. It is set by connect.
+	agentRuns func(ctx context.Context, n workload.Node) bool
 	// logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
 	// other nodes are reached through their agents.
 	logins map[string]string
@@ -121,6 +123,10 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 			return nil, err
 		}
 		return s.callAgent(ctx, id, n, request, onStep)
+	}
+	s.agentRuns = func(ctx context.Context, n workload.Node) bool {
+		id, err := identity()
+		return err == nil && rpc.Runs(ctx, id, s.agentOf(n))
 	}
 	return s, nil
 }
@@ -239,11 +245,15 @@ func callAsRoot(ctx context.Context, h *host.Host, dockerHost string, request []
 	return result, err
 }
 
-func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+func (s *swarm) agentOf(n workload.Node) rpc.Peer {
 	// A manager may connect to itself through loopback, which the swarm then shows as its address.
 	addr, _, _ := net.SplitHostPort(s.self.Remotes[n.ID])
 	_, port, _ := net.SplitHostPort(s.host.Config.Agent.Listen)
-	peer := rpc.Peer{NodeID: n.ID, Hostname: n.Hostname, Addr: net.JoinHostPort(cmp.Or(addr, n.Addr), cmp.Or(port, rpc.DefaultPort))}
+	return rpc.Peer{NodeID: n.ID, Hostname: n.Hostname, Addr: net.JoinHostPort(cmp.Or(addr, n.Addr), cmp.Or(port, rpc.DefaultPort))}
+}
+
+func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+	peer := s.agentOf(n)
 	result, err := rpc.CallVolumes(ctx, identity, peer, request, onStep)
 	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoAgent, diagnosis)

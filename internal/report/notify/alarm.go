@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -50,15 +51,15 @@ func withoutRemedy(text string) string {
 func (f finding) concerned(r *health.Report, text string) []string {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
 	down := managersWith(r, "unreachable")
+	d := r.Diagnose()
 	switch {
 	case among(quorum.CodeHostReplaced):
 		return nil
 	case among(quorum.CodeUnreachable):
-		return dataOn(r, text, hostnames(down)...)
-	case among(quorum.CodeLost) && r.MayBeCutOff():
-		return append([]string{describeUnreachable(down) + ".", describeOtherSide(r)}, dataOn(r, text, hostnames(down)...)...)
+		return slices.Concat(describeRunning(d), dataOn(r, text, hostnames(down)...))
 	case among(quorum.CodeLost, quorum.CodeNoMargin, quorum.CodeZoneNow) && len(down) > 0:
-		return append([]string{describeUnreachable(down) + "."}, dataOn(r, text, hostnames(down)...)...)
+		unreachable := []string{describeUnreachable(down) + "."}
+		return slices.Concat(unreachable, describeRunning(d), describeOtherSide(r, d), dataOn(r, text, hostnames(down)...))
 	case among(quorum.CodeUnchecked):
 		return affected(hostnames(managersWith(r, "unknown")))
 	case !f.swarm:
@@ -80,11 +81,21 @@ func (f finding) concerned(r *health.Report, text string) []string {
 	return affected(managers)
 }
 
-func describeOtherSide(r *health.Report) string {
-	if r.Partition != nil {
-		return r.Partition.Describe(r.Local.Hostname) + ". Check the network."
+func describeRunning(d reach.Diagnosis) []string {
+	if problem, _ := reach.Explain(d.Absent()...); problem != "" {
+		return []string{problem + "."}
 	}
-	return "If they run, they may still have a quorum, so check there first."
+	return nil
+}
+
+func describeOtherSide(r *health.Report, d reach.Diagnosis) []string {
+	switch {
+	case r.Quorum.HasQuorum || !d.MayBeCutOff():
+		return nil
+	case r.Partition != nil:
+		return []string{r.Partition.Describe(r.Local.Hostname) + ". Check the network."}
+	}
+	return []string{"If they run, they may still have a quorum, so check there first."}
 }
 
 func affected(managers []string) []string {
@@ -120,8 +131,8 @@ func servicesWith(r *health.Report, fits func(health.DataBackup) bool) (names []
 	return slices.Compact(names)
 }
 
-func managersWith(r *health.Report, reach string) []health.Member {
-	return slices.DeleteFunc(slices.Clone(r.Quorum.Managers), func(m health.Member) bool { return m.Reach != reach })
+func managersWith(r *health.Report, want string) []health.Member {
+	return slices.DeleteFunc(slices.Clone(r.Quorum.Managers), func(m health.Member) bool { return m.Reach != want })
 }
 
 // managerNamed returns the zero value if no manager has that name.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -14,14 +15,15 @@ import (
 func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 	problem, remedy = splitRemedy(f.Text)
 	down := s.unreachable()
+	d := s.Diagnose()
 	switch {
 	case f.Code == quorum.CodeUnreachable && len(down) > 0:
-		problem = s.describeUnreachable(down)
+		problem = s.describeUnreachable(withoutThisHost(down, d))
 	case f.Code == quorum.CodeNoMargin:
 		problem = "One more failure of a manager can stop the swarm's API"
-	case f.Code == quorum.CodeLost && s.OthersMayHaveQuorum():
+	case f.Code == quorum.CodeLost && d.MayBeCutOff():
 		problem = s.describeIsolation()
-	case f.Code == quorum.CodeNoLeader && s.OthersMayHaveQuorum():
+	case f.Code == quorum.CodeNoLeader && d.MayBeCutOff():
 		problem = "This manager is unreachable at its address, so it knows no leader. The managers that answer are a majority, and may have one"
 	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
 		problem = "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
@@ -34,7 +36,7 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 		problem = dialError.ReplaceAllString(problem, "$2 at $1")
 	}
 	if remedy == "" && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
-		remedy = usualRemedy(f, down)
+		remedy = usualRemedy(f, down, d)
 	}
 	return sentence(f.Subject, problem), commandsLast(sentence(f.Subject, remedy))
 }
@@ -74,14 +76,10 @@ func splitRemedy(text string) (problem, remedy string) {
 }
 
 // usualRemedy is for the common findings whose text has none. down names the unreachable managers.
-func usualRemedy(f quorum.Finding, down []string) string {
+func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
 	switch f.Code {
 	case quorum.CodeUnreachable:
-		if len(down) == 0 {
-			return ""
-		}
-		return "Start " + words.List(down) + ". If the host is up, `swarmdr status` there shows the cause. " +
-			"If it is lost for good, on a working manager run `swarmdr recover plan`"
+		return unreachableRemedy(d)
 	case quorum.CodeStore:
 		return "Check that the store is online or mounted, and that this host has access. To test it, run `swarmdr store check`"
 	case quorum.CodeAgentDown:
@@ -95,6 +93,25 @@ func usualRemedy(f quorum.Finding, down []string) string {
 		return "Run `swarmdr backup --mode hot`"
 	}
 	return ""
+}
+
+// unreachableRemedy mentions a recovery only for the managers that do not answer.
+func unreachableRemedy(d reach.Diagnosis) string {
+	_, remedy := reach.Explain(d.Absent()...)
+	silent := reach.Names(d.Voters(reach.In(reach.Silent)))
+	if len(silent) == 0 {
+		return remedy
+	}
+	return join(sentence("", remedy), "Start "+words.List(silent)+". If the host is up, `swarmdr status` there shows the cause. "+
+		"If it is lost for good, on a working manager run `swarmdr recover plan`")
+}
+
+// withoutThisHost leaves it in a list of its own.
+func withoutThisHost(hosts []string, d reach.Diagnosis) []string {
+	if len(hosts) == 1 {
+		return hosts
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), func(name string) bool { return name == d.Self.Name })
 }
 
 func (s view) unreachable() (hosts []string) {

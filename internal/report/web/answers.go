@@ -102,7 +102,7 @@ func quorumAnswer(r *health.Report, f fault) answer {
 	case q.Voters == 0 || (!q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority):
 		a.Grade = unknown
 		a.Short = "Unknown."
-	case r.OthersMayHaveQuorum():
+	case (has(quorum.CodeLost) || has(quorum.CodeNoLeader)) && r.Diagnose().MayBeCutOff():
 		a.Grade = critical
 		a.Short = "Not from here."
 		a.Lines = append(a.Lines, line{Text: "The other managers may still have one, so check there first."})

@@ -35,6 +35,14 @@ func (a Address) HasChanged() bool {
 	})
 }
 
+// HasMoved reports whether the manager needs a new address. The only manager leads at any address, so nothing else shows that.
+func (a Address) HasMoved(isOnlyManager bool) bool {
+	if isOnlyManager {
+		return a.IsGone()
+	}
+	return a.HasChanged()
+}
+
 func (a Address) has(addr netip.Addr) bool {
 	return slices.ContainsFunc(a.Host, func(own netip.Addr) bool { return own.Unmap() == addr.Unmap() })
 }

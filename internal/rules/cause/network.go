@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func (e Evidence) addressError() []string {
@@ -39,25 +41,31 @@ func (e Evidence) addressGone() *Cause {
 		c.Evidence = append(c.Evidence, "If a NAT forwards that address to this host, this is not the cause.")
 	}
 	back := fmt.Sprintf("If %s still belongs to this host, bring up its interface or VPN, or add the address, also to the network configuration.", e.LostAddr)
-	c.Fixes = []Fix{e.thenRestart(back, add...), e.moveTo(next)}
+	c.Fixes = []Fix{e.thenRestart(back, add...)}
+	if e.Verdict.Diagnosis.Self.HasMoved {
+		c.Fixes = append(c.Fixes, e.moveFix(next))
+	}
 	return c
 }
 
-func (e Evidence) moveTo(addr string) Fix {
+func (e Evidence) moveFix(addr string) Fix {
 	const permanent = "If the address has changed permanently"
-	switch {
-	case e.Verdict.Voters == 1:
+	switch e.Verdict.Diagnosis.Step {
+	case reach.MoveAlone:
 		return Fix{
 			permanent + " and no other copy of this host runs, plan the move. Run the command that the plan prints.",
 			[]string{fmt.Sprintf("%s --advertise-addr %s --fenced %s", plan, addr, sanitize.NameOrID(e.Verdict.View.Voters[0].Hostname, e.Self, 1))},
 		}
-	case e.othersServe():
+	case reach.Join:
 		return Fix{
 			permanent + ", let this manager rejoin the others, which are a majority. Run the command that the plan prints. It needs an SSH login on a working manager.",
 			[]string{e.rejoinCommand() + " --advertise-addr " + addr},
 		}
+	case reach.Repair:
+		return Fix{permanent + ", first bring back the other managers. Then plan the move.", []string{plan}}
+	default:
+		return Fix{permanent + ", plan the move. The plan asks for the address of each node.", []string{plan}}
 	}
-	return Fix{permanent + ", plan the move. The plan asks for the address of each node.", []string{plan}}
 }
 
 func (e Evidence) addressLate() *Cause {
@@ -70,9 +78,9 @@ func (e Evidence) addressLate() *Cause {
 }
 
 // others counts the voters besides this manager that have this reach.
-func (e Evidence) others(reach quorum.Reach) (n int) {
+func (e Evidence) others(want quorum.Reach) (n int) {
 	for _, v := range e.Verdict.View.Voters {
-		if v.ID != e.Self && v.Reach == reach {
+		if v.ID != e.Self && v.Reach == want {
 			n++
 		}
 	}
@@ -89,16 +97,27 @@ func (e Evidence) quorumLost() *Cause {
 		Text:  fmt.Sprintf("Too many other managers are unreachable: a quorum needs %d of %d.", e.Verdict.Majority, e.Verdict.Voters),
 		Fixes: []Fix{{Text: "Start, unlock or reconnect the other managers. The quorum then returns by itself. `swarmdr status` on each shows why it is down."}},
 	}
-	for _, v := range e.Verdict.View.Voters {
-		if v.ID != e.Self && v.Reach == quorum.Unreachable {
-			c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", cmp.Or(v.Hostname, v.ID), v.Addr))
-		}
+	d := e.Verdict.Diagnosis
+	silent := d.Voters(reach.In(reach.Silent, reach.Replaced))
+	for _, n := range silent {
+		c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", n.Name, n.Addr))
 	}
-	if e.LostAddr.IsValid() {
+	problem, remedy := reach.Explain(d.Absent()...)
+	if problem != "" {
+		c.Evidence = append(c.Evidence, problem+".")
+	}
+
+	switch {
+	case d.Step == reach.Repair && remedy != "":
+		c.Fixes = []Fix{{Text: remedy + "."}}
+	case e.LostAddr.IsValid():
 		c.Fixes = []Fix{{Text: "Their addresses may have changed too. `swarmdr status` on each shows why it is down."}}
-		return c
+	case problem != "":
+		lost := words.List(reach.Names(silent)) + words.Plural(len(silent), " is", " are")
+		c.Fixes = append(c.Fixes, Fix{Text: "If " + lost + " lost for good, on this manager run `swarmdr recover plan`."})
+	default:
+		c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, on this manager run `swarmdr recover plan`."})
 	}
-	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, on this manager run `swarmdr recover plan`."})
 	return c
 }
 

@@ -95,7 +95,7 @@ func (d Verdict) Sentence() string {
 		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unchecked), count)
 	case !d.HasQuorum && d.View.IsSingle():
 		return "the only manager is down " + count
-	case d.mayBeCutOff():
+	case !d.HasQuorum && d.Diagnosis.Self.ID != "" && d.Diagnosis.MayBeCutOff():
 		return "this manager cannot reach a quorum " + count
 	case !d.HasQuorum:
 		return "the quorum is lost " + count
@@ -115,15 +115,6 @@ func (d Verdict) Sentence() string {
 		return "you cannot lose another manager " + count
 	}
 	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"), count)
-}
-
-// mayBeCutOff reports whether the other managers may have a quorum that the observer cannot see.
-func (d Verdict) mayBeCutOff() bool {
-	self, found := d.View.voter(d.View.Self)
-	if self.Reach == Reachable {
-		return d.Voters-d.Reachable-d.Unchecked >= d.Majority
-	}
-	return found && !d.HasQuorum && d.Voters > d.Majority
 }
 
 // hasMoved reports whether the observer has lost its address, so that no leader can reach it.

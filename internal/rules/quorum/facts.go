@@ -5,6 +5,8 @@ import "time"
 // Facts are what a manager reports about itself. Zero values mean unknown.
 type Facts struct {
 	Locked bool // dockerd is waiting for the unlock key
+	// NotStarted means that dockerd does not run, or has not started the manager.
+	NotStarted bool
 	// Stopped is true while swarmdr restarts dockerd for a backup.
 	Stopped   bool
 	Shipping  *Shipping
@@ -34,6 +36,8 @@ type Facts struct {
 	// DynamicAddr means that the manager has no advertise address. Moved means that its host has lost
 	// the address that the other managers use.
 	DynamicAddr, Moved bool
+	// LacksNewAddress means that no other address has taken its place, or that NAT may forward it.
+	LacksNewAddress bool
 	// Skew is a lower bound on how far its clock is ahead of the observer's.
 	Skew time.Duration
 	// Sees and Closed are the results of its probes of the others, by node ID.

@@ -67,6 +67,8 @@ type Voter struct {
 	Tasks   int
 	// UnexpectedNode is the node that answers at its address instead.
 	UnexpectedNode string
+	// CallsFrom is the IP address from which its agent asks the observer's, although it is unreachable.
+	CallsFrom string
 	// Successor is the ID under which its host has joined again.
 	Successor string
 	// NotBefore and NotAfter are the validity of the certificate on its port.

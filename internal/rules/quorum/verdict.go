@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -26,6 +27,8 @@ type Verdict struct {
 	Findings []Finding
 	// Warnings are the texts of the findings, except advice and findings that Sentence covers.
 	Warnings []string
+	// Diagnosis lacks the evidence of the stores.
+	Diagnosis reach.Diagnosis
 
 	network network
 }
@@ -49,6 +52,7 @@ func Judge(v View) Verdict {
 	if !d.leaderless() {
 		d.MayFail = d.network.margin()
 	}
+	d.Diagnosis = v.Diagnose(d.HasQuorum && d.Leader != "", reach.Store{})
 	d.Findings = d.allFindings()
 	for _, f := range d.Findings {
 		if !f.isHeadline() && f.Status != StatusOK {
@@ -106,6 +110,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findEngines(&f)
 	d.View.findJoinFault(&f)
 	d.View.findLag(&f)
+	d.findBlocked(&f)
 	d.View.findLinks(&f)
 	d.View.findGossip(&f)
 	d.View.findRates(&f)
@@ -230,7 +235,9 @@ func (v View) findStaleNode(f *Findings, g StaleNode) {
 		f.Add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)
 	case g.Name == "":
 		f.AddFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
-	case g.Ready && g.Closed:
+	case !g.Ready:
+		f.AddFor("manager-broken", StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member. Run `swarmdr recover plan` on a manager, which rejoins or removes it", name)
+	case g.Closed:
 		f.Add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
 	default:
 		f.Add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member", name)

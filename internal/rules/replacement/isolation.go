@@ -8,9 +8,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// clockMargin allows for the clocks of two managers. The agent's interval needs no margin, because it only makes an
+// ClockMargin allows for the clocks of two managers. The agent's interval needs no margin, because it only makes an
 // isolation begin later.
-const clockMargin = 15 * time.Second
+const ClockMargin = 15 * time.Second
 
 // Isolation is the part of a silence in which a running host reaches too few managers for a quorum. A silence begins when
 // the host was last seen, so it can include a time in which the host was off.
@@ -65,7 +65,7 @@ type Partition struct {
 func (i Isolation) FindPartition(own Position, commits []Commit) (p *Partition) {
 	for _, c := range commits {
 		switch {
-		case i.Since.IsZero(), c.Written.Sub(i.Since) <= clockMargin:
+		case i.Since.IsZero(), c.Written.Sub(i.Since) <= ClockMargin:
 		case c.NodeID == own.NodeID, !c.isBeyond(own):
 		case p == nil, c.Written.After(p.Newest.Written):
 			p = &Partition{i, c}

@@ -38,7 +38,7 @@ func TestFindPartition(t *testing.T) {
 		"a later write":                    {Commit{beyond, hour(11)}, true},
 		"a shorter log of a later leader":  {Commit{Position{"m1", "initial", 3, 99}, hour(11)}, true},
 		"a write while this host was off":  {Commit{beyond, hour(9)}, false},
-		"a clock that is seconds ahead":    {Commit{beyond, hour(10).Add(clockMargin)}, false},
+		"a clock that is seconds ahead":    {Commit{beyond, hour(10).Add(ClockMargin)}, false},
 		"an entry that this host also has": {Commit{Position{"m1", "initial", 2, 100}, hour(11)}, false},
 		"this host before a reset":         {Commit{Position{"m3", "initial", 2, 101}, hour(11)}, false},
 		"a rehearsal":                      {Commit{Position{"m1", "second", 3, 101}, hour(11)}, false},

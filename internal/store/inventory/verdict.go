@@ -97,6 +97,8 @@ type NodeReport struct {
 	workload.Node
 	Err               error
 	NoRestic, NoAgent bool
+	// AgentRuns is set for a worker that is down, although its agent answers.
+	AgentRuns bool
 	// AgentRemedy says what to do about NoAgent. It has no final period.
 	AgentRemedy string
 	Images      []volumes.FoundImage

@@ -1,0 +1,50 @@
+package quorum
+
+import "github.com/swarmdr/swarmdr/internal/rules/reach"
+
+// Diagnose tells the managers that run from those that may be lost. hasQuorum means that the observer has a leader and a quorum.
+func (v View) Diagnose(hasQuorum bool, store reach.Store) reach.Diagnosis {
+	facts := reach.Facts{Self: v.Self, Store: store}
+	for _, m := range v.Voters {
+		n := reach.Node{ID: m.ID, Name: m.name(), Addr: m.Addr, Role: reach.Voter, Link: links[m.Reach], Answer: m.answer()}
+		n.IsReplaced = m.Successor != ""
+		n.HasMoved = m.Facts != nil && m.Facts.Moved && !m.Facts.LacksNewAddress
+		if m.ID == v.Self && hasQuorum {
+			n.Answer = reach.HasLeader
+		}
+		facts.Nodes = append(facts.Nodes, n.SeenAt(m.CallsFrom))
+	}
+	return reach.Diagnose(facts)
+}
+
+var links = map[Reach]reach.Link{Unknown: reach.LinkUnknown, Reachable: reach.LinkUp, Unreachable: reach.LinkDown}
+
+func (m Voter) answer() reach.Answer {
+	facts := m.linkFacts()
+	hasCertificateOnPort := !m.NotAfter.IsZero()
+	switch {
+	case facts == nil && !hasCertificateOnPort:
+		return reach.NoAnswer
+	case facts == nil:
+		return reach.Answered
+	case facts.Locked:
+		return reach.NeedsKey
+	case facts.NotStarted, facts.Stopped, facts.Held != nil:
+		return reach.NotStarted
+	}
+	return reach.Answered
+}
+
+// findBlocked reports the unreachable managers that run. It leaves time for one that has just been started.
+func (d Verdict) findBlocked(f *Findings) {
+	for _, n := range d.Diagnosis.Voters(reach.In(reach.Blocked)) {
+		m, _ := d.View.voter(n.ID)
+		facts := m.linkFacts()
+		isStarting := facts != nil && d.View.changedWithin(sessionTimeout, facts.UpSince)
+		if isStarting || d.View.restarting(m) {
+			continue
+		}
+		problem, remedy := reach.Explain(n)
+		f.Add(StatusWarning, CodePort, n.Name, "%s. %s", problem, remedy)
+	}
+}
