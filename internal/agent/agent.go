@@ -132,6 +132,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("update the kit", a.kit.run)
 	start("diagnose dockerd", a.causes.run)
 	start("back up new data", a.backUpPending)
+	start("back up for absent managers", a.backUpForAbsent)
 	start("watch the runs of backups and restores", a.watchRuns)
 	start("watch the moves of services", a.watchMoves)
 	start("read the log", a.changes.run)
