@@ -81,6 +81,7 @@ func backupHints() []hintEntry {
 
 func recoveryHints() []hintEntry {
 	return []hintEntry{
+		{recovery.ErrQuorumReturned, exitRefused, "nothing was changed, and the managers need no recovery. `swarmdr status` shows whether anything else is wrong"},
 		{recovery.ErrServicesDown, exitAtRisk, "`swarmdr services` shows what each service needs"},
 		{recovery.ErrDataMissing, exitRefused, "copy the data first; --on NODE names another node that has it, and --force accepts an empty volume"},
 		{recovery.ErrServiceNotHeld, exitUsage, "`swarmdr services` shows which services are held"},
@@ -109,7 +110,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrCostsQuorum, exitRefused, "bring other managers back first. `swarmdr quorum` shows which are unreachable"},
 		{recovery.ErrNodeIDInUse, exitRefused, "run `docker swarm leave --force` on the host that has the wrong certificate, then plan again"},
 		{recovery.ErrUnusedAddress, exitFailed, "--advertise-addr sets the address of this host, and --manager-addr sets the address of another manager that rejoins"},
-		{recovery.ErrAlive, exitRefused, "to keep the node, plan again without it. `swarmdr recover worker` redirects a worker whose managers have moved. Only to remove the node, check its services with `swarmdr services --if-drained NODE`. If it is a manager, run `docker node demote NODE`. Then run `docker swarm leave` on the node"},
+		{recovery.ErrAlive, exitRefused, "to keep the node, plan again without it. `swarmdr recover worker` redirects a worker whose managers have moved. To remove or replace a node that runs, see `swarmdr runbook replace-host`"},
 		{recovery.ErrManagerUnreachable, exitRefused, "run the command on the broken manager, with its directory in --dir and another, working manager in --manager. To remove a dead manager, use --remove NAME"},
 		{recovery.ErrDiskFull, exitRefused, "free up disk space and restart dockerd. A manager whose disk was full usually comes back by itself"},
 		{recovery.ErrNoSpaceForCopy, exitRefused, "free up disk space on that file system. Nothing was changed"},

@@ -20,6 +20,8 @@ import (
 type recoverOptions struct {
 	// offersRun means that a dialogue asks whether to run the plan.
 	offersRun bool
+	// expectsNoQuorum means that a dialogue has set the flags while there was no quorum.
+	expectsNoQuorum bool
 
 	hostOptions
 	outputOptions
@@ -123,6 +125,7 @@ func (o *recoverOptions) parse(stdin io.Reader, isEmptyHost bool) (how restore.O
 		how.Plan.Addresses[name] = addr
 	}
 	how.As = o.as
+	how.ExpectsNoQuorum = o.expectsNoQuorum
 	how.NoSetup = o.noSetup
 	how.ShareCredentials = o.shareCredentials
 	how.SkipChecks = o.skipChecks

@@ -1,15 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // withCutOffHint adds both remedies to the refusal of a manager that is cut off.
@@ -19,27 +22,81 @@ func withCutOffHint(c *cobra.Command, s *terminal.Streams, err error) error {
 		return err
 	}
 	command := "swarmdr recover plan --fenced " + shellQuote(strings.Join(refusal.Unfenced, ",")) + repeatFlags(c, newRecoverPlanCommand(s))
-	if refusal.AddressChanged {
-		return hinted{err, fmt.Sprintf("plan on %s, whose logs are newer, and answer with the new addresses. Only if they are lost, and stay off, run `%s`",
-			strings.Join(refusal.Unreachable, " or "), command)}
-	}
-	return hinted{err, fmt.Sprintf("check %s first, with `swarmdr status` there. If they run, repair the network between the managers (port 2377/tcp), "+
-		"and this manager returns by itself. Only if they have been lost since, and stay off, run `%s`", words.List(refusal.Unreachable), command)}
+	return hinted{err, describeReturn(refusal) + ". Only if they have been lost since, and stay off, run `" + command + "`"}
 }
 
-// printPartitionAdvice comes before the questions, because a survivor cannot tell a lost manager from one that is cut off.
-func printPartitionAdvice(b *sheet, q *restore.Question) {
-	var names []string
-	for _, n := range q.Open() {
-		if n.Manager {
-			names = append(names, n.Name)
+// describeReturn says how a manager that is cut off gets back to the others.
+func describeReturn(refusal restore.CutOffError) string {
+	d := refusal.Diagnosis
+	check := "check " + words.List(refusal.Unreachable) + " first, with `swarmdr status` there. If they run, "
+	switch {
+	case d.Step == reach.LeaveFork:
+		through := &recovery.Peer{Hostname: d.Target.Name, Addr: d.Target.Addr}
+		if !cause.IPOf(through.Addr).IsGlobalUnicast() { // the swarm may list a loopback address
+			through.Addr = placeholderOf(recovery.OldNode{Name: through.Hostname})
+		}
+		rejoin := &restore.Move{Replace: []string{d.Self.Name}, Through: through}
+		return check + "first stop dockerd here with `systemctl stop docker.socket docker`, or this manager will overwrite their state. " +
+			"Then repair the network between the managers (port 2377/tcp), and run `swarmdr recover plan" + formatArgs(moveArgs(rejoin)) + "`"
+	case d.Step == reach.PlanThere && d.Self.HasMoved:
+		return "the other managers have newer logs, so " + planThere(d)
+	}
+	return check + "repair the network between the managers (port 2377/tcp), and this manager returns by itself"
+}
+
+func planThere(d reach.Diagnosis) string {
+	text := "on " + cmp.Or(d.Target.Name, "one of them") + " run `swarmdr recover plan`"
+	if d.Self.HasMoved {
+		text += ", and answer with the new address of " + d.Self.Name
+	}
+	return text
+}
+
+// withRemedy gives a refusal the next step of the diagnosis, where that says more than the usual hint.
+func withRemedy(err error, d reach.Diagnosis) error {
+	if errors.Is(err, recovery.ErrBehind) && d.Step == reach.PlanThere && d.Self.ID != "" {
+		return hinted{err, "acknowledged writes may exist only in the newer log, so " + planThere(d) + ". To discard that log, add --behind NAME"}
+	}
+
+	problem, remedy := reach.Explain(d.Absent()...)
+	switch {
+	case d.Step != reach.Repair || problem == "":
+		return err
+	case errors.Is(err, recovery.ErrQuorumAlive):
+		return hinted{err, problem + ". " + remedy}
+	case errors.Is(err, recovery.ErrVotersNeedAttention):
+		return hinted{err, "no node is lost. " + remedy + ". To replace a running host anyway, see `swarmdr runbook replace-host`"}
+	}
+	return err
+}
+
+// printDiagnosis comes before the questions, because a survivor cannot tell a lost manager from one that is cut off.
+func printDiagnosis(b *sheet, q *restore.Question) {
+	d := q.Diagnosis
+	if problem, remedy := reach.Explain(d.Absent()...); problem != "" {
+		if d.Step == reach.Repair {
+			problem += ". " + remedy
+		}
+		b.paragraph(problem + ".")
+		b.gap()
+	}
+
+	var silent []string
+	for _, old := range q.Open() {
+		switch n := d.Node(old.NodeID); {
+		case n.State() != reach.Silent:
+		case n.Role == reach.Promoted:
+			b.paragraph(old.Name + " has the manager role, but no vote. If its host still runs, as after a promotion that is stuck, it can rejoin with its data.")
+			b.gap()
+		case n.Role == reach.Voter:
+			silent = append(silent, old.Name)
 		}
 	}
-	if !q.HasSurvivor || len(names) == 0 {
+	if !q.HasSurvivor || d.Self.HasMoved || len(silent) == 0 {
 		return
 	}
-	text := "This manager cannot reach " + words.List(names)
-	if !q.HasQuorum && len(names) > 1 {
+	text := "This manager cannot reach " + words.List(silent)
+	if d.MayBeCutOff() {
 		text += ", which may still have a quorum"
 	}
 	b.paragraph(text + ". Check there first. Do not replace a manager that is only cut off: repair the network (port 2377/tcp), and it returns with its data.")

@@ -86,6 +86,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		}
 	}
 	q := r.Question
+	o.expectsNoQuorum = !q.HasQuorum
 	if err := dialog.askHosts(q); err != nil {
 		return err
 	}
@@ -111,7 +112,7 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 		if o.offersRun && isForDialog(r.Move) {
 			return err
 		}
-		err = o.withNextPlan(err, r.Move, repeatFlags(c, c))
+		err = o.withNextPlan(withRemedy(err, r.Diagnosis), r.Move, repeatFlags(c, c))
 		if err == nil { // the printed commands must read the same backups
 			pinFlag(c, "store", r.Source.URL)
 			pinFlag(c, "timeline", r.Source.Latest.Timeline)
@@ -134,7 +135,7 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 			return hinted{err, "to recover the server at a new address, run the command above, which sets --advertise-addr"}
 		}
 		if errors.Is(err, recovery.ErrNothingToDo) {
-			return hinted{err, "if a listed node is lost, run the command above. To remove it without a replacement, add --remove NAME to this one"}
+			return hinted{err, "to give a listed node a host, run the command above. To remove it without a replacement, add --remove NAME to this one"}
 		}
 		return err
 	})
@@ -144,7 +145,8 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 func writePlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, t *restore.Target, r restore.Report, v planScreen) error {
 	ctx := c.Context()
 	p := r.Plan
-	v.planReport = planReport{Plan: p, Volumes: r.Forecasts, Restarts: r.Restarts}
+	v.planReport = planReport{Plan: p, Volumes: r.Forecasts, Restarts: r.Restarts, Lacking: r.Writes.Lacking}
+	v.newest = r.Writes.Newest
 	if h := t.Host(); len(r.Verdicts) > 0 {
 		v.AtRisk = health.AtRisk(r.Verdicts, drill.Known(h, h, p.Evidence.Contents.ClusterID, agent.KnownDrills(ctx, h.Config)))
 	}

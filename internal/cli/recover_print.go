@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -25,6 +26,8 @@ type planReport struct {
 	AtRisk  []inventory.Verdict `json:"at_risk,omitempty"`
 	// Restarts names the services with tasks on the old managers that the run stops or rejoins.
 	Restarts []string `json:"restarts,omitempty"`
+	// Lacking is the newest write of another manager that a store has, and that the result would lack.
+	Lacking *restore.StoredWrite `json:"lacking_write,omitempty"`
 }
 
 // planScreen is a plan for the operator to confirm.
@@ -32,6 +35,8 @@ type planScreen struct {
 	planReport
 	// at is zero for the newest backups.
 	at time.Time
+	// newest is the newest write of another manager in the stores, or nil.
+	newest *restore.StoredWrite
 	// flags are added to the printed commands.
 	flags string
 	// question is the text of formatQuestion, if nodes lack a host.
@@ -46,7 +51,7 @@ type planScreen struct {
 func (v planScreen) print(s *terminal.Streams) error {
 	b := newSheet(s)
 	p := v.Plan
-	b.paragraph(summarizeProblem(p) + " Nothing was changed yet.")
+	b.paragraph(summarizeProblem(p, v.newest) + " Nothing was changed yet.")
 	if b.verbose {
 		printPlanEvidence(b, p)
 	}

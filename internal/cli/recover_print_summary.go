@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -18,36 +18,52 @@ func hasQuorum(p *recovery.Plan) bool {
 	return p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes
 }
 
-func lostWorkers(p *recovery.Plan) (names []string) {
-	for _, w := range p.Evidence.NewWorkers {
-		names = append(names, w.Hostname)
+// describeReplaced calls only the nodes lost that do not answer.
+func describeReplaced(e *recovery.Evidence, d reach.Diagnosis) string {
+	var lost, running []string
+	for _, w := range e.NewWorkers {
+		if d.Node(w.NodeID).Runs() {
+			running = append(running, w.Hostname)
+		} else {
+			lost = append(lost, w.Hostname)
+		}
 	}
-	return names
+
+	text := "The swarm has a quorum."
+	if len(lost) > 0 {
+		text = "The swarm has a quorum, but has lost " + words.List(lost) + "."
+	}
+	if len(running) > 0 {
+		text += " You asked to replace " + words.List(running) + ", which still " + words.Plural(len(running), "runs", "run") + "."
+	}
+	return text
 }
 
-func summarizeProblem(p *recovery.Plan) string {
+// summarizeProblem takes the newest write of another manager in the stores, or nil.
+func summarizeProblem(p *recovery.Plan, newest *restore.StoredWrite) string {
 	e := &p.Evidence
+	d := e.Diagnose(reach.Store{})
 	switch {
 	case p.Situation == recovery.ManagerBroken:
 		return fmt.Sprintf("The swarm has a quorum, but %s must rejoin it.", words.List(brokenNames(p)))
 	case p.Situation == recovery.StaleNodes && len(e.NewWorkers) > 0:
-		return fmt.Sprintf("The swarm has a quorum, but has lost %s.", words.List(lostWorkers(p)))
+		return describeReplaced(e, d)
 	case p.Situation == recovery.StaleNodes && len(p.Identities) > 0:
 		return describeRejoined(p.Identities)
 	case p.Situation == recovery.StaleNodes:
 		return "The swarm has a quorum, but its list of nodes needs a repair."
 	case e.Rewind != nil:
 		return "You asked to return the swarm to an earlier state."
-	case e.AddressChanged() && len(e.Peers) > 0:
+	case e.AddressChanged() && len(unreachablePeers(e)) > 0:
 		return fmt.Sprintf("%s has a new address, and cannot reach %s at the old ones.", e.Hostname, words.List(unreachablePeers(e)))
-	case e.Snapshot != nil && e.HasSurvivor() && mayHaveQuorum(p):
-		return describeIsolation(e) + " The backups are newer than the log of " + e.Hostname + "."
-	case e.HasSurvivor() && mayHaveQuorum(p):
-		return describeIsolation(e)
+	case e.Snapshot != nil && e.HasSurvivor() && d.MayBeCutOff():
+		return describeIsolation(e, newest) + " The backups are newer than the log of " + e.Hostname + "."
+	case e.HasSurvivor() && d.MayBeCutOff():
+		return describeIsolation(e, newest)
 	case e.Snapshot != nil && e.HasSurvivor():
 		return fmt.Sprintf("The swarm has no quorum, and the backups are newer than the log of %s.", e.Hostname)
 	case e.Snapshot != nil:
-		return "The swarm has no usable manager."
+		return describeNewHost(e, d, newest)
 	case len(e.Peers) == 0 && len(p.NewAddresses()) > 0:
 		return fmt.Sprintf("The only manager, %s, needs a new address.", e.Hostname)
 	case len(e.Peers) == 0:
@@ -70,15 +86,28 @@ func unreachablePeers(e *recovery.Evidence) (unreachable []string) {
 	return unreachable
 }
 
-// mayHaveQuorum reports whether nothing is known about a majority of the managers.
-func mayHaveQuorum(p *recovery.Plan) bool {
-	peers := len(p.Evidence.Peers)
-	unknown := slices.DeleteFunc(slices.Clone(p.Fences), func(f recovery.Fence) bool { return f.By != "" && !f.OnTrust })
-	return peers > 0 && len(unknown) >= quorum.Majority(peers+1)
+func describeIsolation(e *recovery.Evidence, newest *restore.StoredWrite) string {
+	text := e.Hostname + " cannot reach " + words.List(unreachablePeers(e)) + ". "
+	if newest == nil {
+		return text + "Check there first whether they have a quorum."
+	}
+	return text + "Their newest write in the store shows a quorum at " + timeAndAge(newest.Written) + ". Check there first whether they still have one."
 }
 
-func describeIsolation(e *recovery.Evidence) string {
-	return fmt.Sprintf("%s cannot reach %s. Check there first whether they have a quorum.", e.Hostname, words.List(unreachablePeers(e)))
+// describeNewHost does not call the old managers lost, because a new host may be in another network.
+func describeNewHost(e *recovery.Evidence, d reach.Diagnosis, newest *restore.StoredWrite) string {
+	silent := d.Voters(func(n reach.Node) bool {
+		isThisHost := e.Snapshot.Here && n.ID == e.Contents.NodeID
+		return n.State() == reach.Silent && !isThisHost
+	})
+	if len(silent) == 0 {
+		return "The swarm has no usable manager."
+	}
+	written := e.Snapshot.Created
+	if newest != nil && newest.Written.After(written) {
+		written = newest.Written
+	}
+	return "This host cannot reach " + words.List(reach.Names(silent)) + ". The swarm last wrote to the store at " + timeAndAge(written) + "."
 }
 
 func describeRejoined(old []recovery.Identity) string {
@@ -133,14 +162,18 @@ func summarizeAction(p *recovery.Plan) string {
 		add("remove", removed)
 		add("join", joined)
 	}
-	var replaced, withoutHost []string
+	var rejoined, replaced, withoutHost []string
 	for _, w := range e.NewWorkers {
-		if w.Shares == nil {
-			replaced = append(replaced, w.Hostname)
-		} else {
+		switch {
+		case w.Shares != nil:
 			withoutHost = append(withoutHost, w.Hostname)
+		case w.Status.State == recovery.StateLocked, w.Status.State == recovery.StateError:
+			rejoined = append(rejoined, w.Hostname)
+		default:
+			replaced = append(replaced, w.Hostname)
 		}
 	}
+	add("rejoin as a worker", rejoined)
 	add("replace", replaced)
 	if len(withoutHost) > 0 {
 		add("remove", withoutHost)
@@ -187,6 +220,9 @@ func (v planScreen) summarizeRestarts(b *sheet) []string {
 // summarizeLoss returns one entry for each cause of a loss.
 func (v planScreen) summarizeLoss(b *sheet) []string {
 	lines := append(v.summarizeDataLoss(b), summarizeLogLoss(v.Plan)...)
+	if w := v.Lacking; w != nil {
+		lines = append(lines, "Changes to the swarm that "+w.Manager+" has stored, the newest from "+timeAndAge(w.Written)+".")
+	}
 	switch {
 	case len(lines) > 0:
 		return lines

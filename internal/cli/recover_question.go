@@ -53,8 +53,17 @@ func placeholderOf(n recovery.OldNode) string {
 	return "ADDRESS_" + regexp.MustCompile(`[^A-Z0-9]+`).ReplaceAllString(strings.ToUpper(n.Name), "_")
 }
 
-func hostFlag(n recovery.OldNode) string {
-	return " --" + roleOf(n) + " " + shellQuote(n.Name+"=ssh://"+loginUser()+"@"+placeholderOf(n))
+// addressOf returns the address at which a node answers, or else a placeholder.
+func addressOf(q *restore.Question, n recovery.OldNode) string {
+	known := q.Diagnosis.Node(n.NodeID)
+	if !known.Runs() {
+		return placeholderOf(n)
+	}
+	return cmp.Or(known.NewAddr, withoutPort(n.Addr))
+}
+
+func hostFlag(q *restore.Question, n recovery.OldNode) string {
+	return " --" + roleOf(n) + " " + shellQuote(n.Name+"="+sshURL(addressOf(q, n)))
 }
 
 // formatQuestion lists the old nodes, and ends with the command that gives each of them a host. hasAs means that flags has --as.
@@ -81,11 +90,11 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 		missing += " --fenced " + shellQuote(q.Self.Name)
 	}
 	for _, n := range q.Open() {
-		missing += hostFlag(n)
+		missing += hostFlag(q, n)
 	}
 	printOldNodes(b, q)
 	if q.HasQuorum { // otherwise the plan begins with that advice
-		printPartitionAdvice(b, q)
+		printDiagnosis(b, q)
 	}
 	if !q.HasSurvivor {
 		b.paragraph("This host takes the place of " + q.Self.Name + ".")
@@ -98,7 +107,7 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 		return b.String() + terminal.Command(0, "swarmdr recover plan"+missing+flags)
 	}
 	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
-	printFirstLogins(b, q.Open())
+	printFirstLogins(b, q)
 	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager }) {
 		b.paragraph("Remove --worker from the next command for each worker that still runs. Otherwise it is replaced, with older data.")
 	}
@@ -117,13 +126,14 @@ func whyKit(q *restore.Question) string {
 }
 
 // printFirstLogins writes the commands that let ssh learn the host keys. Without them, the next plan would be refused.
-func printFirstLogins(b *sheet, nodes []recovery.OldNode) {
+func printFirstLogins(b *sheet, q *restore.Question) {
+	nodes := q.Open()
 	if len(nodes) == 0 {
 		return
 	}
 	b.paragraph("First log in to each other host as yourself, and compare its fingerprint with its console:")
 	for _, n := range nodes {
-		b.WriteString(terminal.Command(0, "ssh "+shellQuote(loginUser()+"@"+placeholderOf(n))+" true"))
+		b.WriteString(terminal.Command(0, "ssh "+shellQuote(loginUser()+"@"+addressOf(q, n))+" true"))
 	}
 }
 
@@ -149,9 +159,8 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 	printOldNodes(b, q)
 	if q.OldAddress != "" {
 		b.paragraph(describeOldAddress(q))
-	} else {
-		printPartitionAdvice(b, q)
 	}
+	printDiagnosis(b, q)
 	fmt.Fprint(d.s.Err, b.String())
 	self := d.askSelf(q)
 	own := withoutPort(self.Addr)
@@ -174,10 +183,7 @@ func (d *hostDialog) askHosts(q *restore.Question) error {
 	d.ownAddress = own
 	for _, n := range q.Nodes {
 		if n.NodeID != self.NodeID {
-			a := &hostAnswer{OldNode: n, text: "none"}
-			if n.Manager && q.OldAddress != "" { // it probably runs, and has newer data than its backups
-				a.text = ""
-			}
+			a := &hostAnswer{OldNode: n, text: defaultAnswer(q, n)}
 			d.answers = append(d.answers, a)
 			d.askHost(a)
 		}
@@ -350,7 +356,7 @@ func (d *hostDialog) offerRun(o *recoverOptions, p *recovery.Plan) error {
 	}
 	run := restore.RunOptions{Token: p.Token, Wait: defaultRecoverWait}
 	err := runRecoverRun(ctx, d.s, o, run, repeatFlags(d.c, newRecoverRollbackCommand(d.s)))
-	if err != nil {
+	if err != nil && !errors.Is(err, recovery.ErrQuorumReturned) && !errors.As(err, new(restore.CutOffError)) {
 		fmt.Fprintf(d.s.Err, "\nThe command to repeat is:\n%s", terminal.Command(0, runCommand(p, runFlags(d.c, d.s))))
 	}
 	return err

@@ -12,6 +12,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -32,6 +34,32 @@ func survivorTakes(q *restore.Question, n recovery.OldNode) bool {
 	return q.HasSurvivor && (n.Manager || q.HasQuorum)
 }
 
+// defaultAnswer returns "" if the operator must type one.
+func defaultAnswer(q *restore.Question, n recovery.OldNode) string {
+	d := q.Diagnosis
+	known := d.Node(n.NodeID)
+	switch d.DefaultFor(known) {
+	case reach.GiveUp:
+		return "none"
+	case reach.OwnHost:
+		if known.NewAddr != "" {
+			return known.NewAddr
+		}
+		if cause.IPOf(n.Addr).IsGlobalUnicast() { // the swarm may list a loopback address
+			return "same"
+		}
+	case reach.Keep, reach.NotAsked:
+		if q.HasQuorum {
+			return "skip"
+		}
+		if !n.Manager {
+			return "none"
+		}
+	case reach.NoDefault:
+	}
+	return ""
+}
+
 func hostQuestion(q *restore.Question, a *hostAnswer) string {
 	question := fmt.Sprintf("Which host replaces the %s %s? ", roleOf(a.OldNode), sanitize.Text(a.Name))
 	if a.url != "" {
@@ -46,7 +74,7 @@ func hostQuestion(q *restore.Question, a *hostAnswer) string {
 	if q.OldAddress != "" || (q.HasSurvivor && a.Manager) {
 		question += " If it only has a new address, answer with that, and it keeps its data."
 	}
-	if q.HasQuorum {
+	if q.HasQuorum && q.Diagnosis.Node(a.NodeID).Role != reach.Promoted { // each plan removes a stale node that does not answer
 		question += ` "skip" leaves the node as it is.`
 	}
 	return question
@@ -59,6 +87,10 @@ func (d *hostDialog) hostLabel(a *hostAnswer) string {
 	}
 	effect := ""
 	switch url, _ := d.urlFor(a.OldNode, a.text); { // that answer was accepted before
+	case a.text == "skip":
+		effect = ", it stays as it is"
+	case a.url == "" && url != "" && a.text != "none": // the default is its own host
+		effect = ", it rejoins with its data"
 	case url == sshURL(d.ownAddress):
 		effect = ", its data moves to this host"
 	case url == "" && a.Manager:

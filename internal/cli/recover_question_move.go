@@ -99,15 +99,17 @@ func formatMoveQuestion(s *terminal.Streams, q *restore.Question, flags string) 
 	m := &restore.Move{NeedsAddress: true, Advertise: q.OwnAddress, Addresses: map[string]string{}}
 	var hosts string
 	for _, n := range q.Open() {
-		hosts += hostFlag(n)
-		if n.Manager {
+		hosts += hostFlag(q, n)
+		known := q.Diagnosis.Node(n.NodeID)
+		isAtOldAddress := known.Runs() && !known.HasMoved
+		if n.Manager && !isAtOldAddress {
 			m.Fenced = append(m.Fenced, n.Name)
-			m.Addresses[n.Name] = ""
+			m.Addresses[n.Name] = known.NewAddr
 		}
 	}
 	printOldNodes(b, q)
 	b.paragraph(describeOldAddress(q))
-	printFirstLogins(b, q.Open())
+	printFirstLogins(b, q)
 	b.paragraph("Fill in the present addresses. This confirms that the other managers have no quorum. A worker that still runs is redirected, and keeps its data:")
 	return b.String() + terminal.Command(0, "swarmdr recover plan"+formatArgs(moveArgs(m))+hosts+flags)
 }

@@ -23,10 +23,10 @@ func TestNewAddressesBecomeFlags(t *testing.T) {
 			t.Errorf("%q does not end with %q", got, suffix)
 		}
 	}
-	q := &restore.Question{
+	q := diagnosed(restore.Question{
 		HasSurvivor: true, NeedsAddress: true, OldAddress: "10.0.0.1", OwnAddress: "10.1.0.1",
 		Nodes: []recovery.OldNode{{NodeID: "id-m2", Name: "m2", Manager: true}},
-	}
+	})
 	want(formatQuestion(s, q, "", false), "plan --advertise-addr 10.1.0.1 --fenced m2 --manager-addr m2=ADDRESS_M2 --manager m2=ssh://admin@ADDRESS_M2\n")
 	d := newHostDialog(c, s)
 	require.NoError(t, d.askHosts(q))

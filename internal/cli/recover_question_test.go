@@ -2,14 +2,61 @@ package cli
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
+
+// diagnosed adds the diagnosis for a question on m1. Only the named nodes answer.
+func diagnosed(q restore.Question, running ...string) *restore.Question {
+	self := reach.Node{ID: "id-m1", Role: reach.Voter, Link: reach.LinkUp, HasMoved: q.OldAddress != ""}
+	if q.HasQuorum {
+		self.Answer = reach.HasLeader
+	}
+	f := reach.Facts{Self: self.ID, Nodes: []reach.Node{self, {ID: "id-m3", Role: reach.Voter, Link: reach.LinkDown}}}
+	for _, old := range q.Nodes {
+		n := reach.Node{ID: old.NodeID, Name: old.Name, Link: reach.LinkDown}
+		if old.Manager {
+			n.Role = reach.Voter
+		}
+		if slices.Contains(running, old.Name) {
+			n.Answer = reach.NeedsKey
+		}
+		f.Nodes = append(f.Nodes, n)
+	}
+	q.Diagnosis = reach.Diagnose(f)
+	return &q
+}
+
+func TestEnterKeepsWhatMayRun(t *testing.T) {
+	t.Setenv("SUDO_USER", "admin")
+	nodes := []recovery.OldNode{{NodeID: "id-m2", Name: "m2", Manager: true, Addr: "10.0.0.2:2377"}}
+	quorumLost := restore.Question{HasSurvivor: true, OwnAddress: "10.0.0.1", Nodes: nodes}
+	working := restore.Question{HasSurvivor: true, HasQuorum: true, OwnAddress: "10.0.0.1", Nodes: nodes}
+	for _, test := range []struct {
+		question    *restore.Question
+		shows, want string
+	}{
+		{diagnosed(working), "Host [skip, it stays as it is]", ""},
+		{diagnosed(quorumLost, "m2"), "Host [same, it rejoins with its data]", " --manager m2=ssh://admin@10.0.0.2"},
+		{diagnosed(quorumLost), "Host [none, its data moves to this host]", " --manager m2=ssh://admin@10.0.0.1"},
+	} {
+		var screen strings.Builder
+		s := &terminal.Streams{In: strings.NewReader("\n"), Out: io.Discard, Err: &screen}
+		c := newRecoverPlanCommand(s)
+		c.SetContext(t.Context())
+		require.NoError(t, newHostDialog(c, s).askHosts(test.question))
+		if got := repeatFlags(c, c); got != test.want || !strings.Contains(screen.String(), test.shows) {
+			t.Errorf("Enter gives %q, want %q, after:\n%s", got, test.want, &screen)
+		}
+	}
+}
 
 func TestAnswersBecomeFlags(t *testing.T) {
 	t.Setenv("SUDO_USER", "admin")
@@ -33,7 +80,7 @@ func TestAnswersBecomeFlags(t *testing.T) {
 			{NodeID: "id-m2", Name: "m2", Manager: true, Addr: "10.0.0.2:2377"},
 			{NodeID: "id-w1", Name: "w1"},
 		}
-		require.NoError(t, newHostDialog(c, s).askHosts(&test.question))
+		require.NoError(t, newHostDialog(c, s).askHosts(diagnosed(test.question)))
 		if got := repeatFlags(c, c); got != test.want {
 			t.Errorf("%q gives %q, want %q", test.answers, got, test.want)
 		}
@@ -46,7 +93,7 @@ func TestPromptDoesNotClaimThatAWorkerRuns(t *testing.T) {
 	s := &terminal.Streams{In: strings.NewReader("\n"), Out: io.Discard, Err: &screen}
 	c := newRecoverPlanCommand(s)
 	c.SetContext(t.Context())
-	q := &restore.Question{HasSurvivor: true, OwnAddress: "10.0.0.1", Nodes: []recovery.OldNode{{NodeID: "id-w1", Name: "w1"}}}
+	q := diagnosed(restore.Question{HasSurvivor: true, OwnAddress: "10.0.0.1", Nodes: []recovery.OldNode{{NodeID: "id-w1", Name: "w1"}}})
 	require.NoError(t, newHostDialog(c, s).askHosts(q))
 	if !strings.Contains(screen.String(), "Host [none, only if it still runs]") {
 		t.Errorf("got:\n%s", &screen)
@@ -70,7 +117,6 @@ func TestFailedHostIsAskedAgain(t *testing.T) {
 		"other swarm": {recovery.ErrOtherSwarm, 1, "a\ntypo\n\nb\n", m2 + "a" + w1 + "b", ""},
 		"late":        {nil, 9, "typo\nb\na\n\n", m2 + "a" + w1 + "b", ""},
 		"malformed":   {nil, 0, "ssh a\na\nb\n", m2 + "a" + w1 + "b", "cannot be used for m2"},
-		"only Enter":  {nil, 0, "\nskip\n", m2 + "10.0.0.1", "Host [none, its data moves to this host]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var screen strings.Builder
@@ -79,7 +125,7 @@ func TestFailedHostIsAskedAgain(t *testing.T) {
 			c.SetContext(t.Context())
 			d := newHostDialog(c, s)
 			nodes := []recovery.OldNode{{NodeID: "id-m2", Name: "m2", Manager: true}, {NodeID: "id-w1", Name: "w1"}}
-			require.NoError(t, d.askHosts(&restore.Question{HasSurvivor: true, HasQuorum: true, OwnAddress: "10.0.0.1", Nodes: nodes}))
+			require.NoError(t, d.askHosts(diagnosed(restore.Question{HasSurvivor: true, HasQuorum: true, OwnAddress: "10.0.0.1", Nodes: nodes})))
 			_, err := d.planUntilReady(func() (restore.Report, error) {
 				r := restore.Report{Plan: &recovery.Plan{Token: "token"}}
 				if test.failures == 0 {

@@ -93,6 +93,12 @@ type Evidence struct {
 	hangs  bool   // dockerd runs and does not answer
 	listen string // the --listen-addr of this manager
 
+	// nonVoters are the nodes of the log without a vote. seen is the result of nodeProver.
+	nonVoters []nonVoter
+	seen      map[string]string
+	// lastRemoval is the index at which the log has last begun to remove voters, or else that of its raft snapshot.
+	lastRemoval uint64
+
 	addressGone        bool // this host lost its address, and no new one is given
 	addressChanged     bool // see AddressChanged
 	writesCertificates bool // the survivor is a CertificateWriter
@@ -159,11 +165,13 @@ type Manager struct {
 
 	hangs bool   // dockerd runs and does not answer: it may have no leader
 	logOf string // the node whose log its host has
+	// hasNoLog means that its host has reported that, as after a demotion.
+	hasNoLog bool
 }
 
 // keepsLog means that its dockerd runs, has not left the swarm, and can still use its log.
 func (m Manager) keepsLog() bool {
-	return m.Error == "" && m.Status.State != StateInactive && !m.expired()
+	return m.Error == "" && m.Status.State != StateInactive && !m.expired() && !m.hasNoLog
 }
 
 // refuseUnexpected refuses a dockerd that is locked, and so reports neither its swarm nor its node, if

@@ -25,7 +25,7 @@ type NamedDaemon struct {
 	Name, Host string
 	Daemon     Daemon
 	// Position asks the host for the position of its manager's log, nil if the host
-	// cannot be asked.
+	// cannot be asked. It returns raftlog.ErrWorkerDir if the node has no log.
 	Position func(ctx context.Context) (*Position, error)
 	// IsEmptyDir reports whether an absolute path on the host is a directory without files below it,
 	// apart from lost+found and the directories of a NAS. It returns fs.ErrNotExist if the path is missing. It is nil if the host cannot be asked.
@@ -179,6 +179,8 @@ func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
 	e.Hostname = e.hostname(e.Contents.NodeID)
 	e.Zone = e.zone(e.Contents.NodeID)
 	e.Workers = e.workers()
+	e.nonVoters = e.readNonVoters()
+	e.lastRemoval = lastRemoval(p.Log)
 }
 
 // readSettledLog reads the log again once the writes have stopped. A node that has lost its leader

@@ -7,11 +7,19 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // addressLister is a Daemon that can list the addresses of its host. It returns none if they are not known.
 type addressLister interface {
 	HostAddrs(ctx context.Context) []netip.Addr
+}
+
+// nodeProver is an Agents that reaches the agents of workers too.
+type nodeProver interface {
+	// FindRunning returns the IP addresses at which the agents of nodes prove their identities, by node ID.
+	FindRunning(ctx context.Context, nodes []Peer) map[string]string
 }
 
 // queryManagers asks all dockerd processes at once, because a host that is gone takes long to fail.
@@ -73,6 +81,7 @@ func (m *Manager) queryPosition(ctx context.Context, d NamedDaemon) *Position {
 	p, err := d.Position(ctx)
 	if err != nil {
 		m.LogError = err.Error()
+		m.hasNoLog = errors.Is(err, raftlog.ErrWorkerDir)
 		return nil
 	}
 	m.Stopped = m.Stopped || p.Stopped
@@ -90,6 +99,13 @@ func (e *Evidence) queryOthers(ctx context.Context, o GatherOptions) {
 	var asking sync.WaitGroup
 	if o.Agents != nil {
 		asking.Go(func() { answers = o.Agents.Ask(ctx, peers) })
+	}
+	if prover, canProve := o.Agents.(nodeProver); canProve {
+		nodes := slices.Clone(peers)
+		for _, n := range e.nonVoters {
+			nodes = append(nodes, n.Peer)
+		}
+		asking.Go(func() { e.seen = prover.FindRunning(ctx, nodes) })
 	}
 	e.queryManagers(ctx, o.Managers)
 	asking.Wait()

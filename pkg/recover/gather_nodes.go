@@ -2,6 +2,7 @@ package recover
 
 import (
 	"maps"
+	"net"
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
@@ -24,6 +25,45 @@ func (e *Evidence) workers() []Worker {
 		}
 	}
 	return all
+}
+
+// nonVoter is a node without a vote, at the address from which it has last connected.
+type nonVoter struct {
+	Peer
+	hasManagerRole bool
+}
+
+func (e *Evidence) readNonVoters() (all []nonVoter) {
+	for _, o := range e.state.OfKind(raftlog.KindNode) {
+		n, err := e.state.Node(o.ID)
+		isVoter := slices.ContainsFunc(e.state.Members, func(m raftlog.Member) bool { return m.NodeID == o.ID })
+		if err != nil || n == nil || isVoter || o.ID == e.Contents.NodeID {
+			continue
+		}
+		peer := Peer{NodeID: o.ID, Hostname: e.hostname(o.ID), Addr: net.JoinHostPort(n.Status.Addr, "2377")}
+		all = append(all, nonVoter{peer, n.Spec.DesiredRole == api.NodeRoleManager})
+	}
+	return all
+}
+
+// lastRemoval returns the first index of the last run of removed voters. force-new-cluster writes such a run.
+func lastRemoval(log *raftlog.Log) uint64 {
+	first := log.RaftSnapshot().Index
+	var previous uint64
+	for _, change := range log.ConfChanges() {
+		if change.Op != raftlog.Remove {
+			continue
+		}
+		if change.Index != previous+1 {
+			first = change.Index
+		}
+		previous = change.Index
+	}
+	return first
+}
+
+func (e *Evidence) isDemoted(id string) bool {
+	return slices.ContainsFunc(e.Demoted, func(w Worker) bool { return w.NodeID == id })
 }
 
 // demoted returns the host name of a node that was demoted recently.

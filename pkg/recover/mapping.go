@@ -137,6 +137,11 @@ func (e *Evidence) workersNamed(named Manager) []Worker {
 		for _, p := range append(slices.Clone(e.Peers), Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname}) {
 			all = append(all, Worker{NodeID: p.NodeID, Hostname: p.Hostname})
 		}
+		for _, n := range e.nonVoters {
+			if e.isStale(n.NodeID) {
+				all = append(all, Worker{NodeID: n.NodeID, Hostname: n.Hostname})
+			}
+		}
 	}
 	all = slices.DeleteFunc(all, func(w Worker) bool { return w.Hostname != named.Name && w.NodeID != named.Name })
 	if lost := slices.DeleteFunc(slices.Clone(all), func(w Worker) bool { return e.isReady(w.NodeID) }); len(lost) > 0 {
@@ -180,12 +185,18 @@ func (e *Evidence) refuseWorkers(o PlanOptions) (failed error) {
 			err = e.refuseSharing(w)
 		case st.State == StateInactive && (slices.ContainsFunc(e.Managers, isTaken) || slices.ContainsFunc(e.NewWorkers[:i], isTaken)):
 			err = fmt.Errorf("the host %s is named for two nodes", w.Host)
+		case e.isDemoted(w.NodeID) && isStuckAs(st, w.Hostname): // it leaves, and joins as a worker
 		case w.Error == "" && st.State != StateInactive && !e.hasNode(st.NodeID):
 			err = fmt.Errorf("the host %s for worker %s is in a swarm already: %w", w.Host, w.Name, ErrOtherSwarm)
 		}
 		failed = errors.Join(failed, err)
 	}
 	return failed
+}
+
+// isStuckAs reports whether dockerd has that host name, and cannot start its node. It reports no node ID then.
+func isStuckAs(st Status, hostname string) bool {
+	return st.Hostname == hostname && (st.State == StateLocked || st.State == StateError)
 }
 
 func (e *Evidence) hasNode(id string) bool {

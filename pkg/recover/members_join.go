@@ -92,12 +92,21 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 		return Node{}, err
 	}
 	old, _ := s.node(oldID)
-	isWorker := !old.Manager || slices.ContainsFunc(m.demoted, func(d Worker) bool { return d.NodeID == oldID })
+	isDemoted := slices.ContainsFunc(m.demoted, func(d Worker) bool { return d.NodeID == oldID })
+	isWorker := !old.Manager || isDemoted
 	switch {
+	case isDemoted && old.Ready && !old.Manager && st.NodeID == oldID: // it has finished its demotion after all
+		return old, nil
 	case old.Ready || !isWorker || old.Voter || st.NodeID == oldID:
 		return Node{}, fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
 	case st.NodeID != "" && !s.hasNode(st.NodeID):
 		return Node{}, fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)
+	case isDemoted && isStuckAs(st, old.Hostname):
+		m.progress(old.Hostname + " is stuck in its demotion. It leaves the swarm, and keeps its volumes")
+		if err := w.Daemon.Leave(ctx); err != nil {
+			return Node{}, fmt.Errorf("make %s leave the swarm: %w", old.Hostname, err)
+		}
+		st = Status{Hostname: st.Hostname, State: StateInactive}
 	}
 	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
 	if st, err = m.joinWorker(ctx, manager, w, st, Join{Remote: leader.Addr, Availability: old.Availability}); err != nil {

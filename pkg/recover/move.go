@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -53,10 +54,10 @@ func (e *Evidence) checkOwnAddress(ctx context.Context, o GatherOptions) {
 	old := e.Contents.Address
 	settings, _ := nodedir.ReadSettings(e.Dir) // the rule works without them
 	a := cause.Address{Advertised: cause.IPOf(old), Local: cause.IPOf(settings.LocalAddr), Host: e.Addrs}
-	if len(e.Peers) == 0 { // it leads at any address, and its original may answer at the old one
-		e.addressChanged = a.IsGone()
-	} else {
-		e.addressChanged = a.HasChanged() && !e.Leads && o.Prober.Probe(ctx, []string{old})[0].NodeID != e.Contents.NodeID
+	isOnlyManager := len(e.Peers) == 0
+	e.addressChanged = a.HasMoved(isOnlyManager)
+	if e.addressChanged && !isOnlyManager { // the only one leads at any address, and its original may answer at the old one
+		e.addressChanged = !e.Leads && o.Prober.Probe(ctx, []string{old})[0].NodeID != e.Contents.NodeID
 	}
 	e.addressGone = e.addressChanged && o.Advertise == ""
 }
@@ -114,12 +115,12 @@ func (e *Evidence) describeAddressGone() string {
 // explainAddressGone replaces the text of a refusal that calls this manager healthy, or expects it to come back.
 func (e *Evidence) explainAddressGone(err error) error {
 	var kinds []error
-	switch {
-	case len(e.Peers) == 0 && e.addressGone:
+	switch step := e.Diagnose(reach.Store{}).Step; {
+	case step == reach.MoveAlone && e.addressGone:
 		kinds = []error{ErrNothingToDo, ErrRevivable}
-	case len(e.Peers) > 0 && e.addressChanged:
+	case step == reach.Join && e.addressChanged:
 		kinds = []error{ErrMayReturn}
-		if len(e.alive()) >= e.majority() && (e.addressGone || len(e.Managers) == 0) {
+		if e.addressGone || len(e.Managers) == 0 {
 			kinds = append(kinds, ErrQuorumAlive, ErrNoLeader)
 		}
 	}

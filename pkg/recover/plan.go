@@ -115,6 +115,9 @@ type Plan struct {
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
 // ErrUnknownWorker, ErrAlive, ErrAmbiguousName, ErrAddressTaken, ErrStillRunning, ErrJoinUnsafe or ErrNoSpaceForCopy; any other error is about the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
+	if err := e.refuseReturnedQuorum(o); err != nil {
+		return nil, err
+	}
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken(), e.refuseWorkers(o)); err != nil {
 		return nil, err
 	}
@@ -187,6 +190,9 @@ func refuse(e *Evidence, o PlanOptions) error {
 		return cmp.Or(e.refuseOldHost(o), refuseOnly(e, o))
 	}
 	alive := e.alive()
+	if e.addressChanged { // it gets no replies, so its vote does not count
+		alive = alive[1:]
+	}
 	if m, failed := find(e.Managers, func(m Manager) bool { return m.Error != "" }); failed && len(o.Replace) > 0 && len(alive) >= e.majority() {
 		return fmt.Errorf("%w, but %s cannot rejoin through %s: %s", ErrQuorumAlive, e.Hostname, m.Name, m.Error)
 	}

@@ -127,7 +127,7 @@ func (e *Evidence) holdsLog(p Peer) bool {
 		st := m.Status
 		isWorker := st.State == StateActive && !st.Control
 		isOther := st.ClusterID != "" && st.ClusterID != e.Contents.ClusterID
-		return m.NodeID == p.NodeID && m.Error == "" && st.State != StateInactive && !isWorker && !isOther
+		return m.NodeID == p.NodeID && m.Error == "" && st.State != StateInactive && !isWorker && !isOther && !m.hasNoLog
 	}))
 }
 

@@ -188,8 +188,12 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 		b.Why = "its dockerd is not in a swarm"
 	case m.Status.State == StateError:
 		b.Why = "dockerd reports: " + m.Status.Error
+	case !n.Voter && m.Leads:
+		return b, fmt.Errorf("%w: %s has a leader that this manager does not follow", ErrQuorumAlive, m.Name)
 	case requested:
 		b.Why = "requested with --replace"
+	case !n.Voter && n.Down && m.logOf == "":
+		b.Why = "it has the manager role, but neither a vote nor a log, as after a promotion that is stuck"
 	case e.HasMoved(m):
 		return b, e.refuseMoved([]string{m.Name}, ErrMayReturn)
 	default:

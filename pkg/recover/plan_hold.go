@@ -64,7 +64,10 @@ func (p *Plan) warnHeld(e *Evidence, peer *Peer) {
 		return
 	}
 	text := "%s is running without a leader, according to its agent, but %s is unreachable. If you repair the network, the old managers may come back without a recovery."
-	if peer.Agent.Stopped {
+	switch {
+	case peer.Agent.Engine.State == StateLocked:
+		text = "%s (%s) is locked but still has its log, according to its agent. If you unlock it, it may come back without a recovery."
+	case peer.Agent.Stopped:
 		text = "%s (%s) is stopped but still has its log, according to its agent. If you start it, it may come back without a recovery."
 	}
 	p.Warnings = append(p.Warnings, fmt.Sprintf("dockerd on "+text, peer.Hostname, peer.Addr))

@@ -19,6 +19,32 @@ func refuseOtherDir(own, dir string) error {
 	return fmt.Errorf("%w: %s, not %s", ErrOtherDir, own, dir)
 }
 
+// ErrQuorumReturned is returned by NewPlan and Run for options that give up a manager which works again.
+// ErrNothingToDo and ErrAlive are in the same tree.
+var ErrQuorumReturned = errors.New("the swarm has its quorum again")
+
+func (e *Evidence) refuseReturnedQuorum(o PlanOptions) error {
+	if e.Serving == nil || !e.Leads || e.Rewind != nil {
+		return nil
+	}
+	givenUp := slices.Clone(o.Fenced)
+	for _, m := range slices.Concat(e.Managers, e.NewWorkers) {
+		if m.Shares != nil || m.isEmpty() {
+			givenUp = append(givenUp, m.Name)
+		}
+	}
+
+	isUnavailable := func(n Node) bool { return !n.Voter || !n.Reachable }
+	works := func(name string) bool {
+		nodes := e.Serving.nodesNamed(name)
+		return len(nodes) > 0 && !slices.ContainsFunc(nodes, isUnavailable)
+	}
+	if !slices.ContainsFunc(givenUp, works) {
+		return nil
+	}
+	return &multiError{fmt.Sprintf("%v: %s", ErrQuorumReturned, e.Serving.tally()), []error{ErrQuorumReturned, ErrNothingToDo, ErrAlive}}
+}
+
 func (e *Evidence) refuseTaken() error {
 	if e.Taken == nil {
 		return nil

@@ -110,8 +110,20 @@ func (e *Evidence) demoteShared() (Serving, []Step, error) {
 		if err := c.demote(n); err != nil {
 			return Serving{}, nil, err
 		}
+		if !n.Voter { // the step that replaces it removes it
+			c.remove(n.ID)
+		}
 	}
 	return c.Serving, c.steps, nil
+}
+
+// isStale reports whether a swarm with a quorum lists a node with the manager role, but without a vote.
+func (e *Evidence) isStale(nodeID string) bool {
+	if e.Serving == nil {
+		return false
+	}
+	n, _ := e.Serving.node(nodeID)
+	return n.Manager && !n.Voter
 }
 
 // HasSurvivor reports whether this host still has its own log, even if a newer snapshot takes the place of that log.
@@ -124,29 +136,6 @@ func (e *Evidence) HasSurvivor() bool {
 		return false
 	}
 	return cmp.Or(cmp.Compare(e.Contents.Term, s.Local.Term), cmp.Compare(e.Contents.Index, s.Local.Index)) > 0
-}
-
-// LostNodes returns the OldNodes that may need another host. Without a quorum these include all workers, because
-// no manager knows their state.
-func (e *Evidence) LostNodes() []OldNode {
-	if e.state == nil {
-		return nil
-	}
-	return slices.DeleteFunc(e.OldNodes(), func(old OldNode) bool { return !e.mayBeLost(old.NodeID) })
-}
-
-func (e *Evidence) mayBeLost(nodeID string) bool {
-	if nodeID == e.Contents.NodeID {
-		return false
-	}
-	if e.Serving == nil {
-		peer, _ := find(e.Peers, func(p Peer) bool { return p.NodeID == nodeID })
-		return !peer.Alive && !peer.Replaced()
-	}
-	n, _ := e.Serving.node(nodeID)
-	isLostManager := n.Voter && !n.Reachable
-	isLostWorker := !n.Voter && !n.Manager && n.Down
-	return (isLostManager || isLostWorker) && successor(e.Serving.Nodes, n).ID == ""
 }
 
 // OldNode is a node as it was before the recovery.
@@ -180,6 +169,9 @@ func (e *Evidence) OldNodes() (all []OldNode) {
 				old.Manager = true
 				old.Addr = m.Addr
 			}
+		}
+		if e.isStale(n.ID) {
+			old.Manager = true
 		}
 		old.Services = e.servicesWithData(n.ID, needs[n.ID])
 		old.HasHost = e.KeepsWorker(n.ID) || slices.ContainsFunc(e.mapping(), func(h MappedHost) bool { return h.NodeID == n.ID })

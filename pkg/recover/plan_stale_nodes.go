@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -24,6 +25,8 @@ type cleanup struct {
 	Serving // the swarm after the steps so far
 	steps   []Step
 	notes   []note
+	// absent are the nodes that run, but do not take part in the swarm.
+	absent []reach.Node
 }
 
 // note is a remark on a cleanup. A plan shows both parts. An error has only the text, because the
@@ -44,7 +47,7 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	if err != nil {
 		return err
 	}
-	c, err := planCleanup(left, o)
+	c, err := planCleanup(left, e.Diagnose(reach.Store{}).Absent(), o)
 	if err != nil {
 		return err
 	}
@@ -77,8 +80,8 @@ func refuseFinal(o PlanOptions) error {
 // planCleanup removes the votes of unreachable managers first, because that alone makes the
 // quorum safer. It refuses with ErrCostsQuorum, ErrUnknownManager, ErrUnknownWorker
 // or ErrAlive.
-func planCleanup(s Serving, o PlanOptions) (*cleanup, error) {
-	c := &cleanup{Serving: s}
+func planCleanup(s Serving, absent []reach.Node, o PlanOptions) (*cleanup, error) {
+	c := &cleanup{Serving: s, absent: absent}
 	c.Nodes = slices.Clone(s.Nodes)
 	gone, err := c.goneNodes(o.Remove)
 	if err != nil {
@@ -129,13 +132,13 @@ func (e *Evidence) explainHeld(err error) error {
 	return &multiError{fmt.Sprintf("%s held, although %v", subject, err), []error{ErrServicesHeld, err}}
 }
 
-// goneNodes returns the nodes to remove: stale nodes, old nodes of reinstalled hosts, and
+// goneNodes returns the nodes to remove: stale nodes that do not answer, old nodes of reinstalled hosts, and
 // those that the operator names.
 func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	var gone []Node
 	for _, n := range c.Nodes {
 		isUnavailable := n.Down && !n.Reachable
-		isStale := n.Manager && !n.Voter
+		isStale := n.Manager && !n.Voter && !c.isAbsent(n)
 		if isUnavailable && (isStale || successor(c.Nodes, n).ID != "") {
 			gone = append(gone, n)
 		}
@@ -152,6 +155,10 @@ func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 		}
 	}
 	return gone, nil
+}
+
+func (c *cleanup) isAbsent(n Node) bool {
+	return slices.ContainsFunc(c.absent, func(other reach.Node) bool { return other.ID == n.ID })
 }
 
 // toRemove returns the dead nodes with that name. There must be at least one, and all
@@ -216,7 +223,15 @@ func (c *cleanup) promote(name string) error {
 
 // addNotes adds notes on what is left alone, and on an even number of voters.
 func (c *cleanup) addNotes() {
+	staying := slices.DeleteFunc(slices.Clone(c.absent), func(n reach.Node) bool { return !c.hasNode(n.ID) })
+	for _, n := range staying {
+		problem, remedy := reach.Explain(n)
+		c.notes = append(c.notes, note{problem, remedy + "."})
+	}
 	for _, n := range c.Nodes {
+		if c.isAbsent(n) {
+			continue
+		}
 		if n.Manager && !n.Voter {
 			c.notes = append(c.notes, note{text: fmt.Sprintf("%s (node %s) is not a voter but is left alone, because it is not down and its promotion may be in progress", n.label(), n.ID)})
 		}

@@ -80,15 +80,17 @@ func (r *run) refuseReturned(ctx context.Context) error {
 		needed-- // this manager completes the majority
 	}
 	var names []string
-	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
+	hasReturned := false
+	for i, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
 		if self := e.Contents.NodeID; e.Snapshot != nil && ((p.Alive && p.NodeID == self) || p.AnswersAs == self) {
 			return refuseSharedID(fmt.Sprintf("%s is running again, and %v. Stop the manager at %s", e.Hostname, ErrSharedID, p.Addr))
 		}
 		if p.Alive {
 			names = append(names, p.Hostname)
+			hasReturned = hasReturned || !e.Elsewhere()[i].Alive
 		}
 	}
-	if len(names) == 0 || len(names) < needed {
+	if !hasReturned || len(names) < needed {
 		return nil
 	}
 	return fmt.Errorf("%w: %s %s reachable again", ErrQuorumAlive, words.List(names), words.Plural(len(names), "is", "are"))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -216,6 +217,9 @@ func remoteError(host string, err error, message string) error {
 	}
 	if hasExitCode(err, notFound) {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
+	}
+	if strings.Contains(message, raftlog.ErrWorkerDir.Error()) {
+		return fmt.Errorf("run swarmdr on %s: %w", host, raftlog.ErrWorkerDir)
 	}
 	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, explainFailure(message))
 }

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -22,9 +24,11 @@ const agentsTimeout = 10 * time.Second
 // agents are the agents of the managers in the log. Requests use the node certificate of the manager
 // being recovered. An agent that cannot serve a request returns the reason.
 type agents struct {
-	client *rpc.Client
-	port   string
-	known  sync.Map // node IDs that may answer
+	identity *rpc.Identity
+	client   *rpc.Client
+	port     string
+	socket   string   // of this host's agent
+	known    sync.Map // node IDs that may answer
 }
 
 var _ recovery.Agents = (*agents)(nil)
@@ -36,15 +40,16 @@ func newAgents(cfg config.Config, dir string, other func() fs.FS, key unlock.Key
 	if err != nil {
 		return nil
 	}
-	a := &agents{port: port}
-	a.client = rpc.NewClient(rpc.NewIdentity(rpc.IdentityOptions{
+	a := &agents{port: port, socket: cfg.Agent.Socket}
+	a.identity = rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: dir, Other: other,
 		Key: func() (unlock.Key, error) { return key, nil },
 		Manager: func(nodeID string) bool {
 			_, known := a.known.Load(nodeID)
 			return known
 		},
-	}))
+	})
+	a.client = rpc.NewClient(a.identity)
 	return a
 }
 
@@ -56,6 +61,10 @@ func (a *agents) close() {
 
 func (a *agents) peer(p recovery.Peer) rpc.Peer {
 	a.known.Store(p.NodeID, true)
+	return a.agentOf(p)
+}
+
+func (a *agents) agentOf(p recovery.Peer) rpc.Peer {
 	return rpc.PeersOf([]rpc.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
 }
 
@@ -72,6 +81,30 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	}
 	wg.Wait()
 	return answers
+}
+
+// FindRunning returns the IP addresses at which the agents of managers and workers prove their identities, by node ID.
+func (a *agents) FindRunning(ctx context.Context, nodes []recovery.Peer) map[string]string {
+	var own health.Local
+	answers := make([]bool, len(nodes))
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		socket := rpc.OpenSocket(a.socket)
+		defer socket.Close()
+		own, _ = socket.Local(ctx) // this host may have no agent
+	})
+	for i, n := range nodes {
+		wg.Go(func() { answers[i] = rpc.Runs(ctx, a.identity, a.agentOf(n)) })
+	}
+	wg.Wait()
+
+	found := maps.Collect(maps.All(own.Callers))
+	for i, n := range nodes {
+		if answers[i] {
+			found[n.NodeID], _, _ = net.SplitHostPort(n.Addr)
+		}
+	}
+	return found
 }
 
 // isFromAgent reports whether an agent that may belong to this swarm caused the error. The agent of a

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -26,35 +26,24 @@ type Move struct {
 }
 
 // newMove returns nil if the options lack nothing, or if the Question covers it.
-func newMove(e *recovery.Evidence, o Options) *Move {
+func newMove(e *recovery.Evidence, d reach.Diagnosis, o Options) *Move {
 	if e == nil || e.Snapshot != nil || e.Rewind != nil || len(e.Peers) == 0 {
 		return nil
 	}
-	alive := alivePeers(e)
-	switch {
-	case !e.AddressChanged():
-	case e.Serving != nil, len(alive) >= majorityOf(e):
-		return rejoinHere(e, o)
-	case len(alive)+1 >= majorityOf(e): // no plan on this host discards their logs
-		return &Move{On: alive[0].Hostname}
+	if d.Self.HasMoved && d.Step == reach.Join {
+		return rejoinHere(e, d.Target, o)
 	}
 	return moveNamed(e, o)
 }
 
-func alivePeers(e *recovery.Evidence) []recovery.Peer {
-	return slices.DeleteFunc(slices.Clone(e.Peers), func(p recovery.Peer) bool { return !p.Alive })
-}
-
-func majorityOf(e *recovery.Evidence) int { return quorum.Majority(len(e.Peers) + 1) }
-
 // rejoinHere is for a manager that has moved while the others have kept their quorum.
-func rejoinHere(e *recovery.Evidence, o Options) *Move {
+func rejoinHere(e *recovery.Evidence, through reach.Node, o Options) *Move {
 	m := &Move{NeedsAddress: o.Plan.Advertise == "", Advertise: onlyAddress(e.Addrs)}
 	if len(o.Plan.Replace) == 0 {
 		m.Replace = []string{e.Hostname}
 	}
-	if alive := alivePeers(e); len(o.Managers.Named) == 0 && len(alive) > 0 {
-		m.Through = &alive[0]
+	if len(o.Managers.Named) == 0 {
+		m.Through = &recovery.Peer{Hostname: through.Name, Addr: through.Addr}
 	}
 	if !m.NeedsAddress && m.Replace == nil && m.Through == nil {
 		return nil

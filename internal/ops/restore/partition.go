@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
-	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -17,13 +20,16 @@ import (
 type CutOffError struct {
 	// Unreachable names those managers, and Unfenced the ones that the operator has yet to fence.
 	Unreachable, Unfenced []string
-	// AddressChanged means that this manager cannot return by itself.
-	AddressChanged bool
+	// Diagnosis has the next step if they still run.
+	Diagnosis reach.Diagnosis
 
 	evidence string
 }
 
 func (e CutOffError) Error() string {
+	if e.Diagnosis.Step == reach.LeaveFork {
+		return e.evidence + ". There may be two swarms"
+	}
 	return e.evidence + ". A recovery here could start a second swarm"
 }
 
@@ -31,55 +37,74 @@ func (CutOffError) Unwrap() error { return recovery.ErrQuorumAlive }
 
 // checkPartition returns the managers that had a quorum after this host had lost them, if any. It returns a CutOffError
 // unless each is fenced by name. A new host for a manager is not enough, because that is the dialogue's default answer.
-func (t *Target) checkPartition(ctx context.Context, e *recovery.Evidence, o Options) ([]*recovery.Peer, error) {
+func (t *Target) checkPartition(ctx context.Context, e *recovery.Evidence, o Options) ([]reach.Node, error) {
 	record := standing.Read(t.host.Config.StateDir)
-	if e == nil || knowsLeader(e) || e.Contents.ClusterID != swarmdir.ClusterID(os.DirFS(record.Dir)) {
+	if e == nil || e.Leads || e.Contents.ClusterID != swarmdir.ClusterID(os.DirFS(record.Dir)) {
 		return nil, nil
 	}
-	lost := slices.DeleteFunc(e.Elsewhere(), func(p *recovery.Peer) bool { return p.Alive || p.NodeID == record.NodeID })
-	if reach := (replacement.Reach{Voters: len(e.Peers) + 1, Unreachable: len(lost)}); !reach.IsIsolated() {
+	if e.Diagnose(reach.Store{}).Quorum == reach.Elsewhere { // a manager has a leader now, and no fence overrides that
 		return nil, nil
 	}
 	partition := <-record.SearchPartition(ctx, t.host, storesTimeout)
 	if partition == nil {
 		return nil, nil
 	}
-	refusal := CutOffError{evidence: partition.Describe("this manager"), AddressChanged: e.AddressChanged()}
-	if refusal.AddressChanged {
-		refusal.evidence = "this host no longer has the address " + e.Contents.Address + ", and " + refusal.evidence
+	d := e.Diagnose(reach.Store{WentOn: true, Writer: partition.Newest.NodeID})
+	if d.Quorum != reach.Elsewhere {
+		return nil, nil
 	}
+
+	evidence := partition.Describe("this manager")
+	if d.Self.HasMoved {
+		evidence = "this host no longer has the address " + e.Contents.Address + ", and " + evidence
+	}
+	otherSide := d.Voters(func(n reach.Node) bool { return n.Link == reach.LinkDown && n.ID != record.NodeID })
+	return otherSide, refuseUnfenced(e, o, otherSide, CutOffError{Diagnosis: d, evidence: evidence})
+}
+
+// checkFork returns a CutOffError if this manager was forced into a cluster of its own, and the others went on.
+func checkFork(e *recovery.Evidence, o Options, writes func() StoredWrites) error {
+	if e == nil || e.Serving == nil {
+		return nil
+	}
+	lacking := writes().Lacking
+	if lacking == nil {
+		return nil
+	}
+	d := e.Diagnose(reach.Store{WentOn: true, Writer: lacking.NodeID, IsFork: true})
+	otherSide := removedManagers(d)
+	evidence := fmt.Sprintf("this manager was forced into a cluster without %s. It lacks what %s has stored since, most recently at %s",
+		words.List(reach.Names(otherSide)), lacking.Manager, units.Time(lacking.Written))
+	return refuseUnfenced(e, o, otherSide, CutOffError{Diagnosis: d, evidence: evidence})
+}
+
+// refuseUnfenced completes the refusal, or returns nil if the operator has fenced the whole other side.
+func refuseUnfenced(e *recovery.Evidence, o Options, otherSide []reach.Node, refusal CutOffError) error {
 	nodes := e.OldNodes()
-	for _, p := range lost {
-		node, _ := find(nodes, func(n recovery.OldNode) bool { return n.NodeID == p.NodeID })
-		name := cmp.Or(node.Name, p.NodeID)
+	for _, n := range otherSide {
+		old, _ := find(nodes, func(old recovery.OldNode) bool { return old.NodeID == n.ID })
+		name := cmp.Or(old.Name, n.ID)
 		refusal.Unreachable = append(refusal.Unreachable, name)
-		if !slices.ContainsFunc(o.Plan.Fenced, isNameOf(p)) {
+		if !slices.ContainsFunc(o.Plan.Fenced, isNameOf(n)) {
 			refusal.Unfenced = append(refusal.Unfenced, name)
 		}
 	}
 	if len(refusal.Unfenced) == 0 {
-		return lost, nil
+		return nil
 	}
 	slices.Sort(refusal.Unreachable)
 	slices.Sort(refusal.Unfenced)
-	return nil, refusal
+	return refusal
 }
 
-// knowsLeader reports whether a manager has a leader now. No fence overrides that.
-func knowsLeader(e *recovery.Evidence) bool {
-	byDockerd := slices.ContainsFunc(e.Managers, func(m recovery.Manager) bool { return m.Leads })
-	byAgent := slices.ContainsFunc(e.Elsewhere(), func(p *recovery.Peer) bool { return p.Agent != nil && p.Agent.Leads })
-	return e.Leads || e.Serving != nil || byDockerd || byAgent
-}
-
-func isNameOf(p *recovery.Peer) func(string) bool {
-	return func(name string) bool { return name == p.Hostname || name == p.NodeID }
+func isNameOf(n reach.Node) func(string) bool {
+	return func(name string) bool { return name == n.Name || name == n.ID }
 }
 
 // withoutFences drops the fences that a partition requires, because they say nothing about the new hosts.
-func (o Options) withoutFences(otherSide []*recovery.Peer) Options {
-	for _, p := range otherSide {
-		o.Plan.Fenced = slices.DeleteFunc(slices.Clone(o.Plan.Fenced), isNameOf(p))
+func (o Options) withoutFences(otherSide []reach.Node) Options {
+	for _, n := range otherSide {
+		o.Plan.Fenced = slices.DeleteFunc(slices.Clone(o.Plan.Fenced), isNameOf(n))
 	}
 	return o
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -17,6 +18,8 @@ import (
 type Question struct {
 	// Nodes are the nodes that are lost or may be. An empty host knows none until it has the kit.
 	Nodes []recovery.OldNode
+	// Diagnosis has the state and the default answer of each.
+	Diagnosis reach.Diagnosis
 	// HasSurvivor means that this host keeps its own place. HasQuorum means that it knows which workers are down.
 	HasSurvivor, HasQuorum bool
 	// NeedsKit means that there are backups to restore, and no key for them. Cluster is the swarm, if it is known.
@@ -50,22 +53,24 @@ func isAnswerable(err error) bool {
 }
 
 // newQuestion takes nil if no evidence could be gathered.
-func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
+func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, d reach.Diagnosis, o Options) (q *Question) {
 	switch {
 	case e == nil && o.Snapshot.Name == "" && t.Kit() == nil && !t.gather.DirUnverified && t.IsEmptyHost():
-		return &Question{NeedsKit: true}
+		q = &Question{NeedsKit: true}
 	case e == nil, e.Rewind != nil, e.Snapshot != nil && e.Leads && e.Snapshot.Running == nil:
-		return nil
-	case e.AddressChanged() && !o.NamesNodes():
-		return t.moveQuestion(e, o)
-	case e.Serving != nil && !e.Leads: // this manager must rejoin first
-		return nil
+	case d.Step == reach.Join, e.Serving != nil && !e.Leads: // the other managers work, so only this one needs a plan
+	case d.Step == reach.MoveAlone && !o.NamesNodes():
+	case d.Self.HasMoved && !o.NamesNodes():
+		q = t.moveQuestion(e, o)
 	case e.HasSurvivor():
-		return t.survivorsQuestion(ctx, e, o)
+		q = t.survivorsQuestion(ctx, e, o)
 	case e.Snapshot != nil:
-		return snapshotQuestion(e, o)
+		q = snapshotQuestion(e, o)
 	}
-	return nil
+	if q != nil {
+		q.Diagnosis = d
+	}
+	return q
 }
 
 // NamesNodes reports whether the operator has decided what happens to some node.
@@ -95,11 +100,8 @@ func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o 
 	return q
 }
 
-// moveQuestion returns nil unless this host must be the first manager at a new address, and others are to follow.
+// moveQuestion is for a host that becomes the first manager at a new address.
 func (t *Target) moveQuestion(e *recovery.Evidence, o Options) *Question {
-	if len(alivePeers(e))+1 >= majorityOf(e) {
-		return nil
-	}
 	return &Question{
 		Nodes: e.LostNodes(), HasSurvivor: true, NeedsKit: t.needsKit(e, e.LostNodes(), o), Cluster: e.Contents.ClusterID,
 		NeedsAddress: true, OwnAddress: onlyAddress(e.Addrs), OldAddress: cause.IPOf(e.Contents.Address).String(),

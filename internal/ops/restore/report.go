@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -24,6 +25,8 @@ type Report struct {
 	NamesNodes bool
 	// Move is nil unless the options do not allow for a changed address.
 	Move *Move
+	// Diagnosis is zero if no evidence could be gathered.
+	Diagnosis reach.Diagnosis
 	// Unready has the names, as in the options, of the nodes whose hosts do not answer or fail their checks.
 	Unready []string
 
@@ -32,6 +35,7 @@ type Report struct {
 	// Source is the chosen store, if a snapshot was read. Run arrives at the same token if it is given that store,
 	// regardless of which other stores are reachable by then.
 	Source host.Candidate
+	Writes StoredWrites
 	// Forecasts are what the plan does with the backups of volumes.
 	Forecasts []volume.Forecast
 	// Verdicts are what the backups show for the services that need them.
@@ -48,18 +52,33 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 		return r, err
 	}
 	e, err := t.gatherEvidence(ctx)
+	if o.ExpectsNoQuorum && e != nil && e.Serving != nil {
+		return r, recovery.ErrQuorumReturned
+	}
+	writes := t.searchWrites(ctx, e)
+	if refusal := checkFork(e, o, writes); refusal != nil {
+		return r, refusal
+	}
 	otherSide, refusal := t.checkPartition(ctx, e, o)
 	if refusal != nil {
 		return r, refusal
 	}
+
+	var d reach.Diagnosis
+	if e != nil {
+		d = e.Diagnose(reach.Store{}) // the operator has overruled any evidence in the stores
+	}
+	if d.Step == reach.Join && errors.Is(err, recovery.ErrAmbiguousHost) { // no choice of a place would be accepted
+		err = nil
+	}
 	answers := o.withoutFences(otherSide)
-	q := t.newQuestion(ctx, e, answers)
+	q := t.newQuestion(ctx, e, d, answers)
 	if q != nil && len(otherSide) > 0 && t.lacksKit(o) { // only the store has their last writes
 		q.NeedsKit = true
 	}
 	mayHideRefusals := err != nil
 	if err == nil {
-		r, err = t.report(ctx, e, o)
+		r, err = t.report(ctx, e, o, writes)
 		mayHideRefusals = errors.Is(err, recovery.ErrNotHere)
 	}
 	if mayHideRefusals && e != nil && q != nil {
@@ -68,7 +87,8 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 	if replaced := t.explainReplacedSwarm(ctx, e, o, err); replaced != nil {
 		return r, replaced
 	}
-	r.Move = newMove(e, o)
+	r.Diagnosis = d
+	r.Move = newMove(e, d, o)
 	if q != nil && (err == nil || isAnswerable(err) || len(q.Nodes) == 0) {
 		r.Question = q
 	}
@@ -76,7 +96,7 @@ func (t *Target) Plan(ctx context.Context, o Options) (r Report, err error) {
 	return r, err
 }
 
-func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (Report, error) {
+func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options, writes func() StoredWrites) (Report, error) {
 	p, err := t.newPlan(ctx, e, o)
 	if err != nil {
 		return Report{Unready: unreadyNodes(e, err)}, err
@@ -96,6 +116,10 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options) (R
 		r.ShareWriters = t.data.ShareWriters(p)
 	}
 	warnOfNewer(ctx, t.host, p)
+	r.Writes = writes()
+	if r.Writes.err != nil && e.Serving != nil { // otherwise another warning names that store
+		p.Warnings = append(p.Warnings, fmt.Sprintf("cannot check whether the managers without a vote have stored writes that this swarm lacks: %v", r.Writes.err))
+	}
 	warnOfGossipKeys(p, time.Now())
 	if r.Verdicts, err = t.data.Verdicts(ctx, p); err != nil {
 		return Report{}, err

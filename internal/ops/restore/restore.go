@@ -46,6 +46,8 @@ type Options struct {
 	NoSetup, ShareCredentials, SkipChecks bool
 	// RewindTo, if set, is the last entry of this host's log to keep.
 	RewindTo delta.PointInTime
+	// ExpectsNoQuorum makes Plan refuse if there is one, because the options answer questions about a lost quorum.
+	ExpectsNoQuorum bool
 }
 
 // Target is the host that is recovered. It serves one call of Plan or Run.
@@ -223,6 +225,9 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait, Args: run.Args, Begun: run.Begun,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress, ConcurrentSetUp: true,
 		CheckHosts: func(ctx context.Context, p *recovery.Plan) error {
+			if err := checkFork(&p.Evidence, o, func() StoredWrites { return t.searchWrites(ctx, &p.Evidence)() }); err != nil {
+				return err
+			}
 			if _, err := t.checkPartition(ctx, &p.Evidence, o); err != nil {
 				return err
 			}
