@@ -24,6 +24,8 @@ type Journal struct {
 	Finished time.Time `json:"finished,omitzero"`
 	// Checked is when only steps of the kind StepSetUp were left for the first time. See Recovered.
 	Checked time.Time `json:"checked,omitzero"`
+	// Rejoined means that another survivor has rejoined by itself.
+	Rejoined bool `json:"rejoined,omitempty"`
 	// Joining means that managers may have joined the recovered one.
 	Joining bool     `json:"joining,omitempty"`
 	Undo    *Undoing `json:"undo,omitempty"`

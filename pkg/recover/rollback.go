@@ -58,7 +58,7 @@ type RollbackOptions struct {
 // Revocable reports whether Rollback can undo the recovery, according to its journal.
 func (j *Journal) Revocable() bool {
 	swapped, err := j.swapped()
-	if err != nil || !swapped {
+	if err != nil || !swapped || j.Rejoined {
 		return false
 	}
 	isRolledBack := j.Undo != nil && !j.Undo.Finished.IsZero()

@@ -15,6 +15,9 @@ const nodeDown = "Docker lists this manager as down although it participates in 
 // verifyNodes checks that the recovered managers can run tasks. The overlay networks come last,
 // because dockerd can lose them in any restart.
 func (r *run) verifyNodes(ctx context.Context) error {
+	if err := r.verifyRejoined(ctx); err != nil {
+		return err
+	}
 	if err := r.verifyNotDown(ctx); err != nil {
 		return err
 	}

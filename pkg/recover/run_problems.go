@@ -23,6 +23,7 @@ type Problem struct {
 // The values of Problem.Kind. They are stored in journals and never change.
 const (
 	problemNodeDown      = "node-down"
+	problemNotRejoined   = "not-rejoined"
 	problemDemotedDown   = "demoted-down"
 	problemNoOverlay     = "no-overlay"
 	problemOldAddresses  = "old-addresses"
