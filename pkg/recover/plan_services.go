@@ -1,11 +1,13 @@
 package recover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -87,6 +89,29 @@ func (p *Plan) planServices() {
 	p.planData()
 	p.Steps = append(p.Steps, servicesStep)
 	p.Warn(model.WarnUnguarded(disturbed)...)
+	p.warnInactive(model)
+}
+
+// warnInactive warns of each host that takes the place of a drained or paused node, if a service needs that node.
+func (p *Plan) warnInactive(model *workload.Model) {
+	for _, n := range model.Nodes() {
+		h, isMapped := p.HostOf(n.ID)
+		keepsOwnAvailability := h.Member || h.Shares != nil
+		if !n.IsInactive() || !isMapped || keepsOwnAvailability {
+			continue
+		}
+		services := model.NeedingNode(n.ID)
+		if len(services) == 0 {
+			continue
+		}
+
+		state := "drained"
+		if n.Availability == workload.Paused {
+			state = "paused"
+		}
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is %s, so %s will not start there. To activate it, run %s after the recovery.",
+			n.Name(), state, words.ListSome(services, 5), workload.ActivateCommand(cmp.Or(h.Hostname, n.Name()))))
+	}
 }
 
 // hasData reports whether a service may run on a node from the start. A node that the recovery
