@@ -3,7 +3,9 @@ package status_test
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
@@ -43,5 +45,25 @@ func TestCauseScreens(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The evidence is derived: m1 has autolock, and has started after its certificate expired.
+func TestExpiredCertificateHidesTheLock(t *testing.T) {
+	now := time.Date(2027, 5, 1, 0, 0, 0, 0, time.UTC)
+	facts := &quorum.Facts{Locked: true, CertificateNotBefore: now.AddDate(0, 0, -120), CertificateNotAfter: now.AddDate(0, 0, -30)}
+	for name, others := range map[string]quorum.Reach{"expired-all": quorum.Unreachable, "expired-one": quorum.Reachable} {
+		v := quorum.Judge(quorum.View{At: now, Self: "m1", Voters: []quorum.Voter{
+			{ID: "m1", Hostname: "m1", Reach: quorum.Unreachable, Facts: facts},
+			{ID: "m2", Hostname: "m2", Reach: others},
+			{ID: "m3", Hostname: "m3", Reach: others},
+		}})
+		r := health.Report{At: now, Local: health.Local{Hostname: "m1"}}
+		r.Quorum = health.Quorum{Sentence: v.Sentence(), Voters: v.Voters, Reachable: v.Reachable, Majority: v.Majority, Findings: v.Findings}
+		r.Quorum.Causes = cause.Diagnose(cause.Evidence{Now: now, State: cause.Locked, Self: "m1", Verdict: v, NotBefore: facts.CertificateNotBefore, NotAfter: facts.CertificateNotAfter})
+		for _, m := range v.View.Voters {
+			r.Quorum.Managers = append(r.Quorum.Managers, health.Member{Hostname: m.ID, Reach: m.Reach.String(), Self: m.ID == "m1"})
+		}
+		scenario.Golden(t, "testdata/screens/"+name+".txt", status.Summarize(r, true, true).Text(terminal.Screen{Columns: 100}))
 	}
 }

@@ -72,6 +72,7 @@ func (s view) incidents() []health.Incident {
 	for _, f := range s.Problems {
 		switch {
 		case f.Code == quorum.CodeUnfinished && f.Subject == s.Local.Hostname: // the command prints it above the summary
+		case f.Code == quorum.CodeLocked && s.hasInvalidCertificate(f.Subject): // an unlock would fail
 		case s.isOwnCause(f):
 			ownStatus = max(ownStatus, f.Status)
 		case isBeforeSetup && slices.Contains(endedBySetup, f.Code):
@@ -89,17 +90,38 @@ func (s view) incidents() []health.Incident {
 		all = slices.Insert(all, 0, setup)
 		slices.SortStableFunc(all, func(a, b health.Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
 	}
-	return all
+	return s.certificateFirst(all)
 }
 
 func (s view) isOwnCause(f quorum.Finding) bool {
 	return len(s.Causes) > 0 && f.Code == quorum.CodeCause && f.Subject == s.Local.Hostname
 }
 
+// hasInvalidCertificate reports whether a host is this one, and its certificate keeps it from working.
+func (s view) hasInvalidCertificate(hostname string) bool {
+	isCertificate := func(c cause.Cause) bool {
+		return strings.HasPrefix(c.Code, "certificate-") && c.Status == quorum.StatusCritical
+	}
+	return hostname == s.Local.Hostname && slices.ContainsFunc(s.Causes, isCertificate)
+}
+
+func (s view) isOwnInvalidCertificate(f quorum.Finding) bool {
+	return f.Code == quorum.CodeCertificate && s.hasInvalidCertificate(f.Subject)
+}
+
+// certificateFirst puts this host's invalid certificate before the outage that it causes.
+func (s view) certificateFirst(all []health.Incident) []health.Incident {
+	i := slices.IndexFunc(all, func(one health.Incident) bool { return s.isOwnInvalidCertificate(one.Finding) })
+	if i < 0 {
+		return all
+	}
+	return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+}
+
 // isDiagnosed reports whether the block of causes has the fix for a finding.
 func (s view) isDiagnosed(f quorum.Finding) bool {
 	switch {
-	case s.isOwnCause(f):
+	case s.isOwnCause(f), s.isOwnInvalidCertificate(f):
 		return true
 	case len(s.Causes) == 0 || f.Status == quorum.StatusOK:
 		return false
