@@ -42,6 +42,7 @@ func Main(m *testing.M) {
 	if text := os.Getenv(RollerEnv); text != "" {
 		os.Exit(rollerMain(text))
 	}
+	_ = os.Unsetenv("SUDO_USER") // the printed commands would have that user
 	if Exe = os.Getenv(GuestVariable); Exe != "" {
 		os.Exit(m.Run())
 	}

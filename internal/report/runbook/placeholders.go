@@ -16,13 +16,18 @@ import (
 // they are lost.
 type placeholders struct {
 	values      map[string]string
+	user        string // who logs in to the other hosts
 	from        string
 	unreachable []string
 	isReachable bool // this manager
 }
 
-func newPlaceholders(cfg config.Config) placeholders {
-	return placeholders{values: configuredValues(cfg), from: "Nothing is known about this swarm: neither its API nor a log on this host is available."}
+func newPlaceholders(cfg config.Config, user string) placeholders {
+	return placeholders{
+		values: configuredValues(cfg),
+		user:   sanitize.ShellWord(user),
+		from:   "Nothing is known about this swarm: neither its API nor a log on this host is available.",
+	}
 }
 
 func (p *placeholders) addQuorum(q health.Quorum) {
@@ -82,7 +87,7 @@ func (p *placeholders) addManagers(managers []health.Member) {
 			continue
 		}
 		name := sanitize.NameOrID(m.Hostname, m.NodeID, count[m.Hostname])
-		flag := "--manager " + name + "=ssh://root@" + inURL(host)
+		flag := "--manager " + name + "=ssh://" + p.user + "@" + inURL(host)
 		if !m.Self {
 			others = append(others, flag)
 		}

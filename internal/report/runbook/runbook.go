@@ -38,23 +38,26 @@ func List() ([]Runbook, error) {
 }
 
 // Fill fills in a runbook from the configuration and the quorum, which is zero if the swarm is
-// unknown. It returns runbooks.ErrUnknown if no runbook has the name.
-func Fill(name string, cfg config.Config, q health.Quorum) (Runbook, error) {
+// unknown. user logs in to the other hosts. It returns runbooks.ErrUnknown if no runbook has the name.
+func Fill(name, user string, cfg config.Config, q health.Quorum) (Runbook, error) {
 	r, err := runbooks.Read(name)
 	if err != nil {
 		return Runbook{}, err
 	}
-	p := newPlaceholders(cfg)
+	p := newPlaceholders(cfg, user)
 	p.addQuorum(q)
 	p.forRunbook(name)
 	text, left := r.Fill(p.values)
+	for i, w := range left {
+		left[i].Meaning = strings.ReplaceAll(w.Meaning, "ssh://root@", "ssh://"+p.user+"@")
+	}
 	return Runbook{Name: r.Name, Title: r.Title, Text: text, Filled: p.values, Left: left, Header: p.header(left)}, nil
 }
 
 // ForPage returns a runbook for the status page, with the header below the title. The report
 // may be nil.
 func ForPage(name string, cfg config.Config, report *health.Report) (string, error) {
-	r, err := Fill(name, cfg, cmp.Or(report, &health.Report{}).Quorum)
+	r, err := Fill(name, "root", cfg, cmp.Or(report, &health.Report{}).Quorum)
 	if err != nil {
 		return "", err
 	}

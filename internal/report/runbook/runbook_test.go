@@ -12,7 +12,7 @@ import (
 // The values must be valid for a shell and for ssh, and an unreachable manager must not be called
 // lost.
 func TestPlaceholders(t *testing.T) {
-	p := placeholders{values: configuredValues(config.Config{
+	p := placeholders{user: "root", values: configuredValues(config.Config{
 		Recipients: []string{"age1abc", "ssh-ed25519 AAAA me"}, Drill: config.Drill{IdentityFile: "/root/identity.txt"},
 	})}
 	p.addManagers([]health.Member{
@@ -65,7 +65,7 @@ func TestNothingIsGuessed(t *testing.T) {
 		{"quorum-lost", "MANAGERS", configured, true},
 		{"all-managers-lost", "MANAGERS", configured, false},
 	} {
-		r, err := Fill(c.runbook, c.cfg, q)
+		r, err := Fill(c.runbook, "root", c.cfg, q)
 		require.NoError(t, err)
 		if value := r.Filled[c.word]; (value != "") != c.filled {
 			t.Errorf("%s: %s is %q", c.runbook, c.word, value)
