@@ -28,6 +28,8 @@ type DataBackup struct {
 	// Name identifies the backup, and Started is the time of its data. Name is empty if no backup is usable.
 	Name    string    `json:"name"`
 	Started time.Time `json:"started"`
+	// Unreadable means that the backup exists, but that the recovery lacks its key or does not trust its signer.
+	Unreadable bool `json:"unreadable,omitempty"`
 	// Stopped means that the service has no task.
 	Stopped bool `json:"stopped,omitempty"`
 	// Image is set if the backup has this image of the service, and not its data. The node may run the service.

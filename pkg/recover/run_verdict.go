@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -125,9 +126,16 @@ func (o outcome) moves(fates workload.Fates) (problems []Problem) {
 		problems = append(problems, Problem{
 			Service: b.Service,
 			Reason:  workload.DescribeMove(f.Home.Hostname, f.MovedFrom),
-			Remedy: fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run %s.",
-				f.MovedFrom, o.model.LocalRestore(b.Service)),
+			Remedy:  o.remedyForMove(b, f.MovedFrom),
 		})
 	}
 	return problems
+}
+
+func (o outcome) remedyForMove(b DataBackup, from string) string {
+	restore := o.model.LocalRestore(b.Service)
+	if b.Unreadable {
+		return fmt.Sprintf("To restore its backup of %s, and keep the present files under another name, run %s.", units.Time(b.Started), restore)
+	}
+	return fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run %s.", from, restore)
 }

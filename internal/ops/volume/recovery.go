@@ -126,6 +126,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 				f.Problem = "no task uses this data, so the run leaves it in the backup"
 			case problem(f.Backup) != nil:
 				f.Problem = problem(f.Backup).Error()
+				b.Unreadable = true
 			default:
 				b.Name = f.Backup.Name()
 				b.Probation = f.Backup.Probation()

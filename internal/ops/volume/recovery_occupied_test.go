@@ -56,6 +56,12 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			if err != nil || len(chosen) != 1 || chosen[0].MovedFrom != "n1" || !r.HasBackupsFor("n1") {
 				t.Fatalf("got %+v, %v", chosen, err)
 			}
+			withoutKit := w.newRecovery()
+			withoutKit.Identities.Files = nil
+			locked, err := withoutKit.Choose(t.Context(), &p.Evidence, w.inventory().Model)
+			if err != nil || len(locked) != 1 || !locked[0].Unreadable || chosen[0].Unreadable {
+				t.Fatalf("got %+v, %v without the kit", locked, err)
+			}
 			p.Services = &recovery.ServicePlan{Moved: chosen}
 			p.Evidence.Peers = []recovery.Peer{{NodeID: "n1"}}
 			if warnings := r.Warnings(p).Strings(); !strings.Contains(strings.Join(warnings, " "), "plan again with --keep-old") {
