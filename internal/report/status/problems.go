@@ -90,7 +90,7 @@ func (s view) incidents() []health.Incident {
 		all = slices.Insert(all, 0, setup)
 		slices.SortStableFunc(all, func(a, b health.Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
 	}
-	return s.certificateFirst(all)
+	return s.ownCauseFirst(all)
 }
 
 func (s view) isOwnCause(f quorum.Finding) bool {
@@ -109,13 +109,26 @@ func (s view) isOwnInvalidCertificate(f quorum.Finding) bool {
 	return f.Code == quorum.CodeCertificate && s.hasInvalidCertificate(f.Subject)
 }
 
-// certificateFirst puts this host's invalid certificate before the outage that it causes.
-func (s view) certificateFirst(all []health.Incident) []health.Incident {
-	i := slices.IndexFunc(all, func(one health.Incident) bool { return s.isOwnInvalidCertificate(one.Finding) })
+// ownCauseFirst puts the reason why this manager is down before the outage that it sees, and makes it as severe.
+func (s view) ownCauseFirst(all []health.Incident) []health.Incident {
+	i := slices.IndexFunc(all, func(one health.Incident) bool { return s.keepsThisManagerDown(one.Finding) })
 	if i < 0 {
 		return all
 	}
-	return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	own := all[i]
+	for _, other := range all {
+		if quorum.IsOutage(other.Code) && other.Status == quorum.StatusCritical {
+			own.Status = other.Status
+		}
+	}
+	return slices.Concat([]health.Incident{own}, all[:i], all[i+1:])
+}
+
+func (s view) keepsThisManagerDown(f quorum.Finding) bool {
+	if f.Subject != s.Local.Hostname {
+		return false
+	}
+	return f.Code == quorum.CodeLocked || f.Code == quorum.CodeDynamic || s.isOwnInvalidCertificate(f)
 }
 
 // isDiagnosed reports whether the block of causes has the fix for a finding.
