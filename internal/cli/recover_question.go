@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,9 +44,6 @@ func withoutPort(addr string) string {
 	}
 	return addr
 }
-
-// loginUser is the likeliest user of the other hosts.
-func loginUser() string { return cmp.Or(os.Getenv("SUDO_USER"), "root") }
 
 func placeholderOf(n recovery.OldNode) string {
 	return "ADDRESS_" + regexp.MustCompile(`[^A-Z0-9]+`).ReplaceAllString(strings.ToUpper(n.Name), "_")
@@ -133,7 +129,7 @@ func printFirstLogins(b *sheet, q *restore.Question) {
 	}
 	b.paragraph("First log in to each other host as yourself, and compare its fingerprint with its console:")
 	for _, n := range nodes {
-		b.WriteString(terminal.Command(0, "ssh "+shellQuote(loginUser()+"@"+addressOf(q, n))+" true"))
+		b.WriteString(terminal.Command(0, "ssh "+shellQuote(host.LoginUser()+"@"+addressOf(q, n))+" true"))
 	}
 }
 

@@ -184,7 +184,7 @@ func sshURL(answer string) string {
 	}
 	user, addr, hasUser := strings.Cut(answer, "@")
 	if !hasUser {
-		user = loginUser()
+		user = host.LoginUser()
 		addr = answer
 	}
 	if ip := net.ParseIP(addr); ip != nil && ip.To4() == nil {

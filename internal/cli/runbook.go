@@ -100,7 +100,7 @@ func printRunbook(ctx context.Context, s *terminal.Streams, o *runbookOptions, n
 	if err != nil {
 		slog.Info("the names of this swarm are not known", "err", err)
 	}
-	r, err := runbook.Fill(name, loginUser(), h.Config, q)
+	r, err := runbook.Fill(name, host.LoginUser(), h.Config, q)
 	if err != nil {
 		return err
 	}

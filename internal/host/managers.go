@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -68,3 +69,6 @@ func CloseManagers(all []Manager) {
 		m.Client.Close()
 	}
 }
+
+// LoginUser is the likeliest user of the other hosts.
+func LoginUser() string { return cmp.Or(os.Getenv("SUDO_USER"), "root") }

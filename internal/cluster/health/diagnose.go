@@ -83,7 +83,7 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 	settings := c.host.EngineSettings(ctx)
 	e := cause.Evidence{
 		Now: time.Now(), State: stateOf(r, st, stErr), Error: st.Error, Verdict: r.Verdict, Self: r.Members.Self,
-		Control: Control(c.host, settings), Config: configOf(settings),
+		Control: Control(c.host, settings), Config: configOf(settings), User: host.LoginUser(),
 	}
 	if stErr != nil && settings.Argv != nil && settings.ConfigErr == nil {
 		st.DataRoot = settings.DataRoot

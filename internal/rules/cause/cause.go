@@ -61,6 +61,8 @@ type Evidence struct {
 	// Verdict is zero if the voters are unknown. Self is this manager's node ID.
 	Verdict quorum.Verdict
 	Self    string
+	// User logs in to the other hosts.
+	User string
 	// Planned means that swarmdr has stopped dockerd, and will start it again.
 	Planned bool
 

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,14 +45,15 @@ func (e Evidence) previousRun() Evidence {
 // rejoinCommand has placeholders for the managers that are not known.
 func (e Evidence) rejoinCommand() string {
 	self := "NAME"
-	working := "MANAGER=ssh://root@ADDRESS"
+	login := "=ssh://" + cmp.Or(e.User, "root") + "@"
+	working := "MANAGER" + login + "ADDRESS"
 	for _, v := range slices.Backward(e.Verdict.View.Voters) {
 		port := strings.LastIndex(v.Addr, ":")
 		switch {
 		case v.ID == e.Self:
 			self = e.argumentFor(v)
 		case v.Reach == quorum.Reachable && port > 0:
-			working = e.argumentFor(v) + "=ssh://root@" + v.Addr[:port]
+			working = e.argumentFor(v) + login + v.Addr[:port]
 		}
 	}
 	return fmt.Sprintf("%s --replace %s --manager %s", plan, sanitize.ShellWord(self), sanitize.ShellWord(working))
