@@ -78,7 +78,7 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 	case quorum.CodeUnreachable:
 		isAboutIt := f.Subject == "" || r.IsUnreachable(f.Subject)
 		return isAboutIt && (among(needManager...) || among(quorum.CodeDataNode))
-	case quorum.CodeAgent, quorum.CodeNotSetUp:
+	case quorum.CodeAgent, quorum.CodeNotSetUp, quorum.CodeStaleNode:
 		return f.Subject == cause.Subject && among(quorum.CodeDataNode)
 	case quorum.CodeDataNode, quorum.CodeRestic:
 		return among(healedByBackup...) && r.hasDataOn(f.Subject, cause.Subject)

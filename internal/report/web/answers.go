@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 )
 
 // answer is one of the three questions on the first screen.
@@ -106,6 +107,9 @@ func quorumAnswer(r *health.Report, f fault) answer {
 		a.Grade = critical
 		a.Short = "Not from here."
 		a.Lines = append(a.Lines, line{Text: "The other managers may still have one, so check there first."})
+		if problem, _ := reach.Explain(r.Diagnose().Absent()...); problem != "" {
+			a.Lines = append(a.Lines, line{Text: text(problem) + "."})
+		}
 	case !q.HasQuorum || (has(quorum.CodeNoLeader) && q.Status == critical):
 		a.Grade = critical
 		a.Short = "No."

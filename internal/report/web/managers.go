@@ -114,7 +114,7 @@ func managerCell(m health.Member) cell {
 }
 
 func state(m health.Member, l health.Local, found string) cell {
-	c := cell{reach(m.Reach)}
+	c := cell{describeReach(m.Reach)}
 	if m.UnexpectedNode != "" {
 		c = append(c, line{Grade: warning, Text: "node " + name(m.UnexpectedNode) + " responds at this address"})
 	}
@@ -146,7 +146,7 @@ func lock(l health.Local, found string) line {
 	}
 }
 
-func reach(word string) line {
+func describeReach(word string) line {
 	switch word {
 	case "reachable":
 		return line{Grade: ok, Text: word}

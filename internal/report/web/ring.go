@@ -95,7 +95,7 @@ func round(f float64) float64 { return math.Round(f*10) / 10 }
 
 func place(m health.Member, i, n int) node {
 	angle := angleOf(float64(i), n)
-	p := node{Grade: reach(m.Reach).Grade, Leader: m.Leader, Title: describeMember(m), Anchor: "middle"}
+	p := node{Grade: describeReach(m.Reach).Grade, Leader: m.Leader, Title: describeMember(m), Anchor: "middle"}
 	p.X, p.Y = ringPoint(angle, ringRadius)
 	p.LabelX, p.LabelY = ringPoint(angle, ringRadius+labelOffset)
 	p.LabelY = round(p.LabelY + 4 + 14*math.Sin(angle))
@@ -162,7 +162,7 @@ func (r *ring) bar(members []health.Member, majority int) {
 	})
 	wide := (ringWidth - 2*barLeft) / float64(len(sorted))
 	for i, m := range sorted {
-		r.Slots = append(r.Slots, slot{X: round(barLeft + float64(i)*wide + 1.5), Wide: round(wide - 3), Grade: reach(m.Reach).Grade})
+		r.Slots = append(r.Slots, slot{X: round(barLeft + float64(i)*wide + 1.5), Wide: round(wide - 3), Grade: describeReach(m.Reach).Grade})
 	}
 	r.Line = round(barLeft + float64(min(majority, len(sorted)))*wide)
 	r.LineText = fmt.Sprintf("majority: %d", majority)
@@ -193,7 +193,7 @@ func alt(q health.Quorum, members []health.Member) string {
 }
 
 func describeMember(m health.Member) string {
-	words := []string{reach(m.Reach).Text}
+	words := []string{describeReach(m.Reach).Text}
 	if m.Leader {
 		words = append(words, "leader")
 	}

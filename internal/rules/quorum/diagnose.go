@@ -37,6 +37,9 @@ func (m Voter) answer() reach.Answer {
 
 // findBlocked reports the unreachable managers that run. It leaves time for one that has just been started.
 func (d Verdict) findBlocked(f *Findings) {
+	if !d.HasQuorum { // the cause of the outage names them
+		return
+	}
 	for _, n := range d.Diagnosis.Voters(reach.In(reach.Blocked)) {
 		m, _ := d.View.voter(n.ID)
 		facts := m.linkFacts()

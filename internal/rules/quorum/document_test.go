@@ -95,7 +95,7 @@ func codeSections() []codeSection {
 			{CodeCut, warning, "Two reachable managers cannot reach each other."},
 			{CodeOneWay, warning, "A link between two managers works in one direction only."},
 			{CodeGossip, warning, "A ready node is not a gossip peer of this manager, or this manager has no overlay networks."},
-			{CodePort, warning, "An overlay network port of a manager is closed to other managers."},
+			{CodePort, warning, "A port of a running manager is closed to other managers: its own, or one of the overlay networks."},
 			{CodeDynamic, mild, "A manager has no fixed advertise address. A warning if its host has lost the address that the other managers use."},
 		}},
 		{"Managers", []codeRow{

@@ -53,13 +53,17 @@ func IsOutage(code string) bool {
 // IsWorkerDown reports whether f is about a worker with data that is down.
 func (f Finding) IsWorkerDown() bool { return f.Runbook == "worker-lost" }
 
+func (f Finding) isAbsentStaleNode() bool {
+	return f.Code == CodeStaleNode && f.Runbook == "manager-broken"
+}
+
 // layer is lower for the parts that others depend on: the quorum, the hosts, the services, the store and the agents.
 func (f Finding) layer() int {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
 	return slices.Index([]bool{
 		IsOutage(f.Code),
 		among(CodeCause, CodeUnfinished, CodeHeld),
-		among(CodeUnreachable),
+		among(CodeUnreachable) || f.isAbsentStaleNode(),
 		f.IsWorkerDown(),
 		among(CodeServiceHeld, CodeDataSuspect),
 		among(CodeStore),

@@ -46,7 +46,7 @@ func (n Node) explain(names []string) (problem, remedy string) {
 	hosts := words.List(names)
 	choose := func(one, many string) string { return words.Plural(len(names), one, many) }
 	runs := hosts + choose(" runs", " run")
-	returns := hosts + choose(" then returns by itself, with its data", " then return by themselves, with their data")
+	const reconnects = "The nodes then reconnect by themselves, and keep their data"
 	const plan = "Run `swarmdr recover plan` on a manager"
 
 	switch state := n.State(); {
@@ -62,10 +62,10 @@ func (n Node) explain(names []string) (problem, remedy string) {
 		return runs + ", but dockerd does not work there", "Run `swarmdr status` on " + hosts + ", which shows the cause"
 	case n.Role == Worker:
 		return runs + ", but dockerd there has no connection to port " + n.port() + " of the managers",
-			"Start dockerd on " + hosts + " if it is stopped, or else repair the network. " + returns
+			"Start dockerd on " + hosts + " if it is stopped, or else repair the network. " + reconnects
 	}
 	return runs + ", but the connection to " + choose("its", "their") + " port " + n.port() + " fails",
-		"Open port " + n.port() + " between the managers, in both directions. " + returns
+		"Open port " + n.port() + " between the managers, in both directions. " + reconnects
 }
 
 func (n Node) port() string {
