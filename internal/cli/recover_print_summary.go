@@ -253,7 +253,10 @@ func describeSnapshotLoss(p *recovery.Plan) string {
 func summarizeLogLoss(p *recovery.Plan) (lines []string) {
 	e := &p.Evidence
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	rejoinsHere := slices.ContainsFunc(p.Broken, func(b recovery.Broken) bool { return b.Here })
 	switch {
+	case rejoinsHere && e.DirError == "" && len(e.Peers) == 0:
+		return []string{"Any changes to the swarm that " + e.Hostname + " has made as the only manager, as after --force-new-cluster."}
 	case hasQuorum(p):
 		return nil
 	case e.Rewind != nil:

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -115,7 +116,9 @@ func whyKit(q *restore.Question) string {
 	if len(q.Nodes) == 0 {
 		return "This host is in no swarm. If a manager is left, use `swarmdr recover plan` there. Otherwise you need the recovery kit."
 	}
-	if q.OldAddress != "" {
+	d := q.Diagnosis
+	mayRun := func(old recovery.OldNode) bool { return d.DefaultFor(d.Node(old.NodeID)) == reach.OwnHost }
+	if q.OldAddress != "" || slices.ContainsFunc(q.Nodes, mayRun) {
 		return "If a host has lost its disk, you need the recovery kit to restore its data."
 	}
 	return "To restore the data of the lost nodes, you need the recovery kit."

@@ -79,9 +79,11 @@ func (m *Manager) queryPosition(ctx context.Context, d NamedDaemon) *Position {
 		return nil
 	}
 	p, err := d.Position(ctx)
+	if m.hasNoLog = errors.Is(err, raftlog.ErrWorkerDir); m.hasNoLog {
+		return nil
+	}
 	if err != nil {
 		m.LogError = err.Error()
-		m.hasNoLog = errors.Is(err, raftlog.ErrWorkerDir)
 		return nil
 	}
 	m.Stopped = m.Stopped || p.Stopped

@@ -262,9 +262,12 @@ func (b Broken) steps(left *Serving, p *Plan) ([]Step, error) {
 		}
 		all = append(all, demoteStep(b.Hostname, n, left.tally().without(n)))
 	}
-	if b.Here {
+	switch m, _ := find(e.Managers, func(m Manager) bool { return m.Name == b.Hostname }); {
+	case b.Here:
 		all = append(all, Step{StepStart, b.Hostname, "start dockerd on " + b.Hostname + ", outside the swarm"})
-	} else {
+	case m.hasNoLog:
+		all = append(all, Step{StepLeave, b.Hostname, "make " + b.Hostname + " leave the swarm, which keeps its volumes"})
+	default:
 		all = append(all, Step{StepLeave, b.Hostname, fmt.Sprintf("make %s leave the swarm, which deletes its swarm directory (to keep the directory, run the plan on %[1]s)", b.Hostname)})
 	}
 	left.remove(b.NodeID)

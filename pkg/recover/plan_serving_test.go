@@ -19,6 +19,7 @@ import (
 //	manager NAME down|STATE [cluster=ID] [node=ID] [named=HOST] [daemon=ADDR] [says=WORDS]
 //	node NAME[/ID] manager|worker reachable|unreachable|ghost|- ready|down|unknown [leader] [free] [host=IP] [label=NAME]
 //	stray NAME
+//	agent NAME IP
 //	----
 //	the error, or the plan
 //
@@ -90,6 +91,8 @@ func parseServing(t *testing.T, input string) (*Evidence, PlanOptions) {
 				switch name {
 				case "replace":
 					o.Replace = append(o.Replace, value)
+				case "fenced":
+					o.Fenced = append(o.Fenced, value)
 				case "remove":
 					o.Remove = append(o.Remove, value)
 				case "promote":
@@ -113,6 +116,8 @@ func parseServing(t *testing.T, input string) (*Evidence, PlanOptions) {
 			e.Managers = append(e.Managers, parseServingManager(f[1:]))
 		case "node":
 			e.Serving.Nodes = append(e.Serving.Nodes, parseNode(f[1:]))
+		case "agent":
+			e.seen = map[string]string{"id-" + f[1]: f[2]}
 		case "stray":
 			e.Serving.Strays = append(e.Serving.Strays, f[1])
 		default:
@@ -165,6 +170,8 @@ func parseServingManager(f []string) Manager {
 			m.Status.Hostname = value
 		case "daemon":
 			m.Status.Addr = value
+		case "leads":
+			m.Leads = true
 		case "says":
 			m.Status.Error = strings.ReplaceAll(value, "_", " ")
 		}

@@ -262,6 +262,7 @@ func parseManager(f []string, peers []Peer) Manager {
 		if version, ok := strings.CutPrefix(word, "version="); ok {
 			m.Status.Engine = version
 		}
+		m.hasNoLog = m.hasNoLog || word == "no-log"
 		m.Addrs = append(m.Addrs, parseHost(word)...)
 	}
 	return m
