@@ -1,7 +1,6 @@
 package systemd_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 )
@@ -12,8 +11,13 @@ var wrongForNewAddresses = []string{"start and unlock", "key unlock` on each", "
 var addressRows = []aliveRow{
 	{
 		name: "all addresses new", workers: 1, data: 3, starts: []int{0}, cause: changeAllAddresses,
-		wants: []string{"no longer has the address", "redirecting worker w1"}, forbids: wrongForNewAddresses,
-		remedies: []aliveRemedy{planOn(1), planOn(2)},
+		answers: map[string]string{"Which host replaces the worker w1": "10.0.0.14"},
+		wants:   []string{"no longer has the address", "redirecting worker w1"}, forbids: wrongForNewAddresses,
+	},
+	{
+		name: "two addresses new", data: 2, starts: []int{0, 1}, hasNoAutolock: true, cause: changeTwoAddresses,
+		wants: []string{"m2 and m3 run at new addresses"}, forbids: wrongForNewAddresses,
+		check: wantLaterSecret,
 	},
 	{name: "one address new", data: 2, starts: []int{2, 0}, cause: changeOneAddress, forbids: wrongForNewAddresses},
 	{
@@ -23,22 +27,25 @@ var addressRows = []aliveRow{
 	},
 }
 
-// planOn follows the advice to use the manager with the newest log.
-func planOn(slot int) aliveRemedy {
-	return aliveRemedy{fmt.Sprint("Run the recovery on m", slot+1), func(*testing.T, *aliveSwarm, typed) []typed {
-		return []typed{{slot, "swarmdr recover plan"}}
-	}}
-}
-
 func changeAllAddresses(t *testing.T, s *aliveSwarm) {
 	s.changeAddresses(t, 0, 1, 2, 3)
 	s.seeStatus(t, 0, "no longer has the address.*recover plan")
 }
 
+// changeTwoAddresses leaves the only manager with its old address behind in the log.
+func changeTwoAddresses(t *testing.T, s *aliveSwarm) {
+	s.switchOff(t, 0)
+	s.hosts[1].await(t, "the majority writes", writeLaterSecret)
+	s.changeAddresses(t, 1, 2)
+	s.reboot(t, 0)
+	s.seeStatus(t, 0, "m2 and m3 run at new addresses")
+	s.seeStatus(t, 1, "no longer has the address.*recover plan")
+}
+
 func changeOneAddress(t *testing.T, s *aliveSwarm) {
 	s.changeAddresses(t, 2)
 	s.hosts[0].await(t, "m3 is unreachable", "docker node ls | grep Unreachable")
-	s.seeStatus(t, 0, "unreachable.*recover plan")
+	s.seeStatus(t, 0, "m3 runs at a new address.*recover plan")
 	if screen := s.seeStatus(t, 2, "recover plan --replace m3 .*--advertise-addr "+s.address(2)); strings.Contains(screen, "Start m3") {
 		t.Error("status on m3 says to start m3")
 	}

@@ -51,6 +51,9 @@ func (s *aliveSwarm) typeCommand(t *testing.T, c typed) (next []typed) {
 		if asked[question] {
 			t.Fatal("the dialogue repeats itself")
 		}
+		if s.row.meanwhile != nil && len(asked) == 0 {
+			s.row.meanwhile(t, s)
+		}
 		asked[question] = true
 		answered += len(question)
 		return s.answer(label, question)
@@ -76,7 +79,7 @@ func (s *aliveSwarm) typeCommand(t *testing.T, c typed) (next []typed) {
 	return next
 }
 
-// answer takes the default, but agrees to a plan, and names the kit and the new addresses.
+// answer takes each default, but agrees to a plan. Where there is none, it names the kit and the new addresses.
 func (s *aliveSwarm) answer(label, output string) string {
 	paragraphs := strings.Split(output, "\n\n")
 	question := onOneLine(paragraphs[len(paragraphs)-1])
@@ -91,7 +94,7 @@ func (s *aliveSwarm) answer(label, output string) string {
 		return kitPath
 	case label == "Are you sure", strings.Contains(question, "Run this plan now?"):
 		return "yes"
-	case label == "Host" && slot >= 0 && s.moves[slot] > 0:
+	case strings.HasSuffix(question, "Host:") && slot >= 0:
 		return s.address(slot)
 	}
 	return ""

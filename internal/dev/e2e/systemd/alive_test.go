@@ -17,11 +17,14 @@ type aliveRow struct {
 	// managers is 3 by default. The workers have the slots after them.
 	managers, workers int
 	// data is the slot whose host has the volume of the service notes.
-	data int
+	data          int
+	hasNoAutolock bool
 	// starts are the slots of an affected and of a healthy host. The operator starts on each, in a swarm of its own.
 	starts []int
 	// cause brings the failure about, and waits until it shows.
 	cause func(*testing.T, *aliveSwarm)
+	// meanwhile, if set, happens before the operator gives the first answer.
+	meanwhile func(*testing.T, *aliveSwarm)
 	// answers maps a pattern of a question to what the operator knows better than the default.
 	answers map[string]string
 	// remedies follow advice that is not a complete command. The first match replaces the printed commands.
@@ -38,16 +41,19 @@ type aliveRow struct {
 var aliveRows = slices.Concat(
 	partitionRows,
 	addressRows,
+	roleRows,
 	triedRemedyRows,
 )
 
 // TestAlive starts with `swarmdr recover plan`, and follows what is printed. Each row must end with one leader, and with
-// a secret and a file that were written after the last backup.
+// a secret and a file that were written after the last backup. The agents have their default schedules, and the
+// operator presses Enter wherever there is a default.
 func TestAlive(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	for _, row := range aliveRows {
 		t.Run(row.name, func(t *testing.T) {
+			t.Parallel()
 			for _, start := range row.starts {
 				t.Run(fmt.Sprint("on m", start+1), func(t *testing.T) { row.run(t, start) })
 			}
@@ -90,6 +96,9 @@ func startAliveSwarm(t *testing.T, row aliveRow) *aliveSwarm {
 		s.prepare(t, h)
 	}
 	first := s.hosts[0]
+	if row.hasNoAutolock {
+		first.follow(t, "docker swarm update --autolock=false")
+	}
 	first.follow(t, "docker node update --label-add notes=true "+s.names[row.data],
 		"docker service create --detach --no-resolve-image --name notes --constraint node.labels.notes==true --restart-delay 1s "+
 			"--network host --stop-signal KILL --mount src=notes,dst=/data 127.0.0.1/busybox /busybox sleep 1d")
@@ -97,12 +106,14 @@ func startAliveSwarm(t *testing.T, row aliveRow) *aliveSwarm {
 	s.setUpFirst(t, " --volumes all")
 	s.setUpOthers(t, " --volumes all")
 	for _, h := range s.hosts {
-		require.WriteFile(t, h.path(kitPath), s.kit)
+		s.copyKit(t, h)
 	}
 	first.follow(t, "swarmdr agent run volumes", "swarmdr agent run hot", "echo x | docker secret create newest -")
 	s.writeNote(t, "newest")
 	return s
 }
+
+func (s *aliveSwarm) copyKit(t *testing.T, h agentHost) { require.WriteFile(t, h.path(kitPath), s.kit) }
 
 func (s *aliveSwarm) prepare(t *testing.T, h agentHost) {
 	s.installPrograms(t, h)
@@ -116,16 +127,28 @@ func (s *aliveSwarm) writeNote(t *testing.T, text string) {
 }
 
 // cutOff separates a host from the other nodes, but not from the store.
-func (s *aliveSwarm) cutOff(t *testing.T, slot int) (reconnect func()) {
-	filter := func(action string) {
-		for i := range s.hosts {
-			if i != slot {
-				s.hosts[slot].must(t, "iptables", action, "INPUT", "-s", s.address(i), "-j", "DROP")
-			}
+func (s *aliveSwarm) cutOff(t *testing.T, slot int) {
+	for i := range s.hosts {
+		if i != slot {
+			s.hosts[slot].must(t, "iptables", "-I", "INPUT", "-s", s.address(i), "-j", "DROP")
 		}
 	}
-	filter("-I")
-	return func() { filter("-D") }
+}
+
+// closePort lets a firewall drop the connections of a host on the managers' port.
+func (s *aliveSwarm) closePort(t *testing.T, slot int) {
+	for _, port := range []string{"--dport", "--sport"} {
+		s.hosts[slot].must(t, "iptables", "-I", "INPUT", "-p", "tcp", port, "2377", "-j", "DROP")
+	}
+}
+
+func (s *aliveSwarm) blockStore(t *testing.T, slot int) {
+	s.hosts[slot].must(t, "iptables", "-I", "OUTPUT", "-p", "tcp", "-d", switchAddr, "-j", "REJECT", "--reject-with", "tcp-reset")
+}
+
+// reconnect undoes cutOff and closePort.
+func (s *aliveSwarm) reconnect(t *testing.T, slot int) {
+	s.hosts[slot].must(t, "iptables", "-F", "INPUT")
 }
 
 // changeAddresses reboots hosts with their disks and names: m1 at 10.0.0.11, and so on.
@@ -133,6 +156,13 @@ func (s *aliveSwarm) changeAddresses(t *testing.T, slots ...int) {
 	s.switchOff(t, slots...)
 	for _, i := range slots {
 		s.moves[i]++
+	}
+	s.reboot(t, slots...)
+}
+
+// reboot starts hosts that are switched off.
+func (s *aliveSwarm) reboot(t *testing.T, slots ...int) {
+	for _, i := range slots {
 		s.switchOn(t, i)
 	}
 	for _, i := range slots {

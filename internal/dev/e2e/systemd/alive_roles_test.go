@@ -1,0 +1,66 @@
+package systemd_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// roleRows are hosts that are stuck between two roles.
+var roleRows = []aliveRow{
+	{
+		name: "stuck promotion", workers: 1, data: 3, starts: []int{1}, cause: promoteAfterFounderLeft,
+		wants:   []string{"w1 has the manager role but is not a raft member.*To do [^.]*swarmdr recover plan", "w1 must rejoin"},
+		forbids: []string{"split-brain", "has lost w1"},
+		check:   wantManagers(1, 3),
+	},
+	{
+		name: "demoted and locked", data: 2, starts: []int{0}, cause: loseManagerAfterDemotion,
+		wants:   []string{"The services are back"},
+		forbids: []string{"docker node demote", "has not reconnected"},
+		check:   wantManagers(0, 1),
+	},
+	{
+		name: "demoted and alone", data: 2, starts: []int{0}, hasNoAutolock: true, cause: loseAllAfterDemotion,
+		forbids: []string{"log position of a running manager"},
+	},
+}
+
+// promoteAfterFounderLeft removes m1, through which w1 has joined. dockerd on w1 still asks m1 for its vote (moby#45934).
+func promoteAfterFounderLeft(t *testing.T, s *aliveSwarm) {
+	second := s.hosts[1]
+	second.follow(t, "docker node demote m1")
+	second.await(t, "m1 has no vote", "docker node ls | grep ' m1 ' | grep -vE 'Leader|eachable'")
+	s.switchOff(t, 0)
+	second.await(t, "m1 is removed", "docker node rm m1")
+	second.follow(t, "docker node promote w1")
+	second.await(t, "w1 is down", "docker node ls | grep 'w1 .*Down'")
+	s.seeStatus(t, 1, "w1 has the manager role")
+}
+
+// demoteThird returns before m3 gets the certificate of a worker, which takes ten seconds.
+func demoteThird(t *testing.T, s *aliveSwarm) {
+	s.hosts[0].follow(t, "docker node demote m3")
+	time.Sleep(3 * time.Second)
+}
+
+func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
+	demoteThird(t, s)
+	s.switchOff(t, 1)
+	s.seeStatus(t, 0, "quorum")
+}
+
+// loseAllAfterDemotion leaves only the host without a log, so only a backup has the newest secret.
+func loseAllAfterDemotion(t *testing.T, s *aliveSwarm) {
+	s.hosts[0].follow(t, "swarmdr agent run hot")
+	demoteThird(t, s)
+	s.switchOff(t, 1)
+	s.reinstall(t, 0)
+	s.copyKit(t, s.hosts[0])
+}
+
+func wantManagers(slot, count int) func(*testing.T, *aliveSwarm) {
+	return func(t *testing.T, s *aliveSwarm) {
+		s.hosts[slot].follow(t, fmt.Sprintf("docker node ls && test $(docker node ls | grep -cE 'Leader|Reachable') = %d", count))
+	}
+}
