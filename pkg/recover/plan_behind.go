@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -69,8 +70,12 @@ func (p *Plan) refuseBehind(e *Evidence, o PlanOptions) (err error) {
 		what = "the snapshot"
 		how = ", without a snapshot"
 	}
+	newest := p.Ahead[0].Hostname
+	if d := e.Diagnose(reach.Store{}); d.Step == reach.PlanThere && e.Snapshot == nil { // it chooses among equal logs
+		newest = d.Target.Name
+	}
 	return fmt.Errorf("%w: %s ends at index %d of term %d, but %s. Run the recovery on %s%s", ErrBehind,
-		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, ", and "), p.Ahead[0].Hostname, how)
+		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, ", and "), newest, how)
 }
 
 // describeLead describes how far the log is ahead of one that ends in term.

@@ -107,9 +107,6 @@ func quorumAnswer(r *health.Report, f fault) answer {
 		a.Grade = critical
 		a.Short = "Not from here."
 		a.Lines = append(a.Lines, line{Text: "The other managers may still have one, so check there first."})
-		if problem, _ := reach.Explain(r.Diagnose().Absent()...); problem != "" {
-			a.Lines = append(a.Lines, line{Text: text(problem) + "."})
-		}
 	case !q.HasQuorum || (has(quorum.CodeNoLeader) && q.Status == critical):
 		a.Grade = critical
 		a.Short = "No."
@@ -122,6 +119,9 @@ func quorumAnswer(r *health.Report, f fault) answer {
 	default:
 		a.Grade = ok
 		a.Short = "Yes."
+	}
+	if problem, _ := reach.Explain(r.Diagnose().Voters(reach.In(reach.Blocked, reach.Moved))...); problem != "" {
+		a.Lines = append(a.Lines, line{Text: text(problem) + "."})
 	}
 	if q.Voters > 0 && (quorum.IsOutage(f.code) || a.Lines[0].Text == f.headline) {
 		a.Lines[0].Text = fmt.Sprintf("%d of %s reachable, %d needed.", q.Reachable, count(q.Voters, "manager"), q.Majority)

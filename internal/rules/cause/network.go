@@ -107,8 +107,11 @@ func (e Evidence) quorumLost() *Cause {
 		c.Evidence = append(c.Evidence, problem+".")
 	}
 
+	hasMoved := len(d.Voters(reach.In(reach.Moved))) > 0
 	switch {
-	case d.Step == reach.Repair && remedy != "":
+	case hasMoved:
+		c.Fixes = []Fix{{"Unless they get their old addresses back, plan the move.", []string{plan}}}
+	case remedy != "" && (d.Step == reach.Repair || len(silent) == 0):
 		c.Fixes = []Fix{{Text: remedy + "."}}
 	case e.LostAddr.IsValid():
 		c.Fixes = []Fix{{Text: "Their addresses may have changed too. `swarmdr status` on each shows why it is down."}}

@@ -15,10 +15,10 @@ var roleRows = []aliveRow{
 		check:   wantManagers(1, 3),
 	},
 	{
-		name: "demoted and locked", data: 2, starts: []int{0}, cause: loseManagerAfterDemotion,
-		wants:   []string{"The services are back"},
+		name: "demoted and locked", data: 2, starts: []int{1}, cause: loseManagerAfterDemotion,
+		wants:   []string{"m3 is stuck in its demotion", "The services are back"},
 		forbids: []string{"docker node demote", "has not reconnected"},
-		check:   wantManagers(0, 1),
+		check:   wantManagers(1, 1),
 	},
 	{
 		name: "demoted and alone", data: 2, starts: []int{0}, hasNoAutolock: true, cause: loseAllAfterDemotion,
@@ -44,10 +44,12 @@ func demoteThird(t *testing.T, s *aliveSwarm) {
 	time.Sleep(3 * time.Second)
 }
 
+// loseManagerAfterDemotion leaves m3 to ask m1, through which it has joined, for its vote again.
 func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
 	demoteThird(t, s)
-	s.switchOff(t, 1)
-	s.seeStatus(t, 0, "quorum")
+	s.switchOff(t, 0)
+	time.Sleep(answerDelay)
+	s.hosts[2].await(t, "m3 is locked", "docker info | grep 'Swarm: locked'")
 }
 
 // loseAllAfterDemotion leaves only the host without a log, so only a backup has the newest secret.
@@ -57,6 +59,7 @@ func loseAllAfterDemotion(t *testing.T, s *aliveSwarm) {
 	s.switchOff(t, 1)
 	s.reinstall(t, 0)
 	s.copyKit(t, s.hosts[0])
+	time.Sleep(answerDelay)
 }
 
 func wantManagers(slot, count int) func(*testing.T, *aliveSwarm) {
