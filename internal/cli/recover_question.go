@@ -16,7 +16,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -105,7 +104,7 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 	}
 	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
 	printFirstLogins(b, q)
-	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager }) {
+	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager && !q.MayRejoin(n) }) {
 		b.paragraph("Remove --worker from the next command for each worker that still runs. Otherwise it is replaced, with older data.")
 	}
 	b.paragraph("To give each node a host, fill in the new addresses. This confirms that the old managers stay off:")
@@ -116,9 +115,7 @@ func whyKit(q *restore.Question) string {
 	if len(q.Nodes) == 0 {
 		return "This host is in no swarm. If a manager is left, use `swarmdr recover plan` there. Otherwise you need the recovery kit."
 	}
-	d := q.Diagnosis
-	mayRun := func(old recovery.OldNode) bool { return d.DefaultFor(d.Node(old.NodeID)) == reach.OwnHost }
-	if q.OldAddress != "" || slices.ContainsFunc(q.Nodes, mayRun) {
+	if q.OldAddress != "" || slices.ContainsFunc(q.Nodes, q.MayRejoin) {
 		return "If a host has lost its disk, you need the recovery kit to restore its data."
 	}
 	return "To restore the data of the lost nodes, you need the recovery kit."

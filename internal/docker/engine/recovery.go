@@ -114,6 +114,9 @@ func (d Daemon) Nodes(ctx context.Context) ([]recovery.Node, error) {
 // Join implements recovery.Daemon. It returns nil if the join continues in the
 // background: the caller waits for the node.
 func (d Daemon) Join(ctx context.Context, j recovery.Join) error {
+	if err := d.Client.stopLeftTasks(ctx); err != nil {
+		return err
+	}
 	err := d.Client.Join(ctx, JoinOptions{
 		Remotes: []string{j.Remote}, Token: NewSecret(j.Token),
 		AdvertiseAddr: j.Advertise, ListenAddr: cmp.Or(j.Listen, listenFor(j.Advertise)), DataPathAddr: j.DataPath,

@@ -43,6 +43,11 @@ func (q *Question) Open() []recovery.OldNode {
 	return slices.DeleteFunc(slices.Clone(q.Nodes), func(n recovery.OldNode) bool { return n.HasHost || n.NodeID == q.Self.NodeID })
 }
 
+// MayRejoin reports whether a node is expected to rejoin on its own host, with its data.
+func (q *Question) MayRejoin(n recovery.OldNode) bool {
+	return q.Diagnosis.DefaultFor(q.Diagnosis.Node(n.NodeID)) == reach.OwnHost
+}
+
 // isAnswerable reports whether the list of the old nodes helps with a refusal.
 func isAnswerable(err error) bool {
 	kinds := []error{
@@ -63,7 +68,7 @@ func (t *Target) newQuestion(ctx context.Context, e *recovery.Evidence, d reach.
 	case d.Self.HasMoved && !o.NamesNodes():
 		q = t.moveQuestion(e, o)
 	case e.HasSurvivor():
-		q = t.survivorsQuestion(ctx, e, o)
+		q = t.survivorsQuestion(ctx, e, d, o)
 	case e.Snapshot != nil:
 		q = snapshotQuestion(e, o)
 	}
@@ -80,15 +85,16 @@ func (o Options) NamesNodes() bool {
 }
 
 // survivorsQuestion asks only for the kit if the operator has named nodes.
-func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, o Options) *Question {
+func (t *Target) survivorsQuestion(ctx context.Context, e *recovery.Evidence, d reach.Diagnosis, o Options) *Question {
 	q := &Question{Nodes: e.LostNodes(), HasSurvivor: true, HasQuorum: e.Serving != nil, Cluster: e.Contents.ClusterID, OwnAddress: "localhost"}
+	q.Diagnosis = d
 	if o.NamesNodes() {
 		q.Nodes = slices.DeleteFunc(q.Nodes, func(n recovery.OldNode) bool {
 			needsBackups := mayLackSomething(e, n) || t.data.HasLeftDataOn(n.NodeID)
 			return !n.HasHost || !needsBackups
 		})
 	} else if !q.HasQuorum {
-		q.Nodes = withoutRunningWorkers(ctx, q.Nodes)
+		q.Nodes = q.withoutRunningWorkers(ctx)
 	}
 	if own, err := netip.ParseAddrPort(e.Contents.Address); err == nil && slices.Contains(e.Addrs, own.Addr()) {
 		q.OwnAddress = own.Addr().String()
@@ -121,13 +127,15 @@ func mayLackSomething(e *recovery.Evidence, n recovery.OldNode) bool {
 }
 
 // withoutRunningWorkers leaves out the workers that answer on the gossip port, which is open only in a swarm.
-func withoutRunningWorkers(ctx context.Context, nodes []recovery.OldNode) (silent []recovery.OldNode) {
+// It keeps a worker that must rejoin, because that port stays open when its node fails.
+func (q *Question) withoutRunningWorkers(ctx context.Context) (silent []recovery.OldNode) {
+	nodes := q.Nodes
 	dialer := net.Dialer{Timeout: 2 * time.Second}
 	runs := make([]bool, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		addr, err := netip.ParseAddr(n.Addr)
-		if n.Manager || err != nil || !addr.IsGlobalUnicast() {
+		if n.Manager || q.MayRejoin(n) || err != nil || !addr.IsGlobalUnicast() {
 			continue
 		}
 		wg.Go(func() {

@@ -205,7 +205,7 @@ func (s *aliveSwarm) wantNewestBytes(t *testing.T, leader agentHost) {
 	leader.follow(t, "docker secret inspect --format '{{.ID}}' newest",
 		"! docker service inspect --format '{{json .Spec}}' notes | grep swarmdr.held")
 	var notes []string
-	require.Until(t, "the service runs", func() bool {
+	require.Until(t, "the service has one container on its host", func() bool {
 		for _, h := range s.runningHosts() {
 			if out, err := h.run("sh", "-c", inNotes+"sh -c '/busybox cat /data/note || true'"); err == nil {
 				notes = append(notes, out)
