@@ -1,8 +1,6 @@
 package reach
 
 import (
-	"cmp"
-	"net"
 	"slices"
 	"strings"
 
@@ -69,6 +67,6 @@ func (n Node) explain(names []string) (problem, remedy string) {
 }
 
 func (n Node) port() string {
-	_, port, _ := net.SplitHostPort(n.Addr) // a worker has none
-	return cmp.Or(port, "2377") + "/tcp"
+	_, port := n.hostAndPort()
+	return port + "/tcp"
 }

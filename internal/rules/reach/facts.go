@@ -6,7 +6,8 @@ package reach
 
 import (
 	"cmp"
-	"net"
+	"net/netip"
+	"strconv"
 )
 
 // Facts are what one host knows about the swarm.
@@ -40,11 +41,20 @@ func (n Node) SeenAt(ip string) Node {
 		return n
 	}
 	n.Answer = Answered
-	if own, _, _ := net.SplitHostPort(n.Addr); n.Link == LinkDown && ip != cmp.Or(own, n.Addr) {
+	if own, _ := n.hostAndPort(); n.Link == LinkDown && ip != own {
 		n.HasMoved = true
 		n.NewAddr = ip
 	}
 	return n
+}
+
+// hostAndPort returns the default port for a node whose address has none.
+func (n Node) hostAndPort() (host, port string) {
+	addr, err := netip.ParseAddrPort(n.Addr)
+	if err != nil {
+		return n.Addr, "2377"
+	}
+	return addr.Addr().String(), strconv.Itoa(int(addr.Port()))
 }
 
 // Role is a node's part in the swarm.
