@@ -85,7 +85,8 @@ func cutOffThird(t *testing.T, s *aliveSwarm) {
 
 func forceClusterAfterCut(t *testing.T, s *aliveSwarm) {
 	cutOffThird(t, s)
-	s.hosts[2].follow(t, "docker swarm init --force-new-cluster --advertise-addr "+s.address(2))
+	// The command can time out. People then repeat it.
+	s.hosts[2].await(t, "the cluster is forced", "docker swarm init --force-new-cluster --advertise-addr "+s.address(2))
 	s.hosts[2].await(t, "m3 leads alone", "test $(docker node ls | grep -c Down) = 2")
 }
 
