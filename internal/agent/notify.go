@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -27,7 +29,7 @@ type notifier struct {
 	mu      sync.Mutex
 	current *notify.Notifier
 	state   notify.State
-	unread  error             // why the URLs could not be read
+	unread  error             // why some URLs could not be read
 	loaded  [sha256.Size]byte // the notify.Fingerprint of what was read last
 }
 
@@ -80,53 +82,80 @@ func (t *notifier) failing() []string {
 	n := t.current
 	unread := t.unread
 	t.mu.Unlock()
+	reason := strings.ReplaceAll(errlist.Text(unread), "\n", "; ")
 	switch {
-	case unread != nil:
-		return []string{"notifications cannot be sent: " + unread.Error()}
-	case n == nil:
+	case n == nil && unread == nil:
 		return nil
+	case n == nil:
+		return []string{"notifications cannot be sent: " + reason}
+	case unread == nil:
+		return n.Failing()
 	}
-	return n.Failing()
+	return append(n.Failing(), "a recipient gets nothing: "+reason)
 }
 
 // run runs one notify.Notifier at a time and passes the state on to the next.
 func (t *notifier) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n, err := t.open(ctx)
-		if err != nil {
+		if n == nil {
 			t.a.log.Error("notifications cannot be sent", "err", err)
 			t.waitForRetry(ctx)
 			continue
 		}
-		t.serve(ctx, n)
+		if err != nil {
+			t.a.log.Error("a recipient of notifications is unusable, and the others continue", "err", err)
+		}
+		t.serve(ctx, n, err != nil)
 	}
 	return nil
 }
 
-func (t *notifier) waitForRetry(ctx context.Context) {
+// waitForRetry reports whether the configuration is still the same.
+func (t *notifier) waitForRetry(ctx context.Context) bool {
 	timer := time.NewTimer(targetsRetryInterval)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 	case <-timer.C:
+		return true
 	case <-t.changed:
+	}
+	return false
+}
+
+// awaitChange returns after a reload. If rereads is set, it also returns when other URLs are usable than before.
+func (t *notifier) awaitChange(ctx context.Context, rereads bool) {
+	for t.waitForRetry(ctx) {
+		if rereads && t.hasOtherTargets(ctx) {
+			return
+		}
 	}
 }
 
+func (t *notifier) hasOtherTargets(ctx context.Context) bool {
+	c := t.a.config()
+	targets, pings, err := notify.ReadTargets(ctx, c.Notify)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return err == nil || t.loaded != notify.Fingerprint(targets, pings, kinds(c))
+}
+
+// open returns a notifier for the usable recipients, even with an error. It returns nil if an error leaves none.
 func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	c := t.a.config()
 	targets, pings, err := notify.ReadTargets(ctx, c.Notify)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.unread = err
-	if err != nil {
+	if err != nil && len(targets)+len(pings) == 0 {
 		return nil, err
 	}
 	t.loaded = notify.Fingerprint(targets, pings, kinds(c))
 	return notify.New(notify.Options{
 		Targets: targets, Pings: pings, On: kinds(c), Deliver: t.a.program.deliver(),
 		State: t.state, Save: t.save, Log: t.a.log,
-	}), nil
+	}), err
 }
 
 func (p program) deliver() notify.Deliver { return notify.Child(p.path, "notify", "deliver") }
@@ -139,16 +168,13 @@ func (t *notifier) uses(fingerprint [sha256.Size]byte) bool {
 }
 
 // serve delivers until the configuration changes.
-func (t *notifier) serve(ctx context.Context, n *notify.Notifier) {
+func (t *notifier) serve(ctx context.Context, n *notify.Notifier, isIncomplete bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t.set(n)
 	var delivering sync.WaitGroup
 	delivering.Go(func() { n.Run(ctx) })
-	select {
-	case <-ctx.Done():
-	case <-t.changed:
-	}
+	t.awaitChange(ctx, isIncomplete)
 	t.set(nil)
 	cancel()
 	delivering.Wait()

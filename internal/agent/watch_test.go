@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
@@ -45,5 +46,32 @@ func TestUnreadableURLsAreReported(t *testing.T) {
 	require.WriteFile(t, r.cfg.Notify.URLsFile, "ntfy://127.0.0.1/x\n")
 	if _, err := n.open(t.Context()); err != nil || len(n.failing()) > 0 {
 		t.Errorf("%v, %q", err, n.failing())
+	}
+}
+
+func TestUnusableRecipientSilencesNoOther(t *testing.T) {
+	r := newRig(t)
+	ping := filepath.Join(r.dir, "ping")
+	require.WriteFile(t, ping, "127.0.0.1/push\n")
+	r.cfg.Notify = config.Notify{
+		URLs: []string{"ntfy://127.0.0.1/x"}, URLsFile: filepath.Join(r.dir, "missing"),
+		Heartbeats: []config.Heartbeat{{Schedule: "hot", URLFile: ping}},
+	}
+	n := newNotifier(r.agent())
+	working, _ := n.open(t.Context())
+	if working == nil {
+		t.Fatal("the usable recipient gets nothing")
+	}
+	n.set(working)
+	if got := strings.Join(n.failing(), ""); !strings.Contains(got, "notify.urls_file") || !strings.Contains(got, "heartbeat of schedule hot") {
+		t.Errorf("got %q, want both unusable recipients", got)
+	}
+
+	if n.hasOtherTargets(t.Context()) {
+		t.Error("the notifier restarts, although nothing has changed")
+	}
+	require.WriteFile(t, ping, "http://127.0.0.1/push\n")
+	if !n.hasOtherTargets(t.Context()) {
+		t.Error("the corrected heartbeat is not noticed")
 	}
 }

@@ -81,26 +81,35 @@ func RunSecretCommand(ctx context.Context, argv []string) ([]byte, error) {
 	return out.text, err
 }
 
-// ReadURLs returns all URLs of the three sources. They are secrets.
+// ReadURLs returns all URLs of the three sources. They are secrets. After an error, it returns those of the other sources.
 func (n *Notify) ReadURLs(ctx context.Context) ([]string, error) {
-	urls := slices.Clone(n.URLs)
-	if n.URLsFile != "" {
-		lines, err := readURLFile(n.URLsFile)
-		if err != nil {
-			return nil, fmt.Errorf("read notify.urls_file: %w", err)
-		}
-		urls = append(urls, lines...)
+	fromFile, fileErr := n.readURLsFile()
+	fromCommand, commandErr := n.runURLsCommand(ctx)
+	return slices.Concat(n.URLs, fromFile, fromCommand), errors.Join(fileErr, commandErr)
+}
+
+func (n *Notify) readURLsFile() ([]string, error) {
+	if n.URLsFile == "" {
+		return nil, nil
 	}
-	if len(n.URLsCommand) > 0 {
-		text, err := RunSecretCommand(ctx, n.URLsCommand)
-		if err != nil {
-			return nil, fmt.Errorf("run notify.urls_command: %w", err)
-		}
-		lines, err := URLLines(text)
-		if err != nil {
-			return nil, fmt.Errorf("output of notify.urls_command: %w", err)
-		}
-		urls = append(urls, lines...)
+	urls, err := readURLFile(n.URLsFile)
+	if err != nil {
+		return nil, fmt.Errorf("read notify.urls_file: %w", err)
+	}
+	return urls, nil
+}
+
+func (n *Notify) runURLsCommand(ctx context.Context) ([]string, error) {
+	if len(n.URLsCommand) == 0 {
+		return nil, nil
+	}
+	text, err := RunSecretCommand(ctx, n.URLsCommand)
+	if err != nil {
+		return nil, fmt.Errorf("run notify.urls_command: %w", err)
+	}
+	urls, err := URLLines(text)
+	if err != nil {
+		return nil, fmt.Errorf("output of notify.urls_command: %w", err)
 	}
 	return urls, nil
 }

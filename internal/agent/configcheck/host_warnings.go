@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
@@ -26,7 +27,11 @@ func HostWarnings(c *config.Config, warn func(field, text string)) {
 	checkFile("drill.identity_file", c.Drill.IdentityFile)
 	checkFile("notify.urls_file", c.Notify.URLsFile)
 	for i, s := range c.Stores {
-		checkFile(fmt.Sprintf("stores[%d].credentials_file", i), s.CredentialsFile)
+		field := fmt.Sprintf("stores[%d].credentials_file", i)
+		checkFile(field, s.CredentialsFile)
+		if filepath.IsAbs(s.CredentialsFile) && fileWarning(s.CredentialsFile) == "" && s3.LacksKeys(s.CredentialsFile, s.Profile) {
+			warn(field, s.CredentialsFile+" has no keys for this store. Write aws_access_key_id and aws_secret_access_key there, or correct the store's profile.")
+		}
 	}
 	for i, h := range c.Notify.Heartbeats {
 		checkFile(fmt.Sprintf("notify.heartbeats[%d].url_file", i), h.URLFile)

@@ -16,9 +16,13 @@ func TestDoubts(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "swarm/raft"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "empty"), nil, 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "my tool"), []byte("#!/bin/sh\n"), 0o700))
+	require.WriteFile(t, filepath.Join(dir, "keys"), "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n")
+	require.WriteFile(t, filepath.Join(dir, "process"), "[default]\ncredential_process = /bin/keys\n")
 	for text, want := range map[string]string{
 		"stores: [{url: 's3://b', credentials_file: DIR/none}]":       "stores[0].credentials_file: DIR/none does not exist",
-		"stores: [{url: 's3://b', credentials_file: DIR/my tool}]":    "",
+		"stores: [{url: 's3://b', credentials_file: DIR/my tool}]":    "has no keys",
+		"stores: [{url: 's3://b', credentials_file: DIR/keys}]":       "",
+		"stores: [{url: 's3://b', credentials_file: DIR/process}]":    "",
 		"notify: {heartbeats: [{url_file: DIR/empty}]}":               "notify.heartbeats[0].url_file: DIR/empty is empty",
 		"unlock_key_file: DIR":                                        "DIR is a directory",
 		"engine: {stop: [sh], start: [systemctl start docker]}":       "engine.start: The first item contains a space",

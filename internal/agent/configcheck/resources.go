@@ -54,7 +54,17 @@ func checkFiles(notes io.Writer) config.Check {
 		check("unlock_key_file", c.UnlockKeyFile, checkUnlockKeyFile)
 		check("drill.identity_file", c.Drill.IdentityFile, checkIdentityFile)
 		check("notify.urls_file", c.Notify.URLsFile, checkURLsFile)
+		for i, h := range c.Notify.Heartbeats {
+			if fileWarning(h.URLFile) == "" { // otherwise HostWarnings reports it
+				check(fmt.Sprintf("notify.heartbeats[%d].url_file", i), h.URLFile, func([]byte) error { return checkHeartbeat(h) })
+			}
+		}
 	}
+}
+
+func checkHeartbeat(h config.Heartbeat) error {
+	_, err := notify.ReadPing(h)
+	return err
 }
 
 func checkUnlockKeyFile(data []byte) error {

@@ -17,33 +17,43 @@ import (
 var ErrNoTargets = errors.New("no notifications are configured")
 
 // ReadTargets returns a target for each recipient of the configured URLs. They are secret, so
-// errors identify them by position.
-func ReadTargets(ctx context.Context, cfg config.Notify) ([]Target, []Ping, error) {
+// errors identify them by position. After an error, it still returns all that are usable.
+func ReadTargets(ctx context.Context, cfg config.Notify) (targets []Target, pings []Ping, failed error) {
 	urls, err := cfg.ReadURLs(ctx)
 	if err != nil {
-		return nil, nil, host.UsageError{Err: err}
+		failed = host.UsageError{Err: err}
 	}
-	var targets []Target
 	for i, url := range urls {
 		t, err := ParseTarget(url)
 		if err != nil {
-			return nil, nil, fmt.Errorf("notification URL %d: %w", i+1, err)
+			failed = errors.Join(failed, fmt.Errorf("notification URL %d: %w", i+1, err))
+			continue
 		}
 		targets = append(targets, t.Recipients()...)
 	}
-	var pings []Ping
+
 	for _, h := range cfg.Heartbeats {
-		url, err := h.ReadURL()
+		p, err := ReadPing(h)
 		if err != nil {
-			return nil, nil, host.UsageError{Err: err}
-		}
-		p, err := ParsePing(h.Schedule, url)
-		if err != nil {
-			return nil, nil, fmt.Errorf("heartbeat of schedule %s: %w", h.Schedule, err)
+			failed = errors.Join(failed, err)
+			continue
 		}
 		pings = append(pings, p)
 	}
-	return targets, pings, nil
+	return targets, pings, failed
+}
+
+// ReadPing reads the URL of a heartbeat.
+func ReadPing(h config.Heartbeat) (Ping, error) {
+	url, err := h.ReadURL()
+	if err != nil {
+		return Ping{}, host.UsageError{Err: err}
+	}
+	p, err := ParsePing(h.Schedule, url)
+	if err != nil {
+		return Ping{}, fmt.Errorf("heartbeat of schedule %s: %w", h.Schedule, err)
+	}
+	return p, nil
 }
 
 // TestResult reports whether a target or a heartbeat accepted a test.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -167,6 +168,16 @@ func PermanentKeys(path, profile string) (accessKey, secretKey string) {
 		return "", ""
 	}
 	return v.AccessKeyID, v.SecretAccessKey
+}
+
+// LacksKeys reports whether a readable credentials file has no keys for a profile, and names no other source of them.
+func LacksKeys(path, profile string) bool {
+	data, err := textfile.Read(path)
+	if err != nil || regexp.MustCompile(`credential_process|sso_|role_arn`).Match(textfile.Normalize(data)) {
+		return false
+	}
+	_, err = readKeys(path, cmp.Or(profile, os.Getenv("AWS_PROFILE"), "default"))
+	return err != nil
 }
 
 // CredentialsFile returns the content of a file with these keys in the profile default.
