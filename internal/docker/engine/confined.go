@@ -36,7 +36,15 @@ func (c *Client) RemoveServices(ctx context.Context) (map[string]Spec, error) {
 	})
 }
 
-// Privilege describes what the service may do that an ordinary container may not, or returns "".
+// AddedCapabilities returns the capabilities that the service requests. CreateConfined grants only Docker's default ones.
+func (s Spec) AddedCapabilities() []string {
+	if c := s.spec.TaskTemplate.ContainerSpec; c != nil {
+		return c.CapabilityAdd
+	}
+	return nil
+}
+
+// Privilege describes what the service may do that an ordinary container may not, or returns "". It ignores capabilities.
 func (s Spec) Privilege() string {
 	c := s.spec.TaskTemplate.ContainerSpec
 	if c == nil {
@@ -44,8 +52,6 @@ func (s Spec) Privilege() string {
 	}
 	p := cmp.Or(c.Privileges, &swarm.Privileges{})
 	switch {
-	case len(c.CapabilityAdd) > 0:
-		return "the added capability " + c.CapabilityAdd[0]
 	case p.SELinuxContext != nil && *p.SELinuxContext != (swarm.SELinuxContext{}),
 		p.Seccomp != nil && cmp.Or(p.Seccomp.Mode, swarm.SeccompModeDefault) != swarm.SeccompModeDefault,
 		p.AppArmor != nil && cmp.Or(p.AppArmor.Mode, swarm.AppArmorModeDefault) != swarm.AppArmorModeDefault:
@@ -69,6 +75,9 @@ func (c *Client) CreateConfined(ctx context.Context, s Spec, to Confinement) (id
 	old := s.spec.TaskTemplate
 	container := *old.ContainerSpec
 	container.Image, container.Mounts = to.ImageID, confineMounts(container.Mounts, to.Sources)
+	if len(container.CapabilityAdd) > 0 { // it may drop all, and add some default ones again
+		container.CapabilityAdd, container.CapabilityDrop = nil, nil
+	}
 	placed := workload.Service{Labels: maps.Collect(maps.All(s.spec.Labels)), Constraints: []string{"node.id==" + to.NodeID}}
 	delete(placed.Labels, workload.HeldLabel)
 	delete(placed.Labels, workload.IsolatedLabel)

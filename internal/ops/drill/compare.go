@@ -72,12 +72,19 @@ func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	for _, f := range changes {
 		path := strings.Join(f.Path, ".")
 		isTimeline := want.Kind == raftlog.KindCluster && path == "spec.annotations.labels."+snapshot.TimelineLabel
-		isExpected := newer && (f.Churn || (drained && byDrill(f.Path)))
+		isExpected := newer && (f.Churn || dropsRequestedCA(f) || (drained && byDrill(f.Path)))
 		if !isTimeline && !isExpected {
 			fields = append(fields, path)
 		}
 	}
 	return fields, nil
+}
+
+// dropsRequestedCA reports a change that each update of a swarm makes, because the API hides these fields. They only
+// request a rotation, and the CA itself is in rootCa.
+func dropsRequestedCA(f raftlog.FieldChange) bool {
+	requests := []string{"spec.caConfig.signingCaCert", "spec.caConfig.signingCaKey"}
+	return f.After == "" && slices.Contains(requests, strings.Join(f.Path, "."))
 }
 
 // byDrill reports differences that the drill itself causes in its node: the node is drained, and its

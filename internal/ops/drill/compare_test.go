@@ -40,6 +40,13 @@ func clusterWithLabel(name string) *api.Cluster {
 	return &api.Cluster{ID: "c", Spec: api.ClusterSpec{Annotations: api.Annotations{Labels: map[string]string{name: "x"}}}}
 }
 
+func clusterWithCA(index uint64, requested, root string) *api.Cluster {
+	return &api.Cluster{
+		ID: "c", Meta: api.Meta{Version: api.Version{Index: index}}, RootCA: api.RootCA{CAKey: []byte(root)},
+		Spec: api.ClusterSpec{CAConfig: api.CAConfig{SigningCACert: []byte(requested), SigningCAKey: []byte(requested)}},
+	}
+}
+
 // Each object of the snapshot must exist unchanged, except for the fields that a swarm
 // changes by itself.
 func TestCompared(t *testing.T) {
@@ -62,6 +69,8 @@ func TestCompared(t *testing.T) {
 		{"the node of the drill", nodeOf(5, ready, active), []api.StoreObject{nodeOf(9, ready, drained)}, "n1", ""},
 		{"a new timeline", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel(snapshot.TimelineLabel)}, "", ""},
 		{"another label", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel("a")}, "", "differs in spec.annotations.labels.a"},
+		{"an own CA after an update", clusterWithCA(5, "own", "own"), []api.StoreObject{clusterWithCA(9, "", "own")}, "", ""},
+		{"another CA", clusterWithCA(5, "own", "own"), []api.StoreObject{clusterWithCA(9, "", "new")}, "", "differs in rootCa.caKey"},
 		{"a task that is gone", &api.Task{ID: "t1"}, nil, "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

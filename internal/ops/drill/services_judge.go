@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 const (
@@ -56,6 +57,9 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 	} else if wasRejected {
 		result = health.NotTested
 		reason = "the sandbox cannot start it: " + last
+	} else if added := r.specs[s.Name].AddedCapabilities(); len(added) > 0 {
+		result = health.NotTested
+		reason = "the sandbox grants no added capabilities (" + words.List(added) + "), and " + reason
 	}
 	s.result.Result = result
 	s.result.Reason = reason

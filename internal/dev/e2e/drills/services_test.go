@@ -121,10 +121,13 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 			"--mount type=bind,src=/etc/localtime,dst=/etc/localtime,ro --network back --endpoint-mode dnsrr swarmdr/shell:1 "+marker)
 		memory, err := sandbox.AvailableMemory()
 		v.Check(err)
+		// CAP_SYS_TIME is bit 25.
+		const needsTime = `--label 'swarmdr.drill.check=["bash","-c","while read k v; do [[ $k == CapBnd: ]] && exit $(( !(0x$v >> 25 & 1) )); done </proc/self/status"]'`
+		v.CreateService("nice", "--cap-add SYS_NICE "+e2e.ShellImage)
 		refused := map[string][2]string{
 			"socket":     {"--mount type=bind,src=" + strings.TrimPrefix(v.Node("m1").DockerHost(), "unix://") + ",dst=/socket --label swarmdr.backup.mounts=/data", "the Docker socket"},
 			"system":     {"--mount type=bind,src=/proc,dst=/host,ro", "the system path /proc"},
-			"privileged": {"--cap-add SYS_TIME", "capability"},
+			"privileged": {"--cap-add SYS_TIME " + needsTime, "capabilities"},
 			"large":      {fmt.Sprint("--reserve-memory ", memory/10*9), "of memory"},
 			"left-out":   {"--label swarmdr.drill=false", "label"},
 		}
@@ -145,6 +148,7 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 		cgroup := killDrill(v, marker, scratch)
 		got := drillServices(v, 5, "--services", "--scratch", scratch, "--start-timeout", "15s")
 		wantResult(v, got, "writer", health.Passed, "")
+		wantResult(v, got, "nice", health.Passed, "")
 		wantResult(v, got, "unhealthy", health.Failed, "health check")
 		for name, c := range refused {
 			wantResult(v, got, name, health.NotTested, c[1])
