@@ -159,7 +159,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 		o.setup.Kit = h.Kit()
 	}
 	if s.IsInteractive() && !o.json() {
-		asker := &prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.flags != nil && o.flags.Changed("new-identity")}
+		asker := &prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.setup.NewKit.Path != ""}
 		o.setup.Ask = asker.ask
 		if o.setup.Kit == nil { // a recovery must not wait for an answer
 			o.setup.Offer = asker.offerVolumes

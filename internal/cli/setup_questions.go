@@ -82,7 +82,7 @@ func (p *prompter) askNotifyURL(ctx context.Context) []byte {
 type prompter struct {
 	s           *terminal.Streams
 	in          *bufio.Reader
-	newIdentity bool // --new-identity was given
+	newIdentity bool // a file for the new kit was given
 	err         error
 }
 

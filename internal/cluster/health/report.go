@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
@@ -69,6 +70,9 @@ func (r *Report) SetServicesError(err error) { r.servicesErr = err }
 
 func (r *Report) setSnapshotsError(err error) {
 	r.SnapshotsError = errlist.Text(err)
+	if s3.RejectsKeys(err) {
+		r.SnapshotsError += ". The server rejects the keys. To replace them, " + s3.NewKeysAdvice
+	}
 	r.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 }
 

@@ -172,10 +172,18 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	}
 	if state != nil && state.Outdated {
-		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `swarmdr setup` on the others")
+		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", SetupOfOthers(r.Answers.Credentials != nil))
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil
+}
+
+// SetupOfOthers returns the command that brings the other managers up to date. Setup copies no keys to a configured one.
+func SetupOfOthers(hasNewKeys bool) string {
+	if hasNewKeys {
+		return "swarmdr setup --credentials-file FILE"
+	}
+	return "swarmdr setup"
 }
 
 // replaceSigner handles a revocation that this manager did not know of when the run began.

@@ -53,9 +53,11 @@ type KitResult struct {
 	// NeedsUnlockKey means that a recovery needs a copy of the unlock key, which the stores lack.
 	NeedsUnlockKey bool `json:"needs_unlock_key"`
 	// Others are the host names of the managers that must run setup. Those in NeedKit must be given the kit.
-	Others   []string `json:"other_managers,omitempty"`
-	NeedKit  []string `json:"need_kit,omitempty"`
-	Warnings []string `json:"warnings,omitempty"`
+	Others  []string `json:"other_managers,omitempty"`
+	NeedKit []string `json:"need_kit,omitempty"`
+	// HasNewKeys means that the earlier kit had other keys for a bucket, which the other managers may still use.
+	HasNewKeys bool     `json:"-"`
+	Warnings   []string `json:"warnings,omitempty"`
 }
 
 // kitRun is one call of CreateKit.
@@ -182,6 +184,8 @@ func (r *kitRun) planKit(context.Context) error {
 		return err
 	}
 	section := config.Kit{Anchor: r.kit.Verifier(), StoreUnlockKey: cfg.Kit.StoreUnlockKey || cfg.Kit.Anchor == "", Stores: digests}
+	lacksKeys := func(c config.Store) bool { return c.CredentialsFile != "" && !host.IsInKit(cfg.Kit.Stores, c) }
+	r.created.HasNewKeys = len(cfg.Kit.Stores) > 0 && slices.ContainsFunc(cfg.Stores, lacksKeys)
 	e := &editor{root: doc.Root(), Answers: Answers{Kit: section, SeparateUnlockKey: r.o.SeparateUnlockKey}}
 	if err := e.setKit(); err != nil {
 		return err

@@ -243,6 +243,9 @@ func (r *run) tryStores(ctx context.Context) error {
 		if err == nil && changes && !r.DryRun {
 			err = r.tryStore(ctx, store)
 		}
+		if err == nil && !r.DryRun { // restic may have changed, even if no file does
+			err = r.tryRestic(ctx, store)
+		}
 		if err != nil {
 			return err
 		}

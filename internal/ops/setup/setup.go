@@ -26,6 +26,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -110,6 +111,7 @@ type run struct {
 	others   []rpc.Peer
 	kit      *newKit // nil unless this run creates a kit
 	plan     *Plan
+	restic   restic.Program        // zero unless this node needs one
 	shared   []workload.SharedData // what the tasks on this node have on shares
 	reviewed bool                  // the configuration's warnings were reported
 	result   Result

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -23,9 +24,36 @@ import (
 func (r *run) findRestic(ctx context.Context) error {
 	p, err := restic.Find(ctx, r.host.Config.Volumes.Restic)
 	if err == nil {
+		r.restic = p
 		r.progressf("restic", "%s, version %s", p.Path, p.Version)
 	}
 	return err
+}
+
+// tryRestic is needed because restic has its own S3 client, which may not know the bucket's region.
+func (r *run) tryRestic(ctx context.Context, store snapshot.Store) error {
+	if r.restic.Path == "" || !IsBucket(store.URL()) {
+		return nil
+	}
+	backend, err := host.ResticBackend(store)
+	if err != nil {
+		return err
+	}
+	prefix := cmp.Or(r.result.Prefix, volumes.HostPrefix(r.node.ClusterID, r.node.Hostname))
+	err = restic.Repository{Program: r.restic, Backend: backend, Path: prefix + "check-" + rand.Text(), Password: "unused"}.Reach(ctx)
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	failure := &StoreError{store.URL(), snapshot.Answer{
+		Name: "access by restic " + r.restic.Version, Verdict: snapshot.CheckFail, Seen: err.Error(),
+		Do: "install the newest restic from https://github.com/restic/restic/releases, because an older one may not know the bucket's region",
+	}}
+	if r.Kit == nil {
+		return failure
+	}
+	r.warnf("no data on this node can be backed up: %v. To fix that, %s", failure, failure.Check.Do) // a recovered manager needs its snapshots first
+	return nil
 }
 
 // workerSteps prepare a worker to back up and restore its data when a manager calls its agent.

@@ -54,13 +54,22 @@ func code(err error) string { return refusalOf(err).Code }
 
 // NeedsCredentials reports whether a request has failed because its credentials are missing or refused.
 func NeedsCredentials(err error) bool {
-	switch code(err) {
-	case "RequestTimeTooSkewed":
+	if code(err) == "RequestTimeTooSkewed" {
 		return false
-	case "InvalidAccessKeyId", "XAdminUserNotFound": // the latter is from versitygw
-		return true
 	}
-	return errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
+	return RejectsKeys(err) || errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
+}
+
+// RejectsKeys reports whether the server does not know the access key, or has another secret key for it.
+func RejectsKeys(err error) bool {
+	return isUnknownKey(err) || code(err) == "SignatureDoesNotMatch"
+}
+
+// NewKeysAdvice is the remedy for RejectsKeys on a node that is set up.
+const NewKeysAdvice = "save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE`"
+
+func isUnknownKey(err error) bool {
+	return code(err) == "InvalidAccessKeyId" || code(err) == "XAdminUserNotFound" // the latter is from versitygw
 }
 
 func missing(err error) bool {

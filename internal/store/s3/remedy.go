@@ -12,8 +12,6 @@ func (s *Store) remedy(err error, action string) string {
 	switch code(err) {
 	case "NoSuchBucket":
 		return "create the bucket; for another server, write the URL as https://HOST/BUCKET/PREFIX"
-	case "InvalidAccessKeyId":
-		return "use a key of this server; for another server, write the URL as https://HOST/BUCKET/PREFIX"
 	case "SignatureDoesNotMatch":
 		return "correct the secret key"
 	case "InvalidRegion", "AuthorizationHeaderMalformed", "PermanentRedirect":
@@ -25,6 +23,8 @@ func (s *Store) remedy(err error, action string) string {
 	}
 	var certificate *tls.CertificateVerificationError
 	switch {
+	case isUnknownKey(err):
+		return "use a key of this server; for another server, write the URL as https://HOST/BUCKET/PREFIX"
 	case errors.Is(err, ErrNoCredentials):
 		return "put the keys into a file, and name it in the store's credentials_file"
 	case errors.As(err, &certificate):
