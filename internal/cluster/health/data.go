@@ -78,7 +78,7 @@ func (b DataBackup) Describe(now time.Time) string {
 		return "none yet"
 	case len(b.Suspect) > 0:
 		return units.Age(now.Sub(b.At)) + " ago (suspect)"
-	case b.FailingRemedy != "":
+	case b.FailingRemedy != "" && !b.FailsSinceBackup:
 		return units.Age(now.Sub(b.At)) + " ago (tasks-failed)"
 	case b.NewestDamaged:
 		return units.Age(now.Sub(b.At)) + " ago (damaged)"
@@ -252,6 +252,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
 	}
 	one.FailingRemedy = b.FailingRemedy
+	one.FailsSinceBackup = b.FailsSinceBackup
 	if len(b.Omitted) > 0 {
 		one.Omitted = b.Omitted[0].String()
 	}

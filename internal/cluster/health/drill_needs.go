@@ -41,3 +41,11 @@ func (s ServiceDrill) needs(v Protection) (all []inventory.Need) {
 func (s ServiceDrill) leavesUntested(v Protection) bool {
 	return v.DumpRemedy != "" && s.DumpLoadedAt.IsZero()
 }
+
+// dumpRemedy does not advise a drill again that could not test the service.
+func (s ServiceDrill) dumpRemedy(v Protection) string {
+	if s.Result == NotTested && v.FilesRemedy != "" {
+		return "Its last drill could not test it. " + v.FilesRemedy
+	}
+	return v.DumpRemedy
+}

@@ -93,8 +93,8 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 			add(f.Status, f.Code, f.Subject, "%s", f.Text)
 		}
 		for _, v := range r.Data.Protection {
-			if r.Drill.of(v.Service).leavesUntested(v) {
-				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, inventory.UntestedDump, v.DumpRemedy)
+			if drill := r.Drill.of(v.Service); drill.leavesUntested(v) {
+				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, inventory.UntestedDump, drill.dumpRemedy(v))
 			}
 		}
 	}

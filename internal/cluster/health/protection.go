@@ -124,6 +124,7 @@ var problemCodes = map[inventory.ProblemKind]string{
 	inventory.NoImageBackup:   quorum.CodeNoImageBackup,
 	inventory.LiveCopy:        quorum.CodeLiveDatabase,
 	inventory.AnonymousVolume: quorum.CodeAnonymous,
+	inventory.MissingImage:    quorum.CodeImageMissing,
 }
 
 // findNeeds reports the needs of the verdicts that nothing covers.

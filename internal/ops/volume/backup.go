@@ -139,6 +139,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		jobs = append(jobs, images...)
 		damage = append(append(damage, err), r.runOnNodes(ctx, images)...)
 	}
+	explainFullStore(jobs)
 	expiryErr := r.expire(ctx, jobs)
 	if expiryErr == nil {
 		r.prune(ctx, jobs)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -96,12 +97,14 @@ func (r *backupRun) prune(ctx context.Context, jobs []*job) {
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
 	for _, n := range r.nodes {
-		if !slices.ContainsFunc(jobs, func(j *job) bool { return j.err == nil && j.Backup != nil && j.item.NodeID == n.ID }) {
+		own := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.item == nil || j.item.NodeID != n.ID })
+		isUrgent := slices.ContainsFunc(own, r.leavesUploads)
+		if !isUrgent && !slices.ContainsFunc(own, (*job).hasSucceeded) {
 			continue
 		}
 		g.Go(func() error {
 			step := func(text string) { r.Progress(n.Name() + ": " + text) }
-			_, err := r.call(ctx, n, node.Request{Op: node.Forget, Cluster: r.self.ClusterID, Hostname: n.Name(), Automatic: true}, step)
+			_, err := r.call(ctx, n, node.Request{Op: node.Forget, Cluster: r.self.ClusterID, Hostname: n.Name(), Automatic: !isUrgent}, step)
 			if err != nil && !errors.Is(err, node.ErrBusy) {
 				step(fmt.Sprintf("warning: the repository is not pruned: %v", err))
 			}
@@ -109,6 +112,15 @@ func (r *backupRun) prune(ctx context.Context, jobs []*job) {
 		})
 	}
 	_ = g.Wait() // the errors have been reported
+}
+
+func (j *job) hasSucceeded() bool { return j.err == nil && j.Backup != nil }
+
+// leavesUploads reports whether a failed upload of a job is of no further use. Until the store is full or the backup
+// has succeeded, it stays, because the next attempt continues it.
+func (r *backupRun) leavesUploads(j *job) bool {
+	earlier := r.inventory.Model.Policy().Runs.Failures[j.Service]
+	return errors.Is(j.err, ErrStoreFull) || (j.hasSucceeded() && strings.Contains(earlier.Error, "restic backup"))
 }
 
 // mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space

@@ -172,6 +172,7 @@ func codeSections() []codeSection {
 			{CodeServiceHeld, warning, "A service is held, or an update has ended its hold too early."},
 			{CodeUnprotected, mild, "A service has data that is neither backed up nor excluded. Advice for a remote volume, and otherwise a warning."},
 			{CodeNoImageBackup, warning, "An image has no backup, and no outside registry is known to have it."},
+			{CodeImageMissing, warning, "A service cannot start, because its node lacks an image that has a backup."},
 			{CodeDataFailed, warning, "The last backup of a service's data or image has failed. An agent tries it again."},
 			{CodeLiveDatabase, warning, "A backup has only a live copy of a database."},
 			{CodeAnonymous, mild, "A task has files in an anonymous volume. A warning if they include a recognized database."},

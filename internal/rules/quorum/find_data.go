@@ -36,8 +36,9 @@ type DataBackup struct {
 	NewestDamaged bool
 	// Repairable means that only the index of the damaged repository is known to be affected.
 	Repairable bool
-	// FailingRemedy is set if the tasks keep failing, and the newest backup was made meanwhile.
-	FailingRemedy string
+	// FailingRemedy is set if the tasks keep failing. The newest backup was made meanwhile, unless FailsSinceBackup is set.
+	FailingRemedy    string
+	FailsSinceBackup bool
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration
 	Unscheduled bool

@@ -119,6 +119,7 @@ const (
 	CodeUnprotected   = "data-unprotected"
 	CodeLiveDatabase  = "live-database"
 	CodeAnonymous     = "anonymous-volume"
+	CodeImageMissing  = "image-missing"
 	CodeNoImageBackup = "no-image-backup"
 	CodeOutside       = "outside-container"
 	CodeDataUnused    = "data-backup-unused"

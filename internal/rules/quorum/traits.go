@@ -95,6 +95,7 @@ var traits = map[string]Traits{
 	CodeDataFailed:      {Runbook: "backup-failing", IsCause: true, RisksRecovery: true, IsAboutData: true},
 	CodeUnprotected:     {Runbook: "backup-failing", IsAboutData: true},
 	CodeLiveDatabase:    {Runbook: "backup-failing", IsAboutData: true},
+	CodeImageMissing:    {Runbook: "data-lost", IsAboutData: true},
 	CodeAnonymous:       {Runbook: "backup-failing", IsAboutData: true},
 	CodeNoImageBackup:   {Runbook: "backup-failing", IsAboutData: true},
 	CodeOutside:         {Runbook: "backup-failing", RisksRecovery: true, IsAboutData: true, GroupTitle: "a recovery does not start the containers outside the swarm on"},

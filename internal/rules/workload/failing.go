@@ -88,7 +88,8 @@ func (m *Model) failuresIn(history []*Task) (f Failures) {
 		if t.wanted() {
 			continue
 		}
-		if t.State != "failed" {
+		isLongBefore := !f.Since.IsZero() && f.Since.Sub(t.Changed) > maxFailedLifetime
+		if t.State != "failed" || isLongBefore {
 			break
 		}
 		f.Since = t.Changed

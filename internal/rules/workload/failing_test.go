@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// withHistory takes the tasks of one replica as STATE:LIFETIME, the oldest first.
+// withHistory takes the tasks of one replica as STATE:LIFETIME, the oldest first. The state "gap" has no task.
 func withHistory(t *testing.T, history string) Swarm {
 	s := Swarm{Nodes: []Node{{ID: "n1", Ready: true}}, Services: []Service{{ID: "db", Name: "db", Replicas: 1}}, Read: time.Unix(1e9, 0)}
 	for i, word := range strings.Fields(history) {
@@ -20,6 +20,8 @@ func withHistory(t *testing.T, history string) Swarm {
 		s.Read = s.Read.Add(lifetime)
 		task.Changed = s.Read
 		switch state {
+		case "gap":
+			continue
 		case "running", "ready":
 			task.Desired = state
 			task.Changed = task.Created
@@ -37,21 +39,22 @@ func withHistory(t *testing.T, history string) Swarm {
 func TestFailures(t *testing.T) {
 	const loop = "failed:9h failed:8s failed:8s "
 	for history, want := range map[string]struct{ exist, repeated bool }{
-		loop:                                             {true, true},
-		loop + "ready:1s":                                {true, true},
-		loop + "running:15s":                             {true, true},
-		loop + "running:16s":                             {},
-		loop + "shutdown:9h running:1s":                  {},
-		loop + "rejected:9h running:1s":                  {},
-		loop + "failed:9h running:1s":                    {exist: true},
-		loop + "rebooted:1m running:1s":                  {exist: true},
-		"failed:9h running:1s":                           {exist: true},
-		"failed:9h running:10s":                          {},
-		"failed:9h failed:9h failed:9h running:1s":       {exist: true},
-		"failed:2m failed:2m failed:2m running:59s":      {true, true},
-		"failed:2m failed:2m failed:2m running:1m":       {},
-		"rebooted:1m rebooted:1m rebooted:1m running:1s": {exist: true},
-		"complete:8s complete:8s complete:8s running:1s": {},
+		loop:                            {true, true},
+		loop + "ready:1s":               {true, true},
+		loop + "running:15s":            {true, true},
+		loop + "running:16s":            {},
+		loop + "shutdown:9h running:1s": {},
+		loop + "rejected:9h running:1s": {},
+		loop + "failed:9h running:1s":   {exist: true},
+		loop + "rebooted:1m running:1s": {exist: true},
+		"failed:9h running:1s":          {exist: true},
+		"failed:8s gap:3m failed:8s gap:3m failed:8s running:1s": {exist: true},
+		"failed:9h running:10s":                                  {},
+		"failed:9h failed:9h failed:9h running:1s":               {exist: true},
+		"failed:2m failed:2m failed:2m running:59s":              {true, true},
+		"failed:2m failed:2m failed:2m running:1m":               {},
+		"rebooted:1m rebooted:1m rebooted:1m running:1s":         {exist: true},
+		"complete:8s complete:8s complete:8s running:1s":         {},
 	} {
 		m := New(withHistory(t, history))
 		got := m.FailuresOn("db", "n1")

@@ -59,3 +59,15 @@ func (m *Model) UnpreparedOn(name string) (nodeIDs []string) {
 func (m *Model) HasRunningTask(name string) bool {
 	return slices.ContainsFunc(cmp.Or(m.service(name), &service{}).slots, func(t slot) bool { return t.State == "running" })
 }
+
+// IsRejectedOn reports whether a node has refused a task of a service, and the service runs fewer tasks than it should.
+func (m *Model) IsRejectedOn(name, nodeID string) bool {
+	s := cmp.Or(m.service(name), &service{})
+	running := slices.DeleteFunc(slices.Clone(s.slots), func(t slot) bool { return t.State != "running" })
+	lacksTask := len(running) < s.Replicas
+	if s.Global {
+		lacksTask = !slices.ContainsFunc(running, func(t slot) bool { return t.NodeID == nodeID })
+	}
+	isRejected := func(t *Task) bool { return t.NodeID == nodeID && t.State == "rejected" }
+	return lacksTask && !s.Job && !s.Finished && slices.ContainsFunc(s.tasks, isRejected)
+}

@@ -138,10 +138,22 @@ func (s *Service) shrinkRemedy(b *volumes.Backup) string {
 // dumpRemedy is for a built-in dump that no drill has loaded. It has no final period.
 func (x *Inventory) dumpRemedy(s *Service) string {
 	drill := fmt.Sprintf("Run `swarmdr drill --service %s --kit FILE`", s.Name)
-	if s.Policy == nil || !s.Policy.Automatic { // its settings have changed since
+	isRefused := slices.ContainsFunc(s.Mounts, func(m workload.Mount) bool { return m.OutsideNeed(true) != "" })
+	switch {
+	case isRefused:
+		return "A drill cannot start this service. " + x.filesRemedy(s)
+	case s.Policy == nil || !s.Policy.Automatic:
 		return drill
 	}
-	return fmt.Sprintf("%s. To copy its files instead, allow a longer pause with %s, and then run `swarmdr volume backup %s`", drill, x.LongerPause(s), s.Name)
+	return drill + ". " + x.filesRemedy(s)
+}
+
+// filesRemedy says how to replace a built-in dump with another kind of backup.
+func (x *Inventory) filesRemedy(s *Service) string {
+	if s.Policy == nil || !s.Policy.Automatic {
+		return fmt.Sprintf("Its settings have changed since, so run `swarmdr volume backup %s`", s.Name)
+	}
+	return fmt.Sprintf("To copy its files instead, allow a longer pause with %s, and then run `swarmdr volume backup %s`", x.LongerPause(s), s.Name)
 }
 
 // lostPolicyRemedy states again what a removed policy had for a service. A record does not reveal its commands.

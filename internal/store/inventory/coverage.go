@@ -62,8 +62,9 @@ type Coverage struct {
 	// MoveRemedy says how the service gets the data on that host. MovedWithoutBackup means that no backup has it.
 	MoveRemedy         string `json:"move_remedy,omitempty"`
 	MovedWithoutBackup bool   `json:"moved_without_backup,omitempty"`
-	// FailingRemedy is set if the tasks keep failing, and the newest backup was made meanwhile.
-	FailingRemedy string `json:"failing_remedy,omitempty"`
+	// FailingRemedy is set if the tasks keep failing. The newest backup was made meanwhile, unless FailsSinceBackup is set.
+	FailingRemedy    string `json:"failing_remedy,omitempty"`
+	FailsSinceBackup bool   `json:"fails_since_backup,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
@@ -178,6 +179,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	x.addMove(&c, s, it)
 	if it.Backup != nil {
 		x.addBackup(&c, it)
+		x.addNewFailures(&c, s, it)
 		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)
 	}
 	wanted := s.Wanted(it)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // NoteFailing sets Failing in a new backup of an item. now has the current tasks, and history returns the backups of the service.
@@ -80,4 +81,37 @@ func (x *Inventory) addFailing(c *Coverage, b *volumes.Backup) {
 	if b.Service == c.Service && x.IsStillFailing(b, c.NodeID) {
 		c.FailingRemedy = b.FailingRemedy()
 	}
+}
+
+// addNewFailures is for a service whose tasks have begun to fail since its newest backup.
+func (x *Inventory) addNewFailures(c *Coverage, s *Service, it *Item) {
+	b := it.Backup
+	failures := x.Model.FailuresOn(s.Name, it.NodeID)
+	if !failures.Repeated || !c.Requested || b.Service != s.Name || b.Failing != nil {
+		return
+	}
+	c.FailsSinceBackup = true
+
+	if others := x.otherWriters(s, it); len(others) > 0 { // their data may be good
+		c.FailingRemedy = "A restore of its data would also discard the later writes of " + words.List(others)
+		return
+	}
+	noted := *b
+	noted.Failing = &volumes.Failing{}
+	if before := it.lastGoodBefore(failures.Since, func() []*volumes.Backup { return x.newest[s.Name] }); before != nil {
+		noted.Failing.Before = s.nameEarlier(it, before)
+	}
+	c.FailingRemedy = noted.FailingRemedy()
+}
+
+// otherWriters returns the other services that write the data of an item.
+func (x *Inventory) otherWriters(s *Service, it *Item) (names []string) {
+	for _, d := range it.Data {
+		for _, u := range x.Model.UsersOf(x.Model.PlaceOf(s.Name, it.NodeID, d)) {
+			if u.Service != s.Name && u.Writes && s.Writes(d) && !slices.Contains(names, u.Service) {
+				names = append(names, u.Service)
+			}
+		}
+	}
+	return names
 }

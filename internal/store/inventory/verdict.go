@@ -33,7 +33,9 @@ type Verdict struct {
 	Created time.Time `json:"created,omitzero"`
 	// DumpRemedy is set if its data is in a dump that swarmdr has chosen. It says how to test or avoid that dump.
 	DumpRemedy string `json:"dump_remedy,omitempty"`
-	Needs      []Need `json:"-"`
+	// FilesRemedy is the part of DumpRemedy that needs no drill.
+	FilesRemedy string `json:"files_remedy,omitempty"`
+	Needs       []Need `json:"-"`
 }
 
 // UntestedDump is the reason of a verdict with a DumpRemedy, until a drill has loaded such a dump.
@@ -58,8 +60,8 @@ type Need struct {
 	IsFirst bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
-	// dumpRemedy says how to test or avoid a built-in dump. It is empty for any other backup.
-	dumpRemedy string
+	// dumpRemedy and filesRemedy are as in Verdict.
+	dumpRemedy, filesRemedy string
 }
 
 // ProblemKind classifies a Problem. The zero value stands for no problem.
@@ -72,6 +74,7 @@ const (
 	NoImageBackup
 	LiveCopy
 	AnonymousVolume
+	MissingImage
 )
 
 // Problem is a finding about one service. The text ends with the remedy.
@@ -160,6 +163,7 @@ func (v *Verdict) Add(needs ...Need) {
 			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
 		}
 		v.DumpRemedy = cmp.Or(v.DumpRemedy, n.dumpRemedy)
+		v.FilesRemedy = cmp.Or(v.FilesRemedy, n.filesRemedy)
 		v.Needs = append(slices.Clip(v.Needs), n)
 	}
 }

@@ -88,6 +88,7 @@ func (x *Inventory) backupNeed(s *Service, b *volumes.Backup, c Coverage) Need {
 	n := Need{State: Protected, Usable: true}
 	if b.HasBuiltInDump() {
 		n.dumpRemedy = x.dumpRemedy(s)
+		n.filesRemedy = x.filesRemedy(s)
 	}
 	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
 		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s. %s", s.Name, b.NotInstant, x.instantRemedy(s, b))

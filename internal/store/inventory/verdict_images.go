@@ -58,6 +58,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	doubt := x.doubtAbout(it, e, unreachable)
 	switch {
 	case doubt.State == Protected:
+		doubt.Finding = x.findMissingImage(s, e)
 		return doubt
 	case x.Model.Policy().ExcludesImage(s.Image):
 		return Need{State: Excluded, Reason: "its image is excluded, or is backed up in another way"}
@@ -88,6 +89,20 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 		n.Finding.Text = fmt.Sprintf("%s. Run %s", problem, backUp)
 	}
 	return n
+}
+
+// findMissingImage is for an image with a good backup. It asks the nodes, because the task's error differs between engines.
+func (x *Inventory) findMissingImage(s workload.Service, e Evidence) Problem {
+	hasImage := func(f volumes.FoundImage) bool { return f.ServiceID == s.ID && (f.Fingerprint != "" || f.InUse) }
+	for _, n := range e.Nodes {
+		hasAnswered := n.Err == nil && x.isAskedFor(s, n.ID)
+		if hasAnswered && x.Model.IsRejectedOn(s.Name, n.ID) && !slices.ContainsFunc(n.Images, hasImage) {
+			restore := command("swarmdr volume restore", s.Name, "--kit", "FILE")
+			text := fmt.Sprintf("service %s cannot start on %s, which lacks its image %s. To load that from its backup, run %s", s.Name, n.Name(), s.Image, restore)
+			return Problem{Kind: MissingImage, Text: text}
+		}
+	}
+	return Problem{}
 }
 
 // doubtAbout returns a need with only its state and its reason.

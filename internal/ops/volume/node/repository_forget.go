@@ -21,7 +21,7 @@ const (
 )
 
 // forget removes each snapshot from the store that has it, and prunes each repository once. A request without snapshots
-// only prunes, because each backup adds an index file, and only a prune merges them.
+// only prunes. That merges the index files, to which each backup adds one, and frees what a failed backup has uploaded.
 func (w *worker) forget(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, pruneWait)
 	defer cancel()
@@ -39,7 +39,7 @@ func (w *worker) forget(ctx context.Context) error {
 func (w *worker) forgetIn(ctx context.Context, r *repository) error {
 	pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
 	prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
-	if len(w.Snapshots) == 0 {
+	if len(w.Snapshots) == 0 && w.Automatic {
 		if !prunes {
 			return nil
 		}
@@ -47,12 +47,15 @@ func (w *worker) forgetIn(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
+	if !r.exists && len(w.Snapshots) == 0 {
+		return nil
+	}
 	ids, abandoned, err := w.findExpired(ctx, r)
 	isElsewhere := len(ids) == 0 && len(w.Snapshots) > 0
 	if err != nil || isElsewhere {
 		return err
 	}
-	if w.Automatic { // the retention must not remove a good backup in favor of a damaged one
+	if w.Automatic || len(ids) == 0 { // a damaged repository may need what it seems to have in excess
 		if err := w.checkRepository(ctx, r); errors.Is(err, restic.ErrDamaged) {
 			return errors.Join(err, volumes.MarkDamaged(ctx, r.store, r.Path, err))
 		} else if err != nil {
