@@ -213,7 +213,8 @@ func (r *reviewer) reviewTimes(at string, s Schedule) {
 		return
 	}
 	stopsDockerd := slices.Index(s.Run, "backup") == 0 && !slices.Contains(s.Run, "hot") && !slices.Contains(s.Run, "--mode=hot")
-	r.warnIf(stopsDockerd && cronStep(cron[0]) > 0, at+"run", "This backup is cold, so it restarts every container on a manager several times an hour. Add --mode, hot.")
+	isFrequent := cronStep(cron[0]) > 0 && cronStep(cron[0]) < 60
+	r.warnIf(stopsDockerd && isFrequent, at+"run", "This backup is cold, so it restarts every container on a manager several times an hour. Add --mode, hot.")
 	isAny := func(f string) bool { return f == "*" || f == "?" || f == "*/1" }
 	r.warnIf(cron[0] == "*" && !isAny(cron[1]), at+"cron", "It runs every minute of those hours. Write 0 as the first field for one run, or 0-59 for sixty.")
 	r.warnIf(cronStep(cron[0]) > 60 || cronStep(cron[1]) > 24, at+"cron", `A step starts again every hour or day, so it cannot be longer than that. Write an interval such as "@every 90m".`)

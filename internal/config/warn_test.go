@@ -101,6 +101,7 @@ var warningCases = []struct{ file, warning, corrected string }{
 	{"notify: {on: [quorum]}", "1: notify.on: No notifications are sent", "notify: {on: [quorum], urls_file: /u}"},
 	{scheduleWith("cron: '* 2 * * *'" + backup), "1: schedules[0].cron: It runs every minute", scheduleWith("cron: '0-59 2 * * *'" + backup)},
 	{scheduleWith("cron: '*/90 * * * *'" + backup), "1: schedules[0].cron: A step", scheduleWith("cron: '@every 90m'" + backup)},
+	{scheduleWith("cron: '*/15 * * * *'" + backup), "1: schedules[0].run: This backup is cold", scheduleWith("cron: '*/15 * * * *', run: [backup, --mode, hot]")},
 	{scheduleWith("cron: '0 2 1-7 * 0'" + backup), "1: schedules[0].cron: It runs when either", scheduleWith("cron: '0 2 * * 0'" + backup)},
 	{scheduleWith("cron: '@every 1h', zone: Asia/Tokyo" + backup), "1: schedules[0].zone: A time zone has no effect", ""},
 	{scheduleWith(daily + ", timeout: 0" + backup), "1: schedules[0].timeout: 0 means the default", ""},

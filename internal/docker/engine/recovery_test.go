@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -69,11 +70,35 @@ func TestHostNameOfANodeIsOneLine(t *testing.T) {
 	}
 }
 
+// The container "copy" has inherited the labels of a task from its image.
+func TestJoinStopsLeftTasks(t *testing.T) {
+	const labels = `"Labels": {"com.docker.swarm.task.name": "db.1"}`
+	for state, want := range map[string]string{"inactive": "/containers/task/stop /swarm/join", "active": "/swarm/join"} {
+		var changes []string
+		c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
+			switch path := strings.TrimPrefix(r.URL.Path, "/v1.41"); path {
+			case "/info":
+				fmt.Fprintf(w, `{"Swarm": {"LocalNodeState": %q}}`, state)
+			case "/containers/json":
+				fmt.Fprintf(w, `[{"Id": "task", "Names": ["/db.1"], %s}, {"Id": "copy", "Names": ["/copy"], %[1]s}]`, labels)
+			default:
+				changes = append(changes, path)
+			}
+		})
+		err := (engine.Daemon{Client: c}).Join(t.Context(), recovery.Join{Remote: "10.0.0.2:2377"})
+		if got := strings.Join(changes, " "); err != nil || got != want {
+			t.Errorf("%s: got %q and %v, want %q", state, got, err, want)
+		}
+	}
+}
+
 // A joining node listens on its advertised port, because not every swarm uses port 2377.
 func TestJoinListens(t *testing.T) {
 	var asked struct{ ListenAddr, AdvertiseAddr, DataPathAddr, Availability string }
-	c := serveEngine(t, "1.41", func(_ http.ResponseWriter, r *http.Request) {
-		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprint(w, "{}")
+		} else if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 			t.Error(err)
 		}
 	})
