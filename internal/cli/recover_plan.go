@@ -43,8 +43,8 @@ A worker is lost (worker-lost). On a manager:
 The address has changed (new-addresses):
   swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
 ` + exitHelp,
-		Example: `  swarmdr recover plan
-  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
+		Example: `  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
+  swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
