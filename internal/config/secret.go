@@ -81,7 +81,7 @@ func RunSecretCommand(ctx context.Context, argv []string) ([]byte, error) {
 	return out.text, err
 }
 
-// ReadURLs returns all URLs of the three sources. They are secrets. After an error, it returns those of the other sources.
+// ReadURLs returns all URLs of the three sources. They are secrets. After an error, it still returns the URLs of the other sources.
 func (n *Notify) ReadURLs(ctx context.Context) ([]string, error) {
 	fromFile, fileErr := n.readURLsFile()
 	fromCommand, commandErr := n.runURLsCommand(ctx)

@@ -73,7 +73,7 @@ func (e *Evidence) listedNodes() (all []reach.Node) {
 	return all
 }
 
-// loggedNodes returns the nodes of the log, except that of a survivor. Without a quorum, no worker has a connection.
+// loggedNodes returns the nodes of the log, except a survivor's own. Without a quorum, no worker has a connection.
 func (e *Evidence) loggedNodes() (all []reach.Node) {
 	for _, p := range e.Peers {
 		all = append(all, e.voterOf(p))

@@ -96,7 +96,7 @@ type Evidence struct {
 	// nonVoters are the nodes of the log without a vote. seen is the result of nodeProver.
 	nonVoters []nonVoter
 	seen      map[string]string
-	// lastRemoval is the index at which the log has last begun to remove voters, or else that of its raft snapshot.
+	// lastRemoval is the index at which the log has last begun to remove voters, or else the index of its raft snapshot.
 	lastRemoval uint64
 
 	addressGone        bool // this host lost its address, and no new one is given
