@@ -40,7 +40,11 @@ func (r *run) tryRestic(ctx context.Context, store snapshot.Store) error {
 		return err
 	}
 	prefix := cmp.Or(r.result.Prefix, volumes.HostPrefix(r.node.ClusterID, r.node.Hostname))
-	err = restic.Repository{Program: r.restic, Backend: backend, Path: prefix + "check-" + rand.Text(), Password: "unused"}.Reach(ctx)
+	path := prefix + "check-" + rand.Text()
+	if !canList(ctx, store, path) { // restic is not the cause, so its advice would mislead
+		return ctx.Err()
+	}
+	err = restic.Repository{Program: r.restic, Backend: backend, Path: path, Password: "unused"}.Reach(ctx)
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -54,6 +58,13 @@ func (r *run) tryRestic(ctx context.Context, store snapshot.Store) error {
 	}
 	r.warnf("no data on this node can be backed up: %v. To fix that, %s", failure, failure.Check.Do) // a recovered manager needs its snapshots first
 	return nil
+}
+
+func canList(ctx context.Context, store snapshot.Store, prefix string) bool {
+	for _, err := range store.List(ctx, prefix) {
+		return err == nil
+	}
+	return true
 }
 
 // workerSteps prepare a worker to back up and restore its data when a manager calls its agent.
