@@ -57,7 +57,7 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 	} else if wasRejected {
 		result = health.NotTested
 		reason = "the sandbox cannot start it: " + last
-	} else if added := r.specs[s.Name].AddedCapabilities(); len(added) > 0 {
+	} else if added := r.specs[s.Name].AddedCapabilities(); len(added) > 0 && s.Err == nil {
 		result = health.NotTested
 		reason = "the sandbox grants no added capabilities (" + words.List(added) + "), and " + reason
 	}
