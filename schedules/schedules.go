@@ -14,6 +14,11 @@ var files embed.FS
 //go:embed systemd/swarmdr.service
 var AgentUnit string
 
+// Cron is the file for /etc/cron.d that replaces the agent's schedules.
+//
+//go:embed cron.d/swarmdr
+var Cron string
+
 // Names returns the names of the schedules.
 func Names() []string { return []string{"hot", "cold", "verify", "drill", "expire", "volumes"} }
 

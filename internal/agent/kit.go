@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -55,18 +56,26 @@ func updateKit(ctx context.Context, h *host.Host) (Observed, error) {
 }
 
 // InspectKit adds the state of the recovery kit, and its last drill, as the stores have them now.
-// It changes nothing if no store answers soon.
-func InspectKit(ctx context.Context, h *host.Host, r *health.Records) {
+// It changes nothing if no store answers soon. The returned host already trusts the signers that its next backup will learn.
+func InspectKit(ctx context.Context, h *host.Host, r *health.Records) *host.Host {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	state, err := await.OrAbandon(ctx, func(ctx context.Context) (*kitsync.State, error) { return kitsync.Inspect(ctx, h, kitsync.Options{}) })
 	if err != nil {
 		slog.Info("cannot inspect the recovery kit", "err", err)
 	}
-	if state != nil && state.Read > 0 {
-		seen := observeKit(h, state)
-		r.Kit, r.Drill = seen.Kit, health.LastDrill(r.Drill, seen.Drill)
+	if state == nil || state.Read == 0 {
+		return h
 	}
+	seen := observeKit(h, state)
+	r.Kit, r.Drill = seen.Kit, health.LastDrill(r.Drill, seen.Drill)
+
+	cfg := h.Config
+	if len(state.Signers) == 0 || len(cfg.TrustedSigners) == 0 { // an empty list trusts all
+		return h
+	}
+	cfg.TrustedSigners = slices.Concat(cfg.TrustedSigners, state.Signers)
+	return h.WithConfig(cfg)
 }
 
 // observeKit leaves out the records of the drills, which grow without limit.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config/document"
-	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
@@ -16,7 +16,7 @@ var _ rpc.Sharer = (*Agent)(nil)
 
 // ConfigCopy is the file in the state directory with the configuration that the agent
 // has accepted.
-const ConfigCopy = setup.AgentConfigCopy
+const ConfigCopy = host.AgentConfigCopy
 
 // Settings implements rpc.Sharer.
 func (a *Agent) Settings(caller string) (*rpc.Settings, error) {

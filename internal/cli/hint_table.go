@@ -330,7 +330,7 @@ func volumeHints() []hintEntry {
 		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice + ". If volumes.restic is set, it must name that file"},
 		{rpc.ErrFiltered, exitFailed, "if that host is running, open the port to the managers in its firewall"},
 		{rpc.ErrNoNodeKey, exitFailed, "run `swarmdr setup` on that host. Its agent needs the unlock key, for example after a promotion"},
-		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker"},
+		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker. If it is a manager that uses cron, run this command there instead, and limit a restore to it with --on"},
 		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
 		{node.ErrHasData, exitRefused, "only if the backup should replace that data, add --keep-old, which renames the existing data first. It replaces each mount that the service writes, unless you name some with --mount PATH"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},

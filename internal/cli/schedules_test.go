@@ -18,7 +18,7 @@ import (
 func TestSchedules(t *testing.T) {
 	text, err := os.ReadFile("../../schedules/cron.d/swarmdr")
 	require.NoError(t, err)
-	line := regexp.MustCompile(`(?m)^#?([0-9*,/-]+(?: \S+){4})\s+root\s+(?:out=\$\()?swarmdr (.*) (?:>/dev/null|2>&1\) \|\| echo "\$out")$`)
+	line := regexp.MustCompile(`(?m)^#?([0-9*,/-]+(?: \S+){4})\s+root\s+(?:out=\$\()?swarmdr (.*?)(?: 2>&1\) \|\| echo "\$out")?$`)
 	found := line.FindAllStringSubmatch(string(text), -1)
 	if len(found) != strings.Count(string(text), "root  ") || len(found) == 0 {
 		t.Fatalf("%d lines are schedules", len(found))

@@ -56,7 +56,7 @@ Each other manager, which copies the settings from a running agent:
   swarmdr setup
 Each worker with data:
   swarmdr setup --store s3://BUCKET/prod --credentials-file FILE --volumes all
-A manager of a swarm in which no other one has the settings:
+A manager of a swarm in which no agent has the settings (for cron, add --no-agent):
   swarmdr setup --kit FILE
 ` + exitHelp,
 		Example: `  swarmdr setup --store file:///mnt/backup/swarm --dry-run
@@ -149,6 +149,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	p := setupPrinter{s, o.json(), o.isStep}
 	o.setup.Progress = p.progress()
 	o.setup.Warn = p.warn
+	o.setup.NeedsAgent = o.isStep || o.nodeSettings != ""
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}
 	o.setup.WarningChecks = []config.Check{configcheck.HostWarnings}
 	if o.kitFile != "" && o.setup.Kit == nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -86,7 +88,9 @@ func (p setupPrinter) verdict(r *setup.Result, role string) {
 		text += " (nothing needed to change)"
 	}
 	switch {
-	case r.NoAgent && r.Changed:
+	case r.Cron != nil && r.Cron.File != "":
+		text += ", but no backup is scheduled until cron or its agent runs."
+	case r.Cron == nil && r.NoAgent && r.Changed:
 		text += ", but no backup is scheduled until its agent runs."
 	case leavesDataOut(r):
 		text += ", but some services have data without a backup."
@@ -145,10 +149,9 @@ func (p setupPrinter) nextSteps(r *setup.Result) {
 
 // backupTasks returns what is left to do until everything is backed up and monitored.
 func backupTasks(r *setup.Result) (tasks []string) {
-	if r.NoAgent && r.Changed {
-		tasks = append(tasks, "Add cron jobs, or start the agent: `swarmdr agent`.")
-	}
-	if len(r.WithoutAgent) > 0 {
+	if r.Cron != nil {
+		tasks = cronTasks(r.Cron)
+	} else if len(r.WithoutAgent) > 0 {
 		tasks = append(tasks, "On "+words.List(r.WithoutAgent)+", run `swarmdr setup`.")
 	}
 	if r.WorkerSetup != nil {
@@ -160,8 +163,31 @@ func backupTasks(r *setup.Result) (tasks []string) {
 	if r.Volumes == workload.AllData && r.Changed && r.NoAgent {
 		tasks = append(tasks, "Make the first backups of the data: `swarmdr volume backup`.")
 	}
-	if !r.Notifies && r.Changed {
+	if !r.Notifies && r.Changed && r.Cron == nil {
 		tasks = append(tasks, "Nobody is notified if backups fail or the quorum is lost. Alert on the metrics, or on each manager, run `swarmdr setup --notify-urls-file FILE`.")
+	}
+	return tasks
+}
+
+// cronTasks returns what is left to do until cron runs the jobs on all managers.
+func cronTasks(c *setup.Cron) (tasks []string) {
+	if c.Program != "" {
+		tasks = append(tasks, "Put the program where cron finds it: `install "+shellQuote(c.Program)+" /usr/local/bin/swarmdr`.")
+	}
+	if c.LacksDaemon {
+		tasks = append(tasks, "This host has no cron. Install and start it, unless you will run the agent.")
+	}
+	if c.File != "" {
+		tasks = append(tasks, "Keep `swarmdr agent` running, or let cron run the jobs: `install -D -m 644 "+shellQuote(c.File)+" "+host.CronFile+"`.")
+	}
+	switch {
+	case c.LacksMailer:
+		tasks = append(tasks, "Without an agent, only cron's mail reports a problem, and this host cannot send it. Install a sendmail, such as msmtp-mta, and set MAILTO in "+host.CronFile+".")
+	case c.File != "":
+		tasks = append(tasks, "Without an agent, only cron's mail reports a problem. Unless you read root's mail, set MAILTO in "+host.CronFile+".")
+	}
+	if len(c.NotSetUp) > 0 {
+		tasks = append(tasks, "Copy the recovery kit to "+words.List(c.NotSetUp)+", and delete it there after you have run `"+health.CronSetup+"`.")
 	}
 	return tasks
 }

@@ -30,7 +30,8 @@ func newStatusCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Show what is wrong and what to do, and then the quorum, each manager's last backup,
 the protected services, the last drill and what runs next. It queries the swarm, the
 stores and the agent of this manager, and changes nothing. It also works without a
-quorum and without an agent.
+quorum. Where no agent is installed, it judges the ages of the backups by the times in
+/etc/cron.d/swarmdr, or else by the configured schedules.
 
 Findings with one cause or one remedy are one entry, and "To do" is for the cause to
 fix first. --verbose shows each finding in full, all advice, the node IDs, and the last
@@ -102,7 +103,8 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	}
 	partition := record.SearchPartition(ctx, h, health.RefreshTimeout)
 	records := readRecords(ctx, h, health.RefreshTimeout)
-	agent.InspectKit(ctx, h, &records)
+	h = agent.InspectKit(ctx, h, &records)
+	agent.InspectSchedules(h, &records)
 	r, err := health.Refresh(ctx, h, records)
 	hasStoppedAgent := record.NodeID != "" && !records.HasAgent()
 	if hasStoppedAgent || r.Local.State == string(engine.StateLocked) {

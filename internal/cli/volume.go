@@ -41,8 +41,8 @@ func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
 swarm's policy or their labels cover. After "swarmdr setup --volumes all", it also backs
 up each image that no outside registry has. Run it on a manager. Each node copies its
 own data with restic, into its own repository in each store, and checks that
-repository. The other nodes need a running agent. Afterwards, the retention policy
-removes old backups.
+repository. The other nodes need a running agent, but managers that use cron each back
+up their own data. Afterwards, the retention policy removes old backups.
 
 The files are uploaded live, and the service is paused only to copy what has changed
 meanwhile: for at most 5 s if it has a database, and otherwise for 1 s under the policy
@@ -76,6 +76,10 @@ is kept. Restore it, or check the data and run the command again with --accept.
 			}
 			if out.json() {
 				return cmp.Or(err, terminal.WriteJSON(s.Out, map[string]any{"backups": outcomes}))
+			}
+			if len(outcomes) == 0 && h.UsesCron() {
+				fmt.Fprintln(s.Out, "This manager had nothing to back up. `swarmdr status` shows what is not protected.")
+				return err
 			}
 			printOutcomes(s, outcomes)
 			return err

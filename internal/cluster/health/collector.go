@@ -30,7 +30,7 @@ const (
 // Records are what the agent and earlier drills have recorded on this host. The packages that
 // read them import this one, so a Collector receives them as an argument.
 type Records struct {
-	// Agent is the report of the local agent. It is zero if there is no recent one.
+	// Agent is the report of the local agent. Without a recent one, it has at most Schedules and Scheduler.
 	Agent Report
 	// Drill is the last drill on this host or, with Kit, in the stores. It is nil if none is known.
 	Drill    *Drill
@@ -158,7 +158,8 @@ func (c *Collector) ages(ctx context.Context, records Records) (backup, drill qu
 	if err != nil {
 		slog.Info("cannot find the newest backup", "err", err)
 	}
-	return quorum.Age{At: newest, Every: defaultBackupInterval}, records.DrillAge
+	every := cmp.Or(records.Agent.shortestInterval("backup"), defaultBackupInterval)
+	return quorum.Age{At: newest, Every: every}, records.DrillAge
 }
 
 func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err error) {

@@ -52,6 +52,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "no backup has succeeded yet")
 	}
+	all = append(all, r.findIdleManagers()...)
 	// Without the API, the findings about the quorum have the cause.
 	if err := r.servicesErr; err != nil && (!errors.Is(err, errNoAPI) || r.Quorum.Status == quorum.StatusOK.String()) {
 		add(quorum.StatusWarning, quorum.CodeDataNode, "", "the services cannot be listed, so their data is not known to be protected: %v. Check `docker service ls`", err)
@@ -101,7 +102,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
-	return quorum.WorstFirst(append(queuedAdvice(queued), all...))
+	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
 }
 
 // locals returns the reports of this manager and of the others' agents.

@@ -99,7 +99,7 @@ func (a *assessment) findNode(n NodeReport) {
 		a.Findings.Last().MountBlocked = true
 	case n.NotMounted != nil:
 		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
-	case n.Err == nil || len(services) == 0:
+	case n.Err == nil, n.UsesCron, len(services) == 0:
 	case !n.Ready && !n.Manager && n.AgentRuns:
 		problem, remedy := reach.Explain(reach.Node{Name: n.Name(), Link: reach.LinkDown, Answer: reach.Answered})
 		a.Findings.AddFor("split-brain", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "%s. %s", problem, remedy)
@@ -195,10 +195,10 @@ func (a *assessment) addPending(lacking workload.Subject, isRepeated bool) {
 	}
 }
 
-// canBackUp reports whether all these nodes have answered without an error.
+// canBackUp reports whether all these nodes have answered without an error, or back up their own data.
 func (a *assessment) canBackUp(nodeIDs []string) bool {
 	return !slices.ContainsFunc(nodeIDs, func(id string) bool {
-		return !slices.ContainsFunc(a.nodes, func(n NodeReport) bool { return n.ID == id && n.Err == nil })
+		return !slices.ContainsFunc(a.nodes, func(n NodeReport) bool { return n.ID == id && (n.Err == nil || n.UsesCron) })
 	})
 }
 

@@ -28,7 +28,7 @@ func (a *assessment) findQueued() {
 	}
 	a.QueuedUntil = map[string]time.Time{}
 	for _, v := range a.Protection {
-		if until := a.queuedUntil(v, specs[v.Service]); until.After(a.At) {
+		if until := a.queuedUntil(v, specs[v.Service]); !until.IsZero() {
 			a.QueuedUntil[v.Service] = until
 		}
 	}
@@ -48,7 +48,7 @@ func (a *assessment) queuedUntil(v Protection, spec workload.Service) (until tim
 		if _, hasFailed := a.policy.Runs.Failures[n.Subject.String()]; hasFailed {
 			return time.Time{}
 		}
-		if n.State == Protected || n.State == Excluded {
+		if n.State == Protected || n.State == Excluded || n.IsJudgedElsewhere {
 			continue
 		}
 		since := a.neededSince(n, spec)
@@ -71,13 +71,16 @@ func (a *assessment) neededSince(n inventory.Need, spec workload.Service) time.T
 	return slices.MaxFunc(times, time.Time.Compare)
 }
 
-// Queued returns the sorted names of the services that an agent is about to back up. They are not protected yet,
+// Queued returns the sorted names of the services that an agent or cron is about to back up. They are not protected yet,
 // but need no command.
 func (r *Report) Queued() (services []string) {
 	if r.Data == nil || !r.Quorum.HasQuorum || r.SnapshotsError != "" || !r.backsUpVolumes() {
 		return nil
 	}
 	for name, until := range r.Data.QueuedUntil {
+		if r.Scheduler == ByCron { // it makes no backup between its runs
+			until = until.Add(r.Data.interval(name, r.Schedules))
+		}
 		if r.At.Before(until) {
 			services = append(services, name)
 		}
@@ -86,9 +89,9 @@ func (r *Report) Queued() (services []string) {
 	return services
 }
 
-// backsUpVolumes reports whether an agent runs, and its backups of volumes work. Only an agent reports schedules.
+// backsUpVolumes reports whether backups of volumes are known to be scheduled, and have not failed.
 func (r *Report) backsUpVolumes() bool {
-	return slices.ContainsFunc(r.Schedules, func(s Schedule) bool {
+	return r.Scheduler != ByOperator && slices.ContainsFunc(r.Schedules, func(s Schedule) bool {
 		return strings.HasPrefix(s.Command, "volume backup") && s.Failures == 0
 	})
 }
@@ -102,10 +105,15 @@ func withoutQueued(all quorum.Findings, queued []string) quorum.Findings {
 }
 
 // queuedAdvice returns the one finding that replaces those warnings.
-func queuedAdvice(queued []string) (all quorum.Findings) {
-	if len(queued) > 0 {
-		all.AddFor("", quorum.StatusOK, quorum.CodeNoDataBackup, "", "%s %s waiting for a backup, which an agent makes automatically. Nothing to do",
-			listServices(queued), words.Plural(len(queued), "is", "are"))
+func (r *Report) queuedAdvice(queued []string) (all quorum.Findings) {
+	if len(queued) == 0 {
+		return nil
 	}
+	maker := "an agent makes automatically"
+	if r.Scheduler == ByCron {
+		maker = "cron makes in its next run"
+	}
+	all.AddFor("", quorum.StatusOK, quorum.CodeNoDataBackup, "", "%s %s waiting for a backup, which %s. Nothing to do",
+		listServices(queued), words.Plural(len(queued), "is", "are"), maker)
 	return all
 }

@@ -27,6 +27,7 @@ type Report struct {
 	// Lease is nil if nobody holds it.
 	Lease     *Lease     `json:"lease,omitempty"`
 	Schedules []Schedule `json:"schedules"`
+	Scheduler Scheduler  `json:"-"`
 	// Snapshots are the newest of each manager in this swarm's timeline, as listed at SnapshotsAt. If
 	// a later listing fails, they stay and SnapshotsError explains why.
 	Snapshots      []Snapshot `json:"snapshots"`

@@ -82,7 +82,7 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 		return nil, err
 	}
 	author := kit.Author{Cluster: m.Cluster, Key: key}
-	if err := errors.Join(h.Revoke(m.all.Revoked()), m.repeatRevocations(), m.endorse(author), m.addKeys(author), m.noteRecipients(author)); err != nil {
+	if err := errors.Join(h.Revoke(m.all.Revoked()), m.repeatRevocations(), m.learnSigners(), m.endorse(author), m.addKeys(author), m.noteRecipients(author)); err != nil {
 		return nil, err
 	}
 	settings, failed := m.settings(ctx, author)
@@ -205,6 +205,35 @@ func (m *manager) repeatRevocations() error {
 			return err
 		}
 		m.all.Add(r)
+	}
+	return nil
+}
+
+// anchoredSigners returns the signers that the kit itself has endorsed, if this manager must rely on them: without agents, the
+// managers cannot exchange their signers.
+func (m *manager) anchoredSigners() (signers []string) {
+	hasAgent := m.host.HasRunAgent() && !m.host.UsesCron()
+	if hasAgent || !m.host.Config.TrustManagers {
+		return nil
+	}
+	trusted := m.all.Trusted()
+	for _, r := range m.all.Find(kit.Endorsement) {
+		isOther := r.Subject != m.own && slices.Contains(trusted, r.Subject)
+		if isOther && r.Signer == m.config.Anchor {
+			signers = append(signers, r.Subject)
+		}
+	}
+	return signers
+}
+
+func (m *manager) learnSigners() error {
+	for _, signer := range m.anchoredSigners() {
+		if slices.Contains(m.host.Config.TrustedSigners, signer) {
+			continue
+		}
+		if _, err := m.host.LearnSigner(signer); err != nil {
+			return err
+		}
 	}
 	return nil
 }

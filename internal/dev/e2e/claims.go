@@ -40,6 +40,7 @@ func Claims() []Claim {
 		{"docs/timelines.md", "", "", "TestOpeningCommands"},
 		{"docs/times.md", "", "", "TestOpeningCommands"},
 		{"schedules/README.md", "", "", "TestOpeningCommands"},
+		{"schedules/README.md", "Without the agent", "", "TestCronWithoutAgents"},
 		{"docs/install.md", "", "swarmdr setup ", "TestEverydayTasks"},
 		{"docs/install.md", "Without a package", "", "TestSetupWithoutPackage"},
 		{"docs/install.md", "Uninstall", "", "TestSetupWithoutPackage"},

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -21,10 +22,6 @@ import (
 )
 
 // This file has the steps that change the manager and the swarm.
-
-// AgentConfigCopy is the file in the state directory with the configuration that the agent
-// has accepted.
-const AgentConfigCopy = "agent.yaml"
 
 // claimFirst drops the new kit if another manager wrote the claim first. Unless a recipient was given,
 // it takes that manager's settings.
@@ -107,8 +104,12 @@ func (r *run) startAgent(ctx context.Context) error {
 	if r.NoAgent && r.manager.IsWorker {
 		return nil
 	}
+	if r.NoAgent && r.host.UsesCron() {
+		r.progressf("Agent", "not installed, because %s has the schedules. To use the agent instead, remove that file and run `swarmdr setup`", host.CronFile)
+		return nil
+	}
 	if r.NoAgent {
-		r.progressf("Agent", "not installed. Schedules run only while `swarmdr agent` is running")
+		r.progressf("Agent", "not installed")
 		return nil
 	}
 	cfg := r.plan.Config
@@ -116,7 +117,7 @@ func (r *run) startAgent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, AgentConfigCopy)) // missing before the agent's first start
+	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, host.AgentConfigCopy)) // missing before the agent's first start
 	started, err := r.systemd.startAgent(ctx, cfg, r.result.Changed || !bytes.Equal(accepted, wanted))
 	if err != nil {
 		return err
@@ -250,7 +251,11 @@ func (r *run) finish(context.Context) error {
 	if !slices.ContainsFunc(cfg.Stores, config.Store.IsBucket) {
 		r.warnf("the backups are lost with this host, unless the store is a remote mount")
 	}
-	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
+	switch {
+	case r.manager.UnlockKey.IsZero():
+	case r.result.Cron != nil:
+		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Only an agent with --unlock-at-start unlocks it automatically")
+	case !cfg.UnlockAtStart:
 		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Use --unlock-at-start to unlock it automatically")
 	}
 	r.result.Recipients = cfg.Recipients

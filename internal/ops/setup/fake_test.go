@@ -216,7 +216,7 @@ func (m *fakeManager) systemctl(_ context.Context, args ...string) (string, erro
 		return "NeedDaemonReload=no\nActiveState=active\nUnitFileState=enabled\n", nil
 	case args[0] == "restart":
 		m.agentRuns = true
-		require.WriteFile(m.t, m.path("state/"+AgentConfigCopy), m.read(configFile))
+		require.WriteFile(m.t, m.path("state/"+host.AgentConfigCopy), m.read(configFile))
 	}
 	return "", nil
 }

@@ -295,7 +295,7 @@ func (r *kitRun) storeRecords(ctx context.Context) error {
 func (r *kitRun) reloadAgent(ctx context.Context) error {
 	wanted := r.plan.Files[1].data
 	accepted := func() (bool, error) {
-		text, err := textfile.Read(filepath.Join(r.plan.Config.StateDir, AgentConfigCopy))
+		text, err := textfile.Read(filepath.Join(r.plan.Config.StateDir, host.AgentConfigCopy))
 		return bytes.Equal(text, wanted), err
 	}
 	done, err := accepted()

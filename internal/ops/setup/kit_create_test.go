@@ -24,10 +24,10 @@ func withoutKit(t *testing.T, n int) (all []*fakeManager, o KitOptions) {
 	for _, m := range all {
 		text := "# by hand\n" + m.read(configFile) + "recipients: [" + recipient + "]\nstores: ['" + m.store + "']\ntrust_managers: true\nagent: {share_settings: true}\n"
 		require.WriteFile(t, m.path(configFile), text)
-		require.WriteFile(t, m.path("state/"+AgentConfigCopy), text)
+		require.WriteFile(t, m.path("state/"+host.AgentConfigCopy), text)
 		m.agentRuns = true
 		m.before["reload"] = func() error {
-			return os.WriteFile(m.path("state/"+AgentConfigCopy), []byte(m.read(configFile)), 0o600)
+			return os.WriteFile(m.path("state/"+host.AgentConfigCopy), []byte(m.read(configFile)), 0o600)
 		}
 	}
 	return all, KitOptions{NewKit: NewKit{Path: all[0].path("kit")}, Identities: host.Identities{Files: []string{all[0].path(identityFile)}}}

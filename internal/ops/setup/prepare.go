@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
@@ -128,6 +129,9 @@ func (r *run) fetchSettings(ctx context.Context) (failed []error) {
 
 func (r *run) awaitSettings(ctx context.Context, first claim) error {
 	r.progressf("Settings", "%s was set up first: waiting for its agent", first.Hostname)
+	if r.NoAgent {
+		r.progressf("", "if it has none, press Ctrl-C, copy the recovery kit here, and run `%s`", health.CronSetup)
+	}
 	deadline := time.Now().Add(r.SettingsWait)
 	return await.Until(ctx, settingsInterval, func() (bool, error) {
 		failed := r.fetchSettings(ctx)
@@ -172,6 +176,9 @@ func (r *run) makePlan(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return host.UsageError{Err: err}
+	}
+	if r.NoAgent && !r.manager.IsWorker && !hasAgentSocket(r.host) {
+		r.plan.Files = append(r.plan.Files, cronFile(r.manager.ConfigPath))
 	}
 	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
 		return host.Usagef("the drill schedule needs an identity on this manager. Set drill.identity_file in %s first", r.manager.ConfigPath)

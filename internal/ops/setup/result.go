@@ -31,7 +31,9 @@ type Result struct {
 	Volumes     string `json:"volumes,omitempty"`
 	Unprotected bool   `json:"unprotected_data,omitempty"`
 	// NoAgent means that nothing runs the schedules yet, as far as this run knows.
-	NoAgent    bool   `json:"-"`
+	NoAgent bool `json:"-"`
+	// Cron is set on a manager on which no agent runs.
+	Cron       *Cron  `json:"-"`
 	HasKit     bool   `json:"-"`
 	Notifies   bool   `json:"-"`
 	ConfigPath string `json:"-"`

@@ -58,6 +58,8 @@ type Options struct {
 	SettingsWait time.Duration
 	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
 	NoAgent, DryRun bool
+	// NeedsAgent starts the agent even on a manager that uses cron. The new hosts of a recovery get their settings from it.
+	NeedsAgent bool
 	// Progress receives each finished step. An empty label continues the previous step.
 	Progress func(label, text string)
 	// Warn receives each of Result.Warnings as it arises.
@@ -156,6 +158,9 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	at.Stores = nil
 	at.Bucket = config.Store{}
 	r.host = host.New(cfg, at)
+	if !o.NeedsAgent && !m.IsNew() && keepsCron(r.host) {
+		r.NoAgent = true
+	}
 	if r.host.DockerHost() != cfg.Host {
 		r.Answers.Host = r.host.DockerHost()
 	}
@@ -219,7 +224,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim, the signers and the owner of a new directory store can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.findWorkers, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.findWorkers, r.inspectCron, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -63,7 +63,7 @@ func TestRepeatedSetupDoesOnlyWhatIsNeeded(t *testing.T) {
 		m.wantCalls()
 		for _, change := range []func(){
 			func() { m.agentRuns = false },
-			func() { require.WriteFile(t, m.path("state/"+AgentConfigCopy), "outdated") },
+			func() { require.WriteFile(t, m.path("state/"+host.AgentConfigCopy), "outdated") },
 			func() { m.unlockKey = keyText("Q") },
 		} {
 			time.Sleep(time.Minute)

@@ -33,6 +33,9 @@ var (
 	ErrAgent = errors.New("the agent failed to start")
 )
 
+// searchPath is where systemd and the cron file look for programs.
+var searchPath = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"}
+
 // systemd installs and starts the agent's unit.
 type systemd struct {
 	root      string // root of the file system
@@ -47,7 +50,7 @@ func (s systemd) check() error {
 	if !s.existsIn("system", "/run/systemd") {
 		return ErrNoSystemd
 	}
-	if !s.existsIn("swarmdr", "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin") {
+	if !s.existsIn("swarmdr", searchPath...) {
 		return ErrNotInstalled
 	}
 	return nil

@@ -44,6 +44,8 @@ type BackupOptions struct {
 	AllowShrink bool
 	// Progress is required, and is called concurrently.
 	Progress func(string)
+
+	scope scope
 }
 
 // Outcome is the result for one service on one node.
@@ -73,6 +75,8 @@ type backupRun struct {
 	// withoutData are the stopped services of which no node has data. unsearched are the services without a backup
 	// whose data may be on a node that could not be asked.
 	withoutData, unsearched []string
+	// left has the host names of the nodes outside the scope.
+	left []string
 	// copiedElsewhere is the result of assignShares.
 	copiedElsewhere map[shareUse]bool
 	// lastGood is the result of inventory.Inventory.LastGoodCopies, for the retention.
@@ -96,9 +100,13 @@ func BackUp(ctx context.Context, h *host.Host, o BackupOptions) ([]*Outcome, err
 	if o.Accept && len(o.Services) == 0 {
 		return nil, host.Usagef("--accept needs the names of the services whose data you have checked")
 	}
+	begun := time.Now()
 	s, err := openSwarm(ctx, h)
 	if err != nil {
 		return nil, err
+	}
+	if h.UsesCron() {
+		return s.backUpInTurn(ctx, o, begun)
 	}
 	return s.backUp(ctx, o)
 }
@@ -128,7 +136,9 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		surveys = r.surveyNodes(ctx, services)
 	}
 	r.dropUnconfirmed(surveys)
-	jobs := append(r.plan(services, surveys), r.planImages(ctx, surveys)...)
+	r.leaveNodes(surveys)
+	jobs, leftErr := r.withoutLeftJobs(r.plan(services, surveys))
+	jobs = append(jobs, r.planImages(ctx, surveys)...)
 	r.noteMachines(surveys)
 	if len(jobs) > 0 {
 		r.logRun(ctx)
@@ -148,7 +158,7 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		r.host.Noticef("warning: the result is not recorded in the swarm, so `swarmdr status` may be out of date: %v", err)
 	}
 	outcomes := []*Outcome{}
-	failed := append(damage, repairErr, expiryErr)
+	failed := append(damage, repairErr, expiryErr, leftErr)
 	after := sync.OnceValue(func() *inventory.Inventory { return r.inventoryAfter(jobs) })
 	for _, j := range jobs {
 		err := r.withRemedy(j, j.failure(), after)

@@ -77,18 +77,20 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	report := func(count, timeline string) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
 	}
+	expired = slices.DeleteFunc(expired, r.isLeft)
 	expired, lockErr := withoutLocked(ctx, withoutClaimed(expired, claims, report))
 	needed := imagesNeededBy(without(all, expired))
 	expired = slices.DeleteFunc(expired, needed.include) // the images of removed services
 	images, err := r.chooseExpiredImages(ctx, byService, needed)
 	images, imageLockErr := withoutLocked(ctx, withoutClaimed(images, claims, report))
-	expired = append(expired, images...)
+	expired = append(expired, slices.DeleteFunc(images, r.isLeft)...)
 	r.toRemove = expired
 	removed, removeErr := r.remove(ctx, removal{all: all, toRemove: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
 		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
-	r.hasExpiredAll = len(r.Services) == 0 && len(jobs) == planned && len(removed) == len(expired)
+	isWholeSwarm := len(r.Services) == 0 && len(r.left) == 0
+	r.hasExpiredAll = isWholeSwarm && len(jobs) == planned && len(removed) == len(expired)
 	return errors.Join(failed, err, lockErr, imageLockErr, removeErr)
 }
 

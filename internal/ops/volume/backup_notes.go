@@ -44,7 +44,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			isLasting = isLasting && (!failedAfterPause || !r.mayBeStarting(j.Service))
 			text := strings.ReplaceAll(err.Error(), "\n", "; ")
 			if j.Hostname != "" {
-				text = "on " + j.Hostname + ", " + text
+				text = failureOn(j.Hostname) + text
 			}
 			text = strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], "")
 			if engine.CommandOutput(j.err) != "" {
@@ -58,7 +58,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	}
 	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
 		all := maps.Collect(maps.All(p.Runs.Failures))
-		maps.DeleteFunc(all, func(name string, _ workload.Failure) bool { return isCovered(name) })
+		maps.DeleteFunc(all, func(name string, f workload.Failure) bool { return isCovered(name) && !r.isLeftFailure(f) })
 		for _, name := range slices.Sorted(maps.Keys(failures))[:min(len(failures), maxNotes)] {
 			failure := failures[name]
 			if earlier, hasFailed := p.Runs.Failures[name]; hasFailed {
@@ -92,6 +92,9 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	})
 	return err
 }
+
+// failureOn begins the text of a failure on a node.
+func failureOn(hostname string) string { return "on " + hostname + ", " }
 
 // removed returns the services of which only backups are left, each with the time at which a run first noticed that.
 // Only the expiry needs it.

@@ -55,7 +55,7 @@ func TestPauseEndsWithItsTurn(t *testing.T) {
 	for outage, wantsError := range map[time.Duration]bool{15 * time.Second: false, time.Hour: true} {
 		synctest.Test(t, func(t *testing.T) {
 			begin := time.Now()
-			held := turn{manager: &flakyManager{from: begin, until: begin.Add(outage)}, name: "run"}
+			held := turn{manager: &flakyManager{from: begin, until: begin.Add(outage)}, name: "run", holder: pauseHolder}
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 			defer cancel()
 			require.NoError(t, held.take(ctx))

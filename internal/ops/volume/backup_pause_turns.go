@@ -56,7 +56,7 @@ func (r *backupRun) callInTurns(ctx context.Context, n workload.Node, request no
 func (r *backupRun) grant(ctx context.Context, n workload.Node, name string) error {
 	r.turnMutex.Lock()
 	defer r.turnMutex.Unlock()
-	t := turn{manager: r.manager, name: name}
+	t := turn{manager: r.manager, name: name, holder: pauseHolder}
 	err := t.take(ctx)
 	defer t.release(ctx)
 	if ctx.Err() != nil {
@@ -82,12 +82,15 @@ func (r *backupRun) grant(ctx context.Context, n workload.Node, name string) err
 	return nil
 }
 
-// turn is one holder's view of workload.Runs.Pause.
+// turn is one holder's view of a field of workload.Runs.
 type turn struct {
+	holder   func(*workload.Runs) *string
 	manager  manager
 	name     string
 	renewals int
 }
+
+func pauseHolder(r *workload.Runs) *string { return &r.Pause }
 
 var errOthersTurn = errors.New("another run is pausing a task")
 
@@ -96,10 +99,10 @@ func (t *turn) replace(ctx context.Context, abandoned string) (found string, err
 	t.renewals++
 	next := fmt.Sprint(t.name, " ", t.renewals)
 	_, err = t.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		if found = p.Runs.Pause; found != "" && found != abandoned && !t.isOwn(found) {
+		if found = *t.holder(&p.Runs); found != "" && found != abandoned && !t.isOwn(found) {
 			return errOthersTurn
 		}
-		p.Runs.Pause = next
+		*t.holder(&p.Runs) = next
 		return nil
 	})
 	return found, err
@@ -151,8 +154,8 @@ func (t *turn) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), turnRenewal)
 	defer cancel()
 	_, _ = t.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		if t.isOwn(p.Runs.Pause) {
-			p.Runs.Pause = ""
+		if t.isOwn(*t.holder(&p.Runs)) {
+			*t.holder(&p.Runs) = ""
 		}
 		return nil
 	})

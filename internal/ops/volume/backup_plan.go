@@ -96,7 +96,7 @@ func (r *backupRun) planService(s *inventory.Service, surveys map[string]*survey
 		switch err := r.notFound(surveys); {
 		case !isInsistedOn && errors.Is(err, errNoData):
 			r.withoutData = append(r.withoutData, s.Name)
-		case !isInsistedOn:
+		case !isInsistedOn, s.IsIncluded() && len(r.left) > 0:
 			r.Progress(fmt.Sprintf("%s: %v", s.Name, err))
 			r.unsearched = append(r.unsearched, s.Name)
 		default:
@@ -150,7 +150,7 @@ func isAwaited(s *inventory.Service, it *inventory.Item) bool {
 func (r *backupRun) planJob(j *job, v *survey) error {
 	s := j.service
 	it := j.item
-	if isAwaited(s, it) {
+	if isAwaited(s, it) && !errors.Is(v.err, errOtherRun) {
 		return errAwaited
 	}
 	wanted := slices.DeleteFunc(s.Wanted(it), func(d workload.Data) bool { return r.copiedElsewhere[shareUse{s, it, d}] })

@@ -136,6 +136,9 @@ func (r *backupRun) continuesShare(j *job, b *volumes.Backup) bool {
 	if n, isListed := r.node(b.NodeID); isListed && !n.Ready { // only that node can remove its backups
 		return false
 	}
+	if r.isLeft(b) {
+		return false
+	}
 	there := itemOf(j.service, workload.Home{NodeID: b.NodeID})
 	return len(b.Parts) > 0 && !slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
 		staysThere := there != nil && slices.Contains(there.Data, p.Data) && !r.copiedElsewhere[shareUse{j.service, there, p.Data}]

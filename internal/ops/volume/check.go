@@ -54,6 +54,9 @@ func (s *swarm) agentRemedy(n workload.Node, err error) string {
 	if remedy := rpc.Remedy(err, n.Name()); remedy != "" {
 		return remedy
 	}
+	if n.Manager && !s.host.HasRunAgent() {
+		return "Each manager needs either an agent or the cron file. For the steps, run `swarmdr setup --no-agent`"
+	}
 	if n.Manager {
 		return "Run `swarmdr setup` on " + n.Name() + ", or start its agent"
 	}
@@ -79,6 +82,7 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	if r.NoAgent {
 		r.AgentRemedy = s.agentRemedy(n, err)
+		r.UsesCron = n.Manager && s.host.UsesCron()
 	}
 	r.Plain = map[string][]string{}
 	for _, task := range result.Tasks {

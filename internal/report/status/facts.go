@@ -255,6 +255,10 @@ func (s view) next() []row {
 	switch {
 	case s.isBeforeSetup():
 		return nil
+	case s.Scheduler == health.ByCron:
+		return []row{{"Scheduled", "by cron: " + s.list(runs), terminal.Plain}}
+	case s.Scheduler == health.ByOperator:
+		return []row{{"Scheduled", "nothing that swarmdr knows of. For the cron file, run `swarmdr setup --no-agent`", terminal.Warning}}
 	case !s.Agent:
 		return []row{{"Scheduled", "nothing, because the local agent is unreachable", terminal.Warning}}
 	case len(runs) == 0:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -41,7 +42,29 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 	if remedy == "" && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
 		remedy = usualRemedy(f, down, d)
 	}
-	return sentence(f.Subject, problem), commandsLast(sentence(f.Subject, remedy))
+	remedy = commandsLast(sentence(f.Subject, remedy))
+	return sentence(f.Subject, problem), join(s.whereToRun(f, remedy), remedy)
+}
+
+// whereToRun names the other managers that have the data of a service, if this one cannot reach it for lack of agents.
+func (s view) whereToRun(f quorum.Finding, remedy string) string {
+	needsFiles := strings.Contains(remedy, "swarmdr volume backup") || strings.Contains(remedy, "swarmdr volume restore")
+	if s.Scheduler != health.ByCron || !needsFiles {
+		return ""
+	}
+	var hosts []string
+	for _, m := range s.Quorum.Managers {
+		if slices.ContainsFunc(s.Data.All(), func(b health.DataBackup) bool { return b.Service == f.Subject && b.NodeID == m.NodeID }) {
+			hosts = append(hosts, m.Hostname)
+		}
+	}
+	if len(hosts) == 0 || slices.Equal(hosts, []string{s.Local.Hostname}) {
+		return ""
+	}
+	if len(hosts) > 1 && strings.Contains(remedy, "swarmdr volume restore") { // it must not be repeated on each
+		return "Do this on the manager that needs the data."
+	}
+	return "Do this on " + words.List(hosts) + ", where the data is."
 }
 
 func (s view) describeIsolation() string {

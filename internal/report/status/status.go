@@ -40,7 +40,10 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Protection: r.Protection()}
 	s.needsSetup = !agent && !scheduled && r.Local.Kit == nil
 	all := quorum.Findings(r.Problems())
-	if scheduled && !agent {
+	if r.Scheduler == health.ByOperator { // nothing is known to run them
+		s.Schedules = nil
+	}
+	if scheduled && !agent && r.Scheduler == health.ByAgent {
 		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run")
 	}
 	s.Problems = quorum.WorstFirst(all)

@@ -64,6 +64,8 @@ type Runs struct {
 	Outside []string `json:"outside,omitempty"`
 	// Pause is not empty while a backup may pause a task.
 	Pause string `json:"pause,omitempty"`
+	// Turn is not empty while a manager that uses cron backs up its data.
+	Turn string `json:"turn,omitempty"`
 	// Log and Machines tell a manual copy of the swarm from the original.
 	Log      RunLog   `json:"log,omitzero"`
 	Machines Machines `json:"machines,omitzero"`

@@ -58,6 +58,8 @@ type Need struct {
 	Due, IsObsolete bool
 	// IsFirst means that it has had no backup yet, and has no other problem.
 	IsFirst bool
+	// IsJudgedElsewhere means that only a manager without an agent can check it, and reports what is wrong.
+	IsJudgedElsewhere bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
 	// dumpRemedy and filesRemedy are as in Verdict.
@@ -100,6 +102,8 @@ type NodeReport struct {
 	workload.Node
 	Err               error
 	NoRestic, NoAgent bool
+	// UsesCron means that it is a manager without an agent, which backs up and checks its own data.
+	UsesCron bool
 	// AgentRuns is set for a worker that is down, although its agent answers.
 	AgentRuns bool
 	// AgentRemedy says what to do about NoAgent. It has no final period.

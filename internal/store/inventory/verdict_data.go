@@ -142,7 +142,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: problem})
 	}
 	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
-		all = append(all, Need{State: NotKnown, Reason: name + " has not reported whether its tasks have files in anonymous volumes"})
+		all = append(all, e.unreported(name, "its tasks have files in anonymous volumes"))
 	}
 	if mounts := slices.DeleteFunc(s.Remote(), isExcluded); len(mounts) > 0 && policy.Volumes != workload.ExternalData {
 		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
@@ -160,6 +160,14 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, IsAdvice: true}})
 	}
 	return all
+}
+
+// unreported returns the need that depends on a fact which a node has not reported.
+func (e Evidence) unreported(hostname, fact string) Need {
+	if slices.ContainsFunc(e.Nodes, func(n NodeReport) bool { return n.UsesCron && n.Name() == hostname }) {
+		return Need{State: NotKnown, Reason: "only the status on " + hostname + " can check the tasks there", IsJudgedElsewhere: true}
+	}
+	return Need{State: NotKnown, Reason: hostname + " has not reported whether " + fact}
 }
 
 // unexaminedNode names a node with a task of the service that has not described its containers, or returns "". Without any

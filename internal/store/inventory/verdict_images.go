@@ -65,6 +65,14 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	case e.StoreFailed:
 		return Need{State: NotKnown, Reason: storeFailed}
 	}
+	if unreachable != nil && unreachable.UsesCron {
+		if doubt.State == NotKnown || it.Found == nil {
+			doubt.IsJudgedElsewhere = true
+			return doubt
+		}
+		unreachable = nil
+	}
+
 	n := doubt
 	n.Finding.Kind = NoImageBackup
 	problem := fmt.Sprintf("service %s is not known to be protected, because %s", s.Name, n.Reason)
@@ -129,7 +137,7 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport
 	case volumes.IsPinned(s.Image):
 		return Need{State: Protected}
 	case unreachable != nil:
-		return Need{State: NotKnown, Reason: unreachable.Name() + " has not reported whether " + image + " is still the one in the backup"}
+		return e.unreported(unreachable.Name(), image+" is still the one in the backup")
 	case len(e.Nodes) == 0 && failure.At.After(b.Started):
 		return Need{State: NotKnown, Reason: "the last backup of " + image + " has failed, so the stored one may be outdated"}
 	}
@@ -138,15 +146,19 @@ func (x *Inventory) doubtAbout(it ImageItem, e Evidence, unreachable *NodeReport
 
 // unreachableNode returns a node with a task of the item that could not be asked, or nil. A node without restic reports its
 // images, so it counts only if it must save one.
-func (x *Inventory) unreachableNode(it ImageItem, e Evidence) *NodeReport {
+func (x *Inventory) unreachableNode(it ImageItem, e Evidence) (found *NodeReport) {
 	for _, n := range e.Nodes {
 		hasTask := slices.Contains(x.Model.NodesOf(it.Service.Name), n.ID) && volumes.FitsPlatform(n.Platform.Name(), it.Platform)
 		hasReported := n.Err == nil || (n.NoRestic && it.Backup != nil)
-		if hasTask && !hasReported {
+		if !hasTask || hasReported {
+			continue
+		}
+		if !n.UsesCron { // a real fault comes first
 			return &n
 		}
+		found = &n
 	}
-	return nil
+	return found
 }
 
 // DescribeGone returns the problem and the remedy for an item with GoneOn. It has no final period.

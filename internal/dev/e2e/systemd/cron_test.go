@@ -61,7 +61,7 @@ func installShippedCrontab(t *testing.T, h *host) (commands []string) {
 	shipped, err := os.ReadFile("../../../../schedules/" + name)
 	require.NoError(t, err)
 	text := string(shipped)
-	for _, m := range regexp.MustCompile(`(?m)^[0-9*].*\s(root\s+(?:out=\$\()?swarmdr (.*) (?:>/dev/null|2>&1\) \|\| echo "\$out"))$`).FindAllStringSubmatch(text, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^[0-9*].*\s(root\s+(?:out=\$\()?swarmdr (.*?)(?: 2>&1\) \|\| echo "\$out")?)$`).FindAllStringSubmatch(text, -1) {
 		text += "* * * * * " + m[1] + "\n"
 		commands = append(commands, strings.ReplaceAll(m[2], `\%`, "%"))
 	}
