@@ -243,7 +243,7 @@ func (c *cronRig) breakStore(t *testing.T) {
 func (c *cronRig) stopCron(t *testing.T) {
 	first := c.hosts[0]
 	first.setCronTimes(t, "* * * * *", hotJob, statusJob)
-	first.await(t, "a mail names the overdue backup", "tr -s ' \\n' ' ' <mail | grep 'last backup of m3 is\\|applies to[^.]*m3'")
+	first.await(t, "a mail names the overdue backup", "tr -s ' \\n' ' ' </root/mail | grep 'last backup of m3 is\\|applies to[^.]*m3'")
 	first.setCronTimes(t, "")
 	first.collectMail(t)
 }
