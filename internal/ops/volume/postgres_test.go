@@ -282,7 +282,7 @@ func TestDumpStaysInItsContainer(t *testing.T) {
 	}
 	require.NoError(t, w.nodes["n1"].Exec(t.Context(), "db", append(variables, command...), strings.NewReader("SELECT 1;\n"), nil))
 	got := w.seenFiles(bin)
-	if strings.Contains(got["log"], "original") || strings.Count(got["log"], "PGUSER=owner") != 2 || got["log.sql"] != "SELECT 1;\n" {
+	if strings.Contains(got["log"], "original") || strings.Count(got["log"], "PGUSER=owner") != 3 || got["log.sql"] != "SELECT 1;\n" {
 		t.Errorf("the programs have got %q and the variables\n%s", got["log.sql"], got["log"])
 	}
 }

@@ -35,9 +35,6 @@ const (
 // TestMySQLDumps loads the built-in dumps of servers with unusual settings, and follows the advice about such dumps.
 func TestMySQLDumps(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	if _, err := os.Stat(cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers") + "/mysql"); err != nil {
-		tier.Missing(t, "MySQL")
-	}
 	r := newMySQLRig(t)
 	const password, random = "--env MYSQL_ROOT_PASSWORD=rootpass ", "--env MYSQL_RANDOM_ROOT_PASSWORD=1 "
 	r.create("other", password+"--network host --label swarmdr.backup=false "+databaseImage, "")
@@ -107,7 +104,45 @@ func TestMySQLDumps(t *testing.T) {
 	r.wantAtRisk("recover plan", "mysql")
 }
 
+// TestDumpAfterMigrations loads dumps into servers whose init script creates the schema of the first day.
+func TestDumpAfterMigrations(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	const (
+		firstDay = "CREATE TABLE clients (id int PRIMARY KEY); CREATE TABLE purchases (client int, CONSTRAINT buyer FOREIGN KEY (client) REFERENCES clients (id));" +
+			"CREATE VIEW totals AS SELECT count(*) FROM purchases; CREATE DATABASE `dé``mo`; CREATE TABLE `dé``mo`.logins (name text); DO sleep(3)"
+		migrations = "DROP VIEW totals; ALTER TABLE purchases DROP FOREIGN KEY buyer; RENAME TABLE purchases TO orders;" +
+			"ALTER TABLE clients MODIFY id bigint; INSERT INTO clients VALUES (5000000000); DROP DATABASE \\`dé\\`\\`mo\\`"
+		contents = "SHOW DATABASES; SHOW FULL TABLES; SHOW CREATE TABLE clients; SHOW CREATE TABLE orders; SELECT id FROM clients"
+	)
+	r := newMySQLRig(t)
+	r.Write(r.Dir+"/init.sql", firstDay)
+
+	r.Succeed("m1", "docker config create init.sql init.sql")
+	const flags = "--env MYSQL_ROOT_PASSWORD=rootpass --config init.sql "
+	r.create("mariadb", flags+databaseImage, "")
+	r.create("mysql", flags+"--config source=server,target=/etc/my.cnf swarmdr/mysql:1", "")
+	want := map[string]string{}
+	for _, name := range []string{"mariadb", "mysql"} {
+		r.sql(name, migrations)
+		want[name] = r.sql(name, contents)
+	}
+	r.Must("volume", "policy", "--exclude", "image:swarmdr/databases", "--exclude", "image:swarmdr/mysql", "--set", "*:pause.max=1ms")
+	if out := r.Must("volume", "backup"); strings.Count(out, "method dump") != len(want) {
+		t.Fatalf("want two dumps:\n%s", out)
+	}
+
+	for name := range want {
+		r.Must(r.confirmed(name)...)
+		if got := r.sql(name, contents); got != want[name] {
+			t.Errorf("%s has\n%s\nwant\n%s", name, got, want[name])
+		}
+	}
+}
+
 func newMySQLRig(t *testing.T) *mysqlRig {
+	if _, err := os.Stat(cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers") + "/mysql"); err != nil {
+		tier.Missing(t, "MySQL")
+	}
 	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configs = v.BareConfigs()
 	r := &mysqlRig{v, filepath.Join(v.Dir, "kit.txt")}

@@ -92,9 +92,13 @@ func killBaseBackups(v *e2e.VolumeRig, name string) {
 func loadEarlierDump(v *e2e.VolumeRig, name string) {
 	dump, err := filepath.Abs("../../../../testfixtures/volumes/ad237dbe/files/dump.sql")
 	v.Check(err)
+	v.AwaitInTask(name, asOwner+`psql -c 'CREATE DATABASE "From init"' app`)
 	builtIn, _ := node.BuiltInDumpFor(node.PostgreSQL)
 	v.Succeed("m1", "docker exec -i -e PGHOST=/tmp/original "+e2e.ContainerOf(name)+" sh -c "+sanitize.ShellWord(builtIn.Restore)+" <"+dump)
 	if out, _ := v.InTask(name, "", asOwner+`psql -Atc 'SELECT count(*) FROM orders' app`); strings.TrimSpace(out) != "3" {
 		v.Errorf("the dump has loaded %s", out)
+	}
+	if out := v.AwaitInTask(name, asOwner+`psql -Atc 'SELECT datname FROM pg_database' app`); strings.Contains(out, "From init") {
+		v.Errorf("a database that the dump lacks has stayed:\n%s", out)
 	}
 }

@@ -20,6 +20,7 @@ func BuiltInDumpFor(name string) (o BuiltInDump, exists bool) {
 }
 
 // shellFunctions has setting, which prints the first of some variables that is set, or the contents of its _FILE form.
+// is_running reports whether a process has one of some names. Without a limit while psql imports the image's init directory,
 // await waits for the server on TCP, because the temporary server that initializes a volume has only a Unix socket.
 const shellFunctions = `setting() {
 	for name; do
@@ -27,9 +28,11 @@ const shellFunctions = `setting() {
 		if [ -n "$value" ]; then printf %s "$value"; return; elif [ -n "$file" ]; then cat "$file"; return; fi
 	done
 }
+is_running() { cat /proc/[0-9]*/comm 2>/dev/null | grep -xE "$1" >/dev/null; }
 await() {
 	tries=0
 	until "$@" >/dev/null 2>&1; do
+		! is_running 'psql|pg_restore' || tries=0
 		[ $((tries += 1)) -lt 600 ] || { echo "the server does not listen on 127.0.0.1" >&2; exit 1; }
 		sleep 1
 	done
@@ -49,9 +52,11 @@ if [ -n "$superuser_password" ] && ! has_superuser; then
 fi
 export PGUSER="${PGUSER:-postgres}" PGPASSWORD
 `
-	// The new server has the superuser already, which can be neither dropped nor created.
+	// The new server has the superuser already, which can be neither dropped nor created. The databases from the image's init
+	// directory are dropped, because the dump replaces only those that it has.
 	postgresRestore = `await pg_isready -h 127.0.0.1 -d postgres
+load() { psql --no-password --no-psqlrc --quiet --set ON_ERROR_STOP=1 --dbname postgres >/dev/null; }
+printf '%s\n' "SELECT format('DROP DATABASE %I', datname) FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres'" '\gexec' | load || exit
 LC_ALL=C sed -e '/^\\connect /,$b' -e '/^DROP ROLE /d' \
-	-e 's/^CREATE ROLE .*;$/DO $swarmdr$BEGIN & EXCEPTION WHEN duplicate_object THEN END$swarmdr$;/' |
-	psql --no-password --no-psqlrc --quiet --set ON_ERROR_STOP=1 --dbname postgres >/dev/null`
+	-e 's/^CREATE ROLE .*;$/DO $swarmdr$BEGIN & EXCEPTION WHEN duplicate_object THEN END$swarmdr$;/' | load`
 )

@@ -23,3 +23,22 @@ func TestPostgresLoginVariables(t *testing.T) {
 		}
 	}
 }
+
+// TestLoadWaitsForTheImport replaces the programs with functions, because a real import would take ten minutes.
+func TestLoadWaitsForTheImport(t *testing.T) {
+	const server = `seconds=0
+sleep() { seconds=$((seconds + 1)); }
+is_running() { [ $seconds -lt $IMPORT ]; }
+connect() { [ $seconds -ge 2000 ] && exit 0; }
+pg_isready() { connect; }
+`
+	for name, script := range map[string]string{MySQL: mysqlLogin + server + mysqlRestore, PostgreSQL: postgresLogin + server + postgresRestore} {
+		for seconds, connects := range map[string]bool{"1990": true, "0": false} {
+			cmd := exec.Command("sh", "-c", script)
+			cmd.Env = []string{"IMPORT=" + seconds}
+			if out, err := cmd.CombinedOutput(); (err == nil) != connects {
+				t.Errorf("%s after an import of %s s: %v: %s", name, seconds, err, out)
+			}
+		}
+	}
+}

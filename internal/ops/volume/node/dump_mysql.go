@@ -62,6 +62,8 @@ const mysqlDump = `connect true || { echo "no server of this container answers o
 as_root "$(program mariadb-dump mysqldump)" --all-databases --single-transaction --routines --events --hex-blob --flush-privileges`
 
 // mysqlRestore waits for the final server: the one that initializes a volume has no network, and is not the first process.
+// The time in which a client imports the image's init directory does not count. The databases from that directory are dropped,
+// because a dump replaces only the tables that it has.
 //
 // The global settings end with the task, which a restore replaces after the load. A session gets its limit for packets
 // when it connects. MariaDB's image has given its health check a new password, which the dump replaces. The last
@@ -71,13 +73,18 @@ const mysqlRestore = `is_final() {
 }
 tries=0
 until connect is_final; do
+	! is_running 'mysql|mariadb' || tries=0
 	[ $((tries += 1)) -lt 600 ] || { echo "no server of this container answers on its socket. $answer" >&2; exit 1; }
 	sleep 1
 done
 datadir=$(sql --execute='SET GLOBAL max_allowed_packet = 1073741824, GLOBAL log_bin_trust_function_creators = ON; SELECT @@datadir' </dev/null) || exit
+drops=$(sql --execute="SELECT concat('DROP DATABASE ', q, replace(name, q, concat(q, q)), q, ';')
+	FROM (SELECT convert(schema_name USING utf8mb4) COLLATE utf8mb4_bin AS name, char(96 USING utf8mb4) COLLATE utf8mb4_bin AS q FROM information_schema.schemata) AS s
+	WHERE name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo') AND name NOT LIKE '#mysql50#%'" </dev/null) || exit
 check=$(sed -n 's/^password=//p' "$datadir/.my-healthcheck.cnf" 2>/dev/null | sed "s/[\\\\']/&&/g")
 {
 	echo 'SET SESSION innodb_strict_mode = OFF /*!80013 , SESSION sql_require_primary_key = OFF */;'
+	printf '%s\n' 'SET SESSION foreign_key_checks = OFF;' "$drops"
 	cat
 	echo "SET SESSION sql_mode = '';"
 	[ -z "$check" ] || for host in 127.0.0.1 ::1 localhost; do

@@ -22,7 +22,9 @@ if [ ! -d /var/lib/mysql/mysql ]; then
 		sql "CREATE USER healthcheck@localhost IDENTIFIED BY \"$check\""
 		;;
 	esac
-	sql "CREATE DATABASE wordpress; CREATE USER IF NOT EXISTS root@'127.0.0.1'; GRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;
+	sql 'CREATE DATABASE wordpress'
+	[ ! -e /init.sql ] || sql "USE wordpress; $(cat /init.sql)"
+	sql "CREATE USER IF NOT EXISTS root@'127.0.0.1'; GRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;
 		ALTER USER root@'127.0.0.1' IDENTIFIED BY '$password';
 		ALTER USER root@localhost IDENTIFIED BY '$password'; SHUTDOWN"
 	wait
