@@ -25,7 +25,7 @@ empty volume. Copy the data to the node first. This command then starts the task
 there, waits until they run, and restores the service's spec.
 
 It checks for the data only on the host where it runs. After an error the service
-stays held.
+stays held, unless its tasks fail although it has its data and no other node to go to.
 ` + exitHelp + `  8    the tasks did not start
 `,
 		Example: `  swarmdr services release db

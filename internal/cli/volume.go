@@ -111,6 +111,9 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		for _, d := range b.Excluded {
 			text += " It excludes " + d.String() + "."
 		}
+		if b.WasFailing() {
+			text += " Its tasks keep failing, so this data may be damaged. See `swarmdr status`."
+		}
 		if o.Expired > 0 {
 			text += " Removed " + words.Count(o.Expired, "expired backup", "expired backups") + "."
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -23,7 +25,8 @@ type listedBackup struct {
 	DamagedIn []string `json:"damaged_in,omitempty"`
 
 	isStillFailing bool
-	restoreRemedy  string
+	// coverage has the remedies. It is zero for a good backup, and away from the swarm.
+	coverage inventory.Coverage
 }
 
 func mergeCopies(listing volume.Listing) []*listedBackup {
@@ -34,8 +37,8 @@ func mergeCopies(listing volume.Listing) []*listedBackup {
 		}
 		last := list[len(list)-1]
 		last.isStillFailing = listing.IsStillFailing != nil && listing.IsStillFailing(b)
-		if len(b.Suspect) > 0 && listing.RestoreRemedy != nil {
-			last.restoreRemedy = listing.RestoreRemedy(b)
+		if (len(b.Suspect) > 0 || b.Failing != nil) && listing.CoverageOf != nil {
+			last.coverage = listing.CoverageOf(b)
 		}
 		last.Stores = append(last.Stores, b.Store.URL())
 		if b.Damaged {
@@ -72,12 +75,14 @@ func (b *listedBackup) isImage() bool { return b.Subject().Kind == workload.Imag
 
 // finding describes a backup that is not good.
 func (b *listedBackup) finding(isNewest bool) serviceFinding {
-	if b.state() == "suspect" && b.restoreRemedy != "" {
-		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; "), RestoreRemedy: b.restoreRemedy}
+	if b.state() == "suspect" && b.coverage.RestoreRemedy != "" {
+		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; "), RestoreRemedy: b.coverage.RestoreRemedy}
+		facts.RemountRemedy = b.coverage.RemountRemedy
 		return findingOfAdvice(b.Service, facts.Advice()[0])
 	}
 	if b.state() == failingBackup {
-		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, FailingRemedy: b.FailingRemedy()}
+		remedy := cmp.Or(b.coverage.FailingRemedy, strings.TrimSuffix(b.FailingCaution(), "."))
+		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, FailingRemedy: remedy}
 		return findingOfAdvice(b.Service, facts.Advice()[0])
 	}
 	which := "An earlier"

@@ -160,8 +160,11 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 		}
 		for _, d := range step.Present {
 			if o.restore.KeepOld && !slices.Contains(step.Kept, d) {
-				field("Keeps", "The current data in "+d.String()+" is renamed and kept.")
+				field("Replaces", "The backup replaces all files in "+d.String()+". The present ones are renamed, and stay on the disk.")
 			}
+		}
+		for _, loss := range step.Losses {
+			field("Loses", loss.String())
 		}
 		for _, text := range step.Unrestored {
 			field("Leaves", text)

@@ -46,6 +46,8 @@ type DataBackup struct {
 	Shares *ShareChecks `json:"-"`
 	// Probation is how long the tasks must keep running, if they kept failing while the backup was made.
 	Probation time.Duration `json:"probation_ns,omitempty"`
+	// FailingRemedy is the advice for tasks that fail on the restored data. It has no final period.
+	FailingRemedy string `json:"failing_remedy,omitempty"`
 }
 
 func (b DataBackup) placed() workload.Placed {
@@ -88,7 +90,8 @@ func (p *Plan) planData() {
 	}
 	s.Moved = append(s.Moved, p.unrecordedMoves(fates)...)
 	s.Shares = p.Evidence.shareChecks()
-	if len(s.Shares) > 0 || slices.ContainsFunc(slices.Concat(s.Restores, s.Images, s.Moved), func(b DataBackup) bool { return b.Name != "" }) {
+	p.planFound(fates)
+	if len(s.Shares)+len(s.Found) > 0 || slices.ContainsFunc(slices.Concat(s.Restores, s.Images, s.Moved), func(b DataBackup) bool { return b.Name != "" }) {
 		p.Steps = append(p.Steps, restoreDataStep)
 	}
 	if outside := p.Evidence.services.Policy().Runs.Outside; len(outside) > 0 && p.Evidence.Snapshot != nil {

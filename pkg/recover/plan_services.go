@@ -30,6 +30,8 @@ type ServicePlan struct {
 	// Moved are the backups of services that Swarm has started elsewhere, without the data of a lost node. They may
 	// have written new data, so the run only reports them.
 	Moved []DataBackup `json:"moved,omitempty"`
+	// Found is the data that the hosts have already, although they may not be the old ones.
+	Found []FoundData `json:"found,omitempty"`
 	// Shares is the data on shares that is not known to be intact. The run looks again, and restores what is lost.
 	Shares ShareChecks `json:"shares,omitempty"`
 	// Images are the backups of images that the hosts load, unless they have an image with that name.

@@ -249,6 +249,9 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	end := outcome{plan: r.plan(), model: model, short: short, failed: r.journal.failedSteps(), unsettled: append(excused, restarting...)}
 	problems, release := end.verdict()
+	if err := endSlowStarts(ctx, d, model, release...); err != nil {
+		return err
+	}
 	for _, id := range release {
 		if err := unhold(ctx, d, id); err != nil {
 			return err

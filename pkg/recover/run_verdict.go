@@ -22,21 +22,26 @@ type outcome struct {
 }
 
 // verdict compares the outcome with the plan, and does no I/O. It returns at most one problem for each service, and none
-// for the consequences of a failed step. release has the IDs of the held services that run with all their data.
+// for the consequences of a failed step. release has the IDs of the held services that no longer need their hold.
 func (o outcome) verdict() (problems []Problem, release []string) {
 	fates := o.plan.Fates()
 	held := o.model.Held()
+	needsHold := slices.DeleteFunc(slices.Clone(o.short), func(f workload.Shortfall) bool { return f.EndsHold })
+	keepsHold := slices.Concat(o.failed, o.shortfallProblems(needsHold, nil), o.remainingHolds(held), o.brokenPromises())
+	var stillHeld []workload.Held
+	for _, h := range held {
+		if hasProblem(keepsHold, h.Name) {
+			stillHeld = append(stillHeld, h)
+		} else {
+			release = append(release, h.ID)
+		}
+	}
+
 	problems, short := o.absentDemoted()
-	found := slices.Concat(o.endedHolds(), shortfallProblems(short, held), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
+	found := slices.Concat(o.endedHolds(), o.shortfallProblems(short, stillHeld), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
 	for _, p := range found {
 		if !o.isExplained(p.Service, fates) && !hasProblem(problems, p.Service) {
 			problems = append(problems, p)
-		}
-	}
-	keepsHold := slices.Concat(o.failed, shortfallProblems(o.short, held), o.remainingHolds(held), o.brokenPromises())
-	for _, h := range held {
-		if !hasProblem(keepsHold, h.Name) {
-			release = append(release, h.ID)
 		}
 	}
 	return problems, release
@@ -74,12 +79,16 @@ func (o outcome) endedHolds() (problems []Problem) {
 	return problems
 }
 
-func shortfallProblems(short []workload.Shortfall, held []workload.Held) (problems []Problem) {
+func (o outcome) shortfallProblems(short []workload.Shortfall, held []workload.Held) (problems []Problem) {
 	for _, f := range short {
 		reason := fmt.Sprintf("It runs %d of %s. %s", f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
 		p := Problem{Service: f.Service, Reason: reason, Remedy: f.Remedy}
+		b, isRestored := find(o.plan.Services.Restores, func(b DataBackup) bool { return b.Service == f.Service && b.Restored })
+		if isRestored && b.FailingRemedy != "" && o.model.FailuresOn(f.Service, "").Exist() {
+			p.Remedy += " Its data was restored. " + b.FailingRemedy + "."
+		}
 		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Remedy != p.Remedy {
-			p.Remedy += " The service is held, so that it cannot start without its data. " + h.Remedy
+			p.Remedy += " The service is held. " + h.Text + " " + h.Remedy
 		}
 		problems = append(problems, p)
 	}

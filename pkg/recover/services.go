@@ -60,8 +60,10 @@ type ReleaseOptions struct {
 
 // Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes that
 // have the data, because afterwards the scheduler could choose any node. Then it restores the
-// service's spec. After an error the service stays held, and Release can be repeated. With Force, it also
-// accepts the data of a service whose hold another update has ended.
+// service's spec. With Force, it also accepts the data of a service whose hold another update has ended.
+//
+// After an error the service stays held, and Release can be repeated. But if it has its data, and cannot start
+// anywhere else, the hold ends even if the tasks fail. Release then returns ErrServicesDown too.
 //
 // It returns ErrServiceNotHeld, ErrDataMissing, ErrRestoreUnfinished, ErrServicesDown, and errors from
 // dockerd.
@@ -108,13 +110,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	if err := resubmit(ctx, d, held.ID); err != nil {
 		return err
 	}
-	if err := awaitAllTasks(ctx, d, held, o); err != nil && (!o.Force || !errors.Is(err, ErrServicesDown)) {
-		return err
-	}
-	if err := unhold(ctx, d, held.ID); err != nil {
-		return err
-	}
-	return removeUnusedLabels(ctx, d)
+	return releaseAfterStart(ctx, d, held, o)
 }
 
 // newHomes maps the node IDs of the awaited homes to the nodes that replace them, even if it returns
@@ -204,15 +200,62 @@ func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 // allTasks exceeds the desired number of tasks of any service.
 const allTasks = 1 << 30
 
-func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, o ReleaseOptions) error {
+// releaseAfterStart waits for the tasks, and ends the hold unless the data still needs it.
+func releaseAfterStart(ctx context.Context, d ServiceEditor, held workload.Held, o ReleaseOptions) error {
 	wait := serviceWait{timeout: o.Wait, probation: o.Probation, skipsFailing: o.Probation > 0}
-	_, short, err := awaitServices(ctx, d, wait, map[string]int{held.ID: allTasks}, d.Workloads)
-	if err != nil || len(short) == 0 {
+	model, short, err := awaitServices(ctx, d, wait, map[string]int{held.ID: allTasks}, d.Workloads)
+	if err != nil {
 		return err
 	}
-	f := short[0]
-	reason := fmt.Sprintf("service %s runs %d of %s and stays held. %s", f.Service, f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
-	return &ReleaseError{Reason: reason, Remedy: f.Remedy}
+	var down error
+	if len(short) > 0 && !o.Force {
+		down = releaseErrorOf(model, short[0])
+		if !short[0].EndsHold {
+			return down
+		}
+	}
+
+	if err := endSlowStarts(ctx, d, model, held.ID); err != nil {
+		return err
+	}
+	if err := unhold(ctx, d, held.ID); err != nil {
+		return err
+	}
+	return errors.Join(down, removeUnusedLabels(ctx, d))
+}
+
+func releaseErrorOf(model *workload.Model, f workload.Shortfall) *ReleaseError {
+	runs := fmt.Sprintf("runs %d of %s", f.Running, words.Count(f.Expected, "task", "tasks"))
+	if f.EndsHold {
+		return &ReleaseError{Reason: fmt.Sprintf("service %s has its data and is released, but %s. %s", f.Service, runs, f.Reason), Remedy: f.Remedy}
+	}
+	e := &ReleaseError{Reason: fmt.Sprintf("service %s %s and stays held. %s", f.Service, runs, f.Reason), Remedy: f.Remedy}
+	h, isHeld := find(model.Held(), func(h workload.Held) bool { return h.ID == f.ServiceID })
+	if isHeld && h.Remedy != f.Remedy && !f.Replaying {
+		e.Remedy += " " + h.Text + " " + h.Remedy
+	}
+	return e
+}
+
+// endSlowStarts replaces the tasks of those services that have failed during a slow start. That must happen while they are held,
+// because their own order of updates could run two tasks on the same data.
+func endSlowStarts(ctx context.Context, d ServiceEditor, model *workload.Model, ids ...string) error {
+	for _, s := range model.Services() {
+		if !s.SlowStart || !slices.Contains(ids, s.ID) {
+			continue
+		}
+		if err := d.EditService(ctx, s.ID, (*workload.Service).EndSlowStart); err != nil {
+			return err
+		}
+		err := poll(ctx, startingTimeout, "the task of "+s.Name+" is replaced", func() (bool, error) {
+			swarm, err := d.Workloads(ctx)
+			return !workload.New(swarm).HasOutdatedTask(s.Name), err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReleaseError is returned by Release if the tasks of the service do not start. It wraps

@@ -75,11 +75,14 @@ func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
 	defer cancel()
 	obstacle := errNotSteady
 	steady := ""
-	since := time.Now()
+	begun := time.Now()
+	since := begun
 	for await.Sleep(ctx, judgeInterval) == nil {
 		id, err := r.runningTask(ctx, s)
 		switch {
 		case ctx.Err() != nil:
+		case err != nil && s.policy.Check == nil && r.hasCompleted(ctx, s, begun):
+			return nil
 		case err != nil:
 			obstacle = err
 			steady = ""
@@ -101,6 +104,14 @@ func (r *rehearsal) awaitPass(ctx context.Context, s *subject) error {
 		}
 	}
 	return obstacle
+}
+
+// hasCompleted reports whether a task has done its work and exited with 0. Swarm shows a task that a restore has stopped in another state.
+func (r *rehearsal) hasCompleted(ctx context.Context, s *subject, since time.Time) bool {
+	w, _ := r.client().Workloads(ctx) // the next round asks again
+	return slices.ContainsFunc(w.Tasks, func(t workload.Task) bool {
+		return t.ServiceID == s.id && t.State == "complete" && t.Changed.After(since)
+	})
 }
 
 func (r *rehearsal) keepsFailing(ctx context.Context, s *subject) bool {

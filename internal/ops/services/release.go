@@ -21,8 +21,12 @@ func Release(ctx context.Context, h *host.Host, service string, o recovery.Relea
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(swarm.Services, func(s workload.Service) bool { return s.Name == service || s.ID == service }) {
+	found := slices.IndexFunc(swarm.Services, func(s workload.Service) bool { return s.Name == service || s.ID == service })
+	if found < 0 {
 		return host.Usagef("the swarm has no service %q", service)
+	}
+	if failures := workload.New(swarm).FailuresOn(swarm.Services[found].Name, ""); failures.Repeated {
+		o.Probation = failures.Probation
 	}
 	o.On = slices.Clone(o.On)
 	for i, name := range o.On {

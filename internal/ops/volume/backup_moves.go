@@ -2,12 +2,15 @@ package volume
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -33,8 +36,33 @@ func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Invent
 	if it == nil || len(s.DoubtsAfter(it)) == 0 {
 		return err
 	}
+	if remedy := after().RemountRemedy(s, it); remedy != "" {
+		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
+	}
 	command := after().RestoreOfDoubted(s, it, s.DoubtsAfter(it))
 	return SuspectError{err, "The last good backup is kept. " + suspectRemedy(j.Service, command.String())}
+}
+
+// noteEarlierData asks the node whether it still has the data that the service has mounted at the last good backup.
+func (r *backupRun) noteEarlierData(ctx context.Context, j *job, b *volumes.Backup) {
+	good := j.item.Good
+	if good == nil {
+		return
+	}
+	n, _ := r.node(b.NodeID)
+	for _, old := range good.Parts {
+		name, isRenamed := j.service.NewNameOf(good, old)
+		i := slices.IndexFunc(b.Doubts, func(doubt volumes.Doubt) bool { return doubt.Data == name })
+		if !isRenamed || i < 0 {
+			continue
+		}
+		request := node.Request{Op: node.Check, Mounts: []node.Mount{{Part: volumes.Part{Data: old.Data}, Uncovered: true}}, KeepOld: true}
+		result, _ := r.call(ctx, n, request, func(string) {}) // without an answer, the advice is a restore
+		b.Doubts[i].Earlier = workload.Data{}
+		if slices.Contains(result.Present, old.Data) && !old.Shared {
+			b.Doubts[i].Earlier = old.Data
+		}
+	}
 }
 
 // inventoryAfter includes the backups that the jobs have made.

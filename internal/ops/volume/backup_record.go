@@ -161,6 +161,7 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	r.indexMutex.Lock()
 	defer r.indexMutex.Unlock()
 	j.service.Compare(j.item, b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
+	r.noteEarlierData(ctx, j, b)
 	r.inventory.CompareFirst(j.service, j.item, b)
 	j.service.CompareReturned(j.item, b, func() ([]*volumes.Backup, error) { return r.index.All(ctx, j.Service) })
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {

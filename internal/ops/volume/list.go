@@ -27,9 +27,9 @@ type Listing struct {
 	IsOwn func(*volumes.Backup) bool
 	// IsStillFailing reports whether a backup was made during failures that have not ended. It is nil unless this host is a manager.
 	IsStillFailing func(*volumes.Backup) bool
-	// RestoreRemedy returns the command that replaces what a suspect backup doubts, or "" if none is known. It is nil
+	// CoverageOf returns the remedies for the service and the node of a backup, or the zero value. It is nil
 	// unless this host is a manager.
-	RestoreRemedy func(*volumes.Backup) string
+	CoverageOf func(*volumes.Backup) inventory.Coverage
 	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
 	Unused []Series
 	// Warnings describe what was ignored.
@@ -71,7 +71,7 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 		s.inventory = inventory.New(s.inventory.Model, own)
 		l.IsStillFailing = func(b *volumes.Backup) bool { return s.inventory.IsStillFailing(b, b.NodeID) }
 		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })
-		l.RestoreRemedy = s.restoreRemedies(ctx)
+		l.CoverageOf = s.coverages(ctx)
 	}
 	return l, nil
 }
@@ -136,8 +136,8 @@ func countBackups(all []*volumes.Backup) int {
 	return len(names)
 }
 
-// restoreRemedies reads the backups of all services at the first call, because any of them may have the good copy of a share.
-func (s *swarm) restoreRemedies(ctx context.Context) func(*volumes.Backup) string {
+// coverages reads the backups of all services at the first call, because any of them may have the good copy of a share.
+func (s *swarm) coverages(ctx context.Context) func(*volumes.Backup) inventory.Coverage {
 	assess := sync.OnceValue(func() []inventory.Coverage {
 		newest, err := s.index.Newest(ctx, "", time.Time{})
 		if err != nil {
@@ -145,8 +145,8 @@ func (s *swarm) restoreRemedies(ctx context.Context) func(*volumes.Backup) strin
 		}
 		return inventory.New(s.inventory.Model, newest).Assess()
 	})
-	return func(b *volumes.Backup) string {
+	return func(b *volumes.Backup) inventory.Coverage {
 		c, _ := find(assess(), func(c inventory.Coverage) bool { return c.Service == b.Service && (c.NodeID == b.NodeID || c.OnShare) })
-		return c.RestoreRemedy
+		return c
 	}
 }

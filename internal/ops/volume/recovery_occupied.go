@@ -39,6 +39,9 @@ func (r *recoveryRun) remedyFor(failed *Step) string {
 	if errors.Is(failed.err, ErrNoIdentity) {
 		return "Repeat this command with --kit FILE. If the kit has no identity, add --identity FILE."
 	}
+	if errors.Is(failed.err, errSharedFailure) {
+		return fmt.Sprintf("If the other service cannot be restored, use the backup of this one: %s. Then repeat this command.", r.commandFor(failed, failed.Backup))
+	}
 	if !errors.Is(failed.err, node.ErrHasData) {
 		return "Correct the cause, and repeat this command. For other choices, see `swarmdr volume restore --help`."
 	}

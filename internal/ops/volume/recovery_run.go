@@ -43,7 +43,7 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 		return nil, err
 	}
 	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
-	problems = r.movedProblems(ctx, p, nodeIDs)
+	problems = append(r.movedProblems(ctx, p, nodeIDs), r.foundProblems(ctx, p, nodeIDs)...)
 	chosen := p.Services.Restores
 	if p.Services.Unchosen {
 		chosen = r.chooseNow(nodeIDs)

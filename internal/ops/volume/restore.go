@@ -100,7 +100,7 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 		for _, s := range done {
 			at := workload.Placed{Service: s.Service, NodeID: s.node.ID}
 			for _, c := range s.copiesOf(s.placed) {
-				p.Runs.AddRestoredMount(workload.RestoredMount{Placed: at, Data: c.Data, At: now, Gaps: c.Gaps()})
+				p.Runs.AddRestoredMount(workload.RestoredMount{Placed: at, Data: c.Data, At: now, Finished: c.Backup.Finished, Gaps: c.Gaps()})
 			}
 			if s.settlesNode() {
 				p.Runs.AddRestored(workload.Restored{Placed: at, At: now, ByMount: true})

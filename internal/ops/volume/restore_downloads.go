@@ -83,7 +83,7 @@ func (r *restorer) ask(ctx context.Context, step *Step, dl *download, op node.Op
 
 func (r *restorer) switchTo(ctx context.Context, step *Step, dl *download, b *volumes.Backup, cause error) error {
 	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
-	b = b.Renamed(dl.names)
+	b = step.service.AsMounted(b.Renamed(dl.names))
 	dl.backup = b
 	for i, m := range dl.request.Mounts {
 		dl.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs

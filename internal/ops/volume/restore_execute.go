@@ -101,14 +101,24 @@ func (e *execution) restoreFiles(ctx context.Context, begun, all []*Step) {
 		}
 		e.finishFiles(ctx, steps, false)
 	}
-	eachGroup(begun, nodeOf, func(onNode []*Step) {
+	outer := slices.DeleteFunc(slices.Clone(begun), func(s *Step) bool { return s.isNested })
+	nested := slices.DeleteFunc(slices.Clone(begun), func(s *Step) bool { return !s.isNested })
+	eachGroup(outer, nodeOf, func(onNode []*Step) {
 		for _, step := range pending(onNode) {
 			step.err = e.fillMounts(ctx, step)
 		}
-		if !slices.ContainsFunc(onNode, (*Step).hasShares) {
+		if len(nested) == 0 && !slices.ContainsFunc(onNode, (*Step).hasShares) {
 			finish(onNode)
 		}
 	})
+
+	// The outer steps have renamed these paths along with their own.
+	if failed, hasFailed := find(outer, func(s *Step) bool { return s.err != nil }); hasFailed {
+		fail(pending(nested), sharedFailure(failed))
+	}
+	for _, step := range pending(nested) {
+		step.err = e.fillMounts(ctx, step)
+	}
 	finish(begun)
 }
 
@@ -180,7 +190,8 @@ func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool)
 			isOwn := other.Service == step.Service && other.node.ID == step.node.ID
 			return other == step || (!isOwn && !other.affects(step.places(step.home.Data...)))
 		})
-		if other, failed := find(needs, func(other *Step) bool { return other.err != nil && !other.Done }); failed {
+		isMissed := func(other *Step) bool { return other.err != nil && !other.Done && !step.canDoWithout(other, steps) }
+		if other, failed := find(needs, isMissed); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.
 			step.err = sharedFailure(other)
 		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -59,8 +60,33 @@ func (s *Step) unplacedError(d workload.Data) error {
 	return fmt.Errorf("%s has not confirmed that the files of %s are in place", s.Hostname, d)
 }
 
+var errSharedFailure = errors.New("whose restore has failed")
+
 func sharedFailure(failed *Step) error {
-	return fmt.Errorf("it shares data with service %s, whose restore has failed", failed.Service)
+	return fmt.Errorf("it shares data with service %s, %w", failed.Service, errSharedFailure)
+}
+
+// canDoWithout reports whether other steps have supplied all that a step shares with a failed one, from copies that are no worse.
+func (s *Step) canDoWithout(failed *Step, all []*Step) bool {
+	if failed.Service == s.Service {
+		return false
+	}
+	for _, d := range failed.parts() {
+		if !s.places(s.home.Data...).Overlap(failed.places(d)) {
+			continue
+		}
+		supplies := func(other *Step) bool {
+			return other != failed && other.hasPlaced(failed.place(d), failed.Backup.CopyOf(d))
+		}
+		if failed.loads(d) || !slices.ContainsFunc(all, supplies) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Step) hasPlaced(at workload.Place, atLeast volumes.DataCopy) bool {
+	return slices.ContainsFunc(s.copiesOf(s.placed), func(c volumes.DataCopy) bool { return s.place(c.Data).Is(at) && !atLeast.IsBetterThan(c) })
 }
 
 // fillsPlace reports whether the restore of a backup on a node supplies all files of a place.

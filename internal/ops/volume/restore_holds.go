@@ -3,7 +3,6 @@ package volume
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -95,7 +94,11 @@ func (r *restorer) release(ctx context.Context, s *inventory.Service, begun []*S
 	if isNeverHeld(s) {
 		return nil
 	}
-	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
+	if s.Global || s.Replicas > 0 {
+		r.Progress(s.Name + ": starting and releasing the service")
+	} else {
+		r.Progress(s.Name + ": releasing the service, which stays at 0 replicas")
+	}
 	var remedies []string
 	for _, step := range begun {
 		if step.Service != s.Name || !step.Done {
@@ -106,8 +109,8 @@ func (r *restorer) release(ctx context.Context, s *inventory.Service, begun []*S
 		if before.Repeated || step.Backup.Failing != nil {
 			o.Probation = max(o.Probation, before.Probation)
 		}
-		if step.Backup.Failing != nil && !r.isForeign() {
-			remedies = append(remedies, step.Backup.FailingRemedy()+".")
+		if (before.Repeated || step.Backup.Failing != nil) && !r.isForeign() {
+			remedies = append(remedies, r.inventory.FailingRemedy(step.Backup, step.node.ID)+".")
 		}
 	}
 	err := recovery.Release(ctx, r.editor, s.ID, o)

@@ -93,8 +93,10 @@ func (r *manualRestore) restore(ctx context.Context, service string) (steps []*S
 // releaseAfter releases each service that may run after the steps, and returns all errors of the restore.
 func (r *manualRestore) releaseAfter(ctx context.Context, s *inventory.Service, steps, begun []*Step) error {
 	if failed := errorOf(steps); failed != nil {
-		if !slices.ContainsFunc(steps, func(s *Step) bool { return !s.Done && !s.canceled }) {
-			failed = errors.Join(failed, r.release(ctx, s, begun, r.usualRelease()))
+		for _, own := range groupBy(steps, serviceOf) {
+			if !slices.ContainsFunc(own, func(s *Step) bool { return !s.Done && !s.canceled }) {
+				failed = errors.Join(failed, r.release(ctx, own[0].service, begun, r.usualRelease()))
+			}
 		}
 		return failed
 	}

@@ -33,11 +33,12 @@ func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps [
 		return nil, err
 	}
 	r.prepared.prepare(ctx, steps)
-	r.warnOfFailures(steps)
 	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
 		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
 	}
-	return steps, nil
+	steps, err = r.withNested(ctx, steps, func() ([]*Step, error) { return r.planSteps(s, homes) })
+	r.warnOfFailures(steps)
+	return steps, err
 }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
@@ -163,11 +164,18 @@ func (r *manualRestore) asksForMore(step, finished *Step) bool {
 	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
 }
 
-// warnOfFailures adds the caution that a backup lacks if it was made right after the first failure.
+// warnOfFailures adds the way to the backup from before the failures.
 func (r *manualRestore) warnOfFailures(steps []*Step) {
 	for _, step := range steps {
-		if !step.Backup.WasFailing() && r.inventory.IsStillFailing(step.Backup, step.home.NodeID) {
-			step.Warnings = append(step.Warnings, step.Backup.FailingCaution())
+		b := step.Backup
+		if !b.WasFailing() && !r.inventory.IsStillFailing(b, step.home.NodeID) {
+			continue
+		}
+		if !b.WasFailing() { // it was made right after the first failure, and so lacks this caution
+			step.Warnings = append(step.Warnings, b.FailingCaution())
+		}
+		if b.Failing.Before.Name != "" && !r.isForeign() {
+			step.Warnings = append(step.Warnings, r.inventory.FailingRemedy(b, step.home.NodeID)+".")
 		}
 	}
 }

@@ -98,6 +98,7 @@ func (p *preparation) describeAll(ctx context.Context, steps []*Step) {
 	for _, step := range pending(steps) {
 		step.err = p.checkRemoteUsers(ctx, step)
 		step.Done = step.isNeedless()
+		step.Losses = step.findLosses()
 		p.describeSources(step, steps)
 		p.findKeptDoubts(step)
 		p.describeSuspect(step)

@@ -16,7 +16,7 @@ import (
 
 // limitToMounts sets Step.LeftOut from the option Mounts.
 func (p *preparation) limitToMounts(step *Step, all []*Step) error {
-	if len(p.Mounts) == 0 || p.IntoVolume != "" {
+	if len(p.Mounts) == 0 || p.IntoVolume != "" || step.isNested {
 		return nil
 	}
 	s := step.service
@@ -84,7 +84,7 @@ func (s *Step) isChosenIn(hold workload.Hold, d workload.Data) bool {
 func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 	data := step.data(all)
 	switch {
-	case len(p.Mounts) > 0:
+	case len(p.Mounts) > 0, step.isNested:
 		return nil
 	case step.restoring.OnlyLost:
 		return data

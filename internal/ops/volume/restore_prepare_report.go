@@ -77,7 +77,7 @@ func (p *preparation) describeSources(step *Step, all []*Step) {
 		if b := sourceAt(step.place(d), all); b != nil && b.Name() != step.Backup.Name() && step.Sources[d.String()] == "" {
 			step.Sources[d.String()] = b.Name()
 			step.Superseded = append(step.Superseded, fmt.Sprintf("The backup of %s is the one that %s made for %s at %s.",
-				d, b.Hostname, b.Subject().Describe(), b.DescribeTime()))
+				d, b.Hostname, b.Subject().Describe(), b.DescribeExactTime()))
 		}
 	}
 	for _, c := range step.copiesOf(step.writes()) {
@@ -120,7 +120,7 @@ func (p *preparation) describeExcluded(step *Step, c volumes.DataCopy) {
 func (p *preparation) describeSuspect(step *Step) {
 	copies := step.copiesOf(step.restores())
 	isSuspect := func(c volumes.DataCopy) bool { return len(c.Backup.Suspect) > 0 }
-	if p.Suspect && !slices.ContainsFunc(copies, isSuspect) {
+	if p.Suspect && !step.isNested && !slices.ContainsFunc(copies, isSuspect) {
 		step.Warnings = append(step.Warnings, "This backup is not suspect. `swarmdr volume list` shows whether a suspect one exists, and its time for --at.")
 	}
 	if step.Skipped == nil || step.names != nil {

@@ -26,6 +26,8 @@ type Step struct {
 	Stops bool `json:"stops,omitempty"`
 	// Holds are the other tasks that are stopped, because they use the same data.
 	Holds []HeldUser `json:"holds,omitempty"`
+	// Losses are the other services that lose writes.
+	Losses []Loss `json:"losses,omitempty"`
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
 	// otherwise left as it is.
 	Present []workload.Data `json:"present,omitempty"`
@@ -66,6 +68,8 @@ type Step struct {
 	isFinal bool
 	// isResumed means that the hold of the service has this restore already.
 	isResumed bool
+	// isNested means that the step restores a database inside the data of another step, and must follow that one.
+	isNested bool
 	// names is the argument with which Backup was renamed.
 	names  map[workload.Data]workload.Data
 	report func(text string)
@@ -211,7 +215,7 @@ func cautions(b, skipped *volumes.Backup, command string) []string {
 		remedy = "add --suspect --at " + workload.FormatAt(skipped.Finished)
 	}
 	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. Only if you want the suspect one, %s.",
-		b.Hostname, skipped.DescribeTime(), strings.Join(skipped.Suspect, "; "), remedy))
+		b.Hostname, skipped.DescribeExactTime(), strings.Join(skipped.Suspect, "; "), remedy))
 }
 
 func listData(all []workload.Data) string {

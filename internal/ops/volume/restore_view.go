@@ -76,6 +76,9 @@ func (v *restoreView) chooseBackup(s *inventory.Service, home workload.Home) (b,
 
 // newStep continues the restore that the service's hold has for the same backup and nodes.
 func (v *restoreView) newStep(s *inventory.Service, home workload.Home, target workload.Node, b *volumes.Backup) *Step {
+	if !v.isForeign() && !v.isTrial {
+		b = s.AsMounted(b)
+	}
 	step := &Step{
 		Service: s.Name, Hostname: target.Name(), Backup: b, Stops: !home.Awaited && home.Tasks > 0,
 		home: home, node: target, service: s, model: v.model(), report: stepsOf(v.Progress, cmp.Or(v.IntoVolume, s.Name), target.Name()),

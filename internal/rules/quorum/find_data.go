@@ -29,6 +29,8 @@ type DataBackup struct {
 	MovedWithoutBackup bool
 	// RestoreRemedy is the command that replaces the suspect or moved data. An agent of release 1fb436d2 reports none.
 	RestoreRemedy string
+	// RemountRemedy replaces it if the service only has to mount its old data again.
+	RemountRemedy string
 	// ShrinkRemedy, if set, is the command that keeps the same mounts from making a backup suspect again.
 	ShrinkRemedy string
 	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
@@ -65,6 +67,8 @@ func (b DataBackup) findings() (all []dataFinding) {
 	switch {
 	case b.MovedFrom != "":
 		add(CodeDataSuspect, "service %s has moved from %s to %s, and Swarm does not move data. %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.MovedFrom, b.Hostname, b.moveRemedy(restore))
+	case b.Suspect != "" && b.RemountRemedy != "":
+		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. %s. Only if this change was intended, run `swarmdr volume backup %[1]s --accept`", b.Service, b.Hostname, b.Suspect, b.RemountRemedy)
 	case b.Suspect != "":
 		forGood := ""
 		if b.ShrinkRemedy != "" {

@@ -64,13 +64,8 @@ func (m *Model) failures(s *service) map[slotKey]Failures {
 	if s.Job || !slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.State == "failed" }) {
 		return nil
 	}
-	histories := map[slotKey][]*Task{}
-	for _, t := range s.tasks {
-		key := s.keyOf(slot{Task: t})
-		histories[key] = append(histories[key], t)
-	}
 	all := map[slotKey]Failures{}
-	for key, history := range histories {
+	for key, history := range s.histories() {
 		f := m.failuresIn(history)
 		isScaledDown := !s.Global && !history[0].wanted() && len(s.slots) >= s.Replicas
 		f.Repeated = f.Repeated && !isScaledDown

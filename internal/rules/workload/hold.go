@@ -319,7 +319,7 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 		return "A restore of its data has not finished.", "Unless it is still running, repeat its command. To restore the newest good backup, run " + m.restoreFor(s, hold).String() + "."
 	}
 	if len(awaited) == 0 {
-		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
+		return m.describeCompleteHold(s)
 	}
 	if !slices.ContainsFunc(awaited, func(h Home) bool { return !h.Stopped }) {
 		return "It was stopped for the retirement of the manager.", "`swarmdr recover retire` shows how to finish or undo that."

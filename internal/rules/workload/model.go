@@ -117,7 +117,9 @@ func newService(spec Service, tasks []*Task) *service {
 			s.abandoned = append(s.abandoned, t)
 		}
 		hasNewer[t.Slot] = true
-		s.lastError = cmp.Or(s.lastError, t.Error)
+		if !t.wasStoppedByConstraint() {
+			s.lastError = cmp.Or(s.lastError, t.Error)
+		}
 		if len(s.data) > 0 && !s.Global && t.started() && !slices.Contains(ranOn[t.Slot], t.NodeID) {
 			ranOn[t.Slot] = append(ranOn[t.Slot], t.NodeID)
 			if s.lastStart == nil {

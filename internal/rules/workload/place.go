@@ -203,6 +203,16 @@ func (m *Model) UsersOf(at Place) (all []User) {
 	return all
 }
 
+// OtherWritersOf returns the sorted names of the other services that can write to a place, whether or not they run.
+func (m *Model) OtherWritersOf(serviceName string, at Place) (names []string) {
+	for _, u := range m.UsersOf(at) {
+		if u.Writes && u.Service != serviceName {
+			names = append(names, u.Service)
+		}
+	}
+	return slices.Compact(names)
+}
+
 // liveTasks includes the tasks that have yet to start or to stop.
 func (m *Model) liveTasks(s *service) (all []*Task) {
 	for _, t := range s.tasks {

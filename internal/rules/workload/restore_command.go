@@ -75,9 +75,7 @@ func (s Service) Writes(d Data) bool {
 
 // BelongsToOthers reports whether a service only reads data on a node, and another service writes it.
 func (m *Model) BelongsToOthers(s Service, nodeID string, d Data) bool {
-	return !s.Writes(d) && slices.ContainsFunc(m.UsersOf(m.PlaceOf(s.Name, nodeID, d)), func(u User) bool {
-		return u.Writes && u.Service != s.Name
-	})
+	return !s.Writes(d) && len(m.OtherWritersOf(s.Name, m.PlaceOf(s.Name, nodeID, d))) > 0
 }
 
 // LocalRestore returns the command for a service that lacks the data of its node. It leaves the shares alone, unless the service

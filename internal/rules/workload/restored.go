@@ -19,6 +19,8 @@ type RestoredMount struct {
 	Placed
 	Data Data      `json:"data"`
 	At   time.Time `json:"at"`
+	// Finished is the time of the restored backup. Releases up to 982b1626 have not noted it.
+	Finished time.Time `json:"finished,omitzero"`
 	Gaps
 }
 

@@ -90,6 +90,8 @@ type Shortfall struct {
 	Monitored bool `json:"-"`
 	// Replaying means that a task of a service with SlowStart is not healthy yet. Replayed means that all are.
 	Replaying, Replayed bool `json:"-"`
+	// EndsHold means that the tasks of a held service fail, although they have their data and could not start without it.
+	EndsHold bool `json:"-"`
 	// LastFailure is set if a replica keeps failing.
 	LastFailure time.Time `json:"-"`
 }
@@ -118,13 +120,14 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		case hold.Finished && len(s.slots)+len(m.awaited(s)) == 0:
 			continue
 		case held && m.explainMisplaced(s, &f):
-		case held && s.SlowStart && slices.ContainsFunc(s.slots, func(t slot) bool { return t.State == "starting" }):
+		case held && m.isReplaying(s, f):
 			f.Starting = true
 			f.Replaying = true
 			f.Reason = "Its health check has not passed since the restore. The database may still be replaying its log."
 			f.Remedy = "Watch `docker service logs " + s.Name + "`. When the task is healthy, run `swarmdr services release " + s.Name + "`."
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
+			f.EndsHold = !f.Waits && m.failsWithItsData(s) && !m.couldLeaveData(s)
 			inProgress := f.Waits || s.Updating
 			lacksReplicas := replicas < f.Expected && (held || replicas == 0)
 			f.Abandoned = !inProgress && lacksReplicas && len(m.awaited(s))+len(m.absentNodes(s)) == 0
@@ -146,6 +149,14 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		all = append(all, f)
 	}
 	return all
+}
+
+// isReplaying reports whether a restored database has not become healthy yet. After repeated failures, a task must first outlive those.
+func (m *Model) isReplaying(s *service, f Shortfall) bool {
+	if !s.SlowStart || !slices.ContainsFunc(s.slots, func(t slot) bool { return t.State == "starting" }) {
+		return false
+	}
+	return f.LastFailure.IsZero() || m.read.Sub(f.LastFailure) > MaxProbation
 }
 
 // lacksOwnHealthCheck reports whether a slow start has not ended, or its task has not been replaced yet.
@@ -178,6 +189,11 @@ func (m *Model) explainMisplaced(s *service, f *Shortfall) (found bool) {
 // number of replicas that have a task, and the state of one that does not run.
 func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string) {
 	runs := map[slotKey]bool{}
+	completed := m.completedReplicas(s)
+	for _, key := range completed {
+		runs[key] = true
+		f.Running++
+	}
 	failures := m.failures(s)
 	for _, t := range s.slots {
 		key := s.keyOf(t)
@@ -185,6 +201,7 @@ func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string
 		runs[key] = counted
 		i, assigned := m.byID[t.NodeID]
 		switch {
+		case slices.Contains(completed, key):
 		case !assigned:
 			f.Reason = cmp.Or(f.Reason, t.Error)
 		case !m.nodes[i].Ready:
@@ -206,13 +223,11 @@ func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string
 
 // explain sets the reason and the remedy. f.Reason is the scheduler's error, if there is one.
 func (m *Model) explain(s *service, f *Shortfall, state string) {
-	own := *s
-	own.Unpin()
-	own.constraints = parseConstraints(own.Constraints)
+	own := s.withoutHold()
 	scheduler := prefixed(" The scheduler reports: ", f.Reason)
 	absent := m.absentNodes(s)
 	switch {
-	case m.countMatching(&own) == 0:
+	case m.countMatching(own) == 0:
 		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
 		f.Remedy = "Bring back a matching node, or change the constraint: `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
 	case len(m.awaited(s)) > 0:
@@ -238,7 +253,7 @@ func (m *Model) remedyForHost(s *service) string {
 	if !strings.Contains(s.lastError, "error creating vxlan interface: file exists") {
 		return ""
 	}
-	failed := s.tasks[slices.IndexFunc(s.tasks, func(t *Task) bool { return t.Error != "" })]
+	failed := s.tasks[slices.IndexFunc(s.tasks, func(t *Task) bool { return t.Error == s.lastError })]
 	return fmt.Sprintf("The fault is a leftover VXLAN device on %s, and not in the service. On %[1]s, run `ip -brief link show type vxlan`. "+
 		"For each name that begins with vx-, run `ip link delete NAME`. If there is none, reboot %[1]s as in `swarmdr runbook maintenance`.", m.nodeName(failed.NodeID))
 }

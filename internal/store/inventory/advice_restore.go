@@ -11,7 +11,7 @@ import (
 
 // RestoreOfDoubted returns the command that replaces the pieces of an item that have these doubts, and nothing else.
 func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doubt) workload.RestoreCommand {
-	good := cmp.Or(it.Left, it.Good)
+	good := s.AsMounted(cmp.Or(it.Left, it.Good))
 	isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
 	if good != nil && !isHome && len(s.Homes) > 0 { // a restore in place would replace the data on another node
 		return workload.RestoreCommand{Service: s.Name, From: good.Hostname, At: good.Finished, Extracts: true}
@@ -55,6 +55,7 @@ func (x *Inventory) RestoreOf(s *Service, home workload.Home, b *volumes.Backup,
 	if b == nil {
 		return c
 	}
+	b = s.AsMounted(b)
 	if len(data) == 0 {
 		data = x.ReplacedByDefault(s, home, b)
 	}

@@ -62,7 +62,7 @@ func (s *Service) pastOf(it *Item, b *volumes.Backup, p volumes.Part, find func(
 	}
 	var source *volumes.Backup
 	if _, name, found := strings.Cut(p.Restore, "@"); found && (hasNewRestore || was.isRestored) {
-		source = find(name)
+		source = s.AsMounted(find(name))
 	}
 	if s.isEnough(source.CopyOf(p.Data).Gaps(), was.base.CopyOf(p.Data)) {
 		was.isRestored = was.isRestored || hasNewRestore
@@ -103,6 +103,9 @@ func (s *Service) Compare(it *Item, b *volumes.Backup, find func(name string) *v
 	}
 	good := cmp.Or(it.Good, it.Left)
 	inherited := s.outlasting(it, s.localDoubts(it), restored)
+	inherited = slices.DeleteFunc(inherited, func(doubt volumes.Doubt) bool {
+		return doubt.Kind == volumes.MethodChanged && b.Method != workload.Live
+	})
 	local = slices.DeleteFunc(local, func(doubt volumes.Doubt) bool { return isAnyAbout(inherited, doubt.Data) })
 	switch {
 	case len(inherited) > 0 && len(s.ownDoubts(it)) > 0:
@@ -216,6 +219,9 @@ func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (doubts []volumes
 		doubt := volumes.Doubt{Kind: volumes.Replaced, Data: old.Data, Text: old.Data.String() + " is no longer in the backup"}
 		if i := slices.IndexFunc(b.Parts, func(p volumes.Part) bool { return p.Target == old.Target && !good.Covers(p.Data) }); i >= 0 {
 			doubt.Data = b.Parts[i].Data
+			if s.wasReplacedSince(it.NodeID, s.AsMounted(good).CopyOf(doubt.Data), good.Started) {
+				continue
+			}
 			doubt.Text = fmt.Sprintf("the service has %s at %s in place of %s", doubt.Data, old.Target, old.Data)
 		}
 		doubts = append(doubts, doubt)

@@ -55,6 +55,8 @@ type Coverage struct {
 	LastGood time.Time          `json:"last_good,omitzero"`
 	// RestoreRemedy is the command that replaces the suspect or moved data with its last good copy.
 	RestoreRemedy string `json:"restore_remedy,omitempty"`
+	// RemountRemedy is the result of Inventory.RemountRemedy. It comes before any restore.
+	RemountRemedy string `json:"remount_remedy,omitempty"`
 	// ShrinkRemedy is the command that lets the mounts which have made it suspect shrink, if that is the only reason.
 	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
@@ -204,6 +206,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		}
 	}
 	if len(c.Suspect) > 0 || c.MovedFrom != "" {
+		c.RemountRemedy = x.RemountRemedy(s, it)
 		c.RestoreRemedy = x.RestoreOfDoubted(s, it, s.DoubtsAfter(it)).String()
 	}
 	return c

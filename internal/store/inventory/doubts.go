@@ -11,6 +11,7 @@ import (
 
 // A doubt passes from each copy to the next, because data that was emptied may grow again. It ends with a setting that allows
 // it, when the operator accepts the data, or when a restore replaces that data with a copy that has all which it should have.
+// A doubt about the mounts or the method also ends when the service has the old ones again.
 
 // accepts reports whether the settings now allow what has raised a doubt about b.
 func (s *Service) accepts(b *volumes.Backup, doubt volumes.Doubt) bool {
@@ -32,7 +33,7 @@ func (s *Service) ownDoubts(it *Item) (all []volumes.Doubt) {
 		return nil
 	}
 	for _, doubt := range b.AllDoubts() {
-		if s.shares[doubt.Data] == nil && !s.accepts(b, doubt) {
+		if s.shares[doubt.Data] == nil && !s.accepts(b, doubt) && !s.isRemounted(it, doubt) {
 			all = append(all, doubt)
 		}
 	}
@@ -80,7 +81,7 @@ func (s *Service) outlasting(it *Item, doubts []volumes.Doubt, restored []worklo
 	if len(doubts) == 0 {
 		return nil
 	}
-	good := cmp.Or(it.Left, it.Good)
+	good := s.AsMounted(cmp.Or(it.Left, it.Good))
 	since := cmp.Or(it.Backup, good).Started
 	if it.Left != nil && it.Left.Started.After(since) {
 		since = it.Left.Started

@@ -40,7 +40,11 @@ func TestBackupsDuringFailures(t *testing.T) {
 	cautions := func(at int) string { return strings.Join(f.backUpNotingFailures(at).Cautions(), " ") }
 	want := func(what, text string, warns bool) {
 		t.Helper()
-		if (text != "") != warns || strings.Contains(text, command) != warns {
+		namesEarlier := strings.Contains(text, command)
+		if strings.HasPrefix(what, "a backup") { // a record alone does not show who else writes the data
+			namesEarlier = strings.Contains(text, f.backup.DescribeExactTime())
+		}
+		if (text != "") != warns || namesEarlier != warns {
 			t.Errorf("%s has the warning %q", what, text)
 		}
 	}

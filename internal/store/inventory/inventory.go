@@ -6,6 +6,7 @@
 //	coverage.go                  what the newest backups contain of that data
 //	compare*.go                  whether a new backup is suspect
 //	doubts.go                    how long that suspicion lasts
+//	renamed.go                   which data a service mounts in place of the data in a backup
 //	copies.go                    which copy a restore takes of data that several services have
 //	state.go                     whether the files on a node still match a backup
 //	last_good.go                 which backups of shares the retention must keep

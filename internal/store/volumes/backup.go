@@ -248,14 +248,18 @@ func (b *Backup) String() string {
 		kind = "backup"
 	}
 	// The age counts from the start.
-	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), b.DescribeTime(), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
+	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), b.DescribeExactTime(), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
 
-// DescribeTime returns when the backup had finished.
-func (b *Backup) DescribeTime() string { return describeFinish(b.Finished) }
+// DescribeTime returns when the backup had finished. It rounds up, so that --at with the result does not choose the backup before.
+func (b *Backup) DescribeTime() string { return units.Time(b.Finished.Add(time.Second - 1)) }
 
-// describeFinish rounds up, so that --at with the result does not choose the backup before.
-func describeFinish(finished time.Time) string { return units.Time(finished.Add(time.Second - 1)) }
+// DescribeExactTime is DescribeTime for a screen that may also have a command for the backup. It shows the time of that command.
+func (b *Backup) DescribeExactTime() string { return describeFinish(b.Finished) }
+
+func describeFinish(finished time.Time) string {
+	return strings.NewReplacer("T", " ", "Z", " UTC").Replace(workload.FormatAt(finished))
+}
 
 // DescribeMethod returns the method, or "instant" for a live copy that is exact or was completed during a pause.
 func (b *Backup) DescribeMethod() string {

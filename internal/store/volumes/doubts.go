@@ -44,6 +44,8 @@ type Doubt struct {
 	Data workload.Data `json:"data,omitzero"`
 	// Text is a clause, such as "volume uploads has shrunk from 20 files to 0".
 	Text string `json:"text"`
+	// Earlier is the data that the service has mounted in place of Data before, if the node still has its files.
+	Earlier workload.Data `json:"earlier,omitzero"`
 }
 
 // CopyName names the backup that has a copy of some data.
@@ -145,6 +147,17 @@ func (p Part) IsOneDatabaseWith(other Part) bool {
 	haveSameKind := p.Database != "" && p.Database != SQLite && p.Database == other.Database
 	areDumped := p.Dumped != "" && other.Dumped != ""
 	return p.Data != other.Data && (haveSameKind || areDumped)
+}
+
+// Sparing returns the data that can be restored without any of spared, and without a part of the same database.
+func (b *Backup) Sparing(all, spared []workload.Data) []workload.Data {
+	isLoaded := func(d workload.Data) bool { return IsLoadedInto(b.Method, b.Parts, d) }
+	return slices.DeleteFunc(slices.Clone(all), func(d workload.Data) bool {
+		return slices.ContainsFunc(spared, func(other workload.Data) bool {
+			isOneDump := isLoaded(d) && isLoaded(other)
+			return d == other || isOneDump || b.CopyOf(d).IsOneDatabaseWith(b.CopyOf(other).Part)
+		})
+	})
 }
 
 // HasGood reports whether the backup has a copy of d that is not in doubt. Local data counts only in a backup without any

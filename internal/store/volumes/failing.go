@@ -3,8 +3,6 @@ package volumes
 import (
 	"fmt"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Failing notes that a backup was made while the tasks of its service were failing. It is no Doubt, because a bad image
@@ -22,7 +20,7 @@ type Failing struct {
 type EarlierBackup struct {
 	Name     string    `json:"backup"`
 	Finished time.Time `json:"finished"`
-	// From and Mounts limit its restore, as in a workload.RestoreCommand.
+	// From and Mounts limit its restore, as in a workload.RestoreCommand. The present writers of the data may limit it further.
 	From   string   `json:"from,omitempty"`
 	Mounts []string `json:"mounts,omitempty"`
 }
@@ -38,17 +36,12 @@ func (b *Backup) Probation() time.Duration {
 	return b.Failing.Probation
 }
 
-// FailingRemedy returns a sentence without its period. b.Failing must be set.
-func (b *Backup) FailingRemedy() string {
-	before := b.Failing.Before
-	if before.Name == "" {
-		return "No backup from before the failures is known"
-	}
-	command := workload.RestoreCommand{Service: b.Service, At: before.Finished, From: before.From, Mounts: before.Mounts}
-	return fmt.Sprintf("If the data is damaged, restore the last backup before the failures, from %s: %s", describeFinish(before.Finished), command.String())
-}
-
-// FailingCaution is one of the Cautions if WasFailing. b.Failing must be set.
+// FailingCaution is one of the Cautions if WasFailing. b.Failing must be set. It has no command, because only the
+// swarm knows who else writes the data.
 func (b *Backup) FailingCaution() string {
-	return "The backup was made while the tasks of the service were failing. " + b.FailingRemedy() + "."
+	const text = "The backup was made while the tasks of the service were failing."
+	if b.Failing.Before.Name == "" {
+		return text + " No backup from before the failures is known."
+	}
+	return fmt.Sprintf("%s The last one before the failures is from %s.", text, describeFinish(b.Failing.Before.Finished))
 }

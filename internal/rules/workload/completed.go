@@ -1,0 +1,69 @@
+package workload
+
+import (
+	"slices"
+	"time"
+)
+
+// longDelay exceeds Swarm's default restart delay of five seconds.
+const longDelay = 10 * time.Second
+
+// completedReplicas returns the replicas whose tasks do their work and exit with 0. They count as running between two tasks.
+func (m *Model) completedReplicas(s *service) (all []slotKey) {
+	if s.Job || !slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.State == "complete" }) {
+		return nil
+	}
+	for key, history := range s.histories() {
+		if m.hasCompleted(s, history) {
+			all = append(all, key)
+		}
+	}
+	return all
+}
+
+// hasCompleted takes the tasks of one replica, the newest first. A single exit with 0 proves little, because a server
+// also exits so when its dockerd stops.
+func (m *Model) hasCompleted(s *service, history []*Task) bool {
+	newest := history[0]
+	i, isAssigned := m.byID[newest.NodeID]
+	if !isAssigned || !m.nodes[i].Ready || newest.Desired == "remove" {
+		return false
+	}
+	hold, _ := s.Hold()
+	if hold.IsRestoring(newest.NodeID) {
+		return false
+	}
+
+	ended := slices.DeleteFunc(slices.Clone(history), (*Task).wanted)
+	completed := 0
+	for completed < len(ended) && ended[completed].State == "complete" {
+		completed++
+	}
+	if completed > 1 {
+		return true
+	}
+	if completed == 1 && hold.Restored[ended[0].NodeID] != "" { // the restore has stopped the task before it
+		return true
+	}
+
+	// Swarm keeps the restart delay even for a task that replaces one which was still waiting.
+	last := slices.IndexFunc(ended, func(t *Task) bool { return t.State == "complete" || (t.hasFailed() && !t.wasLostInRestart()) })
+	isDelayed := newest.State == "ready" && newest.Desired == "ready" && m.read.Sub(newest.Created) > longDelay
+	return isDelayed && last >= 0 && ended[last].State == "complete"
+}
+
+// histories returns the tasks of each replica, the newest first.
+func (s *service) histories() map[slotKey][]*Task {
+	all := map[slotKey][]*Task{}
+	for _, t := range s.tasks {
+		key := s.keyOf(slot{Task: t})
+		all[key] = append(all[key], t)
+	}
+	return all
+}
+
+// HasOutdatedTask reports whether a task from before the last forced update of a service should still run.
+func (m *Model) HasOutdatedTask(serviceName string) bool {
+	s := m.service(serviceName)
+	return s != nil && s.lacksOwnHealthCheck()
+}

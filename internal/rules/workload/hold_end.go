@@ -1,0 +1,77 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// A hold protects data, and not health. So it ends for a service that has its data even if the tasks fail, unless they could
+// then start without that data.
+
+// wasStoppedByConstraint is how a hold ends a task.
+func (t Task) wasStoppedByConstraint() bool {
+	return strings.Contains(t.Error, "no longer meets constraints")
+}
+
+func (t Task) hasFailed() bool {
+	return (t.State == "failed" || t.State == "rejected") && !t.wasStoppedByConstraint()
+}
+
+// failsWithItsData reports whether a held service lacks nothing, and its last task that has ended has failed.
+func (m *Model) failsWithItsData(s *service) bool {
+	hold, held := s.Hold()
+	if !held || len(hold.Restoring) > 0 || len(m.awaited(s)) > 0 {
+		return false
+	}
+	i := slices.IndexFunc(s.tasks, func(t *Task) bool { return !t.wanted() })
+	if i < 0 || !s.tasks[i].hasFailed() {
+		return false
+	}
+	return !s.tasks[i].wasLostInRestart()
+}
+
+// withoutHold returns the service with its own placement.
+func (s *service) withoutHold() *service {
+	own := *s
+	own.Unpin()
+	own.constraints = parseConstraints(own.Constraints)
+	return &own
+}
+
+// couldLeaveData reports whether a new task may start on another node than the last one, once no hold prevents that. A node that
+// is down or drained counts, because it may return.
+func (m *Model) couldLeaveData(s *service) bool {
+	return !s.Global && len(m.tied(s)) > 0 && m.countMatching(s.withoutHold()) > 1
+}
+
+// PinFlag returns the flag of `docker service update` that keeps a service with its data. It is empty if none is needed, or
+// if the data is on several nodes.
+func (m *Model) PinFlag(serviceName string) string {
+	s := m.service(serviceName)
+	if s == nil || !m.couldLeaveData(s) {
+		return ""
+	}
+	homes := m.homes(s)
+	if len(homes) != 1 {
+		return ""
+	}
+	return "--constraint-add " + sanitize.ShellWord("node.hostname=="+homes[0].Hostname)
+}
+
+// describeCompleteHold is describeHold for a service that has all its data.
+func (m *Model) describeCompleteHold(s *service) (text, remedy string) {
+	release := "swarmdr services release " + s.Name
+	isFailing := m.failsWithItsData(s) && !slices.ContainsFunc(s.tasks, func(t *Task) bool { return m.hasRunFor(t, MaxProbation) })
+	if !isFailing || !m.couldLeaveData(s) {
+		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `" + release + "`."
+	}
+
+	text = "It has its data, but its tasks fail. Swarm avoids a node on which tasks have failed, so without the hold it could start one without that data."
+	if flag := m.PinFlag(s.Name); flag != "" {
+		remedy = fmt.Sprintf("To end the hold now, pin the service with `docker service update --detach %s %s`, and run `%s`. ", flag, s.Name, release)
+	}
+	return text, remedy + fmt.Sprintf("When its tasks run, `%s` is enough. Only if a task may start without its data, run `%[1]s --force`.", release)
+}

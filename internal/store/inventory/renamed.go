@@ -1,0 +1,88 @@
+package inventory
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// NewNameOf returns the data that the service now mounts in place of a part of its backup b.
+func (s *Service) NewNameOf(b *volumes.Backup, p volumes.Part) (d workload.Data, isRenamed bool) {
+	if b.Service != s.Name || p.Target == "" || s.MountOf(p.Data).Source != "" {
+		return d, false
+	}
+	for _, d := range s.LocalData() {
+		isTemplate := strings.Contains(d.Source, "{{")
+		if !isTemplate && !b.Covers(d) && slices.Contains(s.Targets(d), path.Clean(p.Target)) {
+			return d, true
+		}
+	}
+	return d, false
+}
+
+// AsMounted returns a backup whose parts have the names that the service now uses for them. b may be nil.
+func (s *Service) AsMounted(b *volumes.Backup) *volumes.Backup {
+	if b == nil {
+		return nil
+	}
+	for i, p := range b.Parts {
+		if d, isRenamed := s.NewNameOf(b, p); isRenamed {
+			renamed := *b
+			renamed.Parts = slices.Clone(b.Parts)
+			renamed.Parts[i].Data = d
+			b = &renamed
+		}
+	}
+	return b
+}
+
+// isRemounted reports whether a doubt was only about which data the service mounts, and that has changed again. The next
+// backup is then compared with the last good one afresh.
+func (s *Service) isRemounted(it *Item, doubt volumes.Doubt) bool {
+	if doubt.Kind != volumes.Replaced || it.Good == nil || it.Backup.HasOnlySentences() {
+		return false
+	}
+	isMounted := func(p volumes.Part) bool { return s.MountOf(p.Data).Source != "" }
+	if p, isNew := it.Backup.Part(doubt.Data); isNew && !it.Good.Covers(doubt.Data) {
+		return slices.ContainsFunc(it.Good.Parts, func(old volumes.Part) bool { return old.Target == p.Target && isMounted(old) })
+	}
+
+	wasOmitted := slices.ContainsFunc(it.Backup.Omitted, func(o volumes.Omission) bool { return o.Data == doubt.Data })
+	return !it.Backup.Covers(doubt.Data) && !wasOmitted && slices.Contains(it.InUse, doubt.Data)
+}
+
+// RemountRemedy returns the advice to mount the old data again, which may be newer than its backup. It is empty unless that
+// ends all doubts about an item. It has no final period.
+func (x *Inventory) RemountRemedy(s *Service, it *Item) string {
+	var flags []string
+	var old []workload.Data
+	for _, doubt := range s.DoubtsAfter(it) {
+		m := s.MountOf(doubt.Data)
+		if doubt.Earlier.Source == "" || m.Source == "" || strings.ContainsAny(doubt.Earlier.Source+m.Target+m.Subpath, `,"`) {
+			return ""
+		}
+		value := fmt.Sprintf("type=%s,src=%s,dst=%s", doubt.Earlier.Kind, doubt.Earlier.Source, m.Target)
+		if m.ReadOnly {
+			value += ",readonly"
+		}
+		if m.Subpath != "" {
+			value += ",volume-subpath=" + m.Subpath
+		}
+		flags = append(flags, "--mount-add "+sanitize.ShellWord(value))
+		old = append(old, doubt.Earlier)
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+
+	if pin := x.Model.PinFlag(s.Name); pin != "" { // the update replaces the task
+		flags = append(flags, pin)
+	}
+	return fmt.Sprintf("If data is lost, return to the old %s, which %s still had at that backup: `docker service update %s %s`, and then %s. Correct the stack file too",
+		ListData(old), it.Hostname, strings.Join(flags, " "), s.Name, command("swarmdr volume backup", s.Name))
+}
