@@ -33,6 +33,7 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 	for id, v := range surveys {
 		found[id] = v.Images
 	}
+	r.inventory.LeaveImages(found, r.left)
 	for _, it := range r.inventory.Images(found) {
 		if !r.inventory.SavesImage(it.Service) || !r.isNamed(it.Service) {
 			continue

@@ -107,6 +107,26 @@ func (x *Inventory) Images(found map[string][]volumes.FoundImage) (all []ImageIt
 	return all
 }
 
+// LeaveImages removes from found the images that one of these hosts saves, which are managers without agents. Nodes may have
+// different builds under one name, and each manager would replace the backup of the others. So the first with a task decides.
+func (x *Inventory) LeaveImages(found map[string][]volumes.FoundImage, hostnames []string) {
+	for _, other := range x.nodes {
+		if !other.Manager || !other.Ready || !slices.Contains(hostnames, other.Name()) {
+			continue
+		}
+		runsThere := map[string]bool{}
+		for _, s := range x.Model.Services() {
+			runsThere[s.ID] = slices.Contains(x.Model.NodesOf(s.Name), other.ID)
+		}
+		for _, n := range x.nodes {
+			comesLater := !n.Manager || n.Name() > other.Name()
+			if comesLater && n.Platform == other.Platform {
+				found[n.ID] = slices.DeleteFunc(slices.Clone(found[n.ID]), func(f volumes.FoundImage) bool { return runsThere[f.ServiceID] })
+			}
+		}
+	}
+}
+
 // reportsOf returns what the nodes have reported about the image of a service. It omits unrequested reports, and
 // images for another platform unless they run by emulation.
 func (x *Inventory) reportsOf(s workload.Service, found map[string][]volumes.FoundImage) (all []report) {

@@ -12,9 +12,14 @@ import (
 // has none.
 func (x *Inventory) imageNeeds(e Evidence) map[string][]Need {
 	found := map[string][]volumes.FoundImage{}
+	var withCron []string
 	for _, n := range e.Nodes {
 		found[n.ID] = n.Images
+		if n.UsesCron {
+			withCron = append(withCron, n.Name())
+		}
 	}
+	x.LeaveImages(found, withCron)
 	items := x.Images(found)
 	all := map[string][]Need{}
 	for _, it := range items {

@@ -22,7 +22,7 @@ const cronFile = "/etc/cron.d/swarmdr"
 // Each of these texts is in one line of the cron file.
 const (
 	hotJob     = "swarmdr backup --mode hot"
-	coldJob    = "swarmdr backup --lock-wait"
+	coldJob    = "swarmdr backup --mode cold"
 	volumesJob = "swarmdr volume backup"
 	verifyJob  = "swarmdr snapshot verify"
 	expireJob  = "swarmdr snapshot expire"
@@ -64,7 +64,7 @@ func startCronRig(t *testing.T) *cronRig {
 	c.rows = [4]map[string]string{{"logs": ""}, {"logs": "", "notes": ""}, {"logs": ""}, {"uploads": ""}}
 	for _, h := range r.hosts {
 		c.installPrograms(t, h)
-		require.WriteFile(t, h.path("/usr/sbin/sendmail"), "#!/bin/sh\ncat >>/root/mail\n")
+		require.WriteFile(t, h.path("/usr/sbin/sendmail"), "#!/bin/sh\nsed -z 's/=\\n//g' >>/root/mail\n") // it joins the lines of quoted-printable text
 		h.follow(t, "chmod +x /usr/sbin/sendmail && touch mail && systemctl start cron", "tar -C /usr/bin -c busybox | docker import - 127.0.0.1/busybox")
 	}
 	c.deploy(t, "logs", "--mode global --constraint node.role==manager")
@@ -185,7 +185,12 @@ func (c *cronRig) haveGoodDay(t *testing.T) {
 		}
 	}
 	wantContains(t, oneLine(c.hosts[0].follow(t, "! swarmdr volume backup notes")), "on m2", "run the same command there")
-	c.hosts[1].follow(t, "swarmdr volume backup notes", "swarmdr status")
+	c.hosts[1].follow(t, "swarmdr volume backup notes")
+	for _, h := range managers {
+		if screen := h.must(t, "swarmdr", "status"); strings.Contains(screen, "not protected") {
+			t.Error(screen)
+		}
+	}
 
 	wantNoMail(t, c.runJobs(t, managers, verifyJob, statusJob))
 	countSnapshots := func() int {
