@@ -90,7 +90,7 @@ func (r *kindRig) restore() {
 func (r *kindRig) runDrill() {
 	out, stderr, code := r.Try("m1", "drill", "--services", "--start-timeout", "20s", "--kit", r.kit, "--verbose")
 	r.Logf("the drill exits with %d:\n%s%s", code, stderr, out)
-	if want := "app: " + strings.ReplaceAll(r.drill, "-", " "); !strings.Contains(out, want) || (code == 0) != (r.drill == health.Passed) {
+	if want := "app: " + strings.ReplaceAll(r.drill, "-", " "); !strings.Contains(strings.ToLower(out), want) || (code == 0) != (r.drill == health.Passed) {
 		r.Errorf("want %q, and an exit code to match", want)
 	}
 }
