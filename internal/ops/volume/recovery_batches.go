@@ -149,7 +149,7 @@ func (r *recoveryRun) linkServices(steps []*Step) serviceSets {
 
 // allPlaces returns what the service uses and what its backup has. It includes the paths to which the node's links lead.
 func (s *Step) allPlaces() workload.Places {
-	all := slices.Concat(s.home.Data, s.shared)
+	all := slices.Concat(s.home.Data, s.dataWhere(isOnShare))
 	if s.Backup != nil {
 		all = append(all, s.parts()...)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -21,18 +20,18 @@ func replaceAdvice(command workload.RestoreCommand, hostname string) string {
 }
 
 // refusedData returns what a step would have restored if no files had been in its way. That excludes the data that has survived.
-func (s *Step) refusedData() (all []workload.Data) {
+func (s *Step) refusedData() []workload.Data {
 	wrong, _ := errors.AsType[wrongFilesError](s.err)
-	isAboutShare := slices.Contains(s.shared, wrong.data)
-	for _, dl := range s.downloads {
-		for _, m := range dl.request.Mounts {
-			hasSurvived := slices.Contains(s.attached, m.Data) || (isAboutShare && !s.states[m.Data].IsLost())
-			if m.Data == wrong.data || (!m.Uncovered && !hasSurvived) {
-				all = append(all, m.Data)
-			}
+	isAboutShare := s.mount(wrong.data).Shared
+	return s.dataWhere(isRequested, func(m *mountPlan) bool {
+		if m.Data == wrong.data {
+			return true
 		}
-	}
-	return all
+		if m.isAttached { // its disk has survived
+			return false
+		}
+		return !isAboutShare || m.state.IsLost()
+	})
 }
 
 func (r *recoveryRun) remedyFor(failed *Step) string {

@@ -12,11 +12,11 @@ import (
 
 // fulfill records the result of a step in the restore that the plan has promised.
 func (s *Step) fulfill(promise *recovery.DataBackup) {
-	isKept := len(s.Present) > 0 && len(s.placed)+len(s.OldPaths) == 0
+	isKept := s.hasOnlyKept() && len(s.OldPaths) == 0
 	promise.Restored = s.Done && !isKept
 	promise.Kept = ""
 	if s.Done && isKept {
-		promise.Kept = workload.DescribeKept(s.Hostname, s.Present)
+		promise.Kept = workload.DescribeKept(s.Hostname, s.present())
 	}
 }
 
@@ -58,7 +58,7 @@ func wasAccepted(s *inventory.Service, b recovery.DataBackup, nodeID string) boo
 
 // isIdleWithData reports whether files are in the way of the restore of a service without tasks.
 func (s *Step) isIdleWithData() bool {
-	return len(s.service.Homes) == 0 && len(s.Present) > 0 && errors.Is(s.err, node.ErrHasData)
+	return len(s.service.Homes) == 0 && s.hasMount(isPresent) && errors.Is(s.err, node.ErrHasData)
 }
 
 // settleIdle reports whether a service without tasks needs no restore because of the files that its prepared step has found.

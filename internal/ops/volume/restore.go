@@ -99,7 +99,7 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 		now := time.Now().UTC()
 		for _, s := range done {
 			at := workload.Placed{Service: s.Service, NodeID: s.node.ID}
-			for _, c := range s.copiesOf(s.placed) {
+			for _, c := range s.copiesOf(s.dataWhere(isPlaced)) {
 				p.Runs.AddRestoredMount(workload.RestoredMount{Placed: at, Data: c.Data, At: now, Finished: c.Backup.Finished, Gaps: c.Gaps()})
 			}
 			if s.settlesNode() {
@@ -115,5 +115,5 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 
 // settlesNode reports whether the service has its local data on the node after a step.
 func (s *Step) settlesNode() bool {
-	return !slices.ContainsFunc(s.doubts, func(doubt volumes.Doubt) bool { return !slices.Contains(s.shared, doubt.Data) })
+	return !slices.ContainsFunc(s.doubts, func(doubt volumes.Doubt) bool { return !s.mount(doubt.Data).Shared })
 }

@@ -11,18 +11,45 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// download is the part of a step that comes from one backup. It has the request for the node.
+// download is the part of a step that comes from one backup.
 type download struct {
-	backup  *volumes.Backup
+	backup *volumes.Backup
+	// request lacks the operation, the mounts and KeepOld, which requestFor adds.
 	request node.Request
+	// keepOld means that the node replaces present files.
+	keepOld bool
 	// names is the argument with which backup was renamed.
 	names map[workload.Data]workload.Data
-	// delegated are the mounts that divide has left to other steps, or to an earlier run.
-	delegated []node.Mount
 }
 
-func (dl *download) covers(d workload.Data) bool {
-	return slices.ContainsFunc(dl.request.Mounts, func(m node.Mount) bool { return m.Data == d && !m.Uncovered })
+// supplies is a mountFilter.
+func (dl *download) supplies(m *mountPlan) bool { return m.source == dl }
+
+// requestFor translates the records of the mounts for the node, which writes to no mount that is marked as Uncovered.
+func (s *Step) requestFor(dl *download, op node.Op) node.Request {
+	request := dl.request
+	request.Op = op
+	request.KeepOld = dl.keepOld
+	for _, m := range s.mountsWhere(dl.supplies, ownedBy(thisStep, spared)) {
+		sent := m.Mount
+		sent.Uncovered = !isRequested(m)
+		request.Mounts = append(request.Mounts, sent)
+	}
+	for _, sent := range s.delegatedIn(dl) {
+		if sent.ByHand && sent.Shared { // this node must still create the volume
+			sent.Uncovered = true
+			request.Mounts = append(request.Mounts, sent)
+		}
+	}
+	return request
+}
+
+// delegatedIn returns the mounts of a download that other steps fill.
+func (s *Step) delegatedIn(dl *download) (all []node.Mount) {
+	for _, m := range s.mountsWhere(dl.supplies, ownedBy(otherStep)) {
+		all = append(all, m.Mount)
+	}
+	return all
 }
 
 // prefetch downloads the files for the tasks that a restore will stop. After an error, it removes them again.
@@ -30,8 +57,8 @@ func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
 	running := slices.DeleteFunc(pending(steps), func(s *Step) bool { return !s.Stops && len(s.Holds) == 0 })
 	eachGroup(running, nodeOf, func(onNode []*Step) {
 		for _, step := range onNode {
-			for _, dl := range step.downloads {
-				if step.err == nil && len(dl.request.Mounts) > 0 {
+			for _, dl := range step.activeDownloads() {
+				if step.err == nil {
 					_, step.err = r.ask(ctx, step, dl, node.Fetch)
 				}
 			}
@@ -54,7 +81,7 @@ func (r *restorer) discard(ctx context.Context, step *Step) {
 
 func (s *Step) activeDownloads() (all []*download) {
 	for _, dl := range s.downloads {
-		if len(dl.request.Mounts) > 0 {
+		if len(s.requestFor(dl, node.Restore).Mounts) > 0 {
 			all = append(all, dl)
 		}
 	}
@@ -64,9 +91,7 @@ func (s *Step) activeDownloads() (all []*download) {
 // ask tries the backup's copies in the other stores if restic cannot read the first.
 func (r *restorer) ask(ctx context.Context, step *Step, dl *download, op node.Op) (result node.Result, err error) {
 	try := func() error {
-		request := dl.request
-		request.Op = op
-		result, err = r.call(ctx, step.node, request, step.reportFromNode)
+		result, err = r.call(ctx, step.node, step.requestFor(dl, op), step.reportFromNode)
 		step.Warnings = append(step.Warnings, result.RestoreWarnings...)
 		return err
 	}
@@ -85,9 +110,10 @@ func (r *restorer) switchTo(ctx context.Context, step *Step, dl *download, b *vo
 	step.report(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), cause))
 	b = step.service.AsMounted(b.Renamed(dl.names))
 	dl.backup = b
-	for i, m := range dl.request.Mounts {
-		dl.request.Mounts[i].Part, _ = b.Part(m.Data) // each store has other snapshot IDs
-		dl.request.Mounts[i].Shared = m.Shared
+	for _, m := range step.mountsWhere(dl.supplies, ownedBy(thisStep, spared)) {
+		part, _ := b.Part(m.Data) // each store has other snapshot IDs
+		part.Shared = m.Shared
+		m.Part = part
 	}
 	return r.setSource(ctx, step, dl)
 }

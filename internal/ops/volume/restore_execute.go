@@ -224,7 +224,7 @@ func (e *execution) finish(ctx context.Context, step *Step) error {
 			*s = s.WithBackupLabels(step.labels)
 		}
 		s.FinishRestore(step.restoring)
-		s.AddReplicaData(step.node.ID, slices.Concat(step.placed, step.shared))
+		s.AddReplicaData(step.node.ID, slices.Concat(step.dataWhere(isPlaced), step.dataWhere(isOnShare)))
 		s.Reschedule()
 	})
 	step.Done = err == nil

@@ -85,7 +85,7 @@ func (e *execution) allowDependents(ctx context.Context, step *Step, done []*Ste
 			var mounts []node.Mount
 			for _, at := range needed {
 				part, _ := step.Backup.Part(at.Data)
-				mounts = append(mounts, e.mountFor(s.service, part, step.places(step.shared...).Contain(at)))
+				mounts = append(mounts, e.mountFor(s.service, part, step.places(step.dataWhere(isOnShare)...).Contain(at)))
 			}
 			if err := e.checkVisible(ctx, n, mounts); err != nil {
 				step.Warnings = append(step.Warnings, fmt.Sprintf("Service %s stays held on %s: %v.", s.service.Name, n.Name(), err))

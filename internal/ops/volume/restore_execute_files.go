@@ -16,7 +16,7 @@ func (e *execution) stage(ctx context.Context, own []*Step) {
 	for _, step := range own {
 		requests += len(step.activeDownloads())
 	}
-	if requests < 2 || !slices.ContainsFunc(own, func(s *Step) bool { return s.Stops || len(s.Present) > len(s.Kept) }) {
+	if requests < 2 || !slices.ContainsFunc(own, func(s *Step) bool { return s.Stops || s.hasMount(isRequested, isPresent) }) {
 		return
 	}
 	eachGroup(pending(own), nodeOf, func(onNode []*Step) {
@@ -66,11 +66,11 @@ func (e *execution) fillMounts(ctx context.Context, step *Step) error {
 		result, err := e.ask(ctx, step, dl, node.Restore)
 		step.untouched = step.untouched && result.Untouched
 		step.OldPaths = append(step.OldPaths, result.OldPaths...)
-		if d, found := find(result.Present, func(d workload.Data) bool { return dl.covers(d) && !slices.Contains(step.Present, d) }); found && !dl.request.KeepOld && err == nil {
-			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
-		}
 		if err != nil {
 			return err
+		}
+		if d, found := find(result.Present, func(d workload.Data) bool { return isWritten(step.mount(d)) }); found && !dl.keepOld {
+			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
 		if err := step.notePlaced(dl, result); err != nil {
 			return err

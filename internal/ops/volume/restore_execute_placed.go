@@ -14,12 +14,12 @@ import (
 // notePlaced takes the answer to a node.Restore that has succeeded. It fails unless the node has filled each mount, or
 // has kept existing data there.
 func (s *Step) notePlaced(dl *download, result node.Result) error {
-	for _, m := range dl.request.Mounts {
-		isKept := !dl.request.KeepOld && slices.Contains(result.Present, m.Data)
+	for _, m := range s.mountsWhere(dl.supplies, isRequested) {
+		isKept := !dl.keepOld && slices.Contains(result.Present, m.Data)
 		switch {
-		case m.Uncovered, isKept:
+		case isKept:
 		case result.Placed == nil, slices.Contains(result.Placed, m.Data): // an earlier release confirms the request as a whole
-			s.placed = append(s.placed, m.Data)
+			m.isPlaced = true
 		default:
 			return s.unplacedError(m.Data)
 		}
@@ -30,7 +30,7 @@ func (s *Step) notePlaced(dl *download, result node.Result) error {
 // checkDelegated fails unless the mounts that a step has left to others are in place.
 func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step) error {
 	for _, dl := range step.downloads {
-		for _, m := range dl.delegated {
+		for _, m := range step.mountsWhere(dl.supplies, ownedBy(otherStep)) {
 			owners := step.neighbors(m, all)
 			if e.isPlaced(step.place(m.Data), owners) {
 				continue
@@ -43,7 +43,7 @@ func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step)
 			}
 			return step.unplacedError(m.Data)
 		}
-		if err := e.checkVisible(ctx, step.node, dl.delegated); err != nil {
+		if err := e.checkVisible(ctx, step.node, step.delegatedIn(dl)); err != nil {
 			return err
 		}
 	}
@@ -53,7 +53,7 @@ func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step)
 // isPlaced reports whether a node has confirmed the files of a place, in an earlier run or to one of the steps.
 func (e *execution) isPlaced(at workload.Place, steps []*Step) bool {
 	return slices.ContainsFunc(e.restored[at.NodeID], func(b *volumes.Backup) bool { return e.fillsPlace(b, at.NodeID, at) }) ||
-		slices.ContainsFunc(steps, func(s *Step) bool { return s.places(s.placed...).Contain(at) })
+		slices.ContainsFunc(steps, func(s *Step) bool { return s.places(s.dataWhere(isPlaced)...).Contain(at) })
 }
 
 func (s *Step) unplacedError(d workload.Data) error {
@@ -86,7 +86,7 @@ func (s *Step) canDoWithout(failed *Step, all []*Step) bool {
 }
 
 func (s *Step) hasPlaced(at workload.Place, atLeast volumes.DataCopy) bool {
-	return slices.ContainsFunc(s.copiesOf(s.placed), func(c volumes.DataCopy) bool { return s.place(c.Data).Is(at) && !atLeast.IsBetterThan(c) })
+	return slices.ContainsFunc(s.copiesOf(s.dataWhere(isPlaced)), func(c volumes.DataCopy) bool { return s.place(c.Data).Is(at) && !atLeast.IsBetterThan(c) })
 }
 
 // fillsPlace reports whether the restore of a backup on a node supplies all files of a place.

@@ -32,7 +32,7 @@ func (e *execution) checkVisible(ctx context.Context, n workload.Node, mounts []
 
 // isLoadedInto reports whether shared data may stay empty until a dump is loaded.
 func (e *execution) isLoadedInto(d workload.Data) bool {
-	return slices.ContainsFunc(e.steps, func(s *Step) bool { return s.isDump() && s.places(s.shared...).Overlap(s.places(d)) })
+	return slices.ContainsFunc(e.steps, func(s *Step) bool { return s.isDump() && s.places(s.dataWhere(isOnShare)...).Overlap(s.places(d)) })
 }
 
 // awaitRemoteUsers asks the nodes, because Swarm shows a task as rejected while its container is still running.

@@ -120,7 +120,7 @@ func (r *manualRestore) actionsOf(steps []*Step) (actions []string) {
 		actions = append(actions, r.usersOf(step)...)
 		kept := step.unrestored()
 		for _, d := range step.home.Data {
-			if r.isForeign() || !slices.Contains(step.shared, d) || slices.Contains(kept, d) {
+			if r.isForeign() || !step.mount(d).Shared || slices.Contains(kept, d) {
 				continue
 			}
 			if name := r.sharedSource(step, d).backup.Name(); name != step.Backup.Name() {
@@ -144,7 +144,7 @@ func (s *Step) isRecordedIn(hold workload.Hold) bool {
 func (r *manualRestore) needsConfirmation(s *Step) bool {
 	isForeign := s.Origin != "" && (r.IntoVolume == "" || s.Backup.Cluster != r.self.ClusterID)
 	interrupts := s.Stops || len(s.Holds) > 0 || (s.replacesTask() && len(s.service.Homes) > 1)
-	movesData := r.KeepOld && len(s.Present) > len(s.Kept)
+	movesData := r.KeepOld && s.hasMount(isRequested, isPresent)
 	return isForeign || interrupts || movesData || s.Skipped != nil
 }
 

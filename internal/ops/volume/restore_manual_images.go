@@ -50,7 +50,7 @@ func (r *manualRestore) restorePrunedImage(ctx context.Context, s *inventory.Ser
 	}
 	images := slices.DeleteFunc(r.imageSteps(s.Name), func(image *Step) bool {
 		home, isHome := homeOn(s, image.node.ID)
-		isChecked := slices.ContainsFunc(planned, func(step *Step) bool { return step.node.ID == home.NodeID || step.standsFor(home) })
+		isChecked := slices.ContainsFunc(planned, func(step *Step) bool { return step.node.ID == home.NodeID || r.standsFor(step, home) })
 		return !isHome || (!isChecked && !isExcluded)
 	})
 	r.loadImages(ctx, images)

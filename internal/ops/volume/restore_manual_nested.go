@@ -92,7 +92,8 @@ func (r *manualRestore) nestedStep(ctx context.Context, above *Step, s *inventor
 
 	step := r.newStep(s, home, n, b)
 	step.isNested = true
-	step.LeftOut = b.Sparing(itemOf(s, home).Data, inside)
+	r.addMounts(step, itemOf(s, home).Data)
+	step.leaveOut(b.Sparing(itemOf(s, home).Data, inside))
 	step.Origin = fmt.Sprintf("Its database is inside the data of %s.", describeTarget(above.service))
 	return step
 }

@@ -50,11 +50,12 @@ func (r *manualRestore) finishedStep(s *inventory.Service, home workload.Home) *
 	}
 	n, _ := r.node(home.NodeID)
 	step := &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n, service: s, model: r.model()}
-	for _, d := range home.Data {
-		if step.isChosenIn(hold, d) {
-			step.placed = append(step.placed, d)
+	r.addMounts(step, home.Data)
+	for _, m := range step.mounts {
+		if step.isChosenIn(hold, m.Data) {
+			m.isPlaced = true
 		} else {
-			step.LeftOut = append(step.LeftOut, d)
+			m.owner = leftOut
 		}
 	}
 	return step
@@ -103,13 +104,12 @@ func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (work
 // planSteps leaves out the homes whose data another step restores on a share.
 func (r *manualRestore) planSteps(s *inventory.Service, homes []workload.Home) (steps []*Step, err error) {
 	isCovered := func(home workload.Home) bool {
-		return slices.ContainsFunc(steps, func(step *Step) bool { return step.standsFor(home) })
+		return slices.ContainsFunc(steps, func(step *Step) bool { return r.standsFor(step, home) })
 	}
 	failures := make([]error, len(homes))
 	for i, home := range homes {
 		var step *Step
 		if step, failures[i] = r.planStep(s, home); failures[i] == nil && !isCovered(home) {
-			step.shared = r.findShared(step, nil)
 			steps = append(steps, step)
 		}
 	}
@@ -119,6 +119,11 @@ func (r *manualRestore) planSteps(s *inventory.Service, homes []workload.Home) (
 		}
 	}
 	return steps, nil
+}
+
+// standsFor reports whether a step restores all data of another home, because that data is on shares.
+func (r *manualRestore) standsFor(step *Step, home workload.Home) bool {
+	return !slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !slices.Contains(step.home.Data, d) || !r.isShared(step, d) })
 }
 
 // planStep does not repeat what an interrupted run of the same command has finished.
@@ -155,13 +160,13 @@ func (r *manualRestore) asksForMore(step, finished *Step) bool {
 		return r.From != ""
 	}
 	probe := *step
-	probe.shared = r.findShared(step, nil)
+	r.addMounts(&probe, step.data(nil))
 	isSame := step.Backup.Name() == finished.Backup.Name() && step.node.ID == finished.node.ID
 	if !isSame || r.prepared.limitToMounts(&probe, nil) != nil {
 		return true
 	}
-	spared := slices.Concat(probe.LeftOut, r.prepared.findExempt(&probe, nil))
-	return slices.ContainsFunc(finished.LeftOut, func(d workload.Data) bool { return step.Backup.Covers(d) && !slices.Contains(spared, d) })
+	staying := slices.Concat(probe.dataWhere(ownedBy(leftOut)), r.prepared.findExempt(&probe, nil))
+	return finished.hasMount(ownedBy(leftOut), func(m *mountPlan) bool { return step.Backup.Covers(m.Data) && !slices.Contains(staying, m.Data) })
 }
 
 // warnOfFailures adds the way to the backup from before the failures.

@@ -41,7 +41,7 @@ func TestSharedVolumeMustBePlaced(t *testing.T) {
 
 func TestNodeConfirmsEachMount(t *testing.T) {
 	d := workload.Data{Kind: workload.Volume, Source: "v"}
-	f := &download{request: node.Request{Mounts: []node.Mount{{Part: volumes.Part{Data: d}}}}}
+	f := &download{}
 	for answer, want := range map[string]struct{ isPlaced, fails bool }{
 		`{"placed":[{"kind":"volume","source":"v"}]}`: {isPlaced: true},
 		`{"placed":[]}`: {fails: true},
@@ -51,9 +51,10 @@ func TestNodeConfirmsEachMount(t *testing.T) {
 	} {
 		result, err := node.ParseResult([]byte(answer))
 		require.NoError(t, err)
-		var step Step
-		if err := step.notePlaced(f, result); (err != nil) != want.fails || slices.Contains(step.placed, d) != want.isPlaced {
-			t.Errorf("%s: got %v, %v", answer, step.placed, err)
+		m := &mountPlan{Mount: node.Mount{Part: volumes.Part{Data: d}}, owner: thisStep, source: f}
+		step := Step{mounts: []*mountPlan{m}}
+		if err := step.notePlaced(f, result); (err != nil) != want.fails || m.isPlaced != want.isPlaced {
+			t.Errorf("%s: got %v, %v", answer, m.isPlaced, err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type preparation struct {
 	isRecovery, replacesLost bool
 	// latest has the newest backups if the inventory has only those up to At.
 	latest *inventory.Inventory
-	// restored has the result of findRestored by node ID.
+	// restored has the backups that earlier runs have restored for services that are still held, by node ID.
 	restored map[string][]*volumes.Backup
 }
 
@@ -33,29 +33,32 @@ func (v *restoreView) newPreparation() *preparation {
 // prepare makes the requests of the steps, and has the nodes check them. It changes nothing, so an interruption leaves
 // nothing. A step that cannot succeed gets an error.
 //
-//  1. findRestored and findShares read what earlier runs have done, and which data is on shares.
+//  1. findRestored and listMounts read what earlier runs have done, and give each mount a record.
 //  2. chooseDownloads applies the options, and chooses the backup of each mount.
 //  3. divideAndLook gives each place to one step, and asks the nodes which mounts have files.
 //  4. checkAll decides about each mount, and has the nodes look for obstacles.
 //  5. describeAll says what is kept and which other services must stop. It refuses a step if one of them cannot be stopped.
 func (p *preparation) prepare(ctx context.Context, steps []*Step) {
 	p.findRestored(ctx)
-	restoredShares := p.findShares(steps)
+	restoredShares := p.listMounts(steps)
 	p.chooseDownloads(ctx, pending(steps))
 	p.divideAndLook(ctx, pending(steps), restoredShares)
-	steps = pending(steps)
-	p.checkAll(ctx, steps)
-	p.describeAll(ctx, steps)
+	checked := pending(steps)
+	p.checkAll(ctx, checked)
+	p.describeAll(ctx, checked)
+	for _, step := range steps {
+		step.reportMounts()
+	}
 }
 
-// findShares sets the shared data of each step, and returns the shares of the finished ones.
-func (p *preparation) findShares(steps []*Step) (restoredShares workload.Places) {
+// listMounts returns the shares of the finished steps.
+func (p *preparation) listMounts(steps []*Step) (restoredShares workload.Places) {
 	for _, step := range steps {
 		if step.err == nil {
-			step.shared = p.findShared(step, step.data(steps))
+			p.addMounts(step, slices.Concat(step.data(steps), step.home.Data, step.parts()))
 		}
 		if step.Done {
-			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.shared)...)...)
+			restoredShares = append(restoredShares, step.places(step.withoutLeftOut(step.dataWhere(isOnShare))...)...)
 			p.findKeptDoubts(step)
 		}
 	}
@@ -64,7 +67,9 @@ func (p *preparation) findShares(steps []*Step) (restoredShares workload.Places)
 
 func (p *preparation) chooseDownloads(ctx context.Context, steps []*Step) {
 	for _, step := range steps {
-		step.exempt = p.findExempt(step, steps)
+		for _, d := range p.findExempt(step, steps) {
+			step.mount(d).isExempt = true
+		}
 		if step.err = p.limitToMounts(step, steps); step.err == nil {
 			step.err = p.addDownloads(ctx, step, steps)
 		}
@@ -109,10 +114,16 @@ func (p *preparation) describeAll(ctx context.Context, steps []*Step) {
 
 // isNeedless reports whether a service that waits for nothing keeps all its data on purpose.
 func (s *Step) isNeedless() bool {
-	hasWork := slices.ContainsFunc(s.downloads, func(dl *download) bool {
-		return len(dl.delegated) > 0 || slices.ContainsFunc(dl.request.Mounts, func(m node.Mount) bool { return !m.Uncovered || m.ByHand })
-	})
-	return len(s.Kept) > 0 && !hasWork && !s.home.Awaited && s.home.NodeID == s.node.ID
+	if s.home.Awaited || s.home.NodeID != s.node.ID {
+		return false
+	}
+	if s.hasMount(isRequested) || s.hasMount(ownedBy(otherStep)) {
+		return false
+	}
+	if s.hasMount(func(m *mountPlan) bool { return m.ByHand }) { // the node may have to create the volume
+		return false
+	}
+	return s.hasMount(ownedBy(spared))
 }
 
 func (p *preparation) restoredOn(nodeID string) (all workload.Places) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -31,27 +30,22 @@ func divide(steps []*Step, taken workload.Places, shared bool) {
 				others = append(others, c.Place)
 			}
 		}
+		for _, m := range step.mountsWhere(ownedBy(thisStep)) {
+			at := step.place(m.Data)
+			isTaken := slices.ContainsFunc(others, at.Is) || slices.ContainsFunc(covered, at.Is)
+			comesWithParent := m.Uncovered && all.Contain(at)
+			if m.Shared == shared && (isTaken || comesWithParent) {
+				m.owner = otherStep
+			}
+		}
 		for _, dl := range step.downloads {
-			dl.leaveTo(others, func(m node.Mount) bool {
-				at := step.place(m.Data)
-				isTaken := slices.ContainsFunc(others, at.Is) || slices.ContainsFunc(covered, at.Is) || (m.Uncovered && all.Contain(at))
-				return m.Shared == shared && isTaken
-			})
+			dl.keepOutOf(others)
 		}
 	}
 }
 
-// leaveTo delegates some mounts, and keeps the node from writing to the places of other steps.
-func (dl *download) leaveTo(others workload.Places, isDelegated func(node.Mount) bool) {
-	own, delegated := splitMounts(dl.request.Mounts, isDelegated)
-	dl.request.Mounts = own
-	dl.delegated = append(dl.delegated, delegated...)
-	for _, m := range delegated {
-		if m.ByHand && m.Shared { // this node must still create the volume
-			m.Uncovered = true
-			dl.request.Mounts = append(dl.request.Mounts, m)
-		}
-	}
+// keepOutOf keeps the node from writing to the places of other steps.
+func (dl *download) keepOutOf(others workload.Places) {
 	for _, at := range others {
 		if at.Path != "" {
 			dl.request.Except = append(dl.request.Except, workload.Data{Kind: workload.Bind, Source: at.Path})
@@ -68,11 +62,9 @@ func chooseOwners(steps []*Step, taken workload.Places, shared bool) (claims []c
 	}
 	var offers, best []offer
 	for _, step := range steps {
-		for _, dl := range step.downloads {
-			for _, m := range dl.request.Mounts {
-				if at := step.place(m.Data); m.Shared == shared && !m.Uncovered && !slices.ContainsFunc(taken, at.Is) {
-					offers = append(offers, offer{claim{at, step}, dl.backup.CopyOf(m.Data)})
-				}
+		for _, m := range step.mountsWhere(isRequested) {
+			if at := step.place(m.Data); m.Shared == shared && !slices.ContainsFunc(taken, at.Is) {
+				offers = append(offers, offer{claim{at, step}, m.source.backup.CopyOf(m.Data)})
 			}
 		}
 	}
@@ -137,23 +129,23 @@ func (s *Step) noteSuperseded(d workload.Data, newer *Step) {
 
 // reclaimKept takes back the delegated mounts that no other step will fill, because existing data is in its way.
 func (s *Step) reclaimKept(all []*Step) (found bool) {
-	isKept := func(m node.Mount) bool {
+	isKept := func(m *mountPlan) bool {
 		at := s.place(m.Data)
 		willFill := func(other *Step) bool { return slices.ContainsFunc(other.places(other.writes()...), at.Is) }
 		keeps := func(other *Step) bool {
-			return other.places(other.Kept...).Contain(at) || (other.hasFound(at) && !other.places(other.writes()...).Contain(at))
+			if other.places(other.dataWhere(ownedBy(spared))...).Contain(at) {
+				return true
+			}
+			return other.hasFound(at) && !other.places(other.writes()...).Contain(at)
 		}
 		others := s.neighbors(m, all)
 		return !slices.ContainsFunc(others, willFill) && slices.ContainsFunc(others, keeps)
 	}
-	for _, dl := range s.downloads {
-		var kept []node.Mount
-		dl.delegated, kept = splitMounts(dl.delegated, isKept)
-		own, _ := splitMounts(dl.request.Mounts, func(m node.Mount) bool {
-			return slices.ContainsFunc(kept, func(back node.Mount) bool { return back.Data == m.Data })
-		})
-		dl.request.Mounts = slices.Concat(own, kept)
-		found = found || len(kept) > 0
+	kept := s.mountsWhere(ownedBy(otherStep), isKept)
+	for _, m := range kept {
+		m.owner = thisStep
 	}
-	return found
+	others := s.mountsWhere(func(m *mountPlan) bool { return !slices.Contains(kept, m) })
+	s.mounts = slices.Concat(others, kept) // tokens have them in this order
+	return len(kept) > 0
 }

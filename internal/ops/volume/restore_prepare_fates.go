@@ -13,39 +13,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// This file collects the facts for workload.DecideMount, and applies its answers to the requests of a step.
+// This file collects the facts for workload.DecideMount, and stores its answers in the mounts of a step.
 //
 //  1. look finds the mounts that have files. Only in a recovery, it also compares them with the backup.
-//  2. spare takes the mounts that are kept on purpose out of the requests.
+//  2. decide spares the mounts that are kept on purpose.
 //  3. check has the node verify what is left, and refuses a step with a problem.
 
 // look sets the states of the mounts of a step, also of those that it has delegated. It is skipped where they cannot matter.
 func (p *preparation) look(ctx context.Context, step *Step) error {
-	seeksLoss := p.isRecovery || step.restoring.OnlyLost
-	if len(step.exempt) == 0 && !step.isFinal {
+	if !step.hasMount(isExempt) && !step.isFinal {
 		return nil
 	}
-	step.states = map[workload.Data]workload.DataState{}
 	for _, dl := range step.downloads {
-		mounts, _ := splitMounts(slices.Concat(dl.request.Mounts, dl.delegated), func(m node.Mount) bool { return m.Uncovered })
-		for i, m := range mounts {
-			if !seeksLoss || (!m.Shared && !step.isFinal) { // the plan of a recovery has decided about the disks of the hosts
-				mounts[i].Measurement = volumes.Measurement{}
-			}
-		}
-		result, err := p.inspect(ctx, step, dl, mounts)
-		if err != nil {
+		if err := p.lookAt(ctx, step, dl); err != nil {
 			return err
-		}
-		for _, m := range mounts {
-			switch {
-			case !slices.Contains(result.Present, m.Data):
-				step.states[m.Data] = workload.Empty
-			case seeksLoss:
-				step.states[m.Data] = stateIn(result, step.service, dl.backup, step.node.ID, m.Data)
-			default:
-				step.states[m.Data] = workload.Unchecked
-			}
 		}
 	}
 	if step.restoring.OnlyLost && !p.isRecovery {
@@ -54,17 +35,50 @@ func (p *preparation) look(ctx context.Context, step *Step) error {
 	return nil
 }
 
+func (p *preparation) lookAt(ctx context.Context, step *Step, dl *download) error {
+	seeksLoss := p.isRecovery || step.restoring.OnlyLost
+	mounts := step.mountsWhere(dl.supplies, hasBackup)
+	var asked []node.Mount
+	for _, m := range mounts {
+		one := m.Mount
+		isDecided := !m.Shared && !step.isFinal // the plan of a recovery has decided about the disks of the hosts
+		if !seeksLoss || isDecided {
+			one.Measurement = volumes.Measurement{}
+		}
+		asked = append(asked, one)
+	}
+	result, err := p.inspect(ctx, step, dl, asked)
+	if err != nil {
+		return err
+	}
+
+	for _, m := range mounts {
+		switch {
+		case !slices.Contains(result.Present, m.Data):
+			m.state = workload.Empty
+		case seeksLoss:
+			m.state = stateIn(result, step.service, dl.backup, step.node.ID, m.Data)
+		default:
+			m.state = workload.Unchecked
+		}
+	}
+	return nil
+}
+
 // resumeOnlyLost continues a restore that release 1fb436d2 has limited to the lost pieces, without recording which those are.
 // The mounts that it has begun count as empty.
 func (s *Step) resumeOnlyLost() {
 	doubts := s.service.DoubtsAfter(itemOf(s.service, s.home))
-	for _, m := range s.mounts() {
+	for _, m := range s.mountsWhere(hasSource) {
 		isDoubted := slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool { return doubt.Data == m.Data })
-		if isDoubted || (s.states[m.Data].IsLost() && m.Files > 0) {
-			s.exempt = slices.DeleteFunc(s.exempt, func(d workload.Data) bool {
-				other, _ := find(s.mounts(), func(other node.Mount) bool { return other.Data == d })
-				return m.IsOnePieceWith(other.Part) && !s.model.BelongsToOthers(s.service.Service, s.node.ID, d)
-			})
+		isLost := m.state.IsLost() && m.Files > 0
+		if !isDoubted && !isLost {
+			continue
+		}
+		for _, other := range s.mounts {
+			if m.IsOnePieceWith(other.Part) && !s.model.BelongsToOthers(s.service.Service, s.node.ID, other.Data) {
+				other.isExempt = false
+			}
 		}
 	}
 }
@@ -83,7 +97,9 @@ func (p *preparation) inspect(ctx context.Context, step *Step, dl *download, mou
 		request.Mounts = append(request.Mounts, m)
 	}
 	result, err := p.call(ctx, step.node, request, func(string) {})
-	step.measured = append(step.measured, result.Measured...)
+	for _, found := range result.Measured {
+		step.mount(found.Data).measured = &found
+	}
 	return result, err
 }
 
@@ -101,51 +117,49 @@ func stateIn(result node.Result, s *inventory.Service, b *volumes.Backup, nodeID
 }
 
 // fateOf takes what the node has found last.
-func (p *preparation) fateOf(step *Step, m node.Mount, isPresent bool) workload.MountFate {
-	hasOwnDisk := m.Shared || slices.Contains(step.attached, m.Data) || (!m.ByHand && len(m.Options) > 0)
-	state, wasSeen := step.states[m.Data]
+func (p *preparation) fateOf(step *Step, m *mountPlan, hasFiles bool) workload.MountFate {
+	hasOptionsInSpec := !m.ByHand && len(m.Options) > 0
+	hasOwnDisk := m.Shared || m.isAttached || hasOptionsInSpec
+	wasSeen := m.state != ""
 	facts := workload.MountFacts{
-		State:      state,
+		State:      m.state,
 		InBackup:   !m.Uncovered,
-		IsExempt:   wasSeen && slices.Contains(step.exempt, m.Data),
+		IsExempt:   wasSeen && m.isExempt,
 		WasMissing: !hasOwnDisk && slices.Contains(step.missing, m.Data),
 		IsFinal:    step.isFinal && !m.Shared,
 	}
-	facts.KeepOld = p.keepOld || (p.replacesLost && (facts.IsFinal || state == workload.Depleted))
-	if !isPresent {
+	isKnownToBeWrong := facts.IsFinal || m.state == workload.Depleted
+	facts.KeepOld = p.keepOld || (p.replacesLost && isKnownToBeWrong)
+	if !hasFiles {
 		facts.State = workload.Empty
-	} else if !wasSeen || state == workload.Empty {
+	} else if !wasSeen || m.state == workload.Empty {
 		facts.State = workload.Unchecked
 	}
 	return workload.DecideMount(facts)
 }
 
-// spare adapts a request to the results of look. A node can only replace all present files of a request, or none.
-func (p *preparation) spare(step *Step, dl *download) error {
-	fates := make([]workload.MountFate, len(dl.request.Mounts))
-	for i, m := range dl.request.Mounts {
-		if state, wasSeen := step.states[m.Data]; wasSeen && !m.Uncovered {
-			fates[i] = p.fateOf(step, m, state != workload.Empty)
+// decide applies the results of look to the mounts of a download.
+func (p *preparation) decide(step *Step, dl *download) error {
+	seen := step.mountsWhere(dl.supplies, isRequested, func(m *mountPlan) bool { return m.state != "" })
+	dl.keepOld = p.keepOld
+	for _, m := range seen {
+		m.fate = p.fateOf(step, m, m.state != workload.Empty)
+		if m.fate == workload.Replace {
+			dl.keepOld = true
 		}
 	}
-	dl.request.KeepOld = p.keepOld || slices.Contains(fates, workload.Replace)
-	for i, m := range dl.request.Mounts {
-		if err := problemOf(fates[i], m.Data); err != nil && dl.request.KeepOld {
+
+	// With keepOld, the node replaces all files of the request. So whatever must stay has to be spared, or to refuse the step.
+	for _, m := range seen {
+		if err := problemOf(m.fate, m.Data); err != nil && dl.keepOld {
 			return err
 		}
-		if fates[i].IsSpared() || (fates[i] == workload.KeepPresent && dl.request.KeepOld) {
-			dl.request.Mounts[i].Uncovered = true
-			step.noteKept(m)
+		wouldBeReplaced := m.fate == workload.KeepPresent && dl.keepOld
+		if m.fate.IsSpared() || wouldBeReplaced {
+			m.owner = spared
 		}
 	}
 	return nil
-}
-
-func (s *Step) noteKept(m node.Mount) {
-	s.Kept = append(s.Kept, m.Data)
-	if m.Shared {
-		s.KeptShares = append(s.KeptShares, m.Data)
-	}
 }
 
 // ErrIncomplete means that a service needs data that is neither in its backup nor on the node.
@@ -181,75 +195,69 @@ func problemOf(fate workload.MountFate, d workload.Data) error {
 
 // check refuses a restore that would leave the service without some data, or would do nothing.
 func (p *preparation) check(ctx context.Context, step *Step) (problem error) {
-	var restored, blocked, elsewhere []workload.Data
-	step.Present = nil
-	step.attached = nil
-	lacksData := false
+	for _, m := range step.mounts {
+		m.isPresent = false
+		m.isAttached = false
+	}
 	for _, dl := range step.downloads {
-		if err := p.spare(step, dl); err != nil {
+		if err := p.decide(step, dl); err != nil {
 			return err
 		}
 		result, err := p.checkOnNode(ctx, step, dl)
 		if err != nil {
 			return err
 		}
-		for _, m := range dl.delegated {
-			if m.Shared {
-				elsewhere = append(elsewhere, m.Data)
-			}
-		}
-		for _, m := range dl.request.Mounts {
-			if m.Uncovered && m.ByHand { // it is kept or delegated, and the node only creates its volume
-				continue
-			}
-			isPresent := slices.Contains(result.Present, m.Data)
-			fate := p.fateOf(step, m, isPresent)
-			problem = cmp.Or(problem, problemOf(fate, m.Data))
-			switch {
-			case m.Uncovered:
-				continue
-			case fate == workload.Fill, fate == workload.Replace:
-				restored = append(restored, m.Data)
-			default:
-				blocked = append(blocked, m.Data)
-			}
-			if isPresent {
-				step.Present = append(step.Present, m.Data)
-			} else if m.Files > 0 || step.loads(m.Data) {
-				lacksData = true
-			}
+		for _, m := range step.mountsWhere(dl.supplies, ownedBy(thisStep, spared)) {
+			problem = cmp.Or(problem, p.judge(step, m, slices.Contains(result.Present, m.Data)))
 		}
 	}
-	step.isIntact = !lacksData && problem == nil
-	step.Present = slices.Concat(step.Present, step.Kept)
-	return cmp.Or(problem, step.checkBlocked(restored, blocked, elsewhere))
+	for _, m := range step.mountsWhere(ownedBy(spared)) {
+		m.isPresent = true
+	}
+
+	lacksFiles := func(m *mountPlan) bool { return !m.isPresent && (m.Files > 0 || step.loads(m.Data)) }
+	step.isIntact = problem == nil && !step.hasMount(isRequested, lacksFiles)
+	return cmp.Or(problem, step.checkBlocked())
 }
 
-// checkBlocked takes the mounts that the step restores, those whose files are in its way, and those that other steps restore.
-func (s *Step) checkBlocked(restored, blocked, elsewhere []workload.Data) error {
-	surviving := slices.Concat(s.Kept, elsewhere)
-	for _, d := range s.attached {
-		if slices.Contains(blocked, d) {
-			surviving = append(surviving, d)
-		}
+// judge notes whether the node's check has found files in a mount, and returns the problem with that.
+func (p *preparation) judge(step *Step, m *mountPlan, hasFiles bool) error {
+	if m.owner == thisStep {
+		m.isPresent = hasFiles && hasBackup(m)
+		m.fate = p.fateOf(step, m, hasFiles)
+		return problemOf(m.fate, m.Data)
 	}
-	s.keepSurvivingDatabase(surviving)
-	if d, found := find(s.Kept, s.loads); found {
+	if hasFiles || m.ByHand { // the node has yet to create a volume that was made by hand
+		return nil
+	}
+	return problemOf(workload.LacksBackup, m.Data) // the spared files have gone since the look
+}
+
+// checkBlocked refuses a step whose dump would replace files that stay, or that could restore nothing.
+func (s *Step) checkBlocked() error {
+	isRestored := func(m *mountPlan) bool { return m.fate == workload.Fill || m.fate == workload.Replace }
+	stays := func(m *mountPlan) bool { return isRequested(m) && !isRestored(m) }
+	kept := s.dataWhere(ownedBy(spared))
+	elsewhere := s.dataWhere(ownedBy(otherStep), isOnShare)
+	s.keepSurvivingDatabase(slices.Concat(kept, elsewhere, s.dataWhere(stays, isAttached)))
+
+	if d, found := find(kept, s.loads); found {
 		return fmt.Errorf("the dump would also replace %s, which has files that the restore keeps: move them elsewhere first", d)
 	}
-	doesNothing := len(restored)+len(s.attached)+len(elsewhere) == 0
-	if d, found := find(blocked, func(d workload.Data) bool { return doesNothing || s.loads(d) }); found {
-		return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
+	hasWork := s.hasMount(isRequested, isRestored) || s.hasMount(isAttached) || len(elsewhere) > 0
+	for _, d := range s.dataWhere(stays) {
+		if !hasWork || s.loads(d) {
+			return fmt.Errorf("%s is not empty, and %w", d, node.ErrHasData)
+		}
 	}
 	return nil
 }
 
 func (p *preparation) checkOnNode(ctx context.Context, step *Step, dl *download) (node.Result, error) {
-	if _, err := p.checkMounted(ctx, step.node, dl.delegated); err != nil {
+	if _, err := p.checkMounted(ctx, step.node, step.delegatedIn(dl)); err != nil {
 		return node.Result{}, err
 	}
-	request := dl.request
-	request.Op = node.Check
+	request := step.requestFor(dl, node.Check)
 	request.Password = ""
 	request.Command = nil
 	if step.Backup.Image != nil {
@@ -263,7 +271,9 @@ func (p *preparation) checkOnNode(ctx context.Context, step *Step, dl *download)
 		return result, err
 	}
 	step.paths = append(step.paths, result.Paths...)
-	step.attached = append(step.attached, result.Attached...)
+	for _, d := range result.Attached {
+		step.mount(d).isAttached = true
+	}
 	image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
 	step.startsSlowly = step.needsSlowStart(image)
 	step.ImageCautions = imageCautions(p.inventory, step.service.Service, step.Backup, image.Fingerprint)

@@ -33,7 +33,7 @@ func (l Loss) String() string {
 func (s *Step) findLosses() (all []Loss) {
 	var services []string
 	written := map[string][]workload.Data{}
-	for _, d := range s.replaces() {
+	for _, d := range s.dataWhere(isWritten, isPresent) {
 		for _, name := range s.model.OtherWritersOf(s.Service, s.place(d)) {
 			services = append(services, name)
 			written[name] = append(written[name], d)
@@ -45,9 +45,4 @@ func (s *Step) findLosses() (all []Loss) {
 		all = append(all, Loss{Service: name, Data: written[name], SparedBy: s.service.Targets(rest...)})
 	}
 	return all
-}
-
-// replaces returns the part of writes that has files.
-func (s *Step) replaces() []workload.Data {
-	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.Present, d) })
 }

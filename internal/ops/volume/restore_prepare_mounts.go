@@ -14,7 +14,7 @@ import (
 
 // The options and the specs of the services decide which mounts a restore covers. The contents of the mounts never do.
 
-// limitToMounts sets Step.LeftOut from the option Mounts.
+// limitToMounts leaves out what the option Mounts does not name.
 func (p *preparation) limitToMounts(step *Step, all []*Step) error {
 	if len(p.Mounts) == 0 || p.IntoVolume != "" || step.isNested {
 		return nil
@@ -29,8 +29,9 @@ func (p *preparation) limitToMounts(step *Step, all []*Step) error {
 		}
 		chosen = append(chosen, named...)
 	}
-	step.LeftOut = step.outside(chosen, step.data(all))
-	for _, d := range step.LeftOut {
+	step.leaveOut(step.outside(chosen, step.data(all)))
+
+	for _, d := range step.dataWhere(ownedBy(leftOut)) {
 		left, isCovered := step.Backup.Part(d)
 		splits := func(other workload.Data) bool {
 			part, _ := step.Backup.Part(other)
@@ -89,7 +90,7 @@ func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 	case step.restoring.OnlyLost:
 		return data
 	case p.isRecovery, len(p.Workers) > 0:
-		return slices.Clone(step.shared)
+		return step.dataWhere(isOnShare)
 	case p.isTrial:
 		return nil
 	}
@@ -101,7 +102,7 @@ func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 	exempt := step.outside(p.inventory.ReplacedByDefault(step.service, home, &b), data)
 	hold, _ := step.service.Hold()
 	return slices.DeleteFunc(exempt, func(d workload.Data) bool {
-		isOtherReplica := !b.Covers(d) && !slices.Contains(step.shared, d)
+		isOtherReplica := !b.Covers(d) && !step.mount(d).Shared
 		return isOtherReplica || (hold.Mounts[step.node.ID] != nil && step.isHalfRestored(d))
 	})
 }
@@ -109,11 +110,8 @@ func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 // spareSharesEverywhere keeps a share for all replicas of a service if one of them comes onto another node.
 func spareSharesEverywhere(steps []*Step) {
 	for _, step := range steps {
-		for _, d := range step.shared {
-			isExempt := func(other *Step) bool { return other.service == step.service && slices.Contains(other.exempt, d) }
-			if !isExempt(step) && slices.ContainsFunc(steps, isExempt) {
-				step.exempt = append(step.exempt, d)
-			}
+		for _, m := range step.mountsWhere(isOnShare) {
+			m.isExempt = slices.ContainsFunc(steps, func(other *Step) bool { return other.service == step.service && other.mount(m.Data).isExempt })
 		}
 	}
 }

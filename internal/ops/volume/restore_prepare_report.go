@@ -19,6 +19,14 @@ import (
 
 // This file says what a restore leaves undone, and prints the commands that would do it.
 
+// reportMounts fills the exported lists, even for a step that has failed.
+func (s *Step) reportMounts() {
+	s.Present = s.present()
+	s.Kept = s.dataWhere(ownedBy(spared))
+	s.KeptShares = s.dataWhere(ownedBy(spared), isOnShare)
+	s.LeftOut = s.dataWhere(ownedBy(leftOut))
+}
+
 // describeKept adds the facts about each mount that a prepared step leaves as it is. It fails if a service that waits for its data
 // would start without some of it.
 func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step) error {
@@ -31,7 +39,8 @@ func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step)
 		}
 		now, isMeasured := p.measure(ctx, step, dl, stored)
 		flag := "--mount " + sanitize.ShellWord(cmp.Or(step.service.Targets(d)...))
-		if lacksData && isMeasured && now.Files == 0 && slices.Contains(step.LeftOut, d) {
+		isEmpty := isMeasured && now.Files == 0
+		if lacksData && isEmpty && step.mount(d).owner == leftOut {
 			return host.Usagef("the service would start without %s, which is empty: add %s", d, flag)
 		}
 		facts := "It was not compared with the backup."
@@ -44,8 +53,8 @@ func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step)
 		}
 		step.Unrestored = append(step.Unrestored, fmt.Sprintf("The %s stays as it is. %s Only if the backup should replace it, %s.", d, facts, remedy))
 	}
-	for _, m := range step.mounts() {
-		if p.keepOld && !p.sourceOf(step, m.Data, all).backup.Covers(m.Data) {
+	for _, m := range step.mounts {
+		if p.keepOld && m.Uncovered {
 			step.Unrestored = append(step.Unrestored, fmt.Sprintf("The backup has no copy of %s.", m.Data))
 		}
 	}
@@ -54,16 +63,18 @@ func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step)
 
 // measure reports false after any error, because a mount that the restore leaves alone must not keep it from working.
 func (p *preparation) measure(ctx context.Context, step *Step, dl *download, stored volumes.Part) (now volumes.Part, isMeasured bool) {
-	isSame := func(part volumes.Part) bool { return part.Data == stored.Data }
-	if now, isMeasured = find(step.measured, isSame); isMeasured || stored.Files == 0 {
-		return now, isMeasured
+	m := step.mount(stored.Data)
+	if m.measured == nil && stored.Files > 0 {
+		result, err := p.inspect(ctx, step, dl, []node.Mount{p.mountFor(step.service, stored, m.Shared)})
+		hasFiles := m.isPresent || slices.Contains(result.Present, m.Data)
+		if err == nil && !hasFiles {
+			return volumes.Part{}, true
+		}
 	}
-	m := p.mountFor(step.service, stored, slices.Contains(step.shared, stored.Data))
-	result, err := p.inspect(ctx, step, dl, []node.Mount{m})
-	if err == nil && !slices.Contains(slices.Concat(result.Present, step.Present), stored.Data) {
-		return volumes.Part{}, true
+	if m.measured == nil {
+		return volumes.Part{}, false
 	}
-	return find(result.Measured, isSame)
+	return *m.measured, true
 }
 
 func describeAmount(p volumes.Part) string {
@@ -73,7 +84,7 @@ func describeAmount(p volumes.Part) string {
 // describeSources names the data that a step restores from another backup than its own, and the files that other services lose.
 func (p *preparation) describeSources(step *Step, all []*Step) {
 	step.Sources = map[string]string{}
-	for _, d := range slices.Concat(step.restores(), step.shared) {
+	for _, d := range slices.Concat(step.restores(), step.dataWhere(isOnShare)) {
 		if b := sourceAt(step.place(d), all); b != nil && b.Name() != step.Backup.Name() && step.Sources[d.String()] == "" {
 			step.Sources[d.String()] = b.Name()
 			step.Superseded = append(step.Superseded, fmt.Sprintf("The backup of %s is the one that %s made for %s at %s.",
@@ -127,7 +138,7 @@ func (p *preparation) describeSuspect(step *Step) {
 		return
 	}
 	isSkipped := func(c volumes.DataCopy) bool { return !c.Shared || len(step.Skipped.DoubtsAbout(c.Data)) > 0 }
-	if len(step.LeftOut) > 0 && !slices.ContainsFunc(copies, isSkipped) {
+	if step.hasMount(ownedBy(leftOut)) && !slices.ContainsFunc(copies, isSkipped) {
 		step.Skipped = nil
 		return
 	}
@@ -142,7 +153,7 @@ func (p *preparation) findKeptDoubts(step *Step) {
 	if it == nil || len(step.unrestored()) == 0 {
 		return
 	}
-	step.doubts = s.DoubtsAfter(it, slices.Concat(step.restores(), step.placed)...)
+	step.doubts = s.DoubtsAfter(it, slices.Concat(step.restores(), step.dataWhere(isPlaced))...)
 	if len(step.doubts) == 0 {
 		return
 	}

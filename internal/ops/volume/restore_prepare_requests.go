@@ -23,9 +23,7 @@ func checkService(step *Step) error {
 		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
 			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
 	}
-	isFilled := func(d workload.Data) bool {
-		return slices.ContainsFunc(step.downloads, func(dl *download) bool { return dl.covers(d) })
-	}
+	isFilled := func(d workload.Data) bool { return isRequested(step.mount(d)) }
 	switch {
 	case s.Job:
 		return errors.New("a job cannot be held, so its data must be restored by hand")
@@ -49,7 +47,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		wanted = s.Policy.Choose(wanted)
 	}
 	step.downloads = []*download{{backup: b, names: step.names}}
-	step.keepSurvivingDatabase(step.LeftOut)
+	step.keepSurvivingDatabase(step.dataWhere(ownedBy(leftOut)))
 	for _, d := range step.withoutLeftOut(step.data(all)) {
 		source := p.sourceOf(step, d, all)
 		from := source.backup
@@ -63,11 +61,17 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 			dl = source
 			step.downloads = append(step.downloads, dl)
 		}
-		m := p.mountFor(s, part, slices.Contains(step.shared, d))
+		m := step.mount(d)
+		m.Mount = p.mountFor(s, part, m.Shared)
 		m.Uncovered = !covered
-		dl.request.Mounts = append(dl.request.Mounts, m)
+		m.source = dl
+		m.owner = thisStep
 		step.Copies = step.Copies || (covered && !m.Shared && !slices.Contains(itemOf(s, step.home).Data, d))
 	}
+	slices.SortStableFunc(step.mounts, func(a, b *mountPlan) int { // tokens have them in this order
+		return slices.Index(step.downloads, a.source) - slices.Index(step.downloads, b.source)
+	})
+
 	if err := checkService(step); err != nil {
 		return err
 	}
@@ -75,7 +79,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		if err := p.setSource(ctx, step, dl); err != nil {
 			return err
 		}
-		if err := dl.addOptions(); err != nil {
+		if err := step.addOptions(dl); err != nil {
 			return err
 		}
 	}
@@ -110,7 +114,7 @@ func (s *Step) data(all []*Step) []workload.Data {
 
 // sourceOf returns an empty download for the backup of the node on which a replica has last used its data.
 func (p *preparation) sourceOf(step *Step, d workload.Data, all []*Step) *download {
-	if step.names == nil && slices.Contains(step.shared, d) {
+	if step.names == nil && step.mount(d).Shared {
 		return p.sharedSource(step, d)
 	}
 	usedUntil := func(b *volumes.Backup) time.Time {

@@ -76,6 +76,9 @@ type Step struct {
 	// isQuiet reports whether routine progress is left out at the moment. It may be nil.
 	isQuiet func() bool
 
+	// mounts has a record for all data of the home and of the backup. Decisions read these, and not the exported lists.
+	mounts []*mountPlan
+
 	stepPreparation
 	stepExecution
 
@@ -86,15 +89,8 @@ type Step struct {
 // stepPreparation is what a preparation has found and decided about a step.
 type stepPreparation struct {
 	downloads []*download // the first is from Backup
-	// shared is the data that is on a share. exempt is the result of findExempt.
-	shared, exempt []workload.Data
-	// states is the result of look, and may be nil. measured describes the present files.
-	states   map[workload.Data]workload.DataState
-	measured []volumes.Part
 	// paths are node.Result.Paths.
 	paths []string
-	// attached is the part of Present that is on the surviving disk of a volume that was created by hand.
-	attached []workload.Data
 	// isIntact means that no mount is empty for which the backup has data.
 	isIntact bool
 
@@ -118,8 +114,6 @@ type stepPreparation struct {
 // stepExecution is how far an execution has come with a step.
 type stepExecution struct {
 	label string // of the hold, for nodes
-	// placed is the data that the node has confirmed to be in place.
-	placed []workload.Data
 	// untouched means that the step has begun, but has not changed any data. canceled means that
 	// the service may run on its old data again.
 	untouched, canceled bool
@@ -138,7 +132,7 @@ func (s *Step) String() string {
 		target = describeTarget(s.service)
 	}
 	text := fmt.Sprintf("%s on %s gets %s.", strings.ToUpper(target[:1])+target[1:], s.Hostname, s.source())
-	if s.Done && len(s.Present) > 0 && len(s.placed)+len(s.restores()) == 0 {
+	if s.Done && s.hasOnlyKept() && len(s.restores()) == 0 {
 		text = fmt.Sprintf("Kept the data of %s on %s, and restored nothing of %s.", target, s.Hostname, s.source())
 	} else if s.Done {
 		text = fmt.Sprintf("Restored %s on %s from %s.", target, s.Hostname, s.source())
@@ -151,6 +145,9 @@ func (s *Step) String() string {
 	}
 	return strings.Join(slices.Concat([]string{text}, s.Superseded, cautions(s.Backup, s.Skipped, s.SkippedCommand), s.ImageCautions, s.Warnings), " ")
 }
+
+// hasOnlyKept reports whether the node had files, and has put none in place.
+func (s *Step) hasOnlyKept() bool { return s.hasMount(isPresent) && !s.hasMount(isPlaced) }
 
 // Redeployed returns the services that the steps hold, and whose last deployment has changed their image. Swarm keeps only one
 // previous spec, so they cannot be rolled back afterwards.

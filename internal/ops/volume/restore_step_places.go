@@ -3,7 +3,6 @@ package volume
 import (
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -14,32 +13,7 @@ func (s *Step) loads(d workload.Data) bool {
 }
 
 func (s *Step) withoutLeftOut(data []workload.Data) []workload.Data {
-	return slices.DeleteFunc(slices.Clone(data), func(d workload.Data) bool { return slices.Contains(s.LeftOut, d) })
-}
-
-// mounts returns the mounts of all requests, and those that other steps fill.
-func (s *Step) mounts() (all []node.Mount) {
-	for _, dl := range s.downloads {
-		all = slices.Concat(all, dl.request.Mounts, dl.delegated)
-	}
-	return all
-}
-
-// unrestored returns the data of a prepared step that stays as it is.
-func (s *Step) unrestored() []workload.Data {
-	written := s.writes()
-	return slices.DeleteFunc(slices.Concat(s.Present, s.LeftOut), func(d workload.Data) bool { return slices.Contains(written, d) })
-}
-
-// restores returns the data that a prepared step fills or replaces, also through other steps.
-func (s *Step) restores() []workload.Data {
-	all := s.writes()
-	for _, dl := range s.downloads {
-		for _, m := range dl.delegated {
-			all = append(all, m.Data)
-		}
-	}
-	return all
+	return slices.DeleteFunc(slices.Clone(data), func(d workload.Data) bool { return s.mount(d).owner == leftOut })
 }
 
 // chosenTargets returns the value for workload.Hold.Mounts.
@@ -53,8 +27,8 @@ func (s *Step) chosenTargets() []string {
 // copiesOf returns the copies with which the step fills this data.
 func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
 	for _, d := range data {
-		if dl, found := find(s.downloads, func(dl *download) bool { return dl.covers(d) }); found {
-			all = append(all, dl.backup.CopyOf(d))
+		if m := s.mount(d); isRequested(m) {
+			all = append(all, m.source.backup.CopyOf(d))
 		} else if s.Backup.Covers(d) { // an earlier run has restored it
 			all = append(all, s.Backup.CopyOf(d))
 		}
@@ -63,23 +37,12 @@ func (s *Step) copiesOf(data []workload.Data) (all []volumes.DataCopy) {
 }
 
 // neighbors returns the steps that could fill a mount of s.
-func (s *Step) neighbors(m node.Mount, all []*Step) []*Step {
+func (s *Step) neighbors(m *mountPlan, all []*Step) []*Step {
 	return slices.DeleteFunc(slices.Clone(all), func(other *Step) bool { return other.node.ID != s.node.ID && !m.Shared })
 }
 
 // hasFound reports whether the node had existing data in a place, or in a path above it.
-func (s *Step) hasFound(at workload.Place) bool { return s.places(s.Present...).Contain(at) }
-
-func splitMounts(all []node.Mount, matches func(node.Mount) bool) (others, matching []node.Mount) {
-	for _, m := range all {
-		if matches(m) {
-			matching = append(matching, m)
-		} else {
-			others = append(others, m)
-		}
-	}
-	return others, matching
-}
+func (s *Step) hasFound(at workload.Place) bool { return s.places(s.present()...).Contain(at) }
 
 // places resolves data of the step on its node.
 func (s *Step) places(data ...workload.Data) workload.Places {
@@ -91,25 +54,13 @@ func (s *Step) place(d workload.Data) workload.Place { return s.model.PlaceOf(s.
 // parts returns the data that the step has a backup for, or that an earlier run has restored.
 func (s *Step) parts() []workload.Data {
 	if s.downloads == nil && s.Done {
-		return slices.Clone(s.placed)
+		return s.dataWhere(isPlaced)
 	}
-	all := slices.Concat(s.sharedWrites(), s.Kept)
+	all := slices.Concat(s.sharedWrites(), s.dataWhere(ownedBy(spared)))
 	for _, p := range s.Backup.Parts {
 		all = append(all, p.Data)
 	}
 	return s.withoutLeftOut(all)
-}
-
-// writes returns the data that the step fills or replaces.
-func (s *Step) writes() (all []workload.Data) {
-	for _, dl := range s.downloads {
-		for _, m := range dl.request.Mounts {
-			if !m.Uncovered && (dl.request.KeepOld || !slices.Contains(s.Present, m.Data)) {
-				all = append(all, m.Data)
-			}
-		}
-	}
-	return all
 }
 
 // concerns reports whether any of these places belongs to the step, even if it keeps their files.
@@ -149,14 +100,4 @@ func (s *Step) disturbsMount(used workload.Place, writes bool) (all []workload.D
 	return all
 }
 
-// standsFor reports whether the step restores all data of another home, because that data is on shares.
-func (s *Step) standsFor(home workload.Home) bool {
-	return !slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !slices.Contains(s.home.Data, d) || !slices.Contains(s.shared, d) })
-}
-
-func (s *Step) hasShares() bool { return len(s.shared) > 0 }
-
-// sharedWrites returns the part of writes that other nodes see.
-func (s *Step) sharedWrites() []workload.Data {
-	return slices.DeleteFunc(s.writes(), func(d workload.Data) bool { return !slices.Contains(s.shared, d) })
-}
+func (s *Step) hasShares() bool { return s.hasMount(isOnShare) }

@@ -150,11 +150,9 @@ func (v *restoreView) model() *workload.Model {
 	return v.inventory.Model.WithPolicy(policy)
 }
 
-// findShared returns the data of a step that is on a share. That depends on its destination, and not on its backup.
-func (v *restoreView) findShared(step *Step, more []workload.Data) []workload.Data {
-	return slices.DeleteFunc(slices.Concat(step.home.Data, step.parts(), more), func(d workload.Data) bool {
-		return v.isTrial || !v.inventory.Model.IsShared(step.Service, d)
-	})
+// isShared reports whether data of a step is on a share. That depends on its destination, and not on its backup.
+func (v *restoreView) isShared(step *Step, d workload.Data) bool {
+	return !v.isTrial && v.inventory.Model.IsShared(step.Service, d)
 }
 
 // sharedSource returns the copy of shared data that the options choose.
@@ -176,7 +174,7 @@ func (v *restoreView) sharedSource(step *Step, d workload.Data) *download {
 
 // checkMounted fails if a node lacks the share of one of the mounts, which another node fills. It returns those with files.
 func (v *restoreView) checkMounted(ctx context.Context, n workload.Node, mounts []node.Mount) (present []workload.Data, err error) {
-	_, shared := splitMounts(mounts, func(m node.Mount) bool { return m.Shared })
+	shared := slices.DeleteFunc(slices.Clone(mounts), func(m node.Mount) bool { return !m.Shared })
 	if len(shared) == 0 {
 		return nil, nil
 	}

@@ -24,11 +24,10 @@ func (j *job) noteOptions(b *volumes.Backup, c node.Copy) {
 }
 
 // addOptions gives the recorded options to the mounts that have none. The request must have its password.
-func (dl *download) addOptions() (err error) {
-	for i := range dl.request.Mounts {
-		m := &dl.request.Mounts[i]
+func (s *Step) addOptions(dl *download) (err error) {
+	for _, m := range s.mountsWhere(dl.supplies, hasBackup) {
 		recorded, found := dl.backup.VolumeOptions[m.Source]
-		if !found || m.Uncovered || len(m.Options) > 0 {
+		if !found || len(m.Options) > 0 {
 			continue
 		}
 		m.ByHand = true

@@ -159,7 +159,7 @@ type Mount struct {
 	Options map[string]string `json:"options,omitempty"`
 	// ByHand means that the options come from the backup, because the service's spec has none.
 	ByHand bool `json:"by_hand,omitempty"`
-	// Uncovered means that the backup does not have this mount. Only Check looks at it.
+	// Uncovered means that the request restores nothing into this mount. Check still reports whether it has files.
 	Uncovered bool `json:"uncovered,omitempty"`
 }
 
