@@ -211,18 +211,27 @@ func (m *model) restoreAfterWrites(service string) {
 	}
 }
 
+func (m *model) omitRecovery(reason string) {
+	m.Log("no recovery, because " + reason)
+	m.lacksRecovery = true
+}
+
 func (m *model) checkRecovery() {
 	services := slices.DeleteFunc(slices.Clone(m.names), func(name string) bool {
 		return !slices.ContainsFunc(m.spec(name).Mounts, func(mount workload.Mount) bool { return m.isWanted(use{name, dataOf(mount, 1)}) })
 	})
-	if m.Failed() || len(services) == 0 {
+	if m.Failed() {
+		return
+	}
+	if len(services) == 0 {
+		m.omitRecovery("all data is excluded")
 		return
 	}
 	if m.hasLostObject {
 		m.accept(services...) // to find the damage
 	}
 	if !m.accept(services...) {
-		m.Log("no recovery, because a backup has failed")
+		m.omitRecovery("a backup has failed")
 		return
 	}
 	want, mapping := m.seen(services...), m.pickHosts()

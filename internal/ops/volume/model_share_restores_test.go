@@ -139,32 +139,41 @@ func (m *shareModel) mayFail(c restoreCall, err error, candidates []trueCopy) bo
 	return !c.At.IsZero() && slices.ContainsFunc(m.locations(c.service, modelNodes[0]), hasExpired)
 }
 
-// covered returns what a command must replace, and with which copy. The steps supply only the nodes and the names of the backups.
+// covered returns what a command must replace, and with which copy. The spec decides that. The steps supply only the nodes of
+// local data and the names of the backups.
 func (m *shareModel) covered(c restoreCall, steps []*Step, before map[location]files) map[location]trueCopy {
 	all := map[location]trueCopy{}
-	lacking := map[location]string{}
 	movesData := m.hasLocalData(c.service) && slices.ContainsFunc(steps, func(s *Step) bool { return s.Backup.NodeID != s.Hostname })
-	for _, step := range steps {
-		for _, mount := range m.spec(c.service).Mounts {
-			d := dataOf(mount, 1)
-			at := m.locate(d, step.Hostname)
+	for _, mount := range m.spec(c.service).Mounts {
+		d := dataOf(mount, 1)
+		for at, names := range m.namedSources(d, steps) {
 			if !m.covers(c, mount, len(before[at]) == 0, movesData && !at.isLocal) {
 				continue
 			}
-			name := cmp.Or(step.Sources[d.String()], step.Backup.Name())
-			if source := m.copyIn(name, at.name); source.backup != nil {
-				all[at] = source
-			} else {
-				lacking[at] = name
+			for _, name := range names { // one step is enough for a share
+				if source := m.copyIn(name, at.name); source.backup != nil {
+					all[at] = source
+				}
+			}
+			if all[at].backup == nil {
+				m.Errorf("choice: `%s` covers %s, but names no backup that has it: %v", c.line, at.name, names)
 			}
 		}
 	}
-	for at, name := range lacking {
-		if all[at].backup == nil { // one step is enough for a share
-			m.Errorf("choice: `%s` covers %s, but names %s, which lacks it", c.line, at.name, name)
-		}
-	}
 	return all
+}
+
+// namedSources returns the backups that the steps name for each location of some data. It has a location even without a step.
+func (m *shareModel) namedSources(d workload.Data, steps []*Step) map[location][]string {
+	if len(steps) == 0 {
+		return map[location][]string{m.locate(d, modelNodes[0]): nil}
+	}
+	names := map[location][]string{}
+	for _, step := range steps {
+		at := m.locate(d, step.Hostname)
+		names[at] = append(names[at], cmp.Or(step.Sources[d.String()], step.Backup.Name()))
+	}
+	return names
 }
 
 func (m *shareModel) covers(c restoreCall, mount workload.Mount, isEmpty, isShareAfterMove bool) bool {

@@ -87,6 +87,7 @@ func (m *shareModel) checkAdviceConverges() {
 	m.followAdvice()
 	m.wantAllReleased()
 	m.checkNewestData("after all advice")
+	clear(m.mayBeDoubted)
 }
 
 func (m *shareModel) followAdvice() {

@@ -45,6 +45,8 @@ type shareModel struct {
 	// doubtedBy has the last service with a suspect copy since then. isEmptied is true if an inbox has been emptied since then.
 	doubtedBy map[location]string
 	isEmptied map[location]bool
+	// mayBeDoubted has the names of the locations in which a backup has met a loss since the advice last converged.
+	mayBeDoubted map[string]bool
 	// hint is the remedy that the last backup has printed.
 	hint string
 }
@@ -77,7 +79,7 @@ func (c trueCopy) isLost() bool { return c.version == 0 && c.name != inboxLocati
 func newShareModel(t *testing.T, seed uint64) *shareModel {
 	m := &shareModel{
 		model: newModel(t, seed), saved: map[string]int{}, savedAs: map[workload.Data]int{}, savedBy: map[string]int{},
-		current: map[string]string{}, doubtedBy: map[location]string{}, isEmptied: map[location]bool{},
+		current: map[string]string{}, doubtedBy: map[location]string{}, isEmptied: map[location]bool{}, mayBeDoubted: map[string]bool{},
 	}
 	m.dir = m.sharedDirectory()
 	m.empty(m.dir)
@@ -317,10 +319,11 @@ func (m *shareModel) backUpPieces(o BackupOptions) {
 	m.runEnds = append(m.runEnds, time.Now())
 	moved, _ := errors.AsType[SuspectError](err)
 	m.hint = moved.Remedy
+	outcomes = slices.DeleteFunc(outcomes, func(one *Outcome) bool { return one.Backup == nil })
 	for _, one := range outcomes {
-		if one.Backup == nil {
-			continue
-		}
+		m.noteLosses(one.Backup)
+	}
+	for _, one := range outcomes {
 		for _, p := range one.Backup.Parts {
 			m.noteCopy(one.Backup, p)
 		}
@@ -328,9 +331,42 @@ func (m *shareModel) backUpPieces(o BackupOptions) {
 	m.checkLastGoodCopies()
 }
 
+func (m *shareModel) noteLosses(b *volumes.Backup) {
+	for _, at := range m.locations(b.Service, b.NodeID) {
+		hasEarlierCopy := m.current[at.name] != ""
+		if hasEarlierCopy && (m.hasLoss(at) || m.isEmptied[at]) {
+			m.mayBeDoubted[at.name] = true
+		}
+	}
+}
+
+// isGoodCopy returns the record's verdict only if the history allows both, as for data that was lost and has been restored.
+func (m *shareModel) isGoodCopy(c trueCopy, recorded bool) bool {
+	piece := []location{c.location}
+	if c.isLocal { // it counts only in a record without any doubt
+		piece = m.locations(c.backup.Service, c.backup.NodeID)
+	}
+	isLeftover := m.current[c.name] != c.dir && m.isOutdated(c.location)
+	switch {
+	case !c.isIdle && (c.isLost() || isLeftover):
+		return false
+	case !slices.ContainsFunc(piece, func(at location) bool { return m.mayBeDoubted[at.name] }):
+		return true
+	}
+	return recorded
+}
+
 func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
 	at := m.locate(p.Data, b.NodeID)
-	c := trueCopy{at, b, m.filesIn(at.dir), versionIn(at.dir), b.HasGood(p.Data), p.Idle}
+	c := trueCopy{location: at, backup: b, files: m.filesIn(at.dir), version: versionIn(at.dir)}
+	c.isIdle = !slices.ContainsFunc(m.running(b.Service), func(t workload.Task) bool { return t.NodeID == b.NodeID })
+	c.isGood = m.isGoodCopy(c, b.HasGood(p.Data))
+	if p.Idle != c.isIdle {
+		m.Errorf("usage: %s in %s has idle=%t, want %t", p.Data, b.Name(), p.Idle, c.isIdle)
+	}
+	if b.HasGood(p.Data) != c.isGood {
+		m.Errorf("doubt: %s in %s has the doubts %q, want good=%t", p.Data, b.Name(), b.Suspect, c.isGood)
+	}
 	m.copies = append(m.copies, c)
 	m.Logf("  %s has version %d of %s (good: %t)", b.Name(), c.version, c.name, c.isGood)
 	if !c.isComplete() && b.Service != m.excluder {
@@ -341,9 +377,6 @@ func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
 			m.doubtedBy[at] = b.Service
 		}
 		return
-	}
-	if c.isLost() && !c.isIdle {
-		m.Errorf("doubt: %s is lost, but its backup %s is good", p.Data, b.Name())
 	}
 	if !c.isIdle {
 		m.noteCurrent(at)

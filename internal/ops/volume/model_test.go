@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -22,7 +23,7 @@ var (
 // modelSeeds cover the events, and fail with the reverts in internal/dev/README.md. regressionSeeds have found a bug.
 var (
 	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 37, 1009, 1035}
-	regressionSeeds = []uint64{1, 13, 1005, 1013, 1093}
+	regressionSeeds = []uint64{1, 13, 1005, 1013, 1063, 1093}
 )
 
 // TestModel runs random layouts of mounts and images through random histories. Its oracle knows the true bytes, where each
@@ -44,18 +45,33 @@ func TestModel(t *testing.T) {
 			seeds = append(seeds, *firstSeed+i)
 		}
 	}
+	var local, omitted atomic.Int64
 	tests := map[string]func(*testing.T){}
 	for _, seed := range seeds {
 		tests[fmt.Sprint(seed)] = func(t *testing.T) {
 			t.Logf("to repeat: go test ./internal/ops/volume -run TestModel -seed %d -seeds 1 -v", seed)
 			if seed >= firstShareSeed {
 				newShareModel(t, seed).run()
-			} else {
-				newModel(t, seed).run()
+				return
+			}
+			m := newModel(t, seed)
+			m.run()
+			local.Add(1)
+			if m.lacksRecovery {
+				omitted.Add(1)
 			}
 		}
 	}
 	concurrently(t, tests)
+	checkOmitted(t, omitted.Load(), local.Load())
+}
+
+// checkOmitted keeps a fault that makes backups fail from turning off the final recovery unnoticed.
+func checkOmitted(t *testing.T, omitted, seeds int64) {
+	t.Logf("%d of %d seeds without a share have omitted the final recovery", omitted, seeds)
+	if limit := max(2, seeds/4); omitted > limit {
+		t.Errorf("at most %d seeds may omit the final recovery", limit)
+	}
 }
 
 // use is data of a service, on whichever node.
@@ -96,6 +112,8 @@ type model struct {
 	hasLostObject, everLostObject bool
 	// isCopyNewer means that a copy of the swarm has made backups since the last complete run.
 	isCopyNewer bool
+	// lacksRecovery means that checkRecovery had nothing to compare.
+	lacksRecovery bool
 }
 
 func newModel(t *testing.T, seed uint64) *model {
