@@ -201,9 +201,12 @@ func (m *model) restoreAfterWrites(service string) {
 	want := m.seen(service)
 	m.writeAll()
 	written := m.seen(service)
-	if _, err := m.restore(service, RestoreOptions{KeepOld: true}); err != nil {
+	replaced := m.scopeOf(service)
+	if plan, _, err := m.planAndRestore(service, RestoreOptions{KeepOld: true}); err != nil {
 		m.Logf("restore: %v", err)
 		want = written
+	} else {
+		m.checkReportedLosses(replaced, plan)
 	}
 	m.track()
 	if diff := cmp.Diff(want, m.seen(service)); diff != "" {

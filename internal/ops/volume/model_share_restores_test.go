@@ -77,7 +77,7 @@ func (m *shareModel) runRestore(c restoreCall) []*Step {
 	m.hint = "" // the operator does not follow it a second time
 	before := m.allFiles()
 	candidates := m.candidatesFor(c)
-	steps, err := m.restore(c.service, c.RestoreOptions)
+	plan, steps, err := m.planAndRestore(c.service, c.RestoreOptions)
 	m.Logf("restore: %v: %v", steps, err)
 	if err != nil && !m.mayFail(c, err, candidates) {
 		m.Errorf("exit code: `%s` has failed: %v", c.line, err)
@@ -88,6 +88,7 @@ func (m *shareModel) runRestore(c restoreCall) []*Step {
 	}
 	kept := maps.Clone(before)
 	covered := m.covered(c, steps, before)
+	m.checkReportedLosses(m.coveredScope(c.service, covered, before), plan)
 	for at, source := range covered {
 		delete(kept, at)
 		m.checkChoice(c, source, candidates)

@@ -252,8 +252,8 @@ func (m *shareModel) inUse(service string) []location {
 	return m.locations(service, tasks[0].NodeID)
 }
 
-func (m *shareModel) filesIn(dir string) files {
-	return m.filesAt(place{data: workload.Data{Kind: workload.Bind, Source: dir}})
+func (w *world) filesIn(dir string) files {
+	return w.filesAt(place{data: workload.Data{Kind: workload.Bind, Source: dir}})
 }
 
 func (m *shareModel) eachWritable(visit func(location)) {

@@ -21,9 +21,11 @@ var (
 )
 
 // modelSeeds cover the events, and fail with the reverts in internal/dev/README.md. regressionSeeds have found a bug.
+// Of these seeds, only holdSeeds get a holdCase.
 var (
 	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 37, 1009, 1035}
 	regressionSeeds = []uint64{1, 13, 1005, 1013, 1063, 1093}
+	holdSeeds       = []uint64{2, 5}
 )
 
 // TestModel runs random layouts of mounts and images through random histories. Its oracle knows the true bytes, where each
@@ -36,7 +38,7 @@ var (
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
-// each task has its own data, also on a host with another name and ID. A shareModel has histories and rules of its own.
+// each task has its own data, also on a host with another name and ID. A shareModel and a holdModel have rules of their own.
 func TestModel(t *testing.T) {
 	seeds := slices.Concat(modelSeeds, regressionSeeds)
 	if *seedCount > 0 {
@@ -48,6 +50,9 @@ func TestModel(t *testing.T) {
 	var local, omitted atomic.Int64
 	tests := map[string]func(*testing.T){}
 	for _, seed := range seeds {
+		if *seedCount > 0 || slices.Contains(holdSeeds, seed) {
+			tests[fmt.Sprint(seed, "-holds")] = randomHoldCase(seed).run
+		}
 		tests[fmt.Sprint(seed)] = func(t *testing.T) {
 			t.Logf("to repeat: go test ./internal/ops/volume -run TestModel -seed %d -seeds 1 -v", seed)
 			if seed >= firstShareSeed {

@@ -53,6 +53,8 @@ type world struct {
 	problems []recovery.Problem
 	// onStep, if set, is called while a node waits at a step.
 	onStep func(string)
+	// exits has the services whose tasks do not keep running.
+	exits map[string]taskExit
 }
 
 func newWorld(t *testing.T, nodes ...string) *world {
@@ -72,8 +74,12 @@ func newWorld(t *testing.T, nodes ...string) *world {
 func (w *world) Workloads(context.Context) (workload.Swarm, error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
+	w.applyExits()
 	s := workload.Swarm{Nodes: slices.Clone(w.state.Nodes), Services: slices.Clone(w.state.Services), Tasks: slices.Clone(w.state.Tasks), Policy: w.state.Policy}
 	s.Lineage = w.state.Lineage
+	if len(w.exits) > 0 {
+		s.Read = time.Now()
+	}
 	for i := range s.Nodes {
 		s.Nodes[i].Labels = maps.Clone(s.Nodes[i].Labels)
 	}
@@ -141,7 +147,8 @@ func (w *world) change(edit func()) {
 	var tasks []workload.Task
 	for _, t := range w.state.Tasks {
 		s, _ := find(w.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
-		if t.State != "running" || t.Slot > s.Replicas || !fits(s, t.NodeID) || t.Restarts != s.Restarts {
+		stays := fillsSlot(t) && t.Slot <= s.Replicas && fits(s, t.NodeID) && t.Restarts == s.Restarts
+		if !stays && !w.hasExited(t) {
 			t.State, t.Desired = "shutdown", "shutdown"
 			if t.NodeID != "" {
 				w.nodes[t.NodeID].Stop(t.ID)
@@ -153,7 +160,7 @@ func (w *world) change(edit func()) {
 	}
 	for _, s := range w.state.Services {
 		for slot := 1; slot <= s.Replicas; slot++ {
-			if !slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Slot == slot && t.State == "running" }) {
+			if !slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Slot == slot && fillsSlot(t) }) {
 				id, _ := find(append([]string{w.preferred}, slices.Sorted(maps.Keys(w.nodes))...), func(id string) bool {
 					return fits(s, id) && hasRoom(s, id, tasks)
 				})
@@ -162,16 +169,21 @@ func (w *world) change(edit func()) {
 		}
 	}
 	w.state.Tasks = tasks
+	w.applyExits()
 }
 
 func hasRoom(s workload.Service, nodeID string, tasks []workload.Task) bool {
-	there := slices.DeleteFunc(slices.Clone(tasks), func(t workload.Task) bool { return t.ServiceID != s.ID || t.NodeID != nodeID || t.State != "running" })
+	there := slices.DeleteFunc(slices.Clone(tasks), func(t workload.Task) bool { return t.ServiceID != s.ID || t.NodeID != nodeID || !fillsSlot(t) })
 	return s.MaxPerNode == 0 || len(there) < s.MaxPerNode
 }
 
-func (w *world) startTask(s workload.Service, slot int, nodeID string) workload.Task {
+func newTask(s workload.Service, slot int, nodeID string) workload.Task {
 	now := time.Now()
-	t := workload.Task{ID: fmt.Sprint(s.Name, ".", slot, ".", now.UnixNano()), ServiceID: s.ID, Slot: slot, NodeID: nodeID, State: "pending", Desired: "running", Created: now, Restarts: s.Restarts}
+	return workload.Task{ID: fmt.Sprint(s.Name, ".", slot, ".", now.UnixNano()), ServiceID: s.ID, Slot: slot, NodeID: nodeID, State: "pending", Desired: "running", Created: now, Restarts: s.Restarts}
+}
+
+func (w *world) startTask(s workload.Service, slot int, nodeID string) workload.Task {
+	t := newTask(s, slot, nodeID)
 	if nodeID == "" {
 		return t
 	}
@@ -324,12 +336,19 @@ func (w *world) restoreOptions(o RestoreOptions) RestoreOptions {
 
 // restore confirms the restore if it asks for that.
 func (w *world) restore(service string, o RestoreOptions) ([]*Step, error) {
-	steps, err := w.open().newManualRestore(w.Context(), w.restoreOptions(o)).restore(w.Context(), service)
+	_, steps, err := w.planAndRestore(service, o)
+	return steps, err
+}
+
+// planAndRestore also returns the steps that were confirmed. They are the result if no confirmation was needed.
+func (w *world) planAndRestore(service string, o RestoreOptions) (plan, steps []*Step, err error) {
+	plan, err = w.open().newManualRestore(w.Context(), w.restoreOptions(o)).restore(w.Context(), service)
 	if unconfirmed, ok := errors.AsType[UnconfirmedError](err); ok && o.Token == "" {
 		o.Token = unconfirmed.Token
-		return w.restore(service, o)
+		steps, err = w.restore(service, o)
+		return plan, steps, err
 	}
-	return steps, err
+	return plan, plan, err
 }
 
 func (w *world) mustRestore(service string, o RestoreOptions) *Step {
