@@ -25,7 +25,7 @@ var (
 var (
 	modelSeeds      = []uint64{2, 5, 7, 15, 18, 21, 37, 1009, 1035}
 	regressionSeeds = []uint64{1, 13, 1005, 1013, 1063, 1093}
-	holdSeeds       = []uint64{2, 5}
+	holdSeeds       = []uint64{15, 18}
 )
 
 // TestModel runs random layouts of mounts and images through random histories. Its oracle knows the true bytes, where each
