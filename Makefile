@@ -23,7 +23,7 @@ export CGO_ENABLED = 0
 # Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo unit test race e2e guest lint api matrix soak fuzz bench pgo setup clean
+.PHONY: build packages demo unit test race e2e guest lint api suite matrix matrix-only soak fuzz bench pgo setup clean
 
 # grpcnotrace leaves out gRPC's debug pages, which swarmdr does not serve.
 build:
@@ -46,7 +46,7 @@ $(NFPM):
 demo: build
 	@docs/demo.sh $(BIN)
 
-# For make unit and make e2e: ONLY selects tests by a regular expression, and IN selects packages.
+# For make unit, e2e and matrix: ONLY selects tests by a regular expression, and IN selects packages.
 ONLY ?= .
 IN   ?= ./...
 ALL_PACKAGES = $(filter ./...,$(IN))
@@ -71,16 +71,19 @@ race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
+# The runner of make e2e and make matrix skips the tests that have passed on this tree. With SINCE=COMMIT, it also
+# counts the results from that commit on. With AGAIN=1, it counts no earlier result.
+RESULTS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/swarmdr/results
+SUITE    = exec $(BIN)/suite -go $(GO) -results '$(RESULTS)' -run '$(ONLY)' $(if $(SINCE),-since '$(SINCE)') $(if $(AGAIN),-again)
+suite:
+	$(GO) build -buildvcs=false -o $(BIN)/suite ./internal/dev/suite
+
 # Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
 # Then the quick tests that use restic run again, with a current restic in place of Debian's, even after a failure.
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
-e2e: build setup $(NFPM)
-	code=0; \
-	$(RUN) SWARMDR_TIER=e2e testfixtures/test.sh $(GO) test -vet=off -p 2 -parallel 4 -timeout 120m -run '$(ONLY)' $(IN) || code=$$?; \
-	if [ -n "$(ALL_PACKAGES)" ]; then \
-		$(RUN) PATH=$(SERVERS):$$PATH $(GO) test -vet=off -p 2 -parallel 3 -timeout 60m -run '$(ONLY)' $(WITH_RESTIC) || code=$$?; \
-	fi; \
-	exit $$code
+e2e: build suite setup $(NFPM)
+	$(RUN) SWARMDR_TIER=e2e $(SUITE) -p 2 -parallel 4 -timeout 120m \
+		$(if $(ALL_PACKAGES),-restic-dir $(SERVERS) -restic-packages '$(WITH_RESTIC)') $(IN)
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
 # data and a store on NFS and SMB, and requests through the routing mesh after two recoveries.
@@ -95,8 +98,14 @@ guest: build
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.
-matrix: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -p 1 -parallel 1 -timeout 600m -v ./internal/dev/e2e/... ./internal/dev/packaging
+MATRIX = $(if $(ALL_PACKAGES),./internal/dev/e2e/... ./internal/dev/packaging,$(IN))
+matrix: build suite setup $(NFPM)
+	$(RUN) SWARMDR_TIER=matrix $(SUITE) -p 1 -parallel 1 -timeout 600m $(MATRIX)
+
+# The top-level tests that only make matrix has, each on one Docker Engine version.
+matrix-only: ONLY = ^($(shell grep -rh -B1 'tier.Need(t, tier.Matrix)' internal/dev/e2e | sed -En 's/^func (Test\w+).*/\1/p' | paste -sd '|'))$$
+matrix-only: suite setup
+	$(RUN) SWARMDR_TIER=matrix SWARMDR_ONE_CASE=1 $(SUITE) -p 1 -parallel 2 -timeout 600m $(MATRIX)
 
 soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/docker/lab/task"
 )
@@ -58,7 +59,7 @@ func (f *Fixture) DeployApplication(manager, home string, services ...string) *A
 	setOthers("pause")
 	f.Succeed(manager, "docker node update --label-add role=db "+f.NodeID(home))
 	// TempDir may be below /dev/shm, and a path below /dev does not count as data.
-	dir, err := os.MkdirTemp("/var/tmp", "swarmdr-test-")
+	dir, err := os.MkdirTemp("/var/tmp", tier.TempPrefix())
 	f.Check(err)
 	f.Cleanup(func() { f.Check(os.RemoveAll(dir)) })
 	a := &Application{f, home, services, dir}

@@ -64,7 +64,7 @@ func OnSwarms(t *testing.T, engines []string, locks []bool, test func(t *testing
 	if len(methods) == 0 {
 		methods = []string{""}
 	}
-	if !InMatrix() {
+	if !InMatrix() || tier.OneCase() {
 		engines, locks, methods = engines[:1], locks[:1], methods[:1]
 	}
 	var cases []SwarmCase

@@ -302,7 +302,7 @@ func (v *VolumeRig) KillWhen(step string, ready func() bool, who Victim, args ..
 
 // HostDir returns a directory for bind mounts. TempDir may be below /dev, where no path counts as data.
 func (v *VolumeRig) HostDir() string {
-	dir, err := os.MkdirTemp("/var/tmp", "swarmdr-test-")
+	dir, err := os.MkdirTemp("/var/tmp", tier.TempPrefix())
 	v.Check(err)
 	v.Cleanup(func() { v.Check(os.RemoveAll(dir)) })
 	return dir

@@ -18,7 +18,7 @@ func TestApplicationStartsAfterItsDatabase(t *testing.T) {
 	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configure("")
 	v.ImportShellImage()
-	signals, err := os.MkdirTemp("/run", "signals") // no path below /run counts as data
+	signals, err := os.MkdirTemp("/run", tier.TempPrefix()) // no path below /run counts as data
 	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(signals) })
 	v.Write(signals+"/db", "")

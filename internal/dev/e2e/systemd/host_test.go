@@ -111,7 +111,7 @@ func hostCgroup(t *testing.T) (dir, unified string) {
 			base, unified = dir, "1"
 		}
 	}
-	dir = filepath.Join(base, fmt.Sprintf("swarmdr-engine-test-%d", time.Now().UnixNano()))
+	dir = filepath.Join(base, fmt.Sprint(tier.TempPrefix(), time.Now().UnixNano()))
 	require.NoError(t, os.Mkdir(dir, 0o755))
 	t.Cleanup(func() {
 		removeCgroup(t, dir)

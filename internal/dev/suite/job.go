@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+func (r *runner) runJob(ctx context.Context, j job) error {
+	done := r.history.done(j)
+	if len(done) == len(j.tests) {
+		return nil
+	}
+	source, err := r.checkout.version() // the checkout may change during a run
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	logs := filepath.Join(r.results, began.UTC().Format("0102-150405-")+r.scratch.id, j.Pass+"-"+filepath.Base(j.Package))
+	rec := &recorder{job: j, source: source, logs: logs, add: r.history.add, out: r.out, running: map[string]*progress{}}
+	if err := rec.follow(ctx, r.goTest(ctx, j, done)); err != nil {
+		return err
+	}
+	fmt.Fprintf(r.out, "%s: %s (%v)\n", j.name(""), summarize(r.history, j).totals(), time.Since(began).Round(time.Second))
+	return nil
+}
+
+func (r *runner) goTest(ctx context.Context, j job, done []string) *exec.Cmd {
+	env := append(os.Environ(), "TMPDIR="+r.scratch.dir, tier.RunVariable+"="+r.scratch.id)
+	parallel := r.parallel
+	if j.Pass == resticPass {
+		env = append(env, tier.Variable+"=", "PATH="+r.resticDir+":"+os.Getenv("PATH"))
+		parallel = min(parallel, 3) // as in make test
+	}
+	cmd := isolated(ctx, r.goCommand, "test", "-json", "-vet=off", "-count=1", fmt.Sprint("-parallel=", parallel),
+		"-timeout="+r.timeout.String(), "-run="+r.only, "-skip=^("+strings.Join(done, "|")+")$", j.Package)
+	cmd.Env = env
+	return cmd
+}
+
+// isolated returns a command with its own PID and mount namespaces. The shell is their first process, and reaps orphans.
+// When it exits or is killed, the kernel kills all other processes, which releases the mounts.
+func isolated(ctx context.Context, args ...string) *exec.Cmd {
+	const script = `mount -t proc proc /proc && "$@"; exit $?`
+	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", script, "sh"}, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags:   syscall.CLONE_NEWPID,
+		Unshareflags: syscall.CLONE_NEWNS,
+		Pdeathsig:    syscall.SIGKILL,
+		Setsid:       true, // otherwise Ctrl-C would make tests fail
+	}
+	return cmd
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+const allPassed = "2 passed, 0 failed, 0 missing, 0 not run; 1 skipped"
+
+// enterProbe changes to a new repository with testdata/probe_test.go.
+func enterProbe(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	tier.NeedRoot(t)
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
+	t.Chdir(dir)
+	t.Setenv("TMPDIR", t.TempDir())
+	require.WriteFile(t, "go.mod", "module probe\n")
+	commit(t)
+}
+
+func commit(t *testing.T) {
+	_, err := output(exec.Command("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@example.net commit -m probe"))
+	require.NoError(t, err)
+}
+
+// wantRun looks for the texts in the runner's output and logs.
+func wantRun(t *testing.T, fault, args string, success bool, texts ...string) {
+	t.Helper()
+	t.Setenv("FAULT", fault)
+	var out strings.Builder
+	o := parseOptions(strings.Fields("-timeout 1m " + args))
+	if err := run(t.Context(), o, &out); (err == nil) != success {
+		t.Errorf("error %v after:\n%s", err, &out)
+	}
+	logs, _ := filepath.Glob(filepath.Join(o.results, "*/*.log"))
+	for _, log := range logs {
+		data, _ := os.ReadFile(log)
+		out.Write(data)
+	}
+	for _, text := range texts {
+		if !strings.Contains(out.String(), text) {
+			t.Errorf("no %q in:\n%s", text, &out)
+		}
+	}
+}
+
+func TestFaultsCount(t *testing.T) {
+	for fault, texts := range map[string][]string{
+		"fail":    {"1 passed, 1 failed", "FAIL . TestFault/bad: ", "wrong bytes"},
+		"missing": {"1 passed, 0 failed, 1 missing", "a tape"},
+		"panic":   {"1 passed, 1 failed", "panic: no tape"},
+		"main":    {"2 passed, 1 failed", "cleanup failed"},
+	} {
+		t.Run(fault, func(t *testing.T) {
+			enterProbe(t)
+			wantRun(t, fault, "", false, texts...)
+			wantRun(t, fault, "", false, texts...)
+			wantRun(t, "", "", true, allPassed)
+		})
+	}
+}
+
+func TestTimeoutAndBuildFailure(t *testing.T) {
+	enterProbe(t)
+	wantRun(t, "timeout", "-run Fault -timeout 100ms", false, "0 passed, 1 failed", "test timed out")
+	require.WriteFile(t, "broken.go", "package probe\nvar _ = tape\n")
+	wantRun(t, "", "", false, "0 passed, 1 failed, 0 missing, 3 not run", "undefined: tape")
+}
+
+func TestContinue(t *testing.T) {
+	enterProbe(t)
+	wantRun(t, "", "-run Fault/typo", false, "no tests to run")
+	wantRun(t, "fail", "-run Fault/good", true, "no pass was recorded")
+	wantRun(t, "fail", "", false)
+	wantRun(t, "", "", true, "Passed only when repeated:\n  . TestFault")
+	wantRun(t, "fail", "", true, allPassed)
+	wantRun(t, "fail", "-again", false)
+}
+
+func TestSince(t *testing.T) {
+	enterProbe(t)
+	wantRun(t, "", "", true)
+	require.WriteFile(t, "change", "1")
+	wantRun(t, "fail", "-since HEAD", true, allPassed)
+	wantRun(t, "fail", "-run Fault", false, "with uncommitted changes")
+	commit(t)
+	wantRun(t, "fail", "-since HEAD~", false)
+	require.WriteFile(t, "change", "2")
+	wantRun(t, "", "-since HEAD~", true, allPassed, "1 from ", "Passed after a change")
+}
+
+func TestOnlyAbandonedScratchIsRemoved(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	live, err := newScratch(t.Context())
+	require.NoError(t, err)
+	defer live.remove()
+	killed, err := newScratch(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, killed.lock.Close())
+	require.NoError(t, removeAbandoned())
+	if left, _ := filepath.Glob(filepath.Join(os.TempDir(), scratchPrefix+"*")); len(left) != 1 || left[0] != live.dir {
+		t.Errorf("left %q, want %s", left, live.dir)
+	}
+}
+
+func TestTopLevel(t *testing.T) {
+	for pattern, want := range map[string]string{"A|B": "A|B", "A/(x|y)/z": "A", "A/x|B": "A|B", `(A/)[/(]\/`: `(A/)[/(]\/`, "/x": ""} {
+		if top, _ := topLevel(pattern); top != want {
+			t.Errorf("%s: got %q, want %q", pattern, top, want)
+		}
+	}
+}
