@@ -79,7 +79,23 @@ func listPass(o options, pass string, packages []string) ([]job, error) {
 			jobs = append(jobs, job{pass, fields[0], tests})
 		}
 	}
+	slices.SortStableFunc(jobs, func(a, b job) int { return a.rank() - b.rank() })
 	return jobs, nil
+}
+
+// longestFirst has the packages that start first, so that short ones keep the processors busy at the end.
+var longestFirst = []string{
+	"e2e/systemd", "e2e/data", "e2e/recovery", "e2e/agents", "e2e/manual", "e2e/backups", "e2e/history",
+	"ops/volume", "dev/packaging", "e2e/monitoring", "store/s3",
+}
+
+func (j job) rank() int {
+	for i, suffix := range longestFirst {
+		if strings.HasSuffix(j.Package, suffix) {
+			return i
+		}
+	}
+	return len(longestFirst)
 }
 
 var testName = regexp.MustCompile(`^(Test|Fuzz)(\P{Ll}|$)`)
