@@ -55,7 +55,10 @@ func TestAlive(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			for _, start := range row.starts {
-				t.Run(fmt.Sprint("on m", start+1), func(t *testing.T) { row.run(t, start) })
+				t.Run(fmt.Sprint("on m", start+1), func(t *testing.T) {
+					t.Parallel()
+					row.run(t, start)
+				})
 			}
 		})
 	}
