@@ -45,6 +45,7 @@ func testAutopilotSparesServices(t *testing.T, c e2e.SwarmCase) {
 // back, the service runs with its data.
 func TestAutopilotReturnsServices(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	for service, bringBack := range map[string]func(*e2e.Piloted){
 		"bylabel": func(p *e2e.Piloted) {
 			p.AwaitDone("m1", membership.Remove)

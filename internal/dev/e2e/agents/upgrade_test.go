@@ -18,6 +18,7 @@ import (
 // host, an old and a new manager make backups of the whole swarm. At the end, a backup that the old release made restores.
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}

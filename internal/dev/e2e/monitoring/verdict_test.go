@@ -111,6 +111,7 @@ func TestOwnWorkIsNoAlarm(t *testing.T) {
 // the real fault is random. A firewall closes port 7946 from the first stop to the second.
 func TestColdBackupRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	for name, autolock := range map[string]bool{"autolock": true, "open": false} {
 		t.Run(name, func(t *testing.T) { restoreOverlay(t, e2e.SwarmCase{Autolock: autolock}) })
 	}

@@ -68,6 +68,7 @@ func TestKitOnTheSurvivor(t *testing.T) {
 // its own file, or does not store.
 func TestKitRecoveryWithOwnKey(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	for _, name := range []string{"separate", "protected"} {
 		t.Run(name, func(t *testing.T) {
 			f := e2e.NewFixture(t, lab.Options{Managers: 1, Autolock: true})

@@ -86,6 +86,7 @@ func TestMoveUnderWrites(t *testing.T) {
 // TestMoveOntoCopies moves the manager to w2, which has an exact copy of its volume. The worker w1 moves to w3, which has an older copy.
 func TestMoveOntoCopies(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
 	t.Run("remedy", func(t *testing.T) { testMoveOntoCopies(t, false) })
 	t.Run("keep-old", func(t *testing.T) { testMoveOntoCopies(t, true) })
 }
