@@ -81,7 +81,7 @@ suite:
 # Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
 # Then the quick tests that use restic run again, with a current restic in place of Debian's, even after a failure.
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
-e2e: build suite setup $(NFPM)
+e2e: suite setup $(NFPM)
 	$(RUN) SWARMDR_TIER=e2e $(SUITE) -p 2 -parallel 4 -timeout 120m \
 		$(if $(ALL_PACKAGES),-restic-dir $(SERVERS) -restic-packages '$(WITH_RESTIC)') $(IN)
 
@@ -99,7 +99,7 @@ guest: build
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.
 MATRIX = $(if $(ALL_PACKAGES),./internal/dev/e2e/... ./internal/dev/packaging,$(IN))
-matrix: build suite setup $(NFPM)
+matrix: suite setup $(NFPM)
 	$(RUN) SWARMDR_TIER=matrix $(SUITE) -p 1 -parallel 1 -timeout 600m $(MATRIX)
 
 # The top-level tests that only make matrix has, each on one Docker Engine version.
