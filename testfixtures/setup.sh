@@ -6,6 +6,7 @@
 #   race     a C compiler, for the race detector
 #   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
 #            browser, rclone, rpm, databases, GlusterFS, qemu-user
+#   matrix   also for make matrix: the pinned MinIO
 #   guest    for make guest: QEMU and a current restic
 #
 # It starts and enables no service, and removes no package. Its last line names whatever it could
@@ -153,6 +154,18 @@ database() { # NAME PACKAGE...
 
 current_restic() { provide restic newer_than_debian github.com/restic/restic/cmd/restic 0.18.1; }
 
+pinned_minio() { compile "$1" github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c; } # NAME
+
+# The build of conda-forge is a year older than the pinned version.
+any_minio() { # NAME
+	if have micromamba; then
+		from_conda ".$1" minio-server=2025.01.20.14.49.07
+		ln -sf ".$1/bin/minio" "$servers/$1"
+	else
+		pinned_minio "$1"
+	fi
+}
+
 other_engines() {
 	[ -d "$engines" ] || progress "fetching and building other Docker Engine versions"
 	./engines.sh "$engines"
@@ -203,6 +216,7 @@ for what in "$@"; do
 		[ -e /usr/include/seccomp.h ] || want libseccomp-dev
 		[ -e /usr/include/stdlib.h ] || want libc6-dev
 		;;
+	matrix) ;;
 	guest)
 		need mmdebstrap mmdebstrap
 		need mkfs.ext4 e2fsprogs
@@ -225,7 +239,7 @@ for what in "$@"; do
 		;;
 	e2e)
 		try "other Docker Engine versions" other_engines
-		provide minio compile github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
+		provide minio any_minio
 		provide rclone newer_than_debian github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
 		current_restic
 		database etcd etcd=3.4.16
@@ -233,6 +247,9 @@ for what in "$@"; do
 		database mysql mysql-server=9.6 mysql-client=9.6
 		for version in 13 14 15 16 17 18; do database "postgresql-$version" "postgresql=$version"; done
 		provide toxiproxy-server compile github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
+		;;
+	matrix)
+		provide minio-pinned pinned_minio
 		;;
 	guest)
 		current_restic
