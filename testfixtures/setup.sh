@@ -12,14 +12,15 @@
 # It starts and enables no service, and removes no package. Its last line names whatever it could
 # not install. That is a failure only if CI is set.
 set -euo pipefail
+shopt -s lastpipe
 cd "$(dirname "$0")"
 
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin
 servers=${SWARMDR_SERVERS:-/var/cache/swarmdr/servers}
 engines=${SWARMDR_ENGINES:-/var/cache/swarmdr/engines}
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+state=$(mktemp -d)
+trap 'rm -rf "$state"' EXIT
 
 have() { command -v "$1" >/dev/null; }
 
@@ -28,12 +29,14 @@ fail() { # REASON
 	exit 1
 }
 
-declare -A skipped=() # the names for each reason
-skip() { skipped[$2]+="$1 "; } # NAMES REASON
+skip() { printf '%s\t%s\n' "$1" "$2" >>"$state/skipped"; } # NAMES REASON
+
+# together runs two functions at once, the second in this shell. Unlike a background job, a pipeline stops at Ctrl-C.
+together() { "$1" >&2 | "$2" </dev/null; }
 
 # try goes on after a failure, and takes the reason from the command's output.
 try() { # NAMES COMMAND...
-	local code
+	local code log=$state/log.$BASHPID
 	set +e # in a condition, the command would ignore set -e
 	(
 		set -e
@@ -228,36 +231,39 @@ for what in "$@"; do
 		;;
 	esac
 done
-install_missing
+
+parts=" $* "
+selected() { [[ $parts == *" $1 "* ]]; }
 
 # The servers run as separate programs, and are never linked. toxiproxy's client is in go.mod.
-for what in "$@"; do
-	case $what in
-	test)
-		have promtool || provide promtool unpack prometheus
-		provide versitygw compile github.com/versity/versitygw/cmd/versitygw v1.8.0
-		;;
-	e2e)
-		try "other Docker Engine versions" other_engines
-		provide minio any_minio
-		provide rclone newer_than_debian github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
-		current_restic
-		database etcd etcd=3.4.16
-		database mongodb mongodb=5.3.2 # later versions have no client
-		database mysql mysql-server=9.6 mysql-client=9.6
-		for version in 13 14 15 16 17 18; do database "postgresql-$version" "postgresql=$version"; done
-		provide toxiproxy-server compile github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
-		;;
-	matrix)
-		provide minio-pinned pinned_minio
-		;;
-	guest)
-		current_restic
-		;;
-	esac
-done
+compile_servers() {
+	! selected test || provide versitygw compile github.com/versity/versitygw/cmd/versitygw v1.8.0
+	! selected e2e || provide toxiproxy-server compile github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
+	! selected matrix || provide minio-pinned pinned_minio
+}
 
-[ ${#skipped[@]} -gt 0 ] || exit 0
+# It needs gcc from install_missing.
+compile_engines() { ! selected e2e || try "other Docker Engine versions" other_engines; }
+
+download_servers() {
+	! selected test || have promtool || provide promtool unpack prometheus
+	! selected guest || current_restic
+	selected e2e || return 0
+	provide minio any_minio
+	provide rclone newer_than_debian github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
+	current_restic
+	database etcd etcd=3.4.16
+	database mongodb mongodb=5.3.2 # later versions have no client
+	database mysql mysql-server=9.6 mysql-client=9.6
+	for version in 13 14 15 16 17 18; do database "postgresql-$version" "postgresql=$version"; done
+}
+
+together compile_servers install_missing
+together compile_engines download_servers
+
+[ -s "$state/skipped" ] || exit 0
+declare -A skipped=() # the names for each reason
+while IFS=$'\t' read -r names reason; do skipped[$reason]+="$names "; done <"$state/skipped"
 summary=
 for reason in "${!skipped[@]}"; do summary+="; ${skipped[$reason]}($reason)"; done
 echo "setup: not installed: ${summary#; }" >&2
