@@ -45,15 +45,28 @@ func (r *runner) goTest(ctx context.Context, j job, done []string) *exec.Cmd {
 	return cmd
 }
 
-// isolated returns a command with its own PID and mount namespaces. The shell is their first process, and reaps orphans.
-// When it exits or is killed, the kernel kills all other processes, which releases the mounts.
+// initScript is the first process of a PID namespace, and reaps orphans. When it exits, the kernel kills all other
+// processes, which releases the mounts. In cgroup v1, a paused container cannot be killed until it is thawed.
+const initScript = `mount -t proc proc /proc || exit
+thaw() {
+	for group in $(sed -n 's/^[0-9]*:freezer://p' /proc/[0-9]*/cgroup); do
+		echo THAWED >"/sys/fs/cgroup/freezer$group/freezer.state"
+	done
+}
+trap 'thaw 2>/dev/null' EXIT
+trap 'exit 1' TERM
+env --default-signal=INT,QUIT "$@" &
+wait $!`
+
+// isolated returns a command with its own PID and mount namespaces.
 func isolated(ctx context.Context, args ...string) *exec.Cmd {
-	const script = `mount -t proc proc /proc && "$@"; exit $?`
-	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", script, "sh"}, args...)...)
+	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", initScript, "sh"}, args...)...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = 10 * time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:   syscall.CLONE_NEWPID,
 		Unshareflags: syscall.CLONE_NEWNS,
-		Pdeathsig:    syscall.SIGKILL,
+		Pdeathsig:    syscall.SIGTERM,
 		Setsid:       true, // otherwise Ctrl-C would make tests fail
 	}
 	return cmd

@@ -69,7 +69,7 @@ func (r *recorder) follow(ctx context.Context, cmd *exec.Cmd) error {
 		return fmt.Errorf("create namespaces, which needs root: %w", err)
 	}
 	if err := r.read(ctx, events); err != nil {
-		_ = cmd.Process.Kill()
+		_ = cmd.Cancel()
 		_ = cmd.Wait()
 		return err
 	}

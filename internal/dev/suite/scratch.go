@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -63,6 +64,7 @@ func removeAbandoned() error {
 // remove also removes the directories and cgroups that tests have named with tier.TempPrefix.
 func (s *scratch) remove() error {
 	defer s.lock.Close()
+	s.removeLabs()
 	var paths []string
 	for _, dir := range []string{"/var/tmp", "/run", "/sys/fs/cgroup", "/sys/fs/cgroup/*"} {
 		found, _ := filepath.Glob(filepath.Join(dir, "swarmdr-test-"+s.id+"-*")) // the pattern is valid
@@ -74,4 +76,14 @@ func (s *scratch) remove() error {
 		}
 	}
 	return nil
+}
+
+// removeLabs removes the cgroups and sockets of the labs that were killed.
+func (s *scratch) removeLabs() {
+	dirs, _ := filepath.Glob(filepath.Join(s.dir, "lab-*/lab"))
+	for _, dir := range dirs {
+		if l, err := lab.Load(dir); err == nil {
+			_ = l.Down(context.Background()) // an empty cgroup does no harm
+		}
+	}
 }
