@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// oldSite has the service "site" with a local volume and a directory of a share. Release 1fb436d2 has backed up both,
+// oldSite has the service "site" with a local volume and a directory of a share. An earlier release has backed up both,
 // and runs the commands until upgrade is called.
 type oldSite struct {
 	*e2e.VolumeRig
@@ -20,11 +20,13 @@ type oldSite struct {
 	backedUp      map[string]map[string]string // by directory
 }
 
-func newOldSite(t *testing.T) *oldSite {
+func newOldSite(t *testing.T) *oldSite { return newSiteOf(t, "1fb436d2") }
+
+func newSiteOf(t *testing.T, commit string) *oldSite {
 	share := nastest.Start(t).Dir
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1})
 	s := &oldSite{VolumeRig: v, local: v.VolumeDir("m1", "site"), shared: share + "/site"}
-	s.Programs = map[string]string{"m1": labtest.BuildRelease(t, "1fb436d2")}
+	s.Programs = map[string]string{"m1": labtest.BuildRelease(t, commit)}
 	s.Configure("volumes: {bind_paths: [" + share + "]}")
 	s.Succeed("m1", "mkdir "+s.shared)
 	s.CreateService("site", "--mount type=bind,dst=/site,src="+s.shared+" "+lab.TaskImage)
@@ -57,6 +59,25 @@ func TestUpgradeDuringRestore(t *testing.T) {
 	t.Run("lost volume/into place", func(t *testing.T) {
 		s := newOldSite(t)
 		s.testOnlyLost("into place", s.local, s.shared)
+	})
+}
+
+// TestUpgradeKeepsRestores takes a token that 982b1626 has printed, and finishes the restores that it has begun.
+func TestUpgradeKeepsRestores(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	for _, step := range []string{"restoring path", "into place"} {
+		t.Run(step, func(t *testing.T) { newSiteOf(t, "982b1626").testAllMounts(step) })
+	}
+	t.Run("token with a kept mount", func(t *testing.T) {
+		s := newSiteOf(t, "982b1626")
+		s.writePage(s.local)
+		newer := s.writePage(s.shared)
+		restore := s.Confirmed("site", "--keep-old", "--mount", "/data")
+		s.upgrade()
+		s.Must(restore...)
+		s.WantFiles(s.local, s.backedUp[s.local])
+		s.WantFiles(s.shared, newer)
 	})
 }
 

@@ -1,6 +1,7 @@
 package agents_test
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +20,7 @@ import (
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2", "982b1626"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
@@ -38,7 +39,7 @@ func upgradeFrom(t *testing.T, commit string) {
 	a.StartAgent(hosts...)
 	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
 	v.CreateService("far", "--constraint node.hostname==w1 --label swarmdr.backup.pause=true "+lab.TaskImage)
-	knowsShares := commit == "340655fe" || commit == "1fb436d2"
+	knowsShares := slices.Contains([]string{"340655fe", "1fb436d2", "982b1626"}, commit)
 	if knowsShares {
 		v.Succeed("w1", "mkdir "+share+"/site && echo old >"+share+"/site/page")
 		v.CreateBare("site", "--constraint node.hostname==w1 --mount type=bind,dst=/site,src="+share+"/site "+lab.TaskImage)
@@ -86,7 +87,7 @@ func upgradeFrom(t *testing.T, commit string) {
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe", "1fb436d2"} {
+	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe", "1fb436d2", "982b1626"} {
 		t.Run(commit, func(t *testing.T) { finishRecoveryOf(t, commit) })
 	}
 }
@@ -94,7 +95,7 @@ func TestUpgradeDuringRecovery(t *testing.T) {
 func finishRecoveryOf(t *testing.T, commit string) {
 	old := labtest.BuildRelease(t, commit)
 	steps := []string{"swap in", "compare every object", "restoring volume"}
-	if commit == "1fb436d2" { // it restores services concurrently, and releases each by itself
+	if commit == "1fb436d2" || commit == "982b1626" { // they restore services concurrently, and release each by itself
 		steps = append(steps, "into place")
 	}
 	for _, step := range steps {
