@@ -73,7 +73,8 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	if s.Once && !slot.Manual {
 		mine, by, err := a.claim(ctx, slot)
 		if err != nil {
-			return schedule.Run{Exit: exitLost, Error: fmt.Sprintf("coordinate with the other agents: %v", err)}
+			a.log.Warn("a schedule cannot claim its slot", "schedule", s.Name, "err", err)
+			return unclaimedRun(a.Newest(), err)
 		}
 		if !mine {
 			a.failedSlots.Delete(s.Name)
@@ -86,6 +87,15 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	a.recordJob(s, begin, e)
 	a.noteForRetry(slot, e.exit)
 	return schedule.Run{Exit: e.exit, Error: e.err}
+}
+
+// unclaimedRun is the result of a slot whose claim has failed. During an outage, the slot is missed: nothing is wrong with
+// the command, and a failure would outlast the outage until the next slot. r may be nil.
+func unclaimedRun(r *health.Report, err error) schedule.Run {
+	if r != nil && (!r.Quorum.HasQuorum || r.IsUnreachable(r.Local.Hostname)) {
+		return schedule.Run{Missed: true, Skipped: "the swarm was unavailable"}
+	}
+	return schedule.Run{Exit: exitLost, Error: fmt.Sprintf("coordinate with the other agents: %v", err)}
 }
 
 func isDrill(s config.Schedule) bool { return len(s.Run) > 0 && s.Run[0] == "drill" }

@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/schedules"
@@ -42,5 +44,20 @@ func TestSchedulesOf(t *testing.T) {
 	all, err := schedulesOf(cfg)
 	if err != nil || all[0].Group == all[2].Group || all[0].Timeout == 0 {
 		t.Errorf("%+v, %v", all, err)
+	}
+}
+
+func TestUnclaimedSlotFailsOnlyInAWorkingSwarm(t *testing.T) {
+	for _, c := range []struct {
+		hasQuorum bool
+		reach     string
+		fails     bool
+	}{{true, "reachable", true}, {true, "unreachable", false}, {false, "reachable", false}} {
+		r := &health.Report{Local: health.Local{Hostname: "m1"}}
+		r.Quorum.HasQuorum = c.hasQuorum
+		r.Quorum.Managers = []health.Member{{Hostname: "m1", Reach: c.reach}}
+		if run := unclaimedRun(r, errors.New("no answer")); (run.Exit != 0) != c.fails || run.Missed == c.fails {
+			t.Errorf("%+v: got %+v", c, run)
+		}
 	}
 }

@@ -183,12 +183,13 @@ func (r *Runner) Start(name string) error {
 	return nil
 }
 
-// Resolve ends the failures of a schedule, because its work was done in another way after the run that began then.
+// Resolve ends the failures and the missed slots of a schedule, because its work was done in another way after the run that began then.
 func (r *Runner) Resolve(name string, begin time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e := r.entries[name]; e != nil && e.state.Last != nil && e.state.Last.Begin.Equal(begin) {
 		e.state.Failures = 0
+		e.state.Missed = 0
 		r.isUnsaved = true
 		r.wakeUp()
 	}

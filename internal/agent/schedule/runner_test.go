@@ -255,6 +255,25 @@ func TestAnotherManagerEndsNoFailure(t *testing.T) {
 	})
 }
 
+func TestJobMissesItsSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.ends = schedule.Run{Missed: true, Skipped: "the swarm was unavailable"}
+		b.start(every15(t))
+		defer func() { b.stop() }()
+		b.passes(30*time.Minute + 2*time.Second)
+		s := b.runner.Status()[0]
+		if s.Missed != 2 || s.Failures != 0 {
+			t.Errorf("got %+v, want two missed slots", s.State)
+		}
+
+		b.runner.Resolve(s.Name, s.Last.Begin)
+		if got := b.runner.Status()[0].Missed; got != 0 {
+			t.Errorf("%d slots are still missed after the work was done", got)
+		}
+	})
+}
+
 func TestStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)

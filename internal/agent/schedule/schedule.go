@@ -37,7 +37,7 @@ type Slot struct {
 }
 
 // Job does the work for a slot. It must return soon after ctx is done, and sets
-// Exit, Error and Skipped; the runner sets the rest of the Run. Jobs in
+// Exit, Error, Skipped and Missed; the runner sets the rest of the Run. Jobs in
 // different concurrency groups run at the same time.
 type Job func(ctx context.Context, slot Slot) Run
 
@@ -51,6 +51,8 @@ type Run struct {
 	Error  string        `json:"error,omitempty"`
 	// Skipped explains why there was nothing to do: another manager had the slot.
 	Skipped string `json:"skipped,omitempty"`
+	// Missed is set with Skipped if the work could not begin, so that the slot counts as missed.
+	Missed bool `json:"missed,omitempty"`
 }
 
 // OK reports whether the run did its work.
@@ -85,6 +87,8 @@ func (s State) ended(run Run) State {
 		s.Last = &run
 	}
 	switch {
+	case run.Missed:
+		s = s.missed(1)
 	case run.Skipped != "":
 		s.Missed = 0
 	case run.OK():
