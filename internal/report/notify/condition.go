@@ -28,6 +28,8 @@ type finding struct {
 	isMountBlocked        bool
 	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning.
 	isSilenced, isUrgentCause bool
+	// missedSlots is set for a missed schedule.
+	missedSlots int
 }
 
 // Prefixes of keys; a name follows.
@@ -56,7 +58,7 @@ func findings(r *health.Report) []finding {
 	}
 	if isQuorumCritical(r) {
 		all = append(all, finding{
-			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: r.Quorum.Sentence + describeOutageCauses(r),
+			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: describeOutage(r),
 			runbook: quorumRunbook(r), code: quorum.CodeLost,
 		})
 	}
@@ -98,6 +100,9 @@ func quorumRunbook(r *health.Report) string {
 	if r.Quorum.SingleManager {
 		return "only-server"
 	}
+	if hasInvalidCertificate(r, r.Local.Hostname) { // an unlock would fail
+		return "certificates-expired"
+	}
 	return cmp.Or(quorum.Verdict{Findings: r.Quorum.Findings}.Runbook(), "quorum-lost")
 }
 
@@ -120,7 +125,7 @@ func scheduleFindings(r *health.Report, s health.Schedule) []finding {
 	}
 	if s.Missed > 0 && s.Failures == 0 {
 		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, words.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
-		all = append(all, finding{key: missing + s.Name, kind: Missed, text: text, runbook: s.Runbook()})
+		all = append(all, finding{key: missing + s.Name, kind: Missed, text: text, runbook: s.Runbook(), missedSlots: s.Missed})
 	}
 	return all
 }

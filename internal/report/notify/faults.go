@@ -2,6 +2,7 @@ package notify
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -20,8 +21,10 @@ var symptoms = map[string]string{
 // covers reports whether the alarm for f makes the one for other redundant.
 func (f finding) covers(r *health.Report, other finding) bool {
 	switch {
+	case f.key == lostQuorum && other.code == quorum.CodeDrill: // the scheduled drills need the swarm too
+		return true
 	case f.key == lostQuorum:
-		return other.causesOutage(r)
+		return other.causesOutage(r) || other.blocksStart(r)
 	case f.isSymptomOf(other):
 		return f.severity == quorum.StatusCritical
 	}
@@ -41,10 +44,48 @@ func (f finding) causesOutage(r *health.Report) bool {
 	return isOnlyFailure || symptoms[f.runbook] == quorum.CodeDynamic
 }
 
+// blocksStart reports whether f is the lock or the invalid certificate of a manager that is down.
+func (f finding) blocksStart(r *health.Report) bool {
+	if !r.IsUnreachable(f.subject) {
+		return false
+	}
+	if f.code == quorum.CodeCertificate {
+		return f.severity == quorum.StatusCritical
+	}
+	return f.code == quorum.CodeLocked
+}
+
+func hasInvalidCertificate(r *health.Report, hostname string) bool {
+	return slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
+		return f.Code == quorum.CodeCertificate && f.Subject == hostname && findingOf(f).blocksStart(r)
+	})
+}
+
+// describeOutage begins with an invalid certificate, because it keeps this host from seeing the other managers.
+func describeOutage(r *health.Report) string {
+	causes := describeOutageCauses(r)
+	if hasInvalidCertificate(r, r.Local.Hostname) {
+		return strings.TrimSpace(causes) + "\n" + r.Quorum.Sentence
+	}
+	return r.Quorum.Sentence + causes
+}
+
 // describeOutageCauses returns the texts of the faults that the alarm about the quorum covers.
 func describeOutageCauses(r *health.Report) (text string) {
 	for _, f := range r.Local.Causes {
 		if findingOf(f).causesOutage(r) {
+			text += "\n" + f.Text
+		}
+	}
+	if text != "" && len(managersWith(r, "unreachable")) == 1 { // the diagnosis says more than its symptoms
+		return text
+	}
+
+	for _, f := range r.Quorum.Findings {
+		if f.Code == quorum.CodeLocked && hasInvalidCertificate(r, f.Subject) { // an unlock would fail
+			continue
+		}
+		if findingOf(f).blocksStart(r) {
 			text += "\n" + f.Text
 		}
 	}

@@ -46,3 +46,30 @@ func TestOutageAlarmNamesItsCause(t *testing.T) {
 		}
 	}
 }
+
+// Unlike TestMonthsOff, this test waits beyond the delay of the warnings.
+func TestOneAlarmAfterMonthsOff(t *testing.T) {
+	for runbook, want := range map[string]string{"certificates-expired": "critical: it has expired\n", "locked-after-reboot": "\nm1 is locked\n"} {
+		var found, causes quorum.Findings
+		found.Add(quorum.StatusCritical, quorum.CodeDrill, "", "the last good drill is 120 days old")
+		found.Add(quorum.StatusCritical, quorum.CodeLost, "", "no quorum")
+		found.Add(quorum.StatusCritical, quorum.CodeBackup, "", "the last good backup is 120 days old")
+		found.Add(quorum.StatusWarning, quorum.CodeLocked, "m1", "m1 is locked")
+		if runbook == "certificates-expired" {
+			found.Add(quorum.StatusCritical, quorum.CodeCertificate, "m1", "it has expired")
+			causes = append(causes, fault("m1", runbook))
+		}
+		r := withM2("unreachable", found...)
+		r.Quorum.Managers[0].Reach = "unreachable"
+		r.Local.Causes = causes
+		r.Schedules = []health.Schedule{{Name: "hot", Missed: 11520}, {Name: "verify", Missed: 120}}
+
+		got := alarmsOf(t, r, 12*time.Hour)
+		if strings.Count(got, "Reported by") != 1 {
+			t.Errorf("want one alarm:\n%s", got)
+		}
+		if !strings.Contains(got, want) || !strings.Contains(got, "Runbook: "+runbook) {
+			t.Errorf("want %q and the runbook %s:\n%s", want, runbook, got)
+		}
+	}
+}

@@ -97,9 +97,10 @@ func TestQueueIsBounded(t *testing.T) {
 		to := &recorder{err: errors.New("refused")}
 		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
 		n.Update(report(t, []string{"0s", "quorum=critical"}))
-		for i := range 500 {
-			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=critical", fmt.Sprintf("missed=s%d:1", i)}))
-			n.Update(report(t, []string{fmt.Sprint(61+2*i, "s"), "quorum=critical", fmt.Sprint("runs=s", i)}))
+		n.Update(report(t, []string{"59s", "quorum=critical"}))
+		for i := range 500 { // an unknown quorum neither ends that alarm nor accounts for a missed slot
+			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=unknown", fmt.Sprintf("missed=s%d:1", i)}))
+			n.Update(report(t, []string{fmt.Sprint(61+2*i, "s"), "quorum=unknown", fmt.Sprint("runs=s", i)}))
 		}
 		to.fail(nil)
 		time.Sleep(time.Hour)
@@ -169,6 +170,7 @@ func TestRunbookOfASchedule(t *testing.T) {
 			n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
 			r := report(t, []string{"0s", "fail=daily:1"})
 			r.Schedules[0].Command = command
+			r.Schedules[0].Last.Exit = 5 // something is damaged
 			n.Update(r)
 			synctest.Wait()
 			stop()

@@ -39,6 +39,8 @@ type Condition struct {
 	Sender string `json:"sender,omitempty"`
 	// Silenced is when it last had a cause.
 	Silenced time.Time `json:"silenced,omitzero"`
+	// ExplainedSlots is the number of a schedule's missed slots that another alarm accounts for.
+	ExplainedSlots int `json:"explained_slots,omitempty"`
 	// Unreachable names the managers that were unreachable while a finding with that code lasted.
 	Unreachable []string `json:"unreachable,omitempty"`
 }
@@ -124,6 +126,7 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 	notified := s.newSteps(r)
 	now := findings(r)
 	silence(r, now, wants)
+	s.silenceMissed(r, now, wants)
 	now = groupByNode(r, now)
 	s.alerts = map[string]health.Alert{}
 	for _, f := range now {
