@@ -74,3 +74,12 @@ func second(d *health.Drill) int64 {
 	}
 	return d.At.Unix()
 }
+
+func TestRunbookOfAFailedVerification(t *testing.T) {
+	for exit, want := range map[int]string{1: "backup-failing", 5: "snapshot-bad", health.ExitStore: "backup-failing", 8: "snapshot-bad"} {
+		s := health.Schedule{Command: "snapshot verify --all", Failures: 1, Last: &health.Run{Exit: exit}}
+		if got := s.Runbook(); got != want {
+			t.Errorf("exit code %d has the runbook %s, want %s", exit, got, want)
+		}
+	}
+}

@@ -295,10 +295,18 @@ func (s Schedule) Runbook() string {
 	switch {
 	case strings.HasPrefix(s.Command, "drill"):
 		return "rehearsal"
-	case strings.HasPrefix(s.Command, "snapshot verify"):
+	case strings.HasPrefix(s.Command, "snapshot verify") && s.hasFoundDamage():
 		return "snapshot-bad"
 	}
 	return "backup-failing"
+}
+
+func (s Schedule) hasFoundDamage() bool {
+	const exitDamaged, exitBroken = 5, 8
+	if s.Failures == 0 || s.Last == nil {
+		return false
+	}
+	return s.Last.Exit == exitDamaged || s.Last.Exit == exitBroken
 }
 
 // ExitStore is the Run.Exit of a command whose store has failed.
