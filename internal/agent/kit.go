@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -98,6 +99,7 @@ func (a *Agent) kitHealth() *quorum.Kit {
 	}
 	kit := *known
 	kit.Error = last.errorText()
+	kit.KeysRejected = s3.ReportsRejectedKeys(kit.Error)
 	return &kit
 }
 

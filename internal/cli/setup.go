@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -168,6 +169,9 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	}
 	o.Version, o.Notice = version, notice(s)
 	result, err := setup.Run(ctx, o.Options, o.setup)
+	if err != nil && s3.ReportsRejectedKeys(err.Error()) {
+		return hinted{err, o.rejectedKeysHint(err)}
+	}
 	if failed, ok := errors.AsType[*setup.StoreError](err); ok {
 		return hinted{err, failed.Check.Do}
 	}
@@ -256,4 +260,13 @@ func readNotifyURLs(path string) ([]byte, error) {
 		}
 	}
 	return data, nil
+}
+
+func (o *setupOptions) rejectedKeysHint(err error) string {
+	failed, isUnsaved := errors.AsType[*setup.StoreError](err)
+	if !isUnsaved {
+		return s3.NewKeysAdvice
+	}
+	// Nothing was saved, so the other flags are needed again.
+	return failed.Check.Do + ". Save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE` with the other flags of this command"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -43,10 +44,10 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	}
 	switch {
 	case r.SnapshotsError != "":
-		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", strings.ReplaceAll(r.SnapshotsError, "\n", "; "))
+		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", describeStoreError(r.SnapshotsError))
 		all.Last().MountBlocked = r.SnapshotsBlocked
 	case r.Data != nil && r.Data.Error != "":
-		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", r.Data.Error)
+		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", describeStoreError(r.Data.Error))
 		all.Last().MountBlocked = r.Data.MountBlocked
 	}
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
@@ -103,6 +104,14 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
 	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
+}
+
+func describeStoreError(text string) string {
+	text = strings.ReplaceAll(text, "\n", "; ")
+	if s3.ReportsRejectedKeys(text) {
+		return text + ". To replace them, " + s3.NewKeysAdvice
+	}
+	return text
 }
 
 // locals returns the reports of this manager and of the others' agents.

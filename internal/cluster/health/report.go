@@ -13,7 +13,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
@@ -71,9 +70,6 @@ func (r *Report) SetServicesError(err error) { r.servicesErr = err }
 
 func (r *Report) setSnapshotsError(err error) {
 	r.SnapshotsError = errlist.Text(err)
-	if s3.RejectsKeys(err) {
-		r.SnapshotsError += ". The server rejects the keys. To replace them, " + s3.NewKeysAdvice
-	}
 	r.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 }
 

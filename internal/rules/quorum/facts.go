@@ -118,6 +118,8 @@ type Kit struct {
 	OtherSwarm bool `json:"other_swarm,omitempty"`
 	// Error explains why the last update of the records failed.
 	Error string `json:"error,omitempty"`
+	// KeysRejected means that Error is about the keys of a bucket.
+	KeysRejected bool `json:"keys_rejected,omitempty"`
 }
 
 // IsComplete reports whether the stores have all that the kit needs from a manager with this key.

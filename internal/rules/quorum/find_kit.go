@@ -144,6 +144,8 @@ func findRecords(f *Findings, name string, h *Facts) {
 	case k.Revoked:
 		f.Add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
 	case k.IsComplete(h.Key), k.Read == 0 && k.Error == "":
+	case k.KeysRejected:
+		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. On %[1]s, save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE`", name, k.Error)
 	case k.Error != "":
 		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. Run `swarmdr store check` on %[1]s", name, k.Error)
 	case !k.Trusted && !k.Endorsed:

@@ -18,6 +18,9 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
+	if RejectsKeys(e) { // the server's own sentence advises a check of the "signing method"
+		return fmt.Sprintf("%s (%s, %d)", keysRejected, e.Code, e.Status)
+	}
 	if e.Code == "" || strings.HasPrefix(e.Code, fmt.Sprint(e.Status)) {
 		return fmt.Sprintf("%s (%d)", e.Message, e.Status)
 	}
@@ -64,6 +67,11 @@ func NeedsCredentials(err error) bool {
 func RejectsKeys(err error) bool {
 	return isUnknownKey(err) || code(err) == "SignatureDoesNotMatch"
 }
+
+const keysRejected = "the server rejects the keys"
+
+// ReportsRejectedKeys is RejectsKeys for the text of one or more errors, such as those of another process.
+func ReportsRejectedKeys(text string) bool { return strings.Contains(text, keysRejected) }
 
 // NewKeysAdvice is the remedy for RejectsKeys on a node that is set up.
 const NewKeysAdvice = "save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE`"
