@@ -220,6 +220,8 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 	if err := cmp.Or(mounts.Table{store}.Check(ctx, mounts.Timeout)...); err != nil {
 		return err
 	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	cmd := exec.CommandContext(ctx, r.Program.Path)
 	defer func() {
 		for _, f := range cmd.ExtraFiles {
@@ -236,11 +238,7 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 	}
 	var message bytes.Buffer
 	cmd.Args, cmd.Env = append(cmd.Args, c.args...), r.environment()
-	retries := &lineWriter{handle: func(line []byte) {
-		if r.Retrying != nil && bytes.Contains(line, []byte("retrying after")) {
-			r.Retrying(explain(string(line), via))
-		}
-	}}
+	retries := r.watchRetries(c, via, stop)
 	cmd.Stdout, cmd.Stderr = c.out, io.MultiWriter(limited{&message}, retries, cmp.Or(c.errs, io.Discard))
 	if c.in != nil {
 		cmd.Stdin = c.in
