@@ -35,7 +35,7 @@ terminal, it prints a command like those below. "swarmdr runbook NAME" has the d
 All managers are lost (all-managers-lost). On a new host:
   swarmdr recover plan --kit FILE
 The quorum is lost (quorum-lost). On the manager with the newest log:
-  swarmdr recover plan --fenced m1,m2
+  swarmdr recover plan
 One manager is broken (manager-broken). On a healthy manager:
   swarmdr recover plan --manager m1=ssh://root@10.0.0.1
 A worker is lost (worker-lost). On a manager:
@@ -43,7 +43,8 @@ A worker is lost (worker-lost). On a manager:
 The address has changed (new-addresses):
   swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
 ` + exitHelp,
-		Example: `  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
+		Example: `  swarmdr recover plan
+  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
   swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,

@@ -1,6 +1,7 @@
 package manual_test
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -96,10 +97,19 @@ func TestExamplesOfRecovery(t *testing.T) {
 	})
 	const moved = "10.99.0.200"
 	r.Words["10.0.9.3,10.0.9.4"], r.Words["10.0.9.3"] = moved, moved
-	r.Befores["swarmdr recover plan --advertise-addr"] = func() {
-		r.Destroy("m1", "m2")
-		r.AddAddress("m3", moved+"/24")
+	r.Destroy("m1", "m2")
+
+	// Without a terminal, the first example asks nothing, and prints the flags that the plan needs.
+	examples := e2e.ClaimedBy(t, "TestExamplesOfRecovery")
+	bare := slices.IndexFunc(examples, func(l e2e.DocLine) bool { return l.Line == "swarmdr recover plan" })
+	if bare < 0 {
+		t.Fatal("no example shows the plan without flags")
 	}
+	if out, code := r.Shell(r.Here, r.Fill(examples[bare].Line)+" 2>&1"); code != 0 || !strings.Contains(out, "--fenced m1,m2") {
+		t.Errorf("exit %d, want 0 and a command with --fenced\n%s", code, out)
+	}
+
+	r.Befores["swarmdr recover plan --advertise-addr"] = func() { r.AddAddress("m3", moved+"/24") }
 	r.Befores["swarmdr recover status"] = func() {
 		// m3 has its old address too, where w1 may find it before the run ends.
 		out, code := r.Shell(r.Here, r.Fill("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2"))
@@ -113,7 +123,7 @@ func TestExamplesOfRecovery(t *testing.T) {
 		wayTo(r, "m3")
 	}
 	r.Befores["swarmdr recover plan --manager"] = func() { r.Start("m1", "m2") }
-	r.Follow(e2e.InOrder(t, e2e.ClaimedBy(t, "TestExamplesOfRecovery"),
+	r.Follow(e2e.InOrder(t, slices.Delete(examples, bare, bare+1),
 		"recover plan --advertise-addr", "recover status", "recover worker", "recover rollback", "recover plan --manager", "recover run",
 	))
 	r.WantManagers("m3")
