@@ -98,10 +98,10 @@ func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err er
 	}
 	fmt.Fprintln(s.Out)
 	if plain := slices.DeleteFunc(slices.Clone(r.Others), func(name string) bool { return slices.Contains(r.NeedKit, name) }); len(plain) > 0 {
-		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys)+"` on "+words.List(plain))
+		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, false)+"` on "+words.List(plain))
 	}
 	if len(r.NeedKit) > 0 {
-		p.field("To do", "run `swarmdr setup --kit FILE` on "+words.List(r.NeedKit))
+		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, true)+"` on "+words.List(r.NeedKit)+". NEWFILE is a copy of the new kit")
 	}
 	check := "swarmdr kit check --kit " + shellQuote(r.Kit)
 	if !r.HasIdentity {

@@ -66,6 +66,9 @@ func (r *run) useKit() error {
 		r.Answers.Kit.Anchor = k.Verifier()
 		r.Answers.Kit.Stores = nil
 	}
+	if digests := r.digestsOfNewKeys(); digests != nil { // the stored settings may be of a manager that knows only the old kit
+		r.Answers.Kit.Stores = digests
+	}
 	r.manager.Signers = append(r.manager.Signers, k.Ledger.Trusted()[1:]...)
 	if r.manager.IsNew() {
 		r.manager.Shared = &document.Shared{Config: k.Settings.Config, Files: k.Settings.Files, KeyProtected: k.Settings.KeyProtected}
@@ -73,6 +76,29 @@ func (r *run) useKit() error {
 		r.progressf("Settings", "restored from the store, as saved by %s", k.Settings.Hostname)
 	}
 	return nil
+}
+
+// digestsOfNewKeys returns the digests of the given kit if it has the keys that this run gives a configured manager.
+func (r *run) digestsOfNewKeys() (digests []string) {
+	if r.manager.IsNew() || r.Answers.Credentials == nil {
+		return nil
+	}
+	plan, err := NewPlan(r.manager, r.Answers)
+	if err != nil { // a later step reports it
+		return nil
+	}
+
+	for _, s := range r.Kit.Stores {
+		digests = append(digests, host.StoreDigest(s, true))
+		if s.SecretKey != "" {
+			digests = append(digests, host.SecretDigest(s))
+		}
+	}
+	stores, _ := plan.stores()
+	if !slices.ContainsFunc(stores, func(c config.Store) bool { return c.IsBucket() && host.IsInKit(digests, c) }) {
+		return nil
+	}
+	return digests
 }
 
 // adoptKit connects a configured manager to the kit of another manager. If this manager has a kit
@@ -172,16 +198,23 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	}
 	if state != nil && state.Outdated {
-		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", SetupOfOthers(r.Answers.Credentials != nil))
+		needsKit := r.NoAgent && !hasAgentSocket(h)
+		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", SetupOfOthers(r.Answers.Credentials != nil, needsKit))
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil
 }
 
 // SetupOfOthers returns the command that brings the other managers up to date. Setup copies no keys to a configured one.
-func SetupOfOthers(hasNewKeys bool) string {
-	if hasNewKeys {
+// needsKit means that they cannot learn of the new kit from an agent.
+func SetupOfOthers(hasNewKeys, needsKit bool) string {
+	switch {
+	case hasNewKeys && needsKit:
+		return "swarmdr setup --kit NEWFILE --credentials-file FILE"
+	case hasNewKeys:
 		return "swarmdr setup --credentials-file FILE"
+	case needsKit:
+		return "swarmdr setup --kit NEWFILE"
 	}
 	return "swarmdr setup"
 }
