@@ -33,3 +33,16 @@ func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestUntestedDumpIsRecorded(t *testing.T) {
+	local := &host.Host{Config: config.Config{StateDir: t.TempDir()}}
+	r := &Report{Ended: time.Now(), Started: []ServiceResult{{Service: "db", Result: health.NotTested}}}
+	r.verdicts = []health.Protection{{Service: "db", DumpRemedy: "Run a drill"}}
+	failed := &health.Drill{Services: []health.ServiceDrill{{Service: "db", Result: health.Failed, At: r.Ended.Add(-time.Hour)}}}
+	for want, earlier := range map[string]*health.Drill{health.NotTested: nil, health.Failed: failed} {
+		r.carryForward(local, nil, earlier)
+		if len(r.History) != 1 || r.History[0].Result != want {
+			t.Errorf("got %+v, want %s", r.History, want)
+		}
+	}
+}

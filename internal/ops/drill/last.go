@@ -139,13 +139,21 @@ func (r *Report) carryForward(local, h *host.Host, agent *health.Drill) {
 		if s.Result == health.Passed && s.BuiltInDump {
 			one.DumpLoadedAt = r.Ended
 		}
-		if s.Result != health.NotTested || s.isOptedOut { // only the operator can withdraw a failure
+		switch {
+		case s.Result != health.NotTested || s.isOptedOut: // only the operator can withdraw a failure
 			own.Services = append(own.Services, one)
+		case r.isAdvisedFor(s.Service): // this ends that advice. Without a time, it replaces no other result
+			own.Services = append(own.Services, health.ServiceDrill{Service: s.Service, Result: health.NotTested})
 		}
 	}
 	all := health.LastDrill(own, Known(local, h, r.Snapshot.Cluster(), agent))
 	r.History = all.Services
 	r.AtRisk = health.AtRisk(r.verdicts, all)
+}
+
+// isAdvisedFor reports whether status asks for a drill of a service until one has loaded its dump.
+func (r *Report) isAdvisedFor(service string) bool {
+	return slices.ContainsFunc(r.verdicts, func(v health.Protection) bool { return v.Service == service && v.DumpRemedy != "" })
 }
 
 // Known returns what is known of the drills of a swarm, or nil: from the state directory of local, from the kit of h, and

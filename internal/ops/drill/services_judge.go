@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -57,13 +58,37 @@ func (r *rehearsal) judge(ctx context.Context, s *subject, begin time.Time) {
 	} else if wasRejected {
 		result = health.NotTested
 		reason = "the sandbox cannot start it: " + last
-	} else if added := r.specs[s.Name].AddedCapabilities(); len(added) > 0 && s.Err == nil {
+	} else if added := r.specs[s.Name].AddedCapabilities(); len(added) > 0 && r.isTaskFailure(ctx, s) {
 		result = health.NotTested
 		reason = "the sandbox grants no added capabilities (" + words.List(added) + "), and " + reason
 	}
 	s.result.Result = result
 	s.result.Reason = reason
 	r.printLogs(ctx, s, err)
+}
+
+// isTaskFailure reports whether the task of a service has failed, and not its backup. A dump is loaded into a running
+// task, so the restore of a good one fails too if that task exits.
+func (r *rehearsal) isTaskFailure(ctx context.Context, s *subject) bool {
+	if s.Err == nil {
+		return true
+	}
+	if s.Backup == nil || s.Backup.Dump == "" || isBadDump(s.Err) {
+		return false
+	}
+
+	// No task starts before the files are restored.
+	w, _ := r.client().Workloads(ctx) // without evidence, the failure stands
+	return slices.ContainsFunc(w.Tasks, func(t workload.Task) bool { return t.ServiceID == s.id && t.HasContainer })
+}
+
+// isBadDump reports whether a dump cannot be read, or its restore command has failed in a running container.
+func isBadDump(err error) bool {
+	lostContainer := []int{126, 128, 137} // the command could not enter it, or was killed with it
+	if exit, hasExited := errors.AsType[engine.ExitError](err); hasExited && !slices.Contains(lostContainer, exit.Code) {
+		return true
+	}
+	return errors.Is(err, node.ErrUnreadable)
 }
 
 var errCheck = errors.New("its check command fails")
