@@ -70,7 +70,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	for _, s := range r.ServiceDrills() {
 		if s.Result == Failed {
 			isExplained = isExplained || s.At.Equal(r.Drill.At)
-			add(quorum.StatusWarning, quorum.CodeDrillFailed, s.Service, "service %s has failed its last drill. Run `swarmdr drill --service %[1]s --logs` for the cause", s.Service)
+			add(quorum.StatusWarning, quorum.CodeDrillFailed, s.Service, "service %s has failed its last drill. Run `swarmdr drill --service %[1]s --logs%[2]s` for the cause", s.Service, r.kitFlag())
 		}
 	}
 	if d := r.Drill; d != nil && !d.OK && !isExplained {
@@ -104,6 +104,14 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
 	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
+}
+
+// kitFlag is for a printed command that decrypts backups, because a manager with a kit usually has no identity.
+func (r *Report) kitFlag() string {
+	if r.Local.Kit == nil || r.Local.Kit.Anchor == "" {
+		return ""
+	}
+	return " --kit FILE"
 }
 
 func describeStoreError(text string) string {
