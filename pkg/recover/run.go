@@ -102,6 +102,38 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	return j, r.finish(ctx)
 }
 
+// finish runs the remaining steps. If the recovery had finished with problems, it looks again.
+func (r *run) finish(ctx context.Context) (err error) {
+	if !r.journal.Recovered().IsZero() && len(r.journal.Problems) > 0 {
+		if err = r.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
+			err = r.checkServices(ctx)
+		}
+	}
+	if err == nil && r.journal.Finished.IsZero() {
+		err = r.runPlan(ctx)
+	}
+	if err == nil && r.plan().Services == nil { // otherwise checkServices does it
+		err = r.startContainers(ctx)
+	}
+	if err == nil && len(r.journal.Problems) > 0 {
+		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)
+	}
+	return err
+}
+
+// runPlan runs the remaining steps. In a swarm with a quorum it holds the lease, so that no other
+// operation stops a manager meanwhile. A swarm without a quorum cannot grant a lease.
+func (r *run) runPlan(ctx context.Context) error {
+	if !r.plan().serves() {
+		return r.runSteps(ctx)
+	}
+	manager, _, err := r.servingManager(ctx)
+	if err != nil {
+		return err
+	}
+	return r.nameStopped(ctx, r.withLease(ctx, manager, r.runSteps))
+}
+
 func (r *run) runSteps(ctx context.Context) error {
 	steps := r.plan().Steps
 	for i, step := range steps {

@@ -18,16 +18,3 @@ func (r *run) withLease(ctx context.Context, through Daemon, work func(context.C
 	}
 	return r.o.Lease.Hold(ctx, through, r.plan().Evidence.Hostname, work)
 }
-
-// runPlan runs the remaining steps. In a swarm with a quorum it holds the lease, so that no other
-// operation stops a manager meanwhile. A swarm without a quorum cannot grant a lease.
-func (r *run) runPlan(ctx context.Context) error {
-	if !r.plan().serves() {
-		return r.runSteps(ctx)
-	}
-	manager, _, err := r.servingManager(ctx)
-	if err != nil {
-		return err
-	}
-	return r.nameStopped(ctx, r.withLease(ctx, manager, r.runSteps))
-}

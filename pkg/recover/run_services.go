@@ -280,25 +280,6 @@ func (r *run) checkServices(ctx context.Context) error {
 	return r.reportPiles(ctx)
 }
 
-// finish runs the remaining steps. If the recovery had finished with problems, it looks again.
-func (r *run) finish(ctx context.Context) (err error) {
-	if !r.journal.Recovered().IsZero() && len(r.journal.Problems) > 0 {
-		if err = r.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
-			err = r.checkServices(ctx)
-		}
-	}
-	if err == nil && r.journal.Finished.IsZero() {
-		err = r.runPlan(ctx)
-	}
-	if err == nil && r.plan().Services == nil { // otherwise checkServices does it
-		err = r.startContainers(ctx)
-	}
-	if err == nil && len(r.journal.Problems) > 0 {
-		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)
-	}
-	return err
-}
-
 // hasCheckedServices reports whether the plan checks the services, and no such step is left.
 func (j *Journal) hasCheckedServices() bool {
 	for i, s := range j.Plan.Steps {
