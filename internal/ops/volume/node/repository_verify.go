@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 func (w *worker) verify(ctx context.Context) error {
@@ -45,4 +47,14 @@ func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
 	sampled := make(chan error)
 	go func() { sampled <- w.readSample(ctx, r) }()
 	return errors.Join(w.checkRepository(ctx, r), <-sampled)
+}
+
+// ownSettings returns the settings that a replacement for this host needs. It omits the stores of a manager,
+// because the kit has them.
+func (w *worker) ownSettings() volumes.NodeSettings {
+	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths, TaskBinds: w.Host.Config.Volumes.TaskBinds}
+	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {
+		s.Stores, _ = document.ShareStores(text) // a recovery reports that they are missing
+	}
+	return s
 }

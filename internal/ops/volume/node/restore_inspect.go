@@ -9,12 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 const probeTimeout = 30 * time.Second
@@ -104,14 +102,4 @@ func outermostTargets(targets []target) (outer []target) {
 		}
 	}
 	return outer
-}
-
-// ownSettings returns the settings that a replacement for this host needs. It omits the stores of a manager,
-// because the kit has them.
-func (w *worker) ownSettings() volumes.NodeSettings {
-	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths, TaskBinds: w.Host.Config.Volumes.TaskBinds}
-	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {
-		s.Stores, _ = document.ShareStores(text) // a recovery reports that they are missing
-	}
-	return s
 }
