@@ -61,7 +61,7 @@ func (l *localCopy) lacksACLs() bool {
 }
 
 // warnOfLostACLs compares the files that were downloaded below dir with the measurement of their backup.
-func (w *worker) warnOfLostACLs(t target, dir string) {
+func (rs *restorer) warnOfLostACLs(t target, dir string) {
 	path, err := inSnapshot(dir, t.Path)
 	if t.ACLs == 0 || err != nil { // stage reports the error
 		return
@@ -71,5 +71,5 @@ func (w *worker) warnOfLostACLs(t target, dir string) {
 	if got.acls > 0 && got.acls+later >= t.ACLs {
 		return
 	}
-	w.result.RestoreWarnings = append(w.result.RestoreWarnings, fmt.Sprintf(lostACLsWarning, t.Data, t.ACLs, got.acls))
+	rs.result.RestoreWarnings = append(rs.result.RestoreWarnings, fmt.Sprintf(lostACLsWarning, t.Data, t.ACLs, got.acls))
 }

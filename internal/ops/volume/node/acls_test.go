@@ -47,7 +47,7 @@ func TestLostACLsAreReported(t *testing.T) {
 	var restored target
 	restored.Path, restored.Measurement = "/app", measured
 	require.NoError(t, unix.Unlink(dir+"/app/later"))
-	var w worker
+	w := restorer{worker: &worker{}}
 	if w.warnOfLostACLs(restored, dir); len(w.result.RestoreWarnings) != 0 {
 		t.Fatalf("no ACL is lost, but got %q", w.result.RestoreWarnings)
 	}

@@ -63,30 +63,28 @@ func outermost(sources []source) (roots []source) {
 	return roots
 }
 
-func (w *worker) backUp(ctx context.Context) error {
-	if err := w.holdBandwidth(ctx); err != nil {
+func (b *backup) backUp(ctx context.Context) error {
+	if err := b.holdBandwidth(ctx); err != nil {
 		return err
 	}
-	if err := w.holdMounts(ctx, durable.LockShared); err != nil {
+	if err := b.holdMounts(ctx, durable.LockShared); err != nil {
 		return err
 	}
-	recipients, err := snapshot.ParseRecipients(w.Recipients)
+	recipients, err := snapshot.ParseRecipients(b.Recipients)
 	if err != nil {
 		return err
 	}
-	sources, err := w.findSources(ctx)
-	if err != nil {
+	if b.sources, err = b.findSources(ctx); err != nil {
 		return err
 	}
-	b := &backup{worker: w, sources: sources}
-	b.failed = w.inEachStore(ctx, func(r *repository) error {
-		err := w.initOnce(ctx, r)
+	b.failed = b.inEachStore(ctx, func(r *repository) error {
+		err := b.initOnce(ctx, r)
 		if err == nil {
 			b.repositories = append(b.repositories, r)
 		}
 		return err
 	})
-	if err := w.hold(ctx, repositoryLock, durable.LockShared); err != nil {
+	if err := b.hold(ctx, repositoryLock, durable.LockShared); err != nil {
 		return err
 	}
 	if len(b.repositories) > 0 {
@@ -95,9 +93,9 @@ func (w *worker) backUp(ctx context.Context) error {
 	if err != nil || len(b.copies) == 0 {
 		return errors.Join(append(b.failed, err)...)
 	}
-	w.addProblems(b.failed)
-	w.result.Copies, w.result.Repository = b.copies, b.copies[0].Repository
-	w.result.Key, err = volumes.EncryptKey(b.repositories[0].Password, recipients)
+	b.addProblems(b.failed)
+	b.result.Copies, b.result.Repository = b.copies, b.copies[0].Repository
+	b.result.Key, err = volumes.EncryptKey(b.repositories[0].Password, recipients)
 	return err
 }
 
@@ -108,15 +106,15 @@ func (w *worker) addProblems(errs []error) {
 }
 
 // findSources returns the mounts that can be backed up, ordered by path. It fails if there is none.
-func (w *worker) findSources(ctx context.Context) (sources []source, err error) {
-	containers, err := w.Engine.Containers(ctx)
+func (b *backup) findSources(ctx context.Context) (sources []source, err error) {
+	containers, err := b.Engine.Containers(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var skipped []error
-	for _, m := range w.Mounts {
-		s, err := w.findSource(ctx, m, containers)
-		if err == nil && s.isFile && w.Method == workload.Dump {
+	for _, m := range b.Mounts {
+		s, err := b.findSource(ctx, m, containers)
+		if err == nil && s.isFile && b.Method == workload.Dump {
 			err = errors.New("a dump cannot replace a single file")
 		}
 		if err != nil {
@@ -125,16 +123,16 @@ func (w *worker) findSources(ctx context.Context) (sources []source, err error) 
 			sources = append(sources, s)
 		}
 	}
-	if len(sources) == 0 && (len(w.Mounts) > 0 || (w.Method != workload.Dump && w.Method != workload.Save)) {
+	if len(sources) == 0 && (len(b.Mounts) > 0 || (b.Method != workload.Dump && b.Method != workload.Save)) {
 		return nil, errors.Join(append(skipped, errors.New("nothing is left to back up"))...)
 	}
-	w.addProblems(skipped)
+	b.addProblems(skipped)
 	for _, s := range sources {
 		for _, path := range s.own {
 			if !isNASDirectory(path) {
-				w.step("leaving out %s, which has swarmdr's own files", path)
+				b.step("leaving out %s, which has swarmdr's own files", path)
 			} else if pathExists(path) {
-				w.step("leaving out %s, which belongs to the file server", s.shown(path))
+				b.step("leaving out %s, which belongs to the file server", s.shown(path))
 			}
 		}
 	}
@@ -173,7 +171,7 @@ func (w *worker) findSource(ctx context.Context, m Mount, containers []engine.Co
 	return s, err
 }
 
-// backup is a request for a backup, with the stores that work.
+// backup carries out a request for a backup, in the stores that work.
 type backup struct {
 	*worker
 	sources      []source

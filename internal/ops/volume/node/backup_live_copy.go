@@ -281,15 +281,15 @@ func (w *worker) abandonedDir(r *repository) string {
 
 // abandon notes that no record will name a restic snapshot, so that the next prune removes it. It only takes space
 // if that fails.
-func (w *worker) abandon(r *repository, id string) {
-	if id != "" && durable.MkdirAll(w.abandonedDir(r)) == nil {
-		_ = durable.WriteFile(filepath.Join(w.abandonedDir(r), r.FullID(id)), nil, 0o600)
+func (b *backup) abandon(r *repository, id string) {
+	if id != "" && durable.MkdirAll(b.abandonedDir(r)) == nil {
+		_ = durable.WriteFile(filepath.Join(b.abandonedDir(r), r.FullID(id)), nil, 0o600)
 	}
 }
 
 // abandoned returns the IDs of the restic snapshots that abandon has noted. They may be abbreviated.
-func (w *worker) abandoned(r *repository) (ids []string) {
-	entries, _ := os.ReadDir(w.abandonedDir(r)) // there may be none
+func (mt *maintainer) abandoned(r *repository) (ids []string) {
+	entries, _ := os.ReadDir(mt.abandonedDir(r)) // there may be none
 	for _, e := range entries {
 		ids = append(ids, e.Name())
 	}

@@ -33,16 +33,16 @@ const (
 
 // whilePaused runs work while the writers of the sources are paused. If this process is killed, its
 // guard resumes them. If that is killed too, the agent or the next backup does.
-func (w *worker) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (err error) {
-	lock, err := durable.Lock(ctx, statePath(w.Host, pauseLock))
+func (b *backup) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (err error) {
+	lock, err := durable.Lock(ctx, statePath(b.Host, pauseLock))
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if err := w.resumeLocked(ctx); err != nil {
+	if err := b.resumeLocked(ctx); err != nil {
 		return err
 	}
-	writers, err := w.writers(ctx, sources)
+	writers, err := b.writers(ctx, sources)
 	if err != nil {
 		return err
 	}
@@ -52,47 +52,47 @@ func (w *worker) whilePaused(ctx context.Context, sources []source, work func(co
 			ids = append(ids, c.ID)
 		}
 	}
-	if err := durable.WriteJSON(statePath(w.Host, pausedFile), ids); err != nil {
+	if err := durable.WriteJSON(statePath(b.Host, pausedFile), ids); err != nil {
 		return err
 	}
-	w.setPausing(true)
-	defer w.setPausing(false)
+	b.setPausing(true)
+	defer b.setPausing(false)
 	var begin time.Time
 	resume := sync.OnceValue(func() time.Duration { // before resumeLocked, which writes to a disk that the copy keeps busy
 		for _, id := range ids {
-			_ = w.Engine.Unpause(context.WithoutCancel(ctx), id) // resumeLocked repeats it
+			_ = b.Engine.Unpause(context.WithoutCancel(ctx), id) // resumeLocked repeats it
 		}
 		return time.Since(begin)
 	})
 	defer func() {
 		if paused := resume(); !begin.IsZero() {
-			w.step("the tasks have resumed after %s", units.Milliseconds(paused))
+			b.step("the tasks have resumed after %s", units.Milliseconds(paused))
 		}
-		err = errors.Join(err, w.resumeLocked(context.WithoutCancel(ctx)))
+		err = errors.Join(err, b.resumeLocked(context.WithoutCancel(ctx)))
 	}()
-	if err := w.StartGuard(); err != nil {
+	if err := b.StartGuard(); err != nil {
 		return fmt.Errorf("start the guard of the pause: %w", err)
 	}
-	limited, cancel := context.WithTimeoutCause(ctx, w.Timeout,
-		w.pauseTooLong())
+	limited, cancel := context.WithTimeoutCause(ctx, b.Timeout,
+		b.pauseTooLong())
 	defer cancel()
 	begin = time.Now()
 	for _, id := range ids {
-		if err := w.Engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
+		if err := b.Engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
 			return err
 		}
 	}
-	w.step("the tasks are paused")
+	b.step("the tasks are paused")
 	stop := context.AfterFunc(limited, func() { resume() }) // a program may be slow to exit
 	if err := work(limited); !stop() || err != nil {
 		return cmp.Or(err, context.Cause(limited))
 	}
-	return w.checkNoWriter(ctx, sources)
+	return b.checkNoWriter(ctx, sources)
 }
 
-func (w *worker) pauseTooLong() error {
-	limit := units.DescribeDuration(w.Timeout)
-	if w.Automatic {
+func (b *backup) pauseTooLong() error {
+	limit := units.DescribeDuration(b.Timeout)
+	if b.Automatic {
 		return remoteError{"the copy of the changed files took longer than the " + limit + " that the pause may last", ErrPauseTooLong}
 	}
 	return remoteError{fmt.Sprintf("the copy took longer than the %s that the label %s allows", limit, workload.PauseLabel), ErrPauseTooLong}
@@ -101,8 +101,8 @@ func (w *worker) pauseTooLong() error {
 var errWriterStarted = errors.New("the copy may be inconsistent")
 
 // checkNoWriter notices a task that the swarm has started during the copy.
-func (w *worker) checkNoWriter(ctx context.Context, sources []source) error {
-	writers, err := w.writers(ctx, sources)
+func (b *backup) checkNoWriter(ctx context.Context, sources []source) error {
+	writers, err := b.writers(ctx, sources)
 	for _, c := range writers {
 		if !c.Paused {
 			return fmt.Errorf("container %s was running during the copy, so %w", c.Name, errWriterStarted)

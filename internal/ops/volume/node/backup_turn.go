@@ -23,22 +23,22 @@ const turnsDir = "volume-turns"
 func (w *worker) turnFile() string { return statePath(w.Host, turnsDir+"/"+digest(w.Turn)) }
 
 // inTurn runs work while no other backup in the swarm does.
-func (w *worker) inTurn(ctx context.Context, work func() error) error {
-	if w.Turn == "" {
+func (b *backup) inTurn(ctx context.Context, work func() error) error {
+	if b.Turn == "" {
 		return work()
 	}
 	const interval = 10 * time.Millisecond
-	file := w.turnFile()
+	file := b.turnFile()
 	if err := durable.MkdirAll(filepath.Dir(file)); err != nil {
 		return err
 	}
-	w.removeOldTurns()
+	b.removeOldTurns()
 	if err := durable.WriteFile(file, nil, 0o600); err != nil {
 		return err
 	}
 	defer durable.RemoveFile(file) //nolint:errcheck // see removeOldTurns
-	w.step(StepAwaitsTurn)
-	defer w.step(StepTurnEnded)
+	b.step(StepAwaitsTurn)
+	defer b.step(StepTurnEnded)
 	if err := await.Until(ctx, interval, func() (bool, error) { return !pathExists(file), nil }); err != nil {
 		return err
 	}
@@ -48,11 +48,11 @@ func (w *worker) inTurn(ctx context.Context, work func() error) error {
 func (w *worker) grant() error { return durable.RemoveFile(w.turnFile()) }
 
 // removeOldTurns removes the empty files of killed backups. No backup waits that long.
-func (w *worker) removeOldTurns() {
+func (b *backup) removeOldTurns() {
 	const maxWait = 48 * time.Hour
-	for _, name := range w.stateFiles(turnsDir + "/*") {
-		if info, err := os.Stat(statePath(w.Host, name)); err == nil && time.Since(info.ModTime()) > maxWait {
-			_ = durable.RemoveFile(statePath(w.Host, name)) // the next backup tries again
+	for _, name := range b.stateFiles(turnsDir + "/*") {
+		if info, err := os.Stat(statePath(b.Host, name)); err == nil && time.Since(info.ModTime()) > maxWait {
+			_ = durable.RemoveFile(statePath(b.Host, name)) // the next backup tries again
 		}
 	}
 }

@@ -85,25 +85,25 @@ func (b *backup) saveImage(ctx context.Context, r *repository, c *volumes.Conten
 }
 
 // loadImage never replaces an image that has the name, and gives no other name to any image.
-func (w *worker) loadImage(ctx context.Context) error {
-	tag, _, _ := strings.Cut(w.Image, "@")
-	for _, name := range []string{w.Image, tag} {
-		if image, err := w.Engine.Image(ctx, name); image != nil || err != nil {
-			w.result.Untouched = true
+func (rs *restorer) loadImage(ctx context.Context) error {
+	tag, _, _ := strings.Cut(rs.Image, "@")
+	for _, name := range []string{rs.Image, tag} {
+		if image, err := rs.Engine.Image(ctx, name); image != nil || err != nil {
+			rs.result.Untouched = true
 			return err
 		}
 	}
-	r, err := w.source(ctx)
+	r, err := rs.source(ctx)
 	if err != nil {
 		return err
 	}
-	w.reportProgress(r, stepLoading+"image "+tag)
+	rs.reportProgress(r, stepLoading+"image "+tag)
 	var id string
-	err = w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
+	err = rs.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
 		return imagearchive.Pipe(
-			func(archive io.Writer) error { return imagearchive.Copy(archive, in, w.Fingerprint) },
+			func(archive io.Writer) error { return imagearchive.Copy(archive, in, rs.Fingerprint) },
 			func(archive io.Reader) (err error) {
-				id, err = w.Engine.LoadImage(ctx, archive)
+				id, err = rs.Engine.LoadImage(ctx, archive)
 				return err
 			})
 	})
@@ -114,15 +114,15 @@ func (w *worker) loadImage(ctx context.Context) error {
 		return err
 	}
 	// The containerd store chooses from the archive's index, which may have further images.
-	loaded, err := w.Engine.Image(ctx, id)
+	loaded, err := rs.Engine.Image(ctx, id)
 	if err != nil {
 		return err
 	}
-	if loaded == nil || (w.Fingerprint != "" && loaded.Fingerprint != w.Fingerprint) {
+	if loaded == nil || (rs.Fingerprint != "" && loaded.Fingerprint != rs.Fingerprint) {
 		return errors.New("the archive has another image than its record describes")
 	}
 	if strings.HasPrefix(tag, "sha256:") {
 		return nil
 	}
-	return w.Engine.TagImage(ctx, id, tag)
+	return rs.Engine.TagImage(ctx, id, tag)
 }

@@ -93,8 +93,8 @@ func (w *worker) hostPath(ctx context.Context, m engine.ContainerMount) (string,
 }
 
 // writers returns the containers that can write to the sources.
-func (w *worker) writers(ctx context.Context, sources []source) (all []engine.Container, err error) {
-	users, table, err := w.runningUsers(ctx)
+func (b *backup) writers(ctx context.Context, sources []source) (all []engine.Container, err error) {
+	users, table, err := b.runningUsers(ctx)
 	for _, s := range sources {
 		at := table.placeOf(s.path)
 		for _, u := range users {
@@ -108,8 +108,8 @@ func (w *worker) writers(ctx context.Context, sources []source) (all []engine.Co
 	return all, err
 }
 
-func (w *worker) checkUnused(ctx context.Context, containers []engine.Container, targets []target) error {
-	users, table, err := w.users(ctx, containers)
+func (rs *restorer) checkUnused(ctx context.Context, containers []engine.Container, targets []target) error {
+	users, table, err := rs.users(ctx, containers)
 	for _, u := range users {
 		for _, t := range targets {
 			if t.isUsedBy(u, table) {

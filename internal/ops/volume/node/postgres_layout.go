@@ -42,9 +42,9 @@ const (
 var errStarting = errors.New("the server is starting, and accepts no connections yet")
 
 // awaitPostgres is findPostgres for a server that may be replaying its WAL, as after a restore.
-func (w *worker) awaitPostgres(ctx context.Context, roots []source) (*postgresServer, error) {
+func (b *backup) awaitPostgres(ctx context.Context, roots []source) (*postgresServer, error) {
 	const timeout = 2 * time.Minute
-	report := sync.OnceFunc(func() { w.step("waiting for PostgreSQL to start") })
+	report := sync.OnceFunc(func() { b.step("waiting for PostgreSQL to start") })
 	for begin := time.Now(); ; {
 		server, err := findPostgres(roots)
 		if !errors.Is(err, errStarting) || time.Since(begin) > timeout {

@@ -19,7 +19,7 @@ func TestAwaitPostgres(t *testing.T) {
 		var root source
 		root.path = dir
 		root.databases = map[string]bool{dir: true}
-		w := &worker{step: func(string, ...any) {}}
+		w := &backup{worker: &worker{step: func(string, ...any) {}}}
 		if _, err := w.awaitPostgres(t.Context(), []source{root}); !errors.Is(err, errStarting) {
 			t.Errorf("a server that never starts gives %v", err)
 		}

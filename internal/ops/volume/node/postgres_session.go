@@ -51,8 +51,8 @@ func sessionOptions(version int) string {
 }
 
 // openSession calls onExit when psql has exited. The caller must call end, unless there is an error.
-func (w *worker) openSession(ctx context.Context, containerID string, server *postgresServer, onExit func(error)) (*postgresSession, error) {
-	lock, err := durable.Lock(ctx, statePath(w.Host, pauseLock)) // no command can start in a paused container
+func (b *backup) openSession(ctx context.Context, containerID string, server *postgresServer, onExit func(error)) (*postgresSession, error) {
+	lock, err := durable.Lock(ctx, statePath(b.Host, pauseLock)) // no command can start in a paused container
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (w *worker) openSession(ctx context.Context, containerID string, server *po
 		defer close(exited)
 		defer statements.Close()
 		command := []string{"sh", "-c", postgresShell, "sh", server.socket, server.port, sessionOptions(server.version), server.address}
-		err := cmp.Or(w.exec(ctx, containerID, command, statements, output), io.ErrUnexpectedEOF)
+		err := cmp.Or(b.exec(ctx, containerID, command, statements, output), io.ErrUnexpectedEOF)
 		err = fmt.Errorf("%w: %w", errSessionEnded, err)
 		onExit(err)
 		output.CloseWithError(err)

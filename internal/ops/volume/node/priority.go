@@ -71,10 +71,10 @@ func (w *worker) admit(ctx context.Context) (inBackground bool, release func(), 
 
 // holdBandwidth runs the backups of a host one at a time if a store has an upload limit, because each restic uses the
 // whole limit. It covers a whole request, so that no dump, base backup or pause has begun while it waits.
-func (w *worker) holdBandwidth(ctx context.Context) error {
-	for _, store := range w.Host.StoreConfigs() {
+func (b *backup) holdBandwidth(ctx context.Context) error {
+	for _, store := range b.Host.StoreConfigs() {
 		if store.IsBucket() && store.UploadLimit > 0 {
-			return w.hold(ctx, "volume-locks/upload", durable.Lock)
+			return b.hold(ctx, "volume-locks/upload", durable.Lock)
 		}
 	}
 	return nil

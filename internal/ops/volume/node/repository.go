@@ -19,6 +19,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+// maintainer carries out a request that verifies, prunes or repairs this host's repositories.
+type maintainer struct{ *worker }
+
 // The directories of a repository.
 const (
 	packDir     = "/data/"
@@ -91,17 +94,17 @@ func (r *repository) checkConfig(ctx context.Context) error {
 	return fmt.Errorf("%w: %s has no config file", restic.ErrDamaged, r.Path)
 }
 
-func (w *worker) initOnce(ctx context.Context, r *repository) error {
+func (b *backup) initOnce(ctx context.Context, r *repository) error {
 	if r.exists {
 		return nil
 	}
-	lock, err := durable.Lock(ctx, statePath(w.Host, initLock))
+	lock, err := durable.Lock(ctx, statePath(b.Host, initLock))
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
 	err = r.create(ctx, func() error {
-		w.step("creating the repository in %s", r.store.URL())
+		b.step("creating the repository in %s", r.store.URL())
 		return r.Init(ctx)
 	})
 	if _, isDirectory := r.store.(*file.Store); err == nil || isDirectory || errors.Is(err, restic.ErrDamaged) {
@@ -170,6 +173,6 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 const UpkeepInterval = 20 * time.Hour
 
 // noteFile returns the path of a file in which the host notes something about a repository.
-func (w *worker) noteFile(r *repository, topic string) string {
-	return statePath(w.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
+func (mt *maintainer) noteFile(r *repository, topic string) string {
+	return statePath(mt.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
 }

@@ -17,8 +17,8 @@ import (
 )
 
 // checkRepository runs restic's check. It returns restic.ErrDamaged only for what the store confirms.
-func (w *worker) checkRepository(ctx context.Context, r *repository) error {
-	if err := w.checkIndexFiles(ctx, r); err != nil {
+func (mt *maintainer) checkRepository(ctx context.Context, r *repository) error {
+	if err := mt.checkIndexFiles(ctx, r); err != nil {
 		return err
 	}
 	complaints, failure := r.Check(ctx)
@@ -29,7 +29,7 @@ func (w *worker) checkRepository(ctx context.Context, r *repository) error {
 	if failure == nil || ctx.Err() != nil || (complaints.Contents == "" && hasFailedRequest) {
 		return failure
 	}
-	w.step("checking the repository in %s again, without this host's cache", r.store.URL())
+	mt.step("checking the repository in %s again, without this host's cache", r.store.URL())
 	r.EmptyCache()
 	uncached := *r.Repository
 	uncached.CacheDir = ""
@@ -50,8 +50,8 @@ func (w *worker) checkRepository(ctx context.Context, r *repository) error {
 
 // checkIndexFiles verifies the hash of each new or changed index file, and of all once a day. restic reads them from its
 // cache, but every restore needs them all from the store.
-func (w *worker) checkIndexFiles(ctx context.Context, r *repository) error {
-	known, _ := durable.ReadJSON[[]string](w.noteFile(r, "hashed"), "digests") // without it, all are read
+func (mt *maintainer) checkIndexFiles(ctx context.Context, r *repository) error {
+	known, _ := durable.ReadJSON[[]string](mt.noteFile(r, "hashed"), "digests") // without it, all are read
 	var verified []string
 	for o, err := range r.store.List(ctx, r.Path+indexDir) {
 		if err != nil {
@@ -65,7 +65,7 @@ func (w *worker) checkIndexFiles(ctx context.Context, r *repository) error {
 		}
 		verified = append(verified, version)
 	}
-	_ = durable.WriteJSON(w.noteFile(r, "hashed"), verified) // a failure costs only another reading
+	_ = durable.WriteJSON(mt.noteFile(r, "hashed"), verified) // a failure costs only another reading
 	return nil
 }
 

@@ -22,24 +22,24 @@ const (
 
 // forget removes each snapshot from the store that has it, and prunes each repository once. A request without snapshots
 // only prunes. That merges the index files, to which each backup adds one, and frees what a failed backup has uploaded.
-func (w *worker) forget(ctx context.Context) error {
+func (mt *maintainer) forget(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, pruneWait)
 	defer cancel()
-	if len(w.Snapshots) == 0 {
+	if len(mt.Snapshots) == 0 {
 		cancel() // nothing is worth the wait
 	}
-	if err := w.hold(waiting, repositoryLock, durable.Lock); errors.Is(err, durable.ErrLocked) {
+	if err := mt.hold(waiting, repositoryLock, durable.Lock); errors.Is(err, durable.ErrLocked) {
 		return ErrBusy
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(w.inEachStore(ctx, func(r *repository) error { return w.forgetIn(ctx, r) })...)
+	return errors.Join(mt.inEachStore(ctx, func(r *repository) error { return mt.forgetIn(ctx, r) })...)
 }
 
-func (w *worker) forgetIn(ctx context.Context, r *repository) error {
-	pruned, _ := durable.ReadJSON[time.Time](w.noteFile(r, "pruned"), "time") // without it, a prune is due
-	prunes := !w.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
-	if len(w.Snapshots) == 0 && w.Automatic {
+func (mt *maintainer) forgetIn(ctx context.Context, r *repository) error {
+	pruned, _ := durable.ReadJSON[time.Time](mt.noteFile(r, "pruned"), "time") // without it, a prune is due
+	prunes := !mt.Automatic || pruned == nil || time.Since(*pruned).Abs() > UpkeepInterval
+	if len(mt.Snapshots) == 0 && mt.Automatic {
 		if !prunes {
 			return nil
 		}
@@ -47,48 +47,48 @@ func (w *worker) forgetIn(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	if !r.exists && len(w.Snapshots) == 0 {
+	if !r.exists && len(mt.Snapshots) == 0 {
 		return nil
 	}
-	ids, abandoned, err := w.findExpired(ctx, r)
-	isElsewhere := len(ids) == 0 && len(w.Snapshots) > 0
+	ids, abandoned, err := mt.findExpired(ctx, r)
+	isElsewhere := len(ids) == 0 && len(mt.Snapshots) > 0
 	if err != nil || isElsewhere {
 		return err
 	}
-	if w.Automatic || len(ids) == 0 { // a damaged repository may need what it seems to have in excess
-		if err := w.checkRepository(ctx, r); errors.Is(err, restic.ErrDamaged) {
+	if mt.Automatic || len(ids) == 0 { // a damaged repository may need what it seems to have in excess
+		if err := mt.checkRepository(ctx, r); errors.Is(err, restic.ErrDamaged) {
 			return errors.Join(err, volumes.MarkDamaged(ctx, r.store, r.Path, err))
 		} else if err != nil {
 			return err
 		}
 	}
 	if len(ids) > 0 {
-		w.step("removing expired data from %s", r.store.URL())
+		mt.step("removing expired data from %s", r.store.URL())
 	} else {
-		w.step("pruning the repository in %s", r.store.URL())
+		mt.step("pruning the repository in %s", r.store.URL())
 	}
 	if err := r.Forget(ctx, append(ids, abandoned...), prunes); err != nil {
 		return err
 	}
 	if prunes {
-		if err := durable.WriteJSON(w.noteFile(r, "pruned"), time.Now()); err != nil {
+		if err := durable.WriteJSON(mt.noteFile(r, "pruned"), time.Now()); err != nil {
 			return err
 		}
 	}
-	return durable.Remove(w.abandonedDir(r))
+	return durable.Remove(mt.abandonedDir(r))
 }
 
 // findExpired returns the snapshots of the request that a repository has, and its abandoned ones. An abbreviation that
 // matches two snapshots selects neither, because a backup may need one of them.
-func (w *worker) findExpired(ctx context.Context, r *repository) (ids, unrecorded []string, err error) {
-	abandoned := w.abandoned(r)
+func (mt *maintainer) findExpired(ctx context.Context, r *repository) (ids, unrecorded []string, err error) {
+	abandoned := mt.abandoned(r)
 	matches := make([][]string, len(abandoned))
 	for o, err := range r.store.List(ctx, r.Path+snapshotDir) {
 		if err != nil {
 			return nil, nil, err
 		}
 		id := path.Base(o.Name)
-		if slices.Contains(w.Snapshots, id) {
+		if slices.Contains(mt.Snapshots, id) {
 			ids = append(ids, id)
 		} else if i := slices.IndexFunc(abandoned, func(prefix string) bool { return strings.HasPrefix(id, prefix) }); i >= 0 {
 			matches[i] = append(matches[i], id)

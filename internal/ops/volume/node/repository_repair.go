@@ -16,28 +16,28 @@ const Repair Op = "repair"
 
 var errBeyondRepair = errors.New("data is still missing or damaged after a rebuild of the index")
 
-func (w *worker) repair(ctx context.Context) error {
-	if err := w.hold(ctx, repositoryLock, durable.Lock); err != nil {
+func (mt *maintainer) repair(ctx context.Context) error {
+	if err := mt.hold(ctx, repositoryLock, durable.Lock); err != nil {
 		return err
 	}
-	return errors.Join(w.inEachStore(ctx, func(r *repository) (failed error) {
+	return errors.Join(mt.inEachStore(ctx, func(r *repository) (failed error) {
 		for r.Path = volumes.Predecessor(r.Path); r.Path != ""; r.Path = volumes.Predecessor(r.Path) {
-			failed = errors.Join(failed, w.repairRepository(ctx, r))
+			failed = errors.Join(failed, mt.repairRepository(ctx, r))
 		}
 		return failed
 	})...)
 }
 
-func (w *worker) repairRepository(ctx context.Context, r *repository) error {
+func (mt *maintainer) repairRepository(ctx context.Context, r *repository) error {
 	if found, err := exists(ctx, r.store, r.Path+snapshotDir); !found { // its backups have been removed
 		return err
 	}
-	w.step("rebuilding the index of %s in %s, and reading all its data", r.Path, r.store.URL())
+	mt.step("rebuilding the index of %s in %s, and reading all its data", r.Path, r.store.URL())
 	r.CacheDir = ""
 	if err := r.RebuildIndex(ctx); err != nil {
 		return err
 	}
-	damage := errors.Join(w.checkRepository(ctx, r), r.confirmHashes(ctx))
+	damage := errors.Join(mt.checkRepository(ctx, r), r.confirmHashes(ctx))
 	if damage != nil && !errors.Is(damage, restic.ErrDamaged) {
 		return damage
 	}
@@ -45,9 +45,9 @@ func (w *worker) repairRepository(ctx context.Context, r *repository) error {
 		return err
 	}
 	if damage == nil {
-		w.step("%s is repaired", r.Path)
+		mt.step("%s is repaired", r.Path)
 		return nil
 	}
-	w.result.Damage = append(w.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), errBeyondRepair))
+	mt.result.Damage = append(mt.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), errBeyondRepair))
 	return volumes.MarkDamaged(ctx, r.store, r.Path, errBeyondRepair) // with this cause, the repair is no longer advised
 }

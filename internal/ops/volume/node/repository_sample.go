@@ -39,13 +39,13 @@ func (h hashRange) includes(hash string) bool {
 
 // readSample compares the objects that are due with their hashes. Their number depends on the time since the last sample,
 // so the schedule needs no setting.
-func (w *worker) readSample(ctx context.Context, r *repository) error {
+func (mt *maintainer) readSample(ctx context.Context, r *repository) error {
 	now := time.Now()
-	period := w.Host.Config.Volumes.ReadEvery()
-	last, _ := durable.ReadJSON[sample](w.noteFile(r, "sample"), "sample")
+	period := mt.Host.Config.Volumes.ReadEvery()
+	last, _ := durable.ReadJSON[sample](mt.noteFile(r, "sample"), "sample")
 	var due hashRange
 	switch {
-	case w.ReadData:
+	case mt.ReadData:
 		due.length = 1
 	case last == nil: // a new period begins
 	case now.Sub(last.At).Abs() < min(UpkeepInterval, period/2):
@@ -62,7 +62,7 @@ func (w *worker) readSample(ctx context.Context, r *repository) error {
 			return err
 		}
 	}
-	return durable.WriteJSON(w.noteFile(r, "sample"), sample{now})
+	return durable.WriteJSON(mt.noteFile(r, "sample"), sample{now})
 }
 
 func (r *repository) dueObjects(ctx context.Context, due hashRange) ([]string, error) {

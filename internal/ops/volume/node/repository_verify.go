@@ -12,48 +12,48 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-func (w *worker) verify(ctx context.Context) error {
-	if err := w.hold(ctx, repositoryLock, durable.LockShared); err != nil {
+func (mt *maintainer) verify(ctx context.Context) error {
+	if err := mt.hold(ctx, repositoryLock, durable.LockShared); err != nil {
 		return err
 	}
-	password, err := w.ownPassword()
+	password, err := mt.ownPassword()
 	if err != nil {
 		return err
 	}
-	w.result.Commands, w.result.Settings = map[string]string{}, volumes.EncryptSettings(w.ownSettings(), password)
-	for service, commands := range w.Commands {
-		w.result.Commands[service] = volumes.EncryptCommands(commands, password)
+	mt.result.Commands, mt.result.Settings = map[string]string{}, volumes.EncryptSettings(mt.ownSettings(), password)
+	for service, commands := range mt.Commands {
+		mt.result.Commands[service] = volumes.EncryptCommands(commands, password)
 	}
-	w.addProblems(w.inEachStore(ctx, func(r *repository) error {
-		err := w.verifyRepository(ctx, r)
+	mt.addProblems(mt.inEachStore(ctx, func(r *repository) error {
+		err := mt.verifyRepository(ctx, r)
 		if errors.Is(err, restic.ErrDamaged) {
-			w.result.Damage = append(w.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), err))
-			w.result.IndexDamaged = w.result.IndexDamaged || errors.Is(err, restic.ErrIndexDamaged)
+			mt.result.Damage = append(mt.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), err))
+			mt.result.IndexDamaged = mt.result.IndexDamaged || errors.Is(err, restic.ErrIndexDamaged)
 			return volumes.MarkDamaged(ctx, r.store, r.Path, err)
 		}
 		if err == nil {
-			w.result.Verified = append(w.result.Verified, r.location())
+			mt.result.Verified = append(mt.result.Verified, r.location())
 		}
 		return err
 	}))
 	return nil
 }
 
-func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
+func (mt *maintainer) verifyRepository(ctx context.Context, r *repository) error {
 	if !r.exists {
 		return r.checkConfig(ctx)
 	}
-	w.step("checking the repository in %s", r.store.URL())
+	mt.step("checking the repository in %s", r.store.URL())
 	sampled := make(chan error)
-	go func() { sampled <- w.readSample(ctx, r) }()
-	return errors.Join(w.checkRepository(ctx, r), <-sampled)
+	go func() { sampled <- mt.readSample(ctx, r) }()
+	return errors.Join(mt.checkRepository(ctx, r), <-sampled)
 }
 
 // ownSettings returns the settings that a replacement for this host needs. It omits the stores of a manager,
 // because the kit has them.
-func (w *worker) ownSettings() volumes.NodeSettings {
-	s := volumes.NodeSettings{BindPaths: w.Host.Config.Volumes.BindPaths, TaskBinds: w.Host.Config.Volumes.TaskBinds}
-	if text, err := textfile.Read(w.Host.Options().ConfigPath()); err == nil && len(w.Host.Config.Recipients) == 0 {
+func (mt *maintainer) ownSettings() volumes.NodeSettings {
+	s := volumes.NodeSettings{BindPaths: mt.Host.Config.Volumes.BindPaths, TaskBinds: mt.Host.Config.Volumes.TaskBinds}
+	if text, err := textfile.Read(mt.Host.Options().ConfigPath()); err == nil && len(mt.Host.Config.Recipients) == 0 {
 		s.Stores, _ = document.ShareStores(text) // a recovery reports that they are missing
 	}
 	return s

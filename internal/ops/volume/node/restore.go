@@ -21,6 +21,16 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
+// restorer carries out a request that checks, prepares or makes a restore.
+type restorer struct {
+	*worker
+	// slot is the number of the request's reservation, and savedJournal is its journal at the last read or save.
+	slot         int
+	savedJournal journal
+	// dataRoot is empty until futurePath has asked for it.
+	dataRoot string
+}
+
 // target is a mount that a restore may write to.
 type target struct {
 	Mount
@@ -39,34 +49,34 @@ type target struct {
 	others []string
 }
 
-func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err error) {
-	for _, m := range w.Mounts {
-		t, err := w.findTarget(ctx, m, j)
+func (rs *restorer) findTargets(ctx context.Context, j journal) (all []target, err error) {
+	for _, m := range rs.Mounts {
+		t, err := rs.findTarget(ctx, m, j)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Data, err)
 		}
 		all = append(all, t)
 		if t.present {
-			w.result.Present = append(w.result.Present, m.Data)
+			rs.result.Present = append(rs.result.Present, m.Data)
 		}
-		if t.present && t.ByHand && (t.isMissing || j[w.volumeKey(t)] != "") {
-			w.result.Attached = append(w.result.Attached, m.Data)
+		if t.present && t.ByHand && (t.isMissing || j[rs.volumeKey(t)] != "") {
+			rs.result.Attached = append(rs.result.Attached, m.Data)
 		}
 	}
 	return all, nil
 }
 
-func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, err error) {
+func (rs *restorer) findTarget(ctx context.Context, m Mount, j journal) (t target, err error) {
 	t.Mount = m
-	if t.location, err = w.locate(ctx, m); err != nil {
+	if t.location, err = rs.locate(ctx, m); err != nil {
 		return t, err
 	}
 	if m.ByHand && t.onDevice { // see createByHand
 		t.path = ""
-		if isOwnTmpfs := t.isTmpfs() && j[w.volumeKey(t)] != ""; t.isMissing || isOwnTmpfs {
+		if isOwnTmpfs := t.isTmpfs() && j[rs.volumeKey(t)] != ""; t.isMissing || isOwnTmpfs {
 			return t, nil
 		}
-		return t, w.deviceError(t)
+		return t, rs.deviceError(t)
 	}
 	if err := t.checkRecordedPath(); err != nil {
 		return t, err
@@ -74,39 +84,39 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	if !m.Uncovered && t.onDevice {
 		return t, errors.New("Docker mounts its device only for a container, so it must be restored by hand") //nolint:staticcheck // a name
 	}
-	if w.Restricted && !m.Uncovered {
-		if err := w.checkAllowed(ctx, m, t.location); err != nil {
+	if rs.Restricted && !m.Uncovered {
+		if err := rs.checkAllowed(ctx, m, t.location); err != nil {
 			return t, err
 		}
 	}
 	if t.path != "" {
-		if t.own, err = w.ownInside(t.location); err != nil && !m.Uncovered {
+		if t.own, err = rs.ownInside(t.location); err != nil && !m.Uncovered {
 			return t, err
 		}
-		t.own = append(t.own, w.linksToOwn(t.path)...)
+		t.own = append(t.own, rs.linksToOwn(t.path)...)
 		t.others = slices.Clone(t.own)
 	}
 	table := mounts.Read()
-	for _, d := range w.Except {
+	for _, d := range rs.Except {
 		if inner, err := resolveOther(table, d.Source); err == nil && inner != t.path && volumes.IsWithin(inner, t.path) {
 			t.others = append(t.others, inner)
 			t.emptied = append(t.emptied, inner[len(t.path)+1:])
 		}
 	}
 	t.prefetched = t.Snapshot != "" && j[t.prefetchDir()] == t.Snapshot && pathExists(t.prefetchDir())
-	t.resumed = w.RestoreID != "" && j[t.path] == w.RestoreID && pathExists(t.path, t.stagingDir()) && !t.lacksFiles()
+	t.resumed = rs.RestoreID != "" && j[t.path] == rs.RestoreID && pathExists(t.path, t.stagingDir()) && !t.lacksFiles()
 	if t.resumed || t.path == "" {
 		return t, nil
 	}
-	if t.present, err = hasData(t.path, t.others...); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
+	if t.present, err = hasData(t.path, t.others...); t.present && !rs.KeepOld && pathExists(t.stagingDir()) {
 		err = fmt.Errorf("an interrupted restore has left data in %s: %w", t.path, ErrHasData)
-	} else if t.present && w.KeepOld && !m.Uncovered {
+	} else if t.present && rs.KeepOld && !m.Uncovered {
 		err = cmp.Or(err, t.checkMovable())
 	}
 	if errors.Is(err, fs.ErrPermission) && t.isOnShare() {
 		return t, fmt.Errorf("%w. %s", err, squashAdvice)
 	}
-	if err == nil && len(w.Snapshots) > 0 && !w.skips(t) {
+	if err == nil && len(rs.Snapshots) > 0 && !rs.skips(t) {
 		err = t.checkShareAccess()
 	}
 	return t, err
@@ -121,55 +131,57 @@ func (t target) lacksFiles() bool {
 	return !has && err == nil
 }
 
-func (w *worker) check(ctx context.Context) error {
-	j, err := w.readJournal()
+func (rs *restorer) check(ctx context.Context) error {
+	j, err := rs.readJournal()
 	if err != nil {
 		return err
 	}
-	targets, err := w.findTargets(ctx, j)
+	targets, err := rs.findTargets(ctx, j)
 	if err != nil {
 		return err
 	}
-	if len(w.Snapshots) == 0 {
-		w.measureFound(targets)
+	if len(rs.Snapshots) == 0 {
+		rs.measureFound(targets)
 		return nil
 	}
 	for _, t := range targets {
-		w.result.Paths = append(w.result.Paths, t.path)
+		rs.result.Paths = append(rs.result.Paths, t.path)
 	}
-	others, err := w.Engine.Containers(ctx)
+	others, err := rs.Engine.Containers(ctx)
 	if err != nil {
 		return err
 	}
 	others = slices.DeleteFunc(others, func(c engine.Container) bool {
-		return c.ServiceID == w.ServiceID || slices.Contains(w.ToStop, c.ServiceID)
+		return c.ServiceID == rs.ServiceID || slices.Contains(rs.ToStop, c.ServiceID)
 	})
-	targets = slices.DeleteFunc(targets, w.skips)
-	if err := w.checkUnused(ctx, others, targets); err != nil {
+	targets = slices.DeleteFunc(targets, rs.skips)
+	if err := rs.checkUnused(ctx, others, targets); err != nil {
 		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
 	}
-	if err := w.checkSpaceFor(ctx, targets); err != nil {
+	if err := rs.checkSpaceFor(ctx, targets); err != nil {
 		return err
 	}
-	_, err = w.source(ctx)
+	_, err = rs.source(ctx)
 	return err
 }
 
-func (w *worker) skips(t target) bool { return t.Uncovered || t.onDevice || (t.present && !w.KeepOld) }
+func (rs *restorer) skips(t target) bool {
+	return t.Uncovered || t.onDevice || (t.present && !rs.KeepOld)
+}
 
 // source returns the repository that has the snapshots of a restore.
-func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
-	r := w.newRepository(w.Repository, w.Password)
-	if !fs.ValidPath(w.Repository) || len(w.Snapshots) == 0 {
+func (rs *restorer) source(ctx context.Context) (*restic.Repository, error) {
+	r := rs.newRepository(rs.Repository, rs.Password)
+	if !fs.ValidPath(rs.Repository) || len(rs.Snapshots) == 0 {
 		return nil, errors.New("the request names no backup")
 	}
-	if w.Backend != nil {
-		r.Backend = *w.Backend
+	if rs.Backend != nil {
+		r.Backend = *rs.Backend
 		return r, nil
 	}
-	stores, failed := w.Host.Stores()
+	stores, failed := rs.Host.Stores()
 	for _, store := range stores {
-		_, err := volumes.FindSnapshot(ctx, store, w.Repository, w.Snapshots[0])
+		_, err := volumes.FindSnapshot(ctx, store, rs.Repository, rs.Snapshots[0])
 		if err == nil {
 			r.Backend, err = host.ResticBackend(store)
 			return r, err
@@ -180,68 +192,68 @@ func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
 }
 
 // lockTargets begins a request that writes.
-func (w *worker) lockTargets(ctx context.Context) (targets []target, j journal, err error) {
-	if err := w.hold(ctx, restoreLock, durable.LockShared); err != nil {
+func (rs *restorer) lockTargets(ctx context.Context) (targets []target, j journal, err error) {
+	if err := rs.hold(ctx, restoreLock, durable.LockShared); err != nil {
 		return nil, nil, err
 	}
-	if err := w.holdMounts(ctx, durable.Lock); err != nil {
+	if err := rs.holdMounts(ctx, durable.Lock); err != nil {
 		return nil, nil, err
 	}
-	if err := w.reserve(ctx); err != nil {
+	if err := rs.reserve(ctx); err != nil {
 		return nil, nil, err
 	}
-	if j, err = w.readJournal(); err != nil {
+	if j, err = rs.readJournal(); err != nil {
 		return nil, nil, err
 	}
-	w.savedJournal = maps.Clone(j)
-	targets, err = w.findTargets(ctx, j)
+	rs.savedJournal = maps.Clone(j)
+	targets, err = rs.findTargets(ctx, j)
 	return targets, j, err
 }
 
 // restore changes no mount before the files of all are staged, apart from those inside others. For Stage, it ends there.
-func (w *worker) restore(ctx context.Context) error {
-	targets, j, err := w.lockTargets(ctx)
+func (rs *restorer) restore(ctx context.Context) error {
+	targets, j, err := rs.lockTargets(ctx)
 	if err != nil {
 		return err
 	}
-	w.result.Untouched = !slices.ContainsFunc(targets, func(t target) bool { return t.resumed || j[w.oldKey(t)] != "" })
-	w.noteDump(targets)
-	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !w.KeepOld {
+	rs.result.Untouched = !slices.ContainsFunc(targets, func(t target) bool { return t.resumed || j[rs.oldKey(t)] != "" })
+	rs.noteDump(targets)
+	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !rs.KeepOld {
 		return fmt.Errorf("%s is not empty: %w", targets[i].Data, ErrHasData)
 	}
 	byHand := slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return !t.ByHand })
-	targets = slices.DeleteFunc(targets, w.skips)
+	targets = slices.DeleteFunc(targets, rs.skips)
 	placed := []workload.Data{}
 	for _, t := range targets { // nest keeps only one name of each path
 		placed = append(placed, t.Data)
 	}
 	targets = nest(targets)
-	if err := w.checkSpaceFor(ctx, targets); err != nil { // other restores have used some since the check
+	if err := rs.checkSpaceFor(ctx, targets); err != nil { // other restores have used some since the check
 		return err
 	}
-	if err := w.tryTargets(ctx, targets); err != nil {
+	if err := rs.tryTargets(ctx, targets); err != nil {
 		return err
 	}
 	// The manager has stopped the tasks, but their containers may take a while to exit.
-	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return w.checkUnused(ctx, all, targets) }); err != nil {
+	if err := rs.awaitContainers(ctx, func(all []engine.Container) error { return rs.checkUnused(ctx, all, targets) }); err != nil {
 		return err
 	}
-	if err := w.stageAll(ctx, targets, j); err != nil || w.Op == Stage {
+	if err := rs.stageAll(ctx, targets, j); err != nil || rs.Op == Stage {
 		return err
 	}
 	for _, t := range targets {
-		if err := w.restoreTo(ctx, t, j); err != nil {
+		if err := rs.restoreTo(ctx, t, j); err != nil {
 			return fmt.Errorf("restore %s: %w", t.Data, err)
 		}
-		if err := w.warnOfPostgres(ctx, t.Mount); err != nil {
+		if err := rs.warnOfPostgres(ctx, t.Mount); err != nil {
 			return err
 		}
 	}
-	w.result.Placed = placed
-	return w.createByHand(ctx, byHand, j)
+	rs.result.Placed = placed
+	return rs.createByHand(ctx, byHand, j)
 }
 
-func (w *worker) noteDump(targets []target) {
+func (rs *restorer) noteDump(targets []target) {
 	var parts []volumes.Part
 	for _, t := range targets {
 		if !t.Uncovered {
@@ -249,7 +261,7 @@ func (w *worker) noteDump(targets []target) {
 		}
 	}
 	for i, t := range targets {
-		targets[i].repeats = !t.Uncovered && volumes.IsLoadedInto(w.Method, parts, t.Data)
+		targets[i].repeats = !t.Uncovered && volumes.IsLoadedInto(rs.Method, parts, t.Data)
 		if t.Dumped != "" {
 			targets[i].emptied = append(t.emptied, t.Dumped)
 		}
@@ -272,11 +284,11 @@ func nest(targets []target) []target {
 }
 
 // awaitContainers waits until obstacle returns nil for the running containers.
-func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Container) error) error {
-	deadline := time.Now().Add(w.Timeout)
+func (rs *restorer) awaitContainers(ctx context.Context, obstacle func([]engine.Container) error) error {
+	deadline := time.Now().Add(rs.Timeout)
 	reported := ""
 	return await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
-		all, err := w.Engine.Containers(ctx)
+		all, err := rs.Engine.Containers(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -285,46 +297,46 @@ func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Con
 		case err == nil:
 			return true, nil
 		case time.Now().After(deadline):
-			return false, fmt.Errorf("%w after %s", err, units.DescribeDuration(w.Timeout))
+			return false, fmt.Errorf("%w after %s", err, units.DescribeDuration(rs.Timeout))
 		case err.Error() != reported:
 			reported = err.Error()
-			w.step("waiting: %v", err)
+			rs.step("waiting: %v", err)
 		}
 		return false, nil
 	})
 }
 
 // restoreTo changes the existing data only after the new data is complete and durable.
-func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
+func (rs *restorer) restoreTo(ctx context.Context, t target, j journal) error {
 	if err := t.checkStillMounted(t.Data); err != nil {
 		return err
 	}
-	if old := j[w.oldKey(t)]; old != "" && (t.resumed || pathExists(old)) { // an unfinished move may have left nothing
-		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
+	if old := j[rs.oldKey(t)]; old != "" && (t.resumed || pathExists(old)) { // an unfinished move may have left nothing
+		rs.result.OldPaths = append(rs.result.OldPaths, t.shown(old))
 	}
 	if t.resumed && !t.repeats {
 		return t.moveIntoPlace()
 	}
-	if err := w.stageOnce(ctx, t, j); err != nil {
+	if err := rs.stageOnce(ctx, t, j); err != nil {
 		return err
 	}
-	if err := w.checkStillUnused(ctx, []target{t}); err != nil {
-		return errors.Join(err, w.unstage(t, j))
+	if err := rs.checkStillUnused(ctx, []target{t}); err != nil {
+		return errors.Join(err, rs.unstage(t, j))
 	}
 	// After an interrupted load, the directory has part of the dump, and whatever clients have written.
 	if has, err := hasData(t.path, t.others...); err != nil {
 		return err
-	} else if has && !w.KeepOld && !t.resumed {
-		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), w.unstage(t, j))
+	} else if has && !rs.KeepOld && !t.resumed {
+		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), rs.unstage(t, j))
 	} else if has {
-		if err := w.keepOld(t, j); err != nil {
+		if err := rs.keepOld(t, j); err != nil {
 			return err
 		}
 	}
-	w.result.Untouched = false
-	j[t.path] = w.RestoreID
+	rs.result.Untouched = false
+	j[t.path] = rs.RestoreID
 	delete(j, t.stagingDir())
-	if err := w.saveJournal(j); err != nil {
+	if err := rs.saveJournal(j); err != nil {
 		return err
 	}
 	if !t.HasFiles() {
@@ -333,28 +345,28 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 		}
 		return t.setOwner()
 	}
-	w.step(stepMoving+"%s"+stepIntoPlace, t.Data)
+	rs.step(stepMoving+"%s"+stepIntoPlace, t.Data)
 	return t.moveIntoPlace()
 }
 
 // keepOld continues an interrupted move, so that the old data stays together.
-func (w *worker) keepOld(t target, j journal) error {
-	old := j[w.oldKey(t)]
-	w.result.Untouched = false
+func (rs *restorer) keepOld(t target, j journal) error {
+	old := j[rs.oldKey(t)]
+	rs.result.Untouched = false
 	isNew := !pathExists(old) || t.resumed
 	if isNew {
 		old = t.newOldPath()
 	}
 	if !t.resumed {
-		j[w.oldKey(t)] = old
-		if err := w.saveJournal(j); err != nil {
+		j[rs.oldKey(t)] = old
+		if err := rs.saveJournal(j); err != nil {
 			return err
 		}
 	}
-	w.step("moving the old data to %s", t.shown(old))
+	rs.step("moving the old data to %s", t.shown(old))
 	err := moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir(), old}))
 	if isNew && pathExists(old) {
-		w.result.OldPaths = append(w.result.OldPaths, t.shown(old))
+		rs.result.OldPaths = append(rs.result.OldPaths, t.shown(old))
 	}
 	return err
 }

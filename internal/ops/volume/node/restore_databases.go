@@ -27,11 +27,11 @@ const (
 )
 
 // warnOfPostgres reads the restored files and not the record, so that it covers the backups of all releases.
-func (w *worker) warnOfPostgres(ctx context.Context, m Mount) error {
+func (rs *restorer) warnOfPostgres(ctx context.Context, m Mount) error {
 	if m.Database == "" {
 		return nil
 	}
-	place, err := w.locate(ctx, m)
+	place, err := rs.locate(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -44,9 +44,9 @@ func (w *worker) warnOfPostgres(ctx context.Context, m Mount) error {
 		s := postgresServer{dir: filepath.Join(place.path, d.Path)}
 		s.root.path = place.path
 		if pathExists(s.dir+"/standby.signal", s.dir+"/recovery.conf") {
-			w.result.RestoreWarnings = append(w.result.RestoreWarnings, fmt.Sprintf(standbyWarning, m.Data))
+			rs.result.RestoreWarnings = append(rs.result.RestoreWarnings, fmt.Sprintf(standbyWarning, m.Data))
 		} else if s.archives() {
-			w.result.RestoreWarnings = append(w.result.RestoreWarnings, fmt.Sprintf(archiveWarning, m.Data))
+			rs.result.RestoreWarnings = append(rs.result.RestoreWarnings, fmt.Sprintf(archiveWarning, m.Data))
 		}
 	}
 	return nil

@@ -18,26 +18,26 @@ import (
 const probeTimeout = 30 * time.Second
 
 // inspect reports each obstacle, and calls no dockerd.
-func (w *worker) inspect(ctx context.Context) (err error) {
-	w.result.Version = w.Host.Options().Version
+func (rs *restorer) inspect(ctx context.Context) (err error) {
+	rs.result.Version = rs.Host.Options().Version
 	note := func(err error) {
 		if err != nil {
-			w.result.Obstacles = append(w.result.Obstacles, newFailure(err))
+			rs.result.Obstacles = append(rs.result.Obstacles, newFailure(err))
 		}
 	}
 	var targets, shares []target
-	for _, m := range w.Mounts {
+	for _, m := range rs.Mounts {
 		if m.Shared {
-			found, err := w.inspectShare(ctx, m)
+			found, err := rs.inspectShare(ctx, m)
 			note(err)
 			shares = append(shares, found...)
 			continue
 		}
 		t := target{Mount: m, location: location{path: m.Source}}
 		if m.Kind == workload.Volume {
-			t.path = filepath.Join(cmp.Or(w.DataRoot, "/var/lib/docker"), "volumes", m.Source)
+			t.path = filepath.Join(cmp.Or(rs.DataRoot, "/var/lib/docker"), "volumes", m.Source)
 		}
-		if err := w.needed.add(ctx, t.path); err != nil {
+		if err := rs.needed.add(ctx, t.path); err != nil {
 			note(err)
 			continue
 		}
@@ -46,20 +46,20 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 	}
 	// Present files may be kept, so only the restore checks the space for replacing them.
 	targets = slices.DeleteFunc(slices.Concat(targets, shares), func(t target) bool { return t.present })
-	if w.Backend == nil {
-		w.measureFound(shares)
-		note(w.checkSpace(targets))
+	if rs.Backend == nil {
+		rs.measureFound(shares)
+		note(rs.checkSpace(targets))
 		return nil
 	}
-	w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic)
-	note(w.checkSpace(targets))
+	rs.program, err = restic.Find(ctx, rs.Host.Config.Volumes.Restic)
+	note(rs.checkSpace(targets))
 	if err == nil {
 		ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errors.New("it did not answer in time"))
 		defer cancel()
-		r := w.newRepository(w.Repository, w.Password)
-		r.Backend = *w.Backend
+		r := rs.newRepository(rs.Repository, rs.Password)
+		r.Backend = *rs.Backend
 		if err = r.Probe(ctx); err != nil {
-			err = remoteError{fmt.Sprintf("it cannot read the store %s: %v", w.Backend, err), ErrUnreadable}
+			err = remoteError{fmt.Sprintf("it cannot read the store %s: %v", rs.Backend, err), ErrUnreadable}
 		}
 	}
 	note(err)
@@ -67,11 +67,11 @@ func (w *worker) inspect(ctx context.Context) (err error) {
 }
 
 // inspectShare returns no target for a share that it cannot read.
-func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
+func (rs *restorer) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 	if m.Kind == workload.Volume && len(m.Options) == 0 { // only dockerd knows where it is
 		return nil, nil
 	}
-	l, err := w.locate(ctx, m)
+	l, err := rs.locate(ctx, m)
 	if errors.Is(err, ErrNotMounted) && l.onHost { // without a swarm, the policy cannot be changed
 		return nil, fmt.Errorf("%s: %w. Mount the share on that host, or an empty one if it is lost", m.Data, ErrNotMounted)
 	} else if errors.Is(err, ErrNotMounted) || errors.Is(err, mounts.ErrBlocked) {
@@ -79,7 +79,7 @@ func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 	}
 	t := target{Mount: m, location: l}
 	if err == nil {
-		t.own, err = w.ownInside(l)
+		t.own, err = rs.ownInside(l)
 	}
 	if err == nil {
 		t.present, err = hasData(l.path, t.own...)
@@ -88,7 +88,7 @@ func (w *worker) inspectShare(ctx context.Context, m Mount) ([]target, error) {
 		return nil, nil //nolint:nilerr // the restore reports what root may not read
 	}
 	if t.present {
-		w.result.Present = append(w.result.Present, m.Data)
+		rs.result.Present = append(rs.result.Present, m.Data)
 	}
 	return []target{t}, nil
 }

@@ -16,7 +16,7 @@ type journal map[string]string
 
 const journalFile = "volume-restores.json"
 
-func (w *worker) oldKey(t target) string { return w.RestoreID + " " + t.path }
+func (rs *restorer) oldKey(t target) string { return rs.RestoreID + " " + t.path }
 
 func (w *worker) readJournal() (journal, error) {
 	all := journal{}
@@ -28,25 +28,25 @@ func (w *worker) readJournal() (journal, error) {
 }
 
 // saveJournal writes the changes that this request has made to j. Other restores may have changed other paths meanwhile.
-func (w *worker) saveJournal(j journal) error {
-	lock, err := durable.Lock(context.Background(), statePath(w.Host, journalLock))
+func (rs *restorer) saveJournal(j journal) error {
+	lock, err := durable.Lock(context.Background(), statePath(rs.Host, journalLock))
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	all, err := w.readJournal()
+	all, err := rs.readJournal()
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(all, func(key, _ string) bool { return w.savedJournal[key] != "" && j[key] == "" })
+	maps.DeleteFunc(all, func(key, _ string) bool { return rs.savedJournal[key] != "" && j[key] == "" })
 	for key, value := range j {
-		if value != w.savedJournal[key] {
+		if value != rs.savedJournal[key] {
 			all[key] = value
 		}
 	}
-	if err := durable.WriteJSON(statePath(w.Host, journalFile), all); err != nil {
+	if err := durable.WriteJSON(statePath(rs.Host, journalFile), all); err != nil {
 		return err
 	}
-	w.savedJournal = maps.Clone(j)
+	rs.savedJournal = maps.Clone(j)
 	return nil
 }

@@ -14,21 +14,21 @@ import (
 )
 
 // load succeeds only if restic has delivered the whole dump, and the command has accepted it.
-func (w *worker) load(ctx context.Context) error {
-	if err := w.holdMounts(ctx, durable.Lock); err != nil {
+func (rs *restorer) load(ctx context.Context) error {
+	if err := rs.holdMounts(ctx, durable.Lock); err != nil {
 		return err
 	}
-	r, err := w.source(ctx)
+	r, err := rs.source(ctx)
 	if err != nil {
 		return err
 	}
-	task, err := w.awaitTask(ctx)
+	task, err := rs.awaitTask(ctx)
 	if err != nil {
 		return err
 	}
-	w.reportProgress(r, stepLoading+"the dump into "+task.Name)
-	return w.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
-		if err := w.exec(ctx, task.ID, w.Command, in, nil); err != nil {
+	rs.reportProgress(r, stepLoading+"the dump into "+task.Name)
+	return rs.readDump(ctx, r, func(ctx context.Context, in io.Reader) error {
+		if err := rs.exec(ctx, task.ID, rs.Command, in, nil); err != nil {
 			return fmt.Errorf("load the dump into %s: %w", task.Name, err)
 		}
 		return nil
@@ -36,13 +36,13 @@ func (w *worker) load(ctx context.Context) error {
 }
 
 // readDump cancels read if restic fails, before read can see the end of its input.
-func (w *worker) readDump(ctx context.Context, r *restic.Repository, read func(context.Context, io.Reader) error) error {
+func (rs *restorer) readDump(ctx context.Context, r *restic.Repository, read func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	in, out := io.Pipe()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := r.Dump(ctx, w.Snapshots[0], out); err != nil {
+		if err := r.Dump(ctx, rs.Snapshots[0], out); err != nil {
 			cancel(remoteError{err.Error(), ErrUnreadable})
 		}
 		_ = out.Close() // closing a pipe cannot fail
@@ -57,10 +57,10 @@ func (w *worker) readDump(ctx context.Context, r *restic.Repository, read func(c
 }
 
 // awaitTask refuses the task of another replica, which has another volume.
-func (w *worker) awaitTask(ctx context.Context) (task engine.Container, err error) {
-	err = w.awaitContainers(ctx, func(all []engine.Container) error {
+func (rs *restorer) awaitTask(ctx context.Context) (task engine.Container, err error) {
+	err = rs.awaitContainers(ctx, func(all []engine.Container) error {
 		i := slices.IndexFunc(all, func(c engine.Container) bool {
-			return c.ServiceID == w.ServiceID && !c.Starting && !(w.Isolated && c.Connected)
+			return c.ServiceID == rs.ServiceID && !c.Starting && !(rs.Isolated && c.Connected)
 		})
 		if i < 0 {
 			return errors.New("no task of the service is running and healthy")
@@ -68,7 +68,7 @@ func (w *worker) awaitTask(ctx context.Context) (task engine.Container, err erro
 		task = all[i]
 		return nil
 	})
-	for _, m := range w.Mounts {
+	for _, m := range rs.Mounts {
 		isMounted := slices.ContainsFunc(task.Mounts, func(c engine.ContainerMount) bool { return c.Volume == m.Source })
 		if err == nil && m.Kind == workload.Volume && m.Dumped != "" && !isMounted {
 			err = fmt.Errorf("the dump is for %s, which %s does not have", m.Data, task.Name)
@@ -77,9 +77,9 @@ func (w *worker) awaitTask(ctx context.Context) (task engine.Container, err erro
 	return task, err
 }
 
-func (w *worker) awaitExit(ctx context.Context) error {
-	return w.awaitContainers(ctx, func(all []engine.Container) error {
-		if i := slices.IndexFunc(all, func(c engine.Container) bool { return c.ServiceID == w.ServiceID }); i >= 0 {
+func (rs *restorer) awaitExit(ctx context.Context) error {
+	return rs.awaitContainers(ctx, func(all []engine.Container) error {
+		if i := slices.IndexFunc(all, func(c engine.Container) bool { return c.ServiceID == rs.ServiceID }); i >= 0 {
 			return fmt.Errorf("container %s is still running", all[i].Name)
 		}
 		return nil

@@ -12,24 +12,24 @@ const lookTimeout = 10 * time.Second
 
 // measureFound sets Result.Measured for the targets whose backups have files. It leaves out those that take too long or
 // cannot be read.
-func (w *worker) measureFound(targets []target) {
+func (rs *restorer) measureFound(targets []target) {
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return t.Files == 0 || t.path == "" || t.resumed })
 	results := make(chan []volumes.Part, len(targets))
 	for _, t := range targets {
-		go func() { results <- w.measureTarget(t) }()
+		go func() { results <- rs.measureTarget(t) }()
 	}
 	timeout := time.After(lookTimeout)
 	for range targets {
 		select {
 		case found := <-results:
-			w.result.Measured = append(w.result.Measured, found...)
+			rs.result.Measured = append(rs.result.Measured, found...)
 		case <-timeout:
 			return
 		}
 	}
 }
 
-func (w *worker) measureTarget(t target) []volumes.Part {
+func (rs *restorer) measureTarget(t target) []volumes.Part {
 	if pathExists(t.stagingDir()) { // what an interrupted restore has left is not the data
 		return []volumes.Part{{Data: t.Data}}
 	}
@@ -37,7 +37,7 @@ func (w *worker) measureTarget(t target) []volumes.Part {
 	if t.Database != "" {
 		s.addDatabases(s)
 	}
-	m, err := s.measure(time.Time{}, w.ExcludeFiles)
+	m, err := s.measure(time.Time{}, rs.ExcludeFiles)
 	if err != nil {
 		return nil
 	}

@@ -111,14 +111,14 @@ func isConfined(dir string) bool {
 }
 
 // tryTargets finds the obstacles that only a write shows. It changes no data.
-func (w *worker) tryTargets(ctx context.Context, targets []target) error {
+func (rs *restorer) tryTargets(ctx context.Context, targets []target) error {
 	for _, t := range outermostTargets(targets) {
 		if t.present && !t.canKeepOldInside() && isConfined(t.path) {
 			return confinedError(t.shown(t.path))
 		}
 	}
 	for _, t := range targets {
-		if err := w.tryShare(ctx, t); err != nil {
+		if err := rs.tryShare(ctx, t); err != nil {
 			return err
 		}
 	}

@@ -31,16 +31,16 @@ type reserved struct {
 }
 
 // reserve waits until no running restore has a path of the request, or needs the space for it.
-func (w *worker) reserve(ctx context.Context) error {
+func (rs *restorer) reserve(ctx context.Context) error {
 	report := sync.OnceFunc(func() {
-		w.step("waiting for another restore on this host, which needs the same path or the free space")
+		rs.step("waiting for another restore on this host, which needs the same path or the free space")
 	})
 	return await.Until(ctx, time.Second, func() (bool, error) {
-		own, err := w.neededPaths(ctx)
+		own, err := rs.neededPaths(ctx)
 		if err != nil {
 			return false, err
 		}
-		isReserved, err := w.tryReserve(ctx, own)
+		isReserved, err := rs.tryReserve(ctx, own)
 		if !isReserved && err == nil {
 			report()
 		}
@@ -48,14 +48,14 @@ func (w *worker) reserve(ctx context.Context) error {
 	})
 }
 
-func (w *worker) neededPaths(ctx context.Context) (all []reserved, err error) {
-	for _, m := range w.Mounts {
+func (rs *restorer) neededPaths(ctx context.Context) (all []reserved, err error) {
+	for _, m := range rs.Mounts {
 		if m.Uncovered {
 			continue
 		}
-		l, err := w.locate(ctx, m)
+		l, err := rs.locate(ctx, m)
 		if err == nil && l.path == "" {
-			l.path, err = w.futurePath(ctx, m.Source)
+			l.path, err = rs.futurePath(ctx, m.Source)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Data, err)
@@ -67,33 +67,33 @@ func (w *worker) neededPaths(ctx context.Context) (all []reserved, err error) {
 	return all, nil
 }
 
-func (w *worker) tryReserve(ctx context.Context, own []reserved) (bool, error) {
-	if err := durable.MkdirAll(filepath.Dir(statePath(w.Host, journalLock))); err != nil {
+func (rs *restorer) tryReserve(ctx context.Context, own []reserved) (bool, error) {
+	if err := durable.MkdirAll(filepath.Dir(statePath(rs.Host, journalLock))); err != nil {
 		return false, err
 	}
-	lock, err := durable.Lock(ctx, statePath(w.Host, journalLock))
+	lock, err := durable.Lock(ctx, statePath(rs.Host, journalLock))
 	if err != nil {
 		return false, err
 	}
 	defer lock.Close()
-	others, slot, err := w.readReservations()
+	others, slot, err := rs.readReservations()
 	if err != nil || conflicts(own, others) {
 		return false, err
 	}
-	w.slot = slot
+	rs.slot = slot
 	name := fmt.Sprint(reservationPrefix, slot)
 	text, _ := json.Marshal(own) // it has only strings and numbers
-	if err := w.hold(ctx, name, durable.Lock); err != nil {
+	if err := rs.hold(ctx, name, durable.Lock); err != nil {
 		return false, err
 	}
-	return true, os.WriteFile(statePath(w.Host, name), text, 0o600)
+	return true, os.WriteFile(statePath(rs.Host, name), text, 0o600)
 }
 
 // readReservations returns the paths of the running restores, and the lowest slot that none of them has.
-func (w *worker) readReservations() (all []reserved, freeSlot int, err error) {
-	freeSlot = len(w.stateFiles(reservationPrefix + "*"))
+func (rs *restorer) readReservations() (all []reserved, freeSlot int, err error) {
+	freeSlot = len(rs.stateFiles(reservationPrefix + "*"))
 	for slot := freeSlot - 1; slot >= 0; slot-- {
-		path := statePath(w.Host, fmt.Sprint(reservationPrefix, slot))
+		path := statePath(rs.Host, fmt.Sprint(reservationPrefix, slot))
 		lock, err := tryLock(path, durable.Lock)
 		if err == nil {
 			lock.Close()

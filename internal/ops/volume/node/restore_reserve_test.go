@@ -10,11 +10,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-func newRestoreWorkers(t *testing.T) (first, second *worker) {
+func newRestoreWorkers(t *testing.T) (first, second *restorer) {
 	cfg := config.Default()
 	cfg.StateDir = t.TempDir()
 	n := Node{Host: host.New(cfg, host.Options{})}
-	first, second = &worker{Node: n}, &worker{Node: n}
+	first, second = &restorer{worker: &worker{Node: n}}, &restorer{worker: &worker{Node: n}}
 	t.Cleanup(func() {
 		for _, lock := range append(first.locks, second.locks...) {
 			lock.Close()

@@ -16,34 +16,34 @@ import (
 )
 
 // checkSpaceFor is checkSpace for the targets whose files are yet to be downloaded. Their volumes need not exist.
-func (w *worker) checkSpaceFor(ctx context.Context, targets []target) error {
+func (rs *restorer) checkSpaceFor(ctx context.Context, targets []target) error {
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return t.resumed || t.prefetched })
 	for i, t := range targets {
 		if t.path != "" {
 			continue
 		}
 		var err error
-		if targets[i].path, err = w.futurePath(ctx, t.Source); err != nil {
+		if targets[i].path, err = rs.futurePath(ctx, t.Source); err != nil {
 			return err
 		}
 	}
-	return w.checkSpace(targets)
+	return rs.checkSpace(targets)
 }
 
 // futurePath returns the directory that a missing volume will get.
-func (w *worker) futurePath(ctx context.Context, volume string) (string, error) {
-	if w.dataRoot == "" {
-		st, err := w.Engine.Status(ctx)
+func (rs *restorer) futurePath(ctx context.Context, volume string) (string, error) {
+	if rs.dataRoot == "" {
+		st, err := rs.Engine.Status(ctx)
 		if err != nil {
 			return "", err
 		}
-		w.dataRoot = cmp.Or(st.DataRoot, "/var/lib/docker")
+		rs.dataRoot = cmp.Or(st.DataRoot, "/var/lib/docker")
 	}
-	return filepath.Join(w.dataRoot, "volumes", volume), nil
+	return filepath.Join(rs.dataRoot, "volumes", volume), nil
 }
 
 // checkSpace refuses if a file system has less free space than the targets on it need.
-func (w *worker) checkSpace(targets []target) (failed error) {
+func (rs *restorer) checkSpace(targets []target) (failed error) {
 	type disk struct {
 		dir, advice string
 		needed      int64
@@ -57,7 +57,7 @@ func (w *worker) checkSpace(targets []target) (failed error) {
 			disks = append(disks, &disk{dir: dir})
 		}
 		needed := min(t.Size, cmp.Or(t.Allocated, t.Size)) // files may be sparse or compressed
-		if w.fillsHoles(dir, t.Measurement) {
+		if rs.fillsHoles(dir, t.Measurement) {
 			needed = t.Size
 			disks[i].advice = ". " + sparseAdvice
 		}

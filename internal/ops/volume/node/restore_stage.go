@@ -27,50 +27,50 @@ func (t target) canPrefetch(users []user, table mountTable) bool {
 }
 
 // fetch downloads the files of the targets ahead of a restore. It changes no mount.
-func (w *worker) fetch(ctx context.Context) error {
-	targets, j, err := w.lockTargets(ctx)
+func (rs *restorer) fetch(ctx context.Context) error {
+	targets, j, err := rs.lockTargets(ctx)
 	if err != nil {
 		return err
 	}
-	users, table, err := w.runningUsers(ctx)
+	users, table, err := rs.runningUsers(ctx)
 	if err != nil {
 		return err
 	}
-	targets = slices.DeleteFunc(targets, func(t target) bool { return w.skips(t) || t.prefetched })
-	if err := w.checkSpaceFor(ctx, targets); err != nil {
+	targets = slices.DeleteFunc(targets, func(t target) bool { return rs.skips(t) || t.prefetched })
+	if err := rs.checkSpaceFor(ctx, targets); err != nil {
 		return err
 	}
-	if err := w.tryTargets(ctx, targets); err != nil {
+	if err := rs.tryTargets(ctx, targets); err != nil {
 		return err
 	}
 	for _, t := range outermostTargets(targets) { // a place beside an inner mount would move with the outer one
 		if !t.canPrefetch(users, table) {
 			continue
 		}
-		if err := w.forgetPrefetched(t, j); err != nil {
+		if err := rs.forgetPrefetched(t, j); err != nil {
 			return err
 		}
-		if err := w.download(ctx, t, t.prefetchDir()); err != nil {
+		if err := rs.download(ctx, t, t.prefetchDir()); err != nil {
 			return errors.Join(fmt.Errorf("restore %s: %w", t.Data, err), durable.Remove(t.prefetchDir()))
 		}
 		j[t.prefetchDir()] = t.Snapshot
-		if err := w.saveJournal(j); err != nil {
+		if err := rs.saveJournal(j); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *worker) discard(ctx context.Context) error {
-	targets, j, err := w.lockTargets(ctx)
+func (rs *restorer) discard(ctx context.Context) error {
+	targets, j, err := rs.lockTargets(ctx)
 	for _, t := range targets {
-		if j[t.stagingDir()] == w.stagedValue(t) {
-			err = errors.Join(err, w.unstage(t, j))
+		if j[t.stagingDir()] == rs.stagedValue(t) {
+			err = errors.Join(err, rs.unstage(t, j))
 		}
 		if t.path == "" || t.File {
 			continue
 		}
-		if err := w.forgetPrefetched(t, j); err != nil {
+		if err := rs.forgetPrefetched(t, j); err != nil {
 			return err
 		}
 		err = errors.Join(err, durable.Remove(t.prefetchDir()))
@@ -79,18 +79,18 @@ func (w *worker) discard(ctx context.Context) error {
 }
 
 // forgetPrefetched keeps a later, interrupted download from counting as complete.
-func (w *worker) forgetPrefetched(t target, j journal) error {
+func (rs *restorer) forgetPrefetched(t target, j journal) error {
 	if j[t.prefetchDir()] == "" {
 		return nil
 	}
 	delete(j, t.prefetchDir())
-	return w.saveJournal(j)
+	return rs.saveJournal(j)
 }
 
 func (t target) prefetchDir() string { return t.path + data.StagingName }
 
 // stage fills the staging directory of t. No container may use t.
-func (w *worker) stage(ctx context.Context, t target) error {
+func (rs *restorer) stage(ctx context.Context, t target) error {
 	if err := durable.Remove(t.stagingDir()); err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		if err := durable.Remove(t.prefetchDir()); err != nil {
 			return err
 		}
-		if err := w.download(ctx, t, t.stagingDir()); err != nil {
+		if err := rs.download(ctx, t, t.stagingDir()); err != nil {
 			return err
 		}
 	}
@@ -109,7 +109,7 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	if err != nil {
 		return err
 	}
-	if err := w.renameReserved(t, dir); err != nil {
+	if err := rs.renameReserved(t, dir); err != nil {
 		return err
 	}
 	for _, name := range t.emptied {
@@ -117,18 +117,18 @@ func (w *worker) stage(ctx context.Context, t target) error {
 			return err
 		}
 	}
-	return w.dropOwn(t, dir)
+	return rs.dropOwn(t, dir)
 }
 
 // dropOwn removes from dir what a backup of an earlier version, or of another host, has in the places of t.own.
-func (w *worker) dropOwn(t target, dir string) error {
+func (rs *restorer) dropOwn(t target, dir string) error {
 	for _, path := range t.own {
 		name := path[len(t.path)+1:]
 		if isNASDirectory(path) {
 			if !pathExists(path) || !pathExists(filepath.Join(dir, name)) {
 				continue
 			}
-			w.step("warning: %s belongs to the file server, so the backup's files with that name are not restored", t.shown(path))
+			rs.step("warning: %s belongs to the file server, so the backup's files with that name are not restored", t.shown(path))
 		}
 		if err := removeInside(dir, name); err != nil {
 			return err
@@ -138,7 +138,7 @@ func (w *worker) dropOwn(t target, dir string) error {
 }
 
 // renameReserved gives another name to files in the backup that would collide with the staging directory.
-func (w *worker) renameReserved(t target, dir string) error {
+func (rs *restorer) renameReserved(t target, dir string) error {
 	reserved := filepath.Join(dir, data.StagingName)
 	if t.File || !pathExists(reserved) {
 		return nil
@@ -147,7 +147,7 @@ func (w *worker) renameReserved(t target, dir string) error {
 	for pathExists(filepath.Join(dir, name)) {
 		name += "-2"
 	}
-	w.step("warning: swarmdr needs the name %s in %s, so the files with that name are restored as %s", data.StagingName, t.Data, name)
+	rs.step("warning: swarmdr needs the name %s in %s, so the files with that name are restored as %s", data.StagingName, t.Data, name)
 	return durable.Rename(reserved, filepath.Join(dir, name))
 }
 
@@ -195,13 +195,13 @@ func removeInside(dir, name string) error {
 }
 
 // download replaces dir with the files in the backup of t, and makes them durable.
-func (w *worker) download(ctx context.Context, t target, dir string) error {
-	r, err := w.source(ctx)
+func (rs *restorer) download(ctx context.Context, t target, dir string) error {
+	r, err := rs.source(ctx)
 	if err != nil {
 		return err
 	}
 	// Without a cache, restic makes a request for each directory. It has only encrypted metadata.
-	r.CacheDir = filepath.Join(statePath(w.Host, restoreCache), strconv.Itoa(w.slot))
+	r.CacheDir = filepath.Join(statePath(rs.Host, restoreCache), strconv.Itoa(rs.slot))
 	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore in this slot removes it
 	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
@@ -212,12 +212,12 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 	if t.isOnShare() {
 		r.MayLoseOwner = func(path string) bool { return !t.isContent(path) }
 	}
-	w.reportProgress(r, stepRestoring+t.Data.String())
+	rs.reportProgress(r, stepRestoring+t.Data.String())
 	return syncDuring(dir, func() error {
 		if err := restorePart(ctx, r, t.Part, dir); err != nil {
 			return err
 		}
-		w.warnOfLostACLs(t, dir)
+		rs.warnOfLostACLs(t, dir)
 		return t.checkInnerSpace(dir)
 	})
 }

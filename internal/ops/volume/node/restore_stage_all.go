@@ -11,12 +11,12 @@ import (
 )
 
 // stageAll creates the missing volumes, and stages the targets that are not inside others. After an error, none is staged.
-func (w *worker) stageAll(ctx context.Context, targets []target, j journal) (err error) {
+func (rs *restorer) stageAll(ctx context.Context, targets []target, j journal) (err error) {
 	for i, t := range targets {
 		if t.path != "" {
 			continue
 		}
-		v, err := w.Engine.CreateVolume(ctx, t.Source, t.Options)
+		v, err := rs.Engine.CreateVolume(ctx, t.Source, t.Options)
 		if err == nil {
 			targets[i].path, err = resolve(v.Mountpoint)
 		}
@@ -28,55 +28,55 @@ func (w *worker) stageAll(ctx context.Context, targets []target, j journal) (err
 		if t.resumed {
 			continue
 		}
-		if err = w.stageOnce(ctx, t, j); err != nil {
+		if err = rs.stageOnce(ctx, t, j); err != nil {
 			err = fmt.Errorf("restore %s: %w", t.Data, err)
 			break
 		}
 	}
-	if err = cmp.Or(err, w.checkStillUnused(ctx, targets)); err != nil {
+	if err = cmp.Or(err, rs.checkStillUnused(ctx, targets)); err != nil {
 		for _, t := range targets {
-			err = errors.Join(err, w.unstage(t, j))
+			err = errors.Join(err, rs.unstage(t, j))
 		}
 	}
 	return err
 }
 
 // checkStillUnused notices a container that has started during a download.
-func (w *worker) checkStillUnused(ctx context.Context, targets []target) error {
-	containers, err := w.Engine.Containers(ctx)
-	return cmp.Or(err, w.checkUnused(ctx, containers, targets))
+func (rs *restorer) checkStillUnused(ctx context.Context, targets []target) error {
+	containers, err := rs.Engine.Containers(ctx)
+	return cmp.Or(err, rs.checkUnused(ctx, containers, targets))
 }
 
-func (w *worker) stagedValue(t target) string { return w.RestoreID + " " + t.Snapshot }
+func (rs *restorer) stagedValue(t target) string { return rs.RestoreID + " " + t.Snapshot }
 
 // stageOnce keeps the files that the same restore has staged completely.
-func (w *worker) stageOnce(ctx context.Context, t target, j journal) error {
-	if j[t.stagingDir()] == w.stagedValue(t) && pathExists(t.stagingDir()) {
+func (rs *restorer) stageOnce(ctx context.Context, t target, j journal) error {
+	if j[t.stagingDir()] == rs.stagedValue(t) && pathExists(t.stagingDir()) {
 		return nil
 	}
 	if err := t.checkStillMounted(t.Data); err != nil {
 		return err
 	}
-	if err := w.unstage(t, j); err != nil {
+	if err := rs.unstage(t, j); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(t.parentOfStaging(), 0o755); err != nil || !t.HasFiles() {
 		return err
 	}
-	if err := w.stage(ctx, t); err != nil {
+	if err := rs.stage(ctx, t); err != nil {
 		return errors.Join(err, durable.Remove(t.stagingDir()))
 	}
-	j[t.stagingDir()] = w.stagedValue(t)
-	return w.saveJournal(j)
+	j[t.stagingDir()] = rs.stagedValue(t)
+	return rs.saveJournal(j)
 }
 
 // unstage removes staged files, unless some of the old data has been moved for them. The journal forgets them first.
-func (w *worker) unstage(t target, j journal) error {
+func (rs *restorer) unstage(t target, j journal) error {
 	if j[t.stagingDir()] == "" {
 		return nil
 	}
 	delete(j, t.stagingDir())
-	if err := w.saveJournal(j); err != nil || j[w.oldKey(t)] != "" {
+	if err := rs.saveJournal(j); err != nil || j[rs.oldKey(t)] != "" {
 		return err
 	}
 	return durable.Remove(t.stagingDir())

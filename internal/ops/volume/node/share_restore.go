@@ -69,11 +69,11 @@ func (t target) checkShareAccess() error {
 }
 
 // tryShare checks the backup and the share ahead of the download, which cannot begin while the tasks run.
-func (w *worker) tryShare(ctx context.Context, t target) error {
+func (rs *restorer) tryShare(ctx context.Context, t target) error {
 	if !t.isOnShare() || t.resumed {
 		return nil
 	}
-	owners, err := w.ownersToSet(ctx, t)
+	owners, err := rs.ownersToSet(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -97,12 +97,12 @@ func (t target) tryOwners(owners []volumes.Owner) (err error) {
 	return nil
 }
 
-func (w *worker) ownersToSet(ctx context.Context, t target) (owners []volumes.Owner, err error) {
+func (rs *restorer) ownersToSet(ctx context.Context, t target) (owners []volumes.Owner, err error) {
 	isOpenToAll := t.Owner.Mode&0o7 == 0o7
 	if t.File || (!isOpenToAll && t.Owner != ownerOf(t.path)) {
 		owners = append(owners, t.Owner)
 	}
-	r, err := w.source(ctx)
+	r, err := rs.source(ctx)
 	if err != nil {
 		return nil, err
 	}

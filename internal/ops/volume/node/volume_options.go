@@ -20,7 +20,7 @@ func encryptOptions(sources []source, password string) map[string]volumes.Volume
 	return all
 }
 
-func (w *worker) volumeKey(t target) string { return w.RestoreID + " " + t.Data.String() }
+func (rs *restorer) volumeKey(t target) string { return rs.RestoreID + " " + t.Data.String() }
 
 // checkRecordedPath keeps the backup of a compromised node from binding a directory of the system.
 func (t target) checkRecordedPath() error {
@@ -33,19 +33,19 @@ func (t target) checkRecordedPath() error {
 
 // createByHand creates the volumes that a task would create without their options. It comes after the files, because
 // a recovery takes a volume with options for one that has its data.
-func (w *worker) createByHand(ctx context.Context, targets []target, j journal) (unseen error) {
+func (rs *restorer) createByHand(ctx context.Context, targets []target, j journal) (unseen error) {
 	for _, t := range targets {
-		if err := w.createWithOptions(ctx, t, j); err != nil {
+		if err := rs.createWithOptions(ctx, t, j); err != nil {
 			return err
 		}
 		switch {
 		case len(t.options) == 0:
-			w.step("warning: %s had options at its backup, but exists here without any, so its files are in Docker's data root", t.Data)
+			rs.step("warning: %s had options at its backup, but exists here without any, so its files are in Docker's data root", t.Data)
 		case t.isTmpfs():
-			w.step("warning: %s is a tmpfs, so it is empty, as after each restart", t.Data)
-			w.result.Placed = append(w.result.Placed, t.Data)
+			rs.step("warning: %s is a tmpfs, so it is empty, as after each restart", t.Data)
+			rs.result.Placed = append(rs.result.Placed, t.Data)
 		case t.onDevice:
-			unseen = errors.Join(unseen, fmt.Errorf("%s: %w", t.Data, w.deviceError(t)))
+			unseen = errors.Join(unseen, fmt.Errorf("%s: %w", t.Data, rs.deviceError(t)))
 		}
 	}
 	return unseen
@@ -53,24 +53,24 @@ func (w *worker) createByHand(ctx context.Context, targets []target, j journal) 
 
 func (l location) isTmpfs() bool { return l.options["type"] == "tmpfs" }
 
-func (w *worker) deviceError(t target) error {
+func (rs *restorer) deviceError(t target) error {
 	return fmt.Errorf("its device is mounted only for a container, so swarmdr has neither read nor changed it. "+
 		"If the service is held and has all its data, run `swarmdr services release %s --force`. "+
-		"To get the backup in an ordinary volume, first run `docker volume rm %s && docker volume create %[2]s` on that host", w.ServiceID, t.Source)
+		"To get the backup in an ordinary volume, first run `docker volume rm %s && docker volume create %[2]s` on that host", rs.ServiceID, t.Source)
 }
 
-func (w *worker) createWithOptions(ctx context.Context, t target, j journal) error {
+func (rs *restorer) createWithOptions(ctx context.Context, t target, j journal) error {
 	if t.present || t.onDevice {
-		j[w.volumeKey(t)] = t.Source
-		if err := w.saveJournal(j); err != nil {
+		j[rs.volumeKey(t)] = t.Source
+		if err := rs.saveJournal(j); err != nil {
 			return err
 		}
 	}
 	if !t.isMissing {
 		return nil
 	}
-	w.step("creating %s with the options that it had", t.Data)
-	v, err := w.Engine.CreateVolume(ctx, t.Source, t.Options)
+	rs.step("creating %s with the options that it had", t.Data)
+	v, err := rs.Engine.CreateVolume(ctx, t.Source, t.Options)
 	if err == nil && len(v.Options) == 0 {
 		err = fmt.Errorf("%s was created without its options meanwhile: remove it", t.Data)
 	}

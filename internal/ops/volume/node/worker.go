@@ -64,7 +64,8 @@ func New(h *host.Host) (Node, error) {
 	return Node{Host: h, Engine: client, StartGuard: func() error { return startGuard(h) }, executable: "/proc/self/exe"}, err
 }
 
-// worker carries out one request.
+// worker carries out one request. It has what all jobs share, and answers the questions about the host itself.
+// The types backup, restorer and maintainer embed it, and do one job each.
 type worker struct {
 	Node
 	Request
@@ -73,11 +74,6 @@ type worker struct {
 	result  Result
 	// locks are released when the request ends.
 	locks []io.Closer
-	// slot is the number of the request's reservation, and savedJournal is its journal at the last read or save.
-	slot         int
-	savedJournal journal
-	// dataRoot is empty until futurePath has asked for it.
-	dataRoot string
 	// proposes means that a path counts as mounted by a container.
 	proposes bool
 	// hasState means that the request may write to the state directory.
@@ -92,6 +88,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 	if w.needsOwnNamespace(ctx) {
 		return w.runInOwnNamespace(ctx)
 	}
+
+	b, rs, mt := &backup{worker: w}, &restorer{worker: w}, &maintainer{worker: w}
 	switch w.Op {
 	case Survey:
 		return w.survey(ctx)
@@ -100,11 +98,11 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case Clean:
 		return w.clean(ctx)
 	case Inspect:
-		return w.inspect(ctx)
+		return rs.inspect(ctx)
 	case CheckPorts:
 		return w.checkPorts(ctx)
 	case AwaitExit:
-		return w.awaitExit(ctx)
+		return rs.awaitExit(ctx)
 	case Check:
 		if err := w.describeContainers(ctx); err != nil {
 			return err
@@ -114,11 +112,21 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return err
 	}
 	if w.Op == Check {
-		return w.check(ctx)
+		return rs.check(ctx)
 	}
 	do := map[Op]func(context.Context) error{
-		Backup: w.backUp, Verify: w.verify, Forget: w.forget, Fetch: w.fetch, Discard: w.discard, Restore: w.restore, Load: w.load,
-		LoadImage: w.loadImage, Repair: w.repair, Stage: w.restore,
+		Backup: b.backUp,
+
+		Fetch:     rs.fetch,
+		Discard:   rs.discard,
+		Stage:     rs.restore,
+		Restore:   rs.restore,
+		Load:      rs.load,
+		LoadImage: rs.loadImage,
+
+		Verify: mt.verify,
+		Forget: mt.forget,
+		Repair: mt.repair,
 	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
