@@ -1,6 +1,20 @@
 // Package inventory decides where the data of a swarm is, and whether it is protected. It does no I/O: its inputs are
 // the swarm's services and tasks, the records of package volumes, and the reports of the nodes.
 //
+// # Terms
+//
+//   - Data is a volume or a host path. It belongs to one node, unless it is on a share.
+//   - A home is a node where a service has, or is expected to have, its data.
+//   - An item is the data of one service on one node. Each item gets its own backups.
+//   - A part is one volume or path in a backup. A copy of some data is a part that contains it, in the backup of any service.
+//   - A doubt is a sign that data was lost before a backup. A backup with a doubt is suspect, and any other is good.
+//   - The last good copy is the newest one without a doubt. New copies are compared with it.
+//   - A service has moved if its data has come into use on another node. It has then left the data on the old node.
+//   - A node may supply the data of a service if the service has run there, or may run there.
+//   - A need is one thing that the recovery of a service requires. A verdict states whether all its needs are met.
+//
+// # Files
+//
 //	inventory.go, suppliers.go   which nodes have the data of a service, and which may supply it
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
