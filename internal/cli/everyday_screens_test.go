@@ -133,7 +133,7 @@ func showVolumeList(withSuspect bool, more int) func(*testing.T, *terminal.Strea
 	return func(t *testing.T, s *terminal.Streams) {
 		p := volumeListPage{listingPage: listingPage{screen: s.Screen}}
 		for _, b := range recordedVolumeList(t) {
-			b.restoreRemedy = "`swarmdr volume restore shop_web --at 2027-01-01T00:00:09.385Z --keep-old --kit FILE`"
+			b.coverage.RestoreRemedy = "`swarmdr volume restore shop_web --at 2027-01-01T00:00:09.385Z --keep-old --kit FILE`"
 			if withSuspect || len(b.Suspect) == 0 {
 				p.list = append(p.list, b)
 			}
