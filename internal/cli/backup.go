@@ -124,8 +124,8 @@ reachable and has caught up before it continues. If a check fails, the run stops
 leaves everything running. Use --newer-than to resume.
 ` + exitHelp + `  8    the backup is stored, but a container outside the swarm did not start again
 `,
-		Example: `  swarmdr backup --recipients-file /etc/swarmdr/recipients.txt --unlock-key-file /root/unlock.key
-  swarmdr backup --mode hot --store file:///mnt/backup/swarm -R /etc/swarmdr/recipients.txt
+		Example: `  swarmdr backup --mode hot
+  swarmdr backup --mode cold --store file:///mnt/backup/swarm
   swarmdr backup --all --newer-than 12h
   swarmdr backup --mode hot --lock-wait 10m --quiet`,
 		Args: cobra.NoArgs,

@@ -86,9 +86,9 @@ file that ends in .json, .xml (JUnit) or .txt, and its signature to FILE.sig.
 Joined by an empty line, the two form a signed note, like a manifest.
 "drill verify" checks it.
 ` + shippedHelp + drillExitHelp,
-		Example: `  swarmdr drill -i /root/identity.txt --unlock-key-file /root/unlock.key
-  swarmdr drill --snapshot latest -i /root/identity.txt --report /var/tmp/drill.json --report /var/tmp/drill.xml
-  swarmdr drill -i /root/identity.txt -o json`,
+		Example: `  swarmdr drill --kit swarmdr-kit.txt
+  swarmdr drill --snapshot latest --kit swarmdr-kit.txt --report /var/tmp/drill.json --report /var/tmp/drill.xml
+  swarmdr drill --kit swarmdr-kit.txt -o json`,
 		Args:    cobra.NoArgs,
 		PreRunE: func(*cobra.Command, []string) error { return o.Validate() },
 		RunE:    func(c *cobra.Command, _ []string) error { return runDrill(c, s, &o) },

@@ -48,9 +48,9 @@ Exit codes:
   6    the store cannot be read
   130  interrupted
 `,
-		Example: `  swarmdr key check --unlock-key-file /root/unlock.key
+		Example: `  swarmdr key check
   swarmdr key check --dir /mnt/copy/swarm --unlock-key-file /root/old.key -o json
-  swarmdr key check --snapshot latest --unlock-key-file /root/unlock.key`,
+  swarmdr key check --snapshot latest`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			r, err := keys.Check(ctx, h, o.source())

@@ -45,8 +45,8 @@ escrow elsewhere, run the command again with --confirm-copy. That writes no escr
 and silences the warning of "swarmdr status" until the next rotation. Add
 --unlock-key-file to verify your copy.
 ` + exitHelp,
-		Example: `  swarmdr key escrow --recipients-file /etc/swarmdr/recipients.txt --out /root/unlock-key.age
-  swarmdr key escrow --unlock-key-file /root/old.key --dir /mnt/copy/swarm -R /etc/swarmdr/recipients.txt --out /root/old-key.age`,
+		Example: `  swarmdr key escrow --out /root/unlock-key.age
+  swarmdr key escrow --unlock-key-file /root/old.key --dir /mnt/copy/swarm --out /root/old-key.age`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			if o.confirm {

@@ -36,10 +36,10 @@ one that --fingerprint names.
 
 Other commands read it with --unlock-key-command, to keep the key off the disk:
 
-  --unlock-key-command 'swarmdr key open unlock-key.age -i identity.txt'
+  --unlock-key-command 'swarmdr key open unlock-key.age -i swarmdr-kit.txt'
 ` + exitHelp,
-		Example: `  swarmdr key open unlock-key.age -i identity.txt
-  swarmdr key open unlock-key.age -i identity.txt -o json
+		Example: `  swarmdr key open unlock-key.age -i swarmdr-kit.txt
+  swarmdr key open unlock-key.age -i swarmdr-kit.txt -o json
   swarmdr key open --kit swarmdr-kit.txt`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {

@@ -49,8 +49,8 @@ directory. If the command is killed between rotating and saving, the swarm still
 the key. Run the command again to save that key without another rotation, or run
 "swarmdr key escrow". A second rotation within ten minutes requires --again.
 ` + exitHelp,
-		Example: `  swarmdr key rotate --recipients-file /etc/swarmdr/recipients.txt
-  swarmdr key rotate --unlock-key-file /root/unlock.key --replace-key-file`,
+		Example: `  swarmdr key rotate
+  swarmdr key rotate --replace-key-file`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			o.rotate.Managers, o.rotate.Recipients, o.rotate.Out, o.rotate.Progress = o.managers(), o.Recipients, o.out, s.Progress()

@@ -34,8 +34,8 @@ force-new-cluster then needs --autolock, or autolock is off afterwards.
 The file is a secret. It decrypts the whole raft log, and authenticates as the
 manager. Remove it when it is no longer needed.
 ` + exitHelp,
-		Example: `  swarmdr key strip --dir /mnt/copy/swarm --unlock-key-file /root/unlock.key --out /mnt/stripped.key
-  swarmdr key strip --snapshot latest -i /root/identity.txt --unlock-key-file /root/unlock.key --out /mnt`,
+		Example: `  swarmdr key strip --dir /mnt/copy/swarm --out /mnt/stripped.key
+  swarmdr key strip --snapshot latest --kit swarmdr-kit.txt --out /mnt`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			stripped, err := keys.Strip(ctx, h, o.source(), o.out)

@@ -40,7 +40,7 @@ A manager that was down when the key was rotated is locked with the older key.
 If one of the hosts was replaced or removed, the command unlocks none: see "swarmdr status"
 on that host. It can check another host only through an ssh:// address, and warns otherwise.
 ` + exitHelp,
-		Example: `  swarmdr key unlock --unlock-key-file /root/unlock.key
+		Example: `  swarmdr key unlock
   swarmdr key unlock --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3
   swarmdr key unlock --lab /var/lib/swarmdr/lab --unlock-key-file /var/lib/swarmdr/lab/unlock.key`,
 		Args: cobra.NoArgs,

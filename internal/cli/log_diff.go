@@ -61,7 +61,7 @@ changed.
 `,
 		Example: `  swarmdr log diff "2026-11-21 14:02"
   swarmdr log diff 4711 4720 --dir /var/lib/docker/swarm --all
-  swarmdr log diff latest -i /root/identity.txt
+  swarmdr log diff latest --kit swarmdr-kit.txt
   swarmdr log diff /mnt/old/swarm /mnt/new/swarm --stack shop --exit-code
   swarmdr log diff /mnt/old/swarm@90m -o json`,
 		Args: func(_ *cobra.Command, args []string) error {

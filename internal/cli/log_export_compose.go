@@ -37,7 +37,7 @@ stack is external. The commands that create it are at the top of the file.
 ` + exportHelp,
 		Example: `  swarmdr log export stack shop --out /root/shop
   swarmdr log export stack shop --reveal --out /root/shop --at "2026-11-21 14:02"
-  swarmdr log export stack shop --reveal --out /root/shop --snapshot latest -i /root/identity.txt`,
+  swarmdr log export stack shop --reveal --out /root/shop --snapshot latest --kit swarmdr-kit.txt`,
 		Args: oneArg("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return runLogExportCompose(c.Context(), s, &o, compose.Stack, args[0])

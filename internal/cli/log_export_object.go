@@ -25,7 +25,7 @@ terminal. The content is unencrypted, so --reveal is required.
 
 `, kind) + pointInTimeHelp + "\n" + exitHelp,
 		Example: fmt.Sprintf(`  swarmdr log export %[1]s db-pass --reveal --out /root/db-pass
-  swarmdr log export %[1]s db-pass --reveal --out - --snapshot latest -i /root/identity.txt`, kind),
+  swarmdr log export %[1]s db-pass --reveal --out - --snapshot latest --kit swarmdr-kit.txt`, kind),
 		Args: oneArg("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return runLogExportObject(c.Context(), s, &o, kind, args[0])

@@ -40,8 +40,8 @@ CA, join tokens, autolock and unlock key, the network keys, and the blacklist of
 removed nodes. A locked node key stays locked.
 ` + exitHelp,
 		Example: `  swarmdr log rewind --to 4711 --out /root/rewound
-  swarmdr log rewind --to "2026-11-21 14:02" --out /root/rewound --unlock-key-file /root/unlock.key
-  swarmdr log rewind --to 90m --out /root/rewound --snapshot latest -i /root/identity.txt`,
+  swarmdr log rewind --to "2026-11-21 14:02" --out /root/rewound
+  swarmdr log rewind --to 90m --out /root/rewound --snapshot latest --kit swarmdr-kit.txt`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			r, err := undo.Rewind(ctx, h, o.source(), o.at.PointInTime, o.out)

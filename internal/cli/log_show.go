@@ -62,8 +62,8 @@ index. Here, --timeline shows one timeline and its ancestors.
 		Example: `  swarmdr log show
   swarmdr log show --since 2h --kind service --kind node
   swarmdr log show --stack shop --op remove --since "2026-11-21 14:00" -o text
-  swarmdr log show --follow --unlock-key-file /root/unlock.key
-  swarmdr log show --snapshot latest -i /root/identity.txt -o json`,
+  swarmdr log show --follow
+  swarmdr log show --snapshot latest --kit swarmdr-kit.txt -o json`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
 			if o.follow {

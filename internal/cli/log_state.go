@@ -42,7 +42,7 @@ without --reveal.
 		Example: `  swarmdr log state
   swarmdr log state services --dir /var/lib/docker/swarm
   swarmdr log state service web -o yaml --at "2026-11-21 14:02"
-  swarmdr log state secret db-pass -o json --snapshot latest -i /root/identity.txt`,
+  swarmdr log state secret db-pass -o json --snapshot latest --kit swarmdr-kit.txt`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 2 {
 				return usagef("expected at most KIND and NAME, got %d arguments", len(args))

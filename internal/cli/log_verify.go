@@ -44,7 +44,7 @@ Exit codes:
 `,
 		Example: `  swarmdr log verify
   swarmdr log verify --no-key --dir /var/lib/docker/swarm
-  swarmdr log verify --snapshot latest -i /root/identity.txt -o json`,
+  swarmdr log verify --snapshot latest --kit swarmdr-kit.txt -o json`,
 		Args:    cobra.NoArgs,
 		PreRunE: func(*cobra.Command, []string) error { return o.outputOptions.Validate() },
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, _ []string) error {

@@ -80,7 +80,8 @@ func newRootCommand(s *terminal.Streams) *cobra.Command {
 		Long: `swarmdr backs up a Docker Swarm: the state of its managers, and the volumes and images
 of its services. It watches the quorum and the backups, and recovers lost hosts with their data.
 
-Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is wrong.`,
+Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is wrong.
+After a loss, run "swarmdr recover plan".`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {

@@ -56,7 +56,7 @@ compare secrets of the same name.
 ` + shippedHelp + furthestHelp + exitHelp + `  8    the objects are back, but a service stays held
 `,
 		Example: `  swarmdr recover undelete --stack shop --at "2026-11-21 14:02"
-  swarmdr recover undelete --secret db-pass --snapshot latest -i /root/identity.txt
+  swarmdr recover undelete --secret db-pass --snapshot latest --kit swarmdr-kit.txt
   swarmdr recover undelete --all-missing --at 4711 --confirm k3jx7wq2ma`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {

@@ -50,7 +50,7 @@ from the raft log, so an autolocked swarm needs the unlock key.
 ` + exitHelp + `  8    the change harms a service; or, with --check-images, an image cannot be pulled
 `,
 		Example: `  swarmdr services
-  swarmdr services --snapshot latest -i /root/identity.txt -o json`,
+  swarmdr services --snapshot latest --kit swarmdr-kit.txt -o json`,
 		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, args []string) error {
 			o.describe.Source = o.source()
 			o.describe.Names = args

@@ -44,7 +44,7 @@ then. With shipping.every in the configuration, swarmdr status reports a log tha
 not shipped.
 ` + exitHelp,
 		Example: `  swarmdr ship
-  swarmdr ship --every 5s --store s3://swarm-backups/prod -R /etc/swarmdr/recipients.txt`,
+  swarmdr ship --every 5s --store s3://swarm-backups/prod`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, _ []string) error { return runShip(ctx, s, h, &o) }),
 	}

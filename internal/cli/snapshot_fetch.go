@@ -28,7 +28,7 @@ swarm directory to the new directory DIR. The raft log is decrypted and replayed
 first, unless it is autolocked and no unlock key is given. DIR contains all secrets
 of the swarm. For an encrypted copy, use "snapshot copy".
 ` + shippedHelp + furthestHelp + exitHelp,
-		Example:           "  swarmdr snapshot fetch latest -i /root/identity.txt --out /root/swarm",
+		Example:           "  swarmdr snapshot fetch latest --kit swarmdr-kit.txt --out /root/swarm",
 		Args:              oneArg("the name of one snapshot, or latest"),
 		ValidArgsFunction: o.completeName,
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {

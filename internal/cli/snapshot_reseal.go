@@ -47,7 +47,7 @@ latest and --all also copy all backups of volumes, and encrypt the passwords of 
 repositories to the new recipients. The passwords stay the same, so whoever has
 decrypted one can still read that repository.
 ` + exitHelp,
-		Example:           "  swarmdr snapshot reseal latest -i /root/old-identity.txt -R /etc/swarmdr/recipients.txt --to file:///mnt/backup/resealed",
+		Example:           "  swarmdr snapshot reseal latest --kit swarmdr-kit.txt --recipient age1... --to file:///mnt/backup/resealed",
 		Args:              cobra.MaximumNArgs(1),
 		PreRunE:           func(_ *cobra.Command, args []string) error { return o.checkOneOrAll(args, o.all) },
 		ValidArgsFunction: o.completeName,

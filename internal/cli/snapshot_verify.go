@@ -61,7 +61,7 @@ signatures, digests and indexes of the deltas after the latest snapshot are chec
 ` + exitHelp + `  8    forks, logs that go backwards, or gaps in the shipped log, that are not accepted
 `,
 		Example: `  swarmdr snapshot verify latest
-  swarmdr snapshot verify latest -i /root/identity.txt --unlock-key-file /root/unlock.key
+  swarmdr snapshot verify latest --kit swarmdr-kit.txt
   swarmdr snapshot verify --all --sample 10% --mark`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: o.completeName,

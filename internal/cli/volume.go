@@ -138,8 +138,9 @@ newest first. --verbose lists every backup, also of images, with its mounts and 
 It needs no identity and no restic. "swarmdr services" shows which data has no backup.
 
 On a manager, it also lists the backups that the swarm no longer uses, such as those
-of removed services and lost hosts. They never expire. "swarmdr volume remove"
-removes them. If the backups are from several timelines, each is shown with its own.
+of removed services and lost hosts. They stay until "swarmdr volume remove" removes
+them, or until volumes.expire_removed expires the backups of a removed service.
+If the backups are from several timelines, each is shown with its own.
 ` + exitHelp,
 		Example: `  swarmdr volume list`,
 		Args:    cobra.ArbitraryArgs,

@@ -50,7 +50,7 @@ A worker is lost. Do not join its replacement by hand:
 ` + timeHelp + `
 ` + exitHelp + `  8    the data is restored, but the service does not run, is held, or keeps suspect data
 `,
-		Example: `  swarmdr volume restore db --kit /root/swarmdr-kit.txt`,
+		Example: `  swarmdr volume restore db --kit swarmdr-kit.txt`,
 		Args:    cobra.ExactArgs(1),
 	}
 	c.RunE = o.hostRun(s, func() error { return o.validate(c) }, func(ctx context.Context, h *host.Host, args []string) error {

@@ -29,7 +29,7 @@ func TestExamplesOfWork(t *testing.T) {
 	r.Befores["swarmdr agent run hot"] = func() { a.StartAgent("m1", "m2", "m3") }
 	r.Befores["swarmdr recover undelete --stack"] = func() { removeShop(r) }
 	r.Befores["swarmdr recover undelete --all-missing"] = func() { first(r, "swarmdr recover undelete --all-missing --at 4711") }
-	r.Befores["swarmdr key rotate --unlock-key-file"] = func() {
+	r.Befores["swarmdr key rotate --replace-key-file"] = func() {
 		wayTo(r, "m2") // m1 refuses a second rotation within ten minutes
 		saveUnlockKey(r)
 	}
@@ -44,7 +44,7 @@ func TestExamplesOfWork(t *testing.T) {
 	r.Follow(e2e.InOrder(t, e2e.ClaimedBy(t, "TestExamplesOfWork"),
 		"agent", "log show --follow", "quorum --watch", "ship", "backup --all",
 		"recover undelete --stack", "recover undelete --secret", "recover undelete --all-missing", "recover plan --rewind-to",
-		"key rotate --recipients-file", "key rotate --unlock-key-file", "key unlock --manager",
+		"key rotate", "key unlock --manager",
 	))
 }
 

@@ -45,7 +45,7 @@ func prepareExamples(r *e2e.Reader) {
 		"printf plain | docker config create" + label + "db-pass -",
 		"mkdir -p mnt/usb mnt/old mnt/new mnt/copy",
 		"cp -a " + r.Node(r.Here).SwarmDir() + " mnt/old/swarm; for to in new copy; do cp -a mnt/old/swarm mnt/$to/swarm; done",
-		"echo " + r.Recipient + " > recipients.txt",
+		"swarmdr kit create -i " + r.Identity() + " --out swarmdr-kit.txt",
 		"swarmdr key escrow --unlock-key-file " + r.Lab.UnlockKeyFile() + " -r " + r.Recipient + " --out unlock-key.age",
 	} {
 		r.Succeed(r.Here, "SWARMDR_CONFIG="+r.Config+" && export SWARMDR_CONFIG; "+line)
@@ -55,8 +55,8 @@ func prepareExamples(r *e2e.Reader) {
 	}
 	r.Decode(r.On(r.Here, "recover", "evidence", "-o", "json"), &evidence)
 	for word, own := range map[string]string{
-		"/etc/swarmdr/recipients.txt": "recipients.txt", "/etc/swarmdr/config.yaml.new": r.Config, "/etc/swarmdr/config.yaml": r.Config,
-		"/var/tmp/": r.Dir + "/", "/root/identity.txt": r.Identity(), "/root/old-identity.txt": r.Identity(), "/root/old.key": r.Lab.UnlockKeyFile(), "/root/m1.pub": filepath.Join(r.Node(r.Here).Dir(), "swarmdr/signing.pub"),
+		"/etc/swarmdr/config.yaml.new": r.Config, "/etc/swarmdr/config.yaml": r.Config,
+		"/var/tmp/": r.Dir + "/", "/root/old.key": r.Lab.UnlockKeyFile(), "/root/m1.pub": filepath.Join(r.Node(r.Here).Dir(), "swarmdr/signing.pub"),
 		"/mnt/": r.Dir + "/mnt/", "/var/lib/docker/swarm": r.Node(r.Here).SwarmDir(), "/var/lib/prometheus/node-exporter": r.Dir,
 		"s3://swarm-backups/prod": r.Store(), "file:///var/lib/swarmdr/snapshots": r.Store(), "/var/lib/swarmdr/lab": r.Lab.Dir(),
 		"4711": fmt.Sprint(evidence.Index - 3), "4720": fmt.Sprint(evidence.Index),
@@ -80,12 +80,11 @@ func TestVolumeExamples(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	tier.NeedCommands(t, "restic")
 	r := e2e.NewReader(t, lab.Options{Managers: 1}, "m1")
-	v, kit := &e2e.VolumeRig{Fixture: r.Fixture}, filepath.Join(r.Dir, "kit.txt")
+	v, kit := &e2e.VolumeRig{Fixture: r.Fixture}, filepath.Join(r.Dir, "swarmdr-kit.txt")
 	v.CreateService("db", lab.TaskImage)
 	v.Fill(v.VolumeDir("m1", "db"))
 	r.SetUp("m1", "--store", r.Store(), "--new-kit", kit)
 	wayTo(r, "m1")
-	r.Words["/root/swarmdr-kit.txt"] = kit
 	r.Befores["swarmdr volume restore"] = func() { v.Empty(v.VolumeDir("m1", "db")) }
 	r.Codes["swarmdr volume restore"] = 3 // it asks for a confirmation before it stops the task
 	r.Follow(e2e.InOrder(t, e2e.ClaimedBy(t, "TestVolumeExamples"), "volume policy", "volume backup", "volume list", "volume files", "volume restore", "volume remove"))
