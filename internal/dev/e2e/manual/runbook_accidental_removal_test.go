@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/client"
 
@@ -18,12 +19,15 @@ func runbookAccidentalRemoval(t *testing.T) {
 	r := newRunbook(t, "accidental-removal", "m1", lab.Options{Managers: 3, Workers: 1})
 	shipper := r.StartShipper()
 	mustShell(r, "printf "+e2e.Canary+" | docker secret create password -")
-	mustShell(r, "docker service create --detach --name web --secret password "+lab.TaskImage)
+	mustShell(r, "docker service create --detach --name web --label com.docker.stack.namespace=shop --secret password "+lab.TaskImage)
 	wantRunning(r, 1)
 	backups(r)
+	r.Words["KITFILE"] = filepath.Join(r.Dir, "kit.txt")
+	r.On("m1", "kit", "create", "-i", r.Identity(), "--out", r.Words["KITFILE"])
 	r.Words["SNAPSHOT"] = r.Backup("m1", "--mode", "hot").Name
 	then := r.Moment("--dir", r.Node("m1").SwarmDir())
 	r.Words["INDEX"] = fmt.Sprint(then.Index)
+	r.Words["STACK"], r.Words["TIMESTAMP"] = "shop", time.Now().UTC().Format(time.RFC3339Nano)
 	mustShell(r, "docker service rm web")
 	r.WaitFor("the secret is not used", func() bool {
 		_, err := r.Client("m1").SecretRemove(r.Context(), "password", client.SecretRemoveOptions{})
