@@ -23,6 +23,7 @@ const deb = "swarmdr_1.2.3_amd64.deb"
 // TestFirstHalfHour copies the README's commands to three fresh Debian hosts with an
 // autolocked swarm and a real bucket. It keeps only the recovery kit, changes all that can
 // change, and recovers twice from the loss of all hosts. Then it cuts the power of all three.
+// The hosts reach no package mirror, so apt-get finds Debian's restic installed already.
 func TestFirstHalfHour(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -40,7 +41,6 @@ func TestFirstHalfHour(t *testing.T) {
 	said := ""
 	for i, h := range rack.hosts {
 		copyFile(t, filepath.Join(dist, deb), h.path("/root/"+deb))
-		h.installRestic(t)
 		begin, lines := time.Now(), commandLines(codeBlocks(readme, "sh")[min(i, 1)])
 		said += h.follow(t, lines...)
 		t.Logf("m%d: %d commands in %.1f s", i+1, len(lines), time.Since(begin).Seconds())
