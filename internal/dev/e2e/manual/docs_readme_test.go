@@ -29,7 +29,7 @@ func TestLabDocument(t *testing.T) {
 	}
 }
 
-// TestBackupByHand follows docs/install.md on the two hosts that it names.
+// TestBackupByHand follows docs/backups.md on the two hosts that it names.
 func TestBackupByHand(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := e2e.NewReader(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}, "m3")
