@@ -39,11 +39,9 @@ with \* need an agent. [Findings and alerts](findings.md) lists the alerting rul
 ## Scrape the metrics
 
 The agent listens only on a loopback address, so a remote Prometheus scrapes it through node_exporter.
-On each manager, set ´metrics.textfile´ in the [configuration](config.md) to a file in the directory that
-node_exporter's ´--collector.textfile.directory´ names:
-
-    metrics:
-      textfile: /var/lib/prometheus/node-exporter/swarmdr.prom
+On each manager, give setup a file in the directory that
+node_exporter's ´--collector.textfile.directory´ names, such as
+´swarmdr setup --metrics-textfile /var/lib/prometheus/node-exporter/swarmdr.prom´. That sets ´metrics.textfile´, and lets the agent write there.
 
 Copy [swarmdr.rules.yaml](../schedules/prometheus/swarmdr.rules.yaml) next to ´prometheus.yml´, and put all
 managers of a swarm in one job:
@@ -59,6 +57,7 @@ managers of a swarm in one job:
 
 The ´cluster´ label is needed only if one Prometheus monitors several swarms. If a job already scrapes
 node_exporter on the managers, use that job instead of adding a second one.
+For Grafana, import [the dashboard](../schedules/grafana/swarmdr.json).
 
 A collector that runs on the manager itself can scrape the agent directly. Set ´agent.http´ to
 ´127.0.0.1:23780´, use that address as the target, and set the ´instance´ label to the manager's name.
