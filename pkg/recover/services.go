@@ -249,7 +249,7 @@ func endSlowStarts(ctx context.Context, d ServiceEditor, model *workload.Model, 
 		}
 		err := poll(ctx, startingTimeout, "the task of "+s.Name+" is replaced", func() (bool, error) {
 			swarm, err := d.Workloads(ctx)
-			return !workload.New(swarm).HasOutdatedTask(s.Name), err
+			return !workload.New(swarm).IsInSlowStart(s.Name), err
 		})
 		if err != nil {
 			return err

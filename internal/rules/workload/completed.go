@@ -29,7 +29,7 @@ func (m *Model) hasCompleted(s *service, history []*Task) bool {
 	if !isAssigned || !m.nodes[i].Ready || newest.Desired == "remove" {
 		return false
 	}
-	hold, _ := s.Hold()
+	hold, held := s.Hold()
 	if hold.IsRestoring(newest.NodeID) {
 		return false
 	}
@@ -39,7 +39,8 @@ func (m *Model) hasCompleted(s *service, history []*Task) bool {
 	for completed < len(ended) && ended[completed].State == "complete" {
 		completed++
 	}
-	if completed > 1 {
+	isRestarted := newest.wanted() || held // by Swarm, or by a release
+	if completed > 1 && isRestarted && ended[0].Changed.Sub(ended[0].Created) < MaxProbation {
 		return true
 	}
 	if completed == 1 && hold.Restored[ended[0].NodeID] != "" { // the restore has stopped the task before it
@@ -60,10 +61,4 @@ func (s *service) histories() map[slotKey][]*Task {
 		all[key] = append(all[key], t)
 	}
 	return all
-}
-
-// HasOutdatedTask reports whether a task from before the last forced update of a service should still run.
-func (m *Model) HasOutdatedTask(serviceName string) bool {
-	s := m.service(serviceName)
-	return s != nil && s.lacksOwnHealthCheck()
 }

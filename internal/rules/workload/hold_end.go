@@ -75,3 +75,9 @@ func (m *Model) describeCompleteHold(s *service) (text, remedy string) {
 	}
 	return text, remedy + fmt.Sprintf("When its tasks run, `%s` is enough. Only if a task may start without its data, run `%[1]s --force`.", release)
 }
+
+// IsInSlowStart reports whether a service has SlowStart, or still has the task that began with it.
+func (m *Model) IsInSlowStart(serviceName string) bool {
+	s := m.service(serviceName)
+	return s != nil && s.lacksOwnHealthCheck()
+}
