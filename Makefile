@@ -23,7 +23,7 @@ export CGO_ENABLED = 0
 # Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo unit test race e2e guest lint api suite matrix matrix-only soak fuzz bench pgo setup clean
+.PHONY: build packages demo unit test race losses e2e guest lint api suite matrix matrix-only soak fuzz bench pgo setup clean
 
 # grpcnotrace leaves out gRPC's debug pages, which swarmdr does not serve.
 build:
@@ -70,6 +70,12 @@ RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
 race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
+
+# Three rows of TestLosses, on systemd hosts. The return of the old hosts is left to make e2e.
+losses:
+	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test losses
+	$(RUN) SWARMDR_TIER=e2e testfixtures/test.sh $(GO) test -vet=off -v -timeout 40m \
+		-run 'TestLosses/(a_worker|two_managers|everything)' -skip 'TestLosses/./return' ./internal/dev/e2e/systemd
 
 # The runner of make e2e and make matrix skips the tests that have passed on this tree. With SINCE=COMMIT, it also
 # counts the results from that commit on. With AGAIN=1, it counts no earlier result.
@@ -153,7 +159,7 @@ $(LINT):
 
 # The dependencies of all tests: Debian packages, other Docker Engine versions, S3 servers.
 setup:
-	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test e2e
+	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test losses e2e
 
 clean:
 	rm -rf $(BIN) dist

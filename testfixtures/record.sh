@@ -29,7 +29,7 @@ up() {
 	lab=$(mktemp -d /tmp/record.XXXX)/lab
 	"$swarmdr" lab up --dir "$lab" --dockerd "$(dockerd_of "$version")" "$@" >&2
 	[ "$(docker_on m1 version --format '{{.Server.Version}}' | cut -d+ -f1)" = "$version" ] ||
-		{ echo "record: no Docker Engine $version: run testfixtures/setup.sh engine e2e" >&2; exit 1; }
+		{ echo "record: no Docker Engine $version: run make setup" >&2; exit 1; }
 }
 
 down() {

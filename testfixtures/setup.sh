@@ -4,8 +4,9 @@
 #   test     also for make test: a systemd host, an S3 server, promtool, an
 #            SMTP server, readers of archives, man pages and completions
 #   race     a C compiler, for the race detector
-#   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
-#            browser, rclone, rpm, databases, GlusterFS, qemu-user
+#   losses   also for make losses: other Docker Engine versions
+#   e2e      also for make e2e: sshd, three more servers, a browser,
+#            rclone, rpm, databases, GlusterFS, qemu-user
 #   matrix   also for make matrix: the pinned MinIO
 #   guest    for make guest: QEMU and a current restic
 #
@@ -203,6 +204,12 @@ for what in "$@"; do
 		need gcc gcc
 		[ -e /usr/include/stdlib.h ] || want libc6-dev
 		;;
+	losses)
+		need gcc gcc
+		need pkg-config pkg-config
+		[ -e /usr/include/seccomp.h ] || want libseccomp-dev
+		[ -e /usr/include/stdlib.h ] || want libc6-dev
+		;;
 	e2e)
 		need sshd openssh-server
 		need ssh openssh-client
@@ -214,10 +221,6 @@ for what in "$@"; do
 		need glusterd glusterfs-server
 		need git git
 		need sqlite3 sqlite3
-		need gcc gcc
-		need pkg-config pkg-config
-		[ -e /usr/include/seccomp.h ] || want libseccomp-dev
-		[ -e /usr/include/stdlib.h ] || want libc6-dev
 		;;
 	matrix) ;;
 	guest)
@@ -243,7 +246,7 @@ compile_servers() {
 }
 
 # It needs gcc from install_missing.
-compile_engines() { ! selected e2e || try "other Docker Engine versions" other_engines; }
+compile_engines() { ! selected losses || try "other Docker Engine versions" other_engines; }
 
 download_servers() {
 	! selected test || have promtool || provide promtool unpack prometheus

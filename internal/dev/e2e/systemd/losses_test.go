@@ -30,7 +30,7 @@ type loss struct {
 	rejoins []int
 }
 
-// No name is part of another, so that -run TestLosses/NAME selects one row.
+// No name is part of another, so that -run TestLosses/NAME selects one row. make losses selects three by name.
 var losses = []loss{
 	{name: "a worker", slots: []int{3}, rejoins: []int{3}},
 	{name: "one manager", slots: []int{1}},
