@@ -131,7 +131,7 @@ func (m *holdModel) deployBoth() {
 	if m.isPinned {
 		m.pinWorker()
 	}
-	m.mounts = slices.Concat(m.mountedOn("worker", "n1", 1), m.mountedOn("web", "n1", 1))
+	m.mounts = slices.Concat(m.mountedOn("worker", "n1"), m.mountedOn("web", "n1"))
 }
 
 func (m *holdModel) pinWorker() {

@@ -20,9 +20,10 @@ type mounted struct {
 
 type mountedList []mounted
 
-func (w *world) mountedOn(service, nodeID string, slot int) (all mountedList) {
+// mountedOn returns the mounts of the first replica of a service.
+func (w *world) mountedOn(service, nodeID string) (all mountedList) {
 	for _, mount := range w.spec(service).Mounts {
-		d := dataOf(mount, slot)
+		d := dataOf(mount, 1)
 		all = append(all, mounted{mount, service, cmp.Or(mount.Options["device"], w.pathOf(place{nodeID, d})), d})
 	}
 	return all
@@ -32,7 +33,7 @@ func (w *world) mountedOn(service, nodeID string, slot int) (all mountedList) {
 func (w *world) mountedAnywhere() (all mountedList) {
 	for _, s := range w.state.Services {
 		for _, nodeID := range slices.Sorted(maps.Keys(w.nodes)) {
-			all = append(all, w.mountedOn(s.Name, nodeID, 1)...)
+			all = append(all, w.mountedOn(s.Name, nodeID)...)
 		}
 	}
 	return all
@@ -147,7 +148,7 @@ func (w *world) checkSparedBy(r restoreScope, loss reportedLoss) {
 func (m *model) scopeOf(service string) restoreScope {
 	r := restoreScope{service: service, possible: m.mountedAnywhere().of(service)}
 	for u, nodeID := range m.last {
-		r.used = append(r.used, m.mountedOn(u.service, nodeID, 1).where(func(one mounted) bool { return one.data == u.data })...)
+		r.used = append(r.used, m.mountedOn(u.service, nodeID).where(func(one mounted) bool { return one.data == u.data })...)
 	}
 	r.certain = r.used.of(service).where(func(one mounted) bool { return m.isWanted(use{service, one.data}) })
 	return r

@@ -108,7 +108,7 @@ func (v *restoreView) addMounts(step *Step, data []workload.Data) {
 	for _, d := range data {
 		if step.mount(d).Data != d {
 			part := volumes.Part{Data: d, Shared: v.isShared(step, d)}
-			step.mounts = append(step.mounts, &mountPlan{Mount: node.Mount{Part: part}})
+			step.mounts = append(step.mounts, &mountPlan{Mount: node.Mount{Part: part}, owner: nobody})
 		}
 	}
 }

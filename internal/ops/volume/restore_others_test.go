@@ -124,8 +124,8 @@ func testNestedAndInterrupted(w *world) {
 	w.wantNestedRestore(srv)
 }
 
-func (w *world) remount(service string, mounts ...workload.Mount) {
-	w.edit(service, func(s *workload.Service) {
+func (w *world) remountApp(mounts ...workload.Mount) {
+	w.edit("app", func(s *workload.Service) {
 		s.Mounts = mounts
 		s.Restarts++
 	})
@@ -134,19 +134,19 @@ func (w *world) remount(service string, mounts ...workload.Mount) {
 func testOldVolumeExists(w *world) {
 	const command = "`docker service update --mount-add type=volume,src=uploads,dst=/up app`"
 	w.deployApp()
-	w.remount("app", volumeAt("renamed", "/up"))
+	w.remountApp(volumeAt("renamed", "/up"))
 	for range 2 {
 		w.backUp("suspect")
 		w.wantFinding("app", command)
 	}
-	w.remount("app", volumeAt("uploads", "/up"))
+	w.remountApp(volumeAt("uploads", "/up"))
 	w.backUp("")
 	w.wantFinding("app", "")
 }
 
 func testOldVolumeIsGone(w *world) {
 	old := w.deployApp()
-	w.remount("app", volumeAt("renamed", "/up"))
+	w.remountApp(volumeAt("renamed", "/up"))
 	w.backUp("suspect")
 	require.NoError(w, os.RemoveAll(filepath.Dir(old)))
 	w.backUp("suspect")
@@ -163,14 +163,14 @@ func testMountReturns(w *world) {
 	w.deploy("app", labels("=true"), both...)
 	w.write(uploads, photos)
 	w.backUp("")
-	w.remount("app", both[0])
+	w.remountApp(both[0])
 	w.backUp("no longer in the backup")
-	w.remount("app", both...)
+	w.remountApp(both...)
 	w.backUp("")
 
-	w.remount("app", both[0])
+	w.remountApp(both[0])
 	w.backUp("no longer in the backup")
 	w.empty(uploads)
-	w.remount("app", both...)
+	w.remountApp(both...)
 	w.backUp("has shrunk")
 }
