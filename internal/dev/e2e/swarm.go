@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -118,8 +121,24 @@ func Without(names []string, name string) []string {
 // Kill sends SIGKILL to dockerd and containerd on these hosts.
 func (f *Fixture) Kill(names ...string) {
 	f.Helper()
+	for _, name := range names {
+		f.awaitGateway(name)
+	}
 	f.Transcript.Logf("killed: dockerd of %s", strings.Join(names, ", "))
 	f.Check(f.Lab.Kill(names...))
+}
+
+// awaitGateway lets a new node finish the creation of docker_gwbridge, which follows seconds after its join. After a kill in
+// the middle, dockerd cannot create its ingress network again: "networks have same bridge name" (seen on 20.10.24).
+func (f *Fixture) awaitGateway(name string) {
+	ctx, cancel := context.WithTimeout(f.Context(), 5*time.Second) // a host outside the swarm never has one
+	defer cancel()
+	c := f.Client(name)
+	defer c.Close()
+	_ = await.Until(ctx, 50*time.Millisecond, func() (bool, error) {
+		_, err := c.NetworkInspect(ctx, "docker_gwbridge", client.NetworkInspectOptions{})
+		return !errdefs.IsNotFound(err), nil
+	})
 }
 
 // Start starts dockerd on these hosts and waits until its API answers. It does not unlock them.
