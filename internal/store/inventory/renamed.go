@@ -59,7 +59,7 @@ func (s *Service) isRemounted(it *Item, doubt volumes.Doubt) bool {
 // RemountRemedy returns the advice to mount the old data again, which may be newer than its backup. It is empty unless that
 // ends all doubts about an item. It has no final period.
 func (x *Inventory) RemountRemedy(s *Service, it *Item) string {
-	var flags []string
+	var values []string
 	var old []workload.Data
 	for _, doubt := range s.DoubtsAfter(it) {
 		m := s.MountOf(doubt.Data)
@@ -73,16 +73,17 @@ func (x *Inventory) RemountRemedy(s *Service, it *Item) string {
 		if m.Subpath != "" {
 			value += ",volume-subpath=" + m.Subpath
 		}
-		flags = append(flags, "--mount-add "+sanitize.ShellWord(value))
+		values = append(values, sanitize.ShellWord(value))
 		old = append(old, doubt.Earlier)
 	}
-	if len(flags) == 0 {
+	if len(values) == 0 {
 		return ""
 	}
 
+	arguments := strings.Join(values, " --mount-add ")
 	if pin := x.Model.PinFlag(s.Name); pin != "" { // the update replaces the task
-		flags = append(flags, pin)
+		arguments += " " + pin
 	}
-	return fmt.Sprintf("If data is lost, return to the old %s, which %s still had at that backup: `docker service update %s %s`, and then %s. Correct the stack file too",
-		ListData(old), it.Hostname, strings.Join(flags, " "), s.Name, command("swarmdr volume backup", s.Name))
+	return fmt.Sprintf("If data is lost, return to the old %s, which %s still had at that backup: `docker service update --mount-add %s %s`, and then %s. Correct the stack file too",
+		ListData(old), it.Hostname, arguments, s.Name, command("swarmdr volume backup", s.Name))
 }

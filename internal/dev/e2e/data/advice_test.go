@@ -92,6 +92,10 @@ var adviceRounds = []struct {
 		{name: "stale", prepare: createLabelled, provoke: ageBackups, code: quorum.CodeDataStale, follow: []string{backUp}},
 		{name: "linked", prepare: bindInnerPath, provoke: replaceByLink, trigger: "swarmdr volume backup SERVICE", follow: []string{"swarmdr setup --bind-path"}},
 	}},
+	{"renamed volumes", []advice{
+		{name: "old-exists", prepare: createFilled, provoke: renameVolume, code: quorum.CodeDataSuspect, follow: []string{"docker service update --mount-add", backUp}, check: wantMountedFiles},
+		{name: "old-gone", prepare: createFilled, provoke: renameAndPrune, code: quorum.CodeDataSuspect, follow: []string{restoreKeeping, backUp}, check: wantMountedFiles},
+	}},
 	{"removed service", []advice{
 		{name: "removed", prepare: createFilled, provoke: removeService, code: quorum.CodeDataUnused, follow: []string{"swarmdr volume remove"}},
 	}},
@@ -247,6 +251,25 @@ func makeSuspect(r *adviceRig, name string) {
 	emptyVolume(r, name)
 	r.Write(r.VolumeDir("m1", name)+"/rest", "rest")
 	r.Fails("is suspect", "volume", "backup", name)
+}
+
+func renameVolume(r *adviceRig, name string) {
+	r.Succeed("m1", fmt.Sprintf("docker service update --quiet --mount-add src=new-%s,dst=/data %[1]s", name))
+	r.Write(r.VolumeDir("m1", "new-"+name)+"/first", "first")
+	r.Fails("is suspect", "volume", "backup", name)
+}
+
+func renameAndPrune(r *adviceRig, name string) {
+	renameVolume(r, name)
+	r.Succeed("m1", fmt.Sprintf("docker ps --all --quiet --filter volume=%s | xargs -r docker rm; docker volume rm %[1]s", name))
+	r.Fails("is suspect", "volume", "backup", name)
+}
+
+// wantMountedFiles compares the volume that the service has now.
+func wantMountedFiles(r *adviceRig, name string) {
+	wantProtected(r, name)
+	volume := r.Succeed("m1", "docker service inspect --format '{{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{.Source}}{{end}}' "+name)
+	r.WantFiles(r.VolumeDir("m1", strings.TrimSpace(volume)), r.files[name])
 }
 
 func pruneVolume(r *adviceRig, name string) {

@@ -103,7 +103,13 @@ func (c *cronRig) setUpManagers(t *testing.T) {
 		}
 		lines := commandLines(blocks[min(i, 1)])
 		h.follow(t, "systemctl stop cron") // until the times are changed
-		wantContains(t, oneLine(h.follow(t, lines[:2]...)), lines[1])
+		wantContains(t, oneLine(h.follow(t, lines[0])), lines[1])
+		if i == 0 { // an operator who has overlooked that line
+			const again = "swarmdr setup --no-agent"
+			wantContains(t, oneLine(h.follow(t, "! swarmdr status")), "either an agent or the cron file", again)
+			wantContains(t, oneLine(h.follow(t, again)), lines[1])
+		}
+		h.follow(t, lines[1])
 		h.setCronTimes(t, "")
 		h.follow(t, "systemctl start cron")
 		if i == 0 {
