@@ -21,10 +21,12 @@ func TestSetupScriptWithoutApt(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(path, filepath.Join(bin, name)))
 	}
+	servers := t.TempDir() // so that the result does not depend on what this machine has
+	require.WriteFile(t, filepath.Join(servers, "restic"), "")
 	want := regexp.MustCompile(`^setup: not installed: mmdebstrap .*\(no apt-get\)\n$`)
 	for ci, code := range map[string]int{"": 0, "true": 1} {
 		cmd := exec.CommandContext(t.Context(), e2e.Root+"/testfixtures/setup.sh", "guest")
-		cmd.Env = []string{"PATH=" + bin, "CI=" + ci}
+		cmd.Env = []string{"PATH=" + bin, "CI=" + ci, "SWARMDR_SERVERS=" + servers}
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != code || !want.Match(out) {
 			t.Errorf("with CI=%s: %v\n%s", ci, err, out)
