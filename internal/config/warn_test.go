@@ -143,7 +143,7 @@ func TestOurFilesHaveNoWarnings(t *testing.T) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
-			files = append(files, block[1])
+			files = append(files, withRetention(block[1]))
 		}
 	}
 	if len(files) < 7 {
@@ -154,4 +154,12 @@ func TestOurFilesHaveNoWarnings(t *testing.T) {
 			t.Errorf("%v in\n%s", got, text)
 		}
 	}
+}
+
+// withRetention completes an excerpt as setup does. The reader adds it to a file that has a retention.
+func withRetention(excerpt string) string {
+	if !strings.HasPrefix(excerpt, "shipping:") {
+		return excerpt
+	}
+	return excerpt + "retention: {daily: 30}\n"
 }
