@@ -47,7 +47,9 @@ func (m *model) noteBackup(b *volumes.Backup, isAccepted bool) {
 		if len(b.Suspect) > 0 {
 			continue
 		}
-		if m.last[u] == b.NodeID {
+		i, found := m.newestGood[u]
+		isOverruled := isAccepted && found && m.good[i].nodeID == b.NodeID // even if a task has been elsewhere since
+		if m.last[u] == b.NodeID || isOverruled {
 			m.newestGood[u] = len(m.good)
 		}
 		m.good = append(m.good, goodCopy{at, m.filesAt(at), m.mayLackLogs[b.Name()]})
