@@ -186,18 +186,25 @@ func sharpLosses(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 	return losses
 }
 
-// skippedByRestores returns each suspect backup that a restore has followed, with its own time. It may be the
-// only copy of the last writes, and the restore has printed a command for it.
+// skippedByRestores returns the suspect backups between a good one and a restore, each with its own time. They may have the
+// only copy of the last writes, and the restore has printed a command for one. With --at, that need not be the newest.
 func skippedByRestores(own []*volumes.Backup) map[*volumes.Backup]time.Time {
 	skipped := map[*volumes.Backup]time.Time{}
 	next := map[string]*volumes.Backup{} // by store
+	isSkipped := map[string]bool{}       // by store
 	for _, b := range volumes.NewestFirst(own) {
+		store := b.Store.URL()
 		isRestored := func(p volumes.Part) bool { return p.Restore != "" && p.Restore != b.CopyOf(p.Data).Restore }
-		mayHaveLastWrites := len(b.Suspect) > 0 && b.Bytes > 0
-		if after := next[b.Store.URL()]; after != nil && mayHaveLastWrites && slices.ContainsFunc(after.Parts, isRestored) {
+		if after := next[store]; after != nil && slices.ContainsFunc(after.Parts, isRestored) {
+			isSkipped[store] = true
+		}
+		if len(b.Suspect) == 0 {
+			isSkipped[store] = false
+		}
+		if isSkipped[store] && b.Bytes > 0 {
 			skipped[b] = b.Started
 		}
-		next[b.Store.URL()] = b
+		next[store] = b
 	}
 	return skipped
 }

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -13,7 +14,7 @@ func TestNeededCopies(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"another copier": testCopyOfEarlierCopier, "pinned": testCopyForPinnedService, "changed method": testCopyAfterChangedMethod,
-		"moved": testCopyNamedAfterMove,
+		"moved": testCopyNamedAfterMove, "skipped": testCopySkippedWithAt,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
@@ -92,6 +93,24 @@ func testCopyNamedAfterMove(w *world) {
 	w.backUp("suspect")
 	w.runPrinted(advice)
 	w.want(w.nodes["n2"].VolumeDir("rows"), photos)
+}
+
+// With --at, a restore prints the command for a suspect backup that is not the newest one.
+func testCopySkippedWithAt(w *world) {
+	w.host.Config.Retention.Last = 3
+	uploads := w.deployApp()
+	w.empty(uploads)
+	w.write(uploads, files{"note": "1"})
+	w.backUp("suspect")
+	o := RestoreOptions{KeepOld: true}
+	o.At = time.Now()
+	w.write(uploads, files{"note": "2"})
+	w.backUp("suspect")
+	step := w.mustRestore("app", o)
+	w.backUp("")
+	w.backUp("")
+	w.runPrinted(step.String())
+	w.want(uploads, files{"note": "1"})
 }
 
 // After a new deployment on another node, the tasks alone would make the way back look like a move.
