@@ -14,6 +14,9 @@ import (
 func runbookCertificatesExpired(t *testing.T) {
 	r := newRunbook(t, "certificates-expired", "", lab.Options{Managers: 3, Workers: 1})
 	r.Populate("m1")
+	r.WaitFor("the tasks of the global service", func() bool {
+		return strings.Count(r.Succeed("m1", "docker service ps --format '{{.CurrentState}}' web"), "Running") == 4
+	})
 	acked := r.Secrets("m1", "acked", 3)
 	all := []string{"m1", "m2", "m3", "w1"}
 	r.Kill(all...)
@@ -28,12 +31,14 @@ func runbookCertificatesExpired(t *testing.T) {
 	symptom(r, others[0], "docker info")
 	r.Words["LOST"], r.Words["MANAGERS"], r.Words["WORKER"] = strings.Join(others, ","), flags(r, others...), "w1"
 
-	takeBack(r, recoverAlone(r, strings.Join(others, ",")))
+	takeBack(r, recoverAlone(r, strings.Join(others, ","), 8)) // w1 cannot return with its certificate
 	symptom(r, r.Here, "docker node ls")
 
 	ended := r.At("Confirm the problem", "swarmdr quorum")
 	ended.Code, ended.Said = 2, []string{"the certificate of " + r.Here + " expired"}
 	r.At("What to do", "swarmdr recover plan").Said = []string{"renew the node certificate (expired"}
+	run := r.At("What to do", "swarmdr recover run")
+	run.Code, run.Said = 8, []string{"It has no task on w1"}
 	token := r.At("What to do", "docker swarm join-token worker")
 	r.At("What to do", "docker swarm leave").After = func() { join(r, "w1", token.Out) }
 	r.At("What to do", "docker node rm").Before = func() {
@@ -50,10 +55,12 @@ func runbookCertificatesExpired(t *testing.T) {
 
 // recoverAlone recovers this manager without the others, so that none has joined,
 // and returns the token.
-func recoverAlone(r *e2e.Runbook, lost string) string {
+func recoverAlone(r *e2e.Runbook, lost string, wantExit int) string {
 	r.Helper()
 	token := r.Plan(r.Here, []string{"--fenced", lost}).Token
-	r.On(r.Here, "recover", "run", "--confirm", token, "--fenced", lost)
+	if out, stderr, code := r.Try(r.Here, "recover", "run", "--confirm", token, "--fenced", lost); code != wantExit {
+		r.Fatalf("the recovery exits with %d, want %d:\n%s%s", code, wantExit, out, stderr)
+	}
 	return token
 }
 

@@ -91,7 +91,7 @@ func goBackQuorumLost(t *testing.T) {
 	r := newRunbook(t, "quorum-lost", "m3", lab.Options{Managers: 3, Autolock: true})
 	r.Populate("m1")
 	r.Kill("m1", "m2")
-	r.Words["TOKEN"] = recoverAlone(r, "m1,m2")
+	r.Words["TOKEN"] = recoverAlone(r, "m1,m2", 0)
 	r.At(back, "swarmdr recover status").Said = []string{"recover rollback --confirm " + r.Words["TOKEN"]}
 	r.Follow(back)
 	r.WaitFor("the quorum is lost again", func() bool {
