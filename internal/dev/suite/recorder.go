@@ -38,6 +38,20 @@ type progress struct {
 	output  strings.Builder
 	failed  bool
 	seconds map[string]float64
+	// writer is the test or subtest that has written last.
+	writer string
+}
+
+// addOutput names each change of the writer, as go test -v does, because subtests may run at the same time.
+func (p *progress) addOutput(e event) {
+	if e.Output == "" {
+		return
+	}
+	if e.Test != p.writer && !strings.HasPrefix(e.Output, "=== ") {
+		fmt.Fprintln(&p.output, "=== NAME ", e.Test)
+	}
+	p.writer = e.Test
+	p.output.WriteString(e.Output)
 }
 
 // addTime gives a test at least the sum of its subtests, because go test omits the time of parallel ones.
@@ -101,7 +115,7 @@ func (r *recorder) handle(e event) error {
 		test = ""
 	}
 	p := r.progress(test)
-	p.output.WriteString(e.Output)
+	p.addOutput(e)
 	if test == "" || !slices.Contains([]string{passed, failed, skipped}, e.Action) {
 		return nil
 	}

@@ -117,3 +117,13 @@ func TestTopLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestLogNamesTheSubtests(t *testing.T) {
+	var p progress
+	for _, e := range []event{{Test: "T/a", Output: "=== RUN T/a\n"}, {Test: "T/a", Output: "1\n"}, {Test: "T/b", Output: "2\n"}} {
+		p.addOutput(e)
+	}
+	if want := "=== RUN T/a\n1\n=== NAME  T/b\n2\n"; p.output.String() != want {
+		t.Errorf("got %q, want %q", p.output.String(), want)
+	}
+}
