@@ -89,7 +89,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return w.runInOwnNamespace(ctx)
 	}
 
-	b, rs, mt := &backup{worker: w}, &restorer{worker: w}, &maintainer{worker: w}
+	backups := &backup{worker: w}
+	restores := &restorer{worker: w}
+	upkeep := &maintainer{worker: w}
 	switch w.Op {
 	case Survey:
 		return w.survey(ctx)
@@ -98,11 +100,11 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case Clean:
 		return w.clean(ctx)
 	case Inspect:
-		return rs.inspect(ctx)
+		return restores.inspect(ctx)
 	case CheckPorts:
 		return w.checkPorts(ctx)
 	case AwaitExit:
-		return rs.awaitExit(ctx)
+		return restores.awaitExit(ctx)
 	case Check:
 		if err := w.describeContainers(ctx); err != nil {
 			return err
@@ -112,21 +114,21 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return err
 	}
 	if w.Op == Check {
-		return rs.check(ctx)
+		return restores.check(ctx)
 	}
 	do := map[Op]func(context.Context) error{
-		Backup: b.backUp,
+		Backup: backups.backUp,
 
-		Fetch:     rs.fetch,
-		Discard:   rs.discard,
-		Stage:     rs.restore,
-		Restore:   rs.restore,
-		Load:      rs.load,
-		LoadImage: rs.loadImage,
+		Fetch:     restores.fetch,
+		Discard:   restores.discard,
+		Stage:     restores.restore,
+		Restore:   restores.restore,
+		Load:      restores.load,
+		LoadImage: restores.loadImage,
 
-		Verify: mt.verify,
-		Forget: mt.forget,
-		Repair: mt.repair,
+		Verify: upkeep.verify,
+		Forget: upkeep.forget,
+		Repair: upkeep.repair,
 	}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
