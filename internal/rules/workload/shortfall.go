@@ -235,7 +235,7 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 		f.Waits = !f.Starting
 	case len(absent) > 0:
 		f.Reason = "It has no task on " + list(absent) + ", which the swarm lists as down."
-		f.Remedy = "Start dockerd on " + list(absent) + ". If a host is gone for good, run `docker node rm NODE`."
+		f.Remedy = "Start dockerd on " + list(absent) + ", or read its log if it is running. If a host is gone for good, run `docker node rm NODE`."
 	case scheduler != "":
 		f.Reason = strings.TrimSpace(scheduler)
 		f.Remedy = "Start or activate an eligible node. `swarmdr services " + s.Name + "` shows what the service needs."
