@@ -11,11 +11,12 @@ import (
 // ErrStoreFull means that a store has refused an upload for lack of space.
 var ErrStoreFull = errors.New("the store is full")
 
-// fullStorePattern matches restic's report of a failed upload, with the words of file systems and S3 servers.
-var fullStorePattern = regexp.MustCompile(`(?i)restic backup: .*(Save\(|unable to save|Write|PutObject).*` +
-	`(no space left|quota|minimum free drive|insufficient storage|storage full)`)
+// fullStorePattern matches a failed upload of data or of its record, with the words of file systems and S3 servers.
+// A word within a path does not count, because it may be the name of a service.
+var fullStorePattern = regexp.MustCompile(`(?i)(restic backup: .*(Save\(|unable to save|Write|PutObject)|: put \S+:).*` +
+	`[ (]\w*(no space left|quota|minimum free drive|insufficient storage|storage full)`)
 
-// explainFullStore puts the cause before restic's words in the error of each job that has met a full store.
+// explainFullStore puts the cause before the store's words in the error of each job that has met a full store.
 // That job need not be the one whose data has grown.
 func explainFullStore(jobs []*job) {
 	growth := describeGrowth(jobs)

@@ -221,7 +221,17 @@ func testFullStore(r *unattendedRig, disk string) {
 	before := usedBytes(r, disk)
 	export := filepath.Join(r.VolumeDir("m1", "uploads"), "export")
 	r.Succeed("m1", "head -c 120M /dev/urandom >"+export)
-	r.wantText(r.screen("m1", "timeout 3m swarmdr volume backup", 1), cause, growth) // a current restic retries for 15 minutes
+	out, code := r.Shell("m1", "timeout 3m swarmdr volume backup 2>&1") // a current restic retries for 15 minutes
+	r.WantNoPassword(out)
+	r.wantText(out, cause, growth)
+	// Both services are backed up at the same time, so the store may be full before it has the record of wiki.
+	wantExit := 1
+	if strings.Contains(out, ": put volume-index/") {
+		wantExit = 6
+	}
+	if code != wantExit {
+		r.Fatalf("the backup exits with %d, want %d", code, wantExit)
+	}
 	r.screen("m1", "swarmdr status", 1)
 	findings := r.ReadStatus("m1").Findings()
 	r.wantText(findings, cause, growth, "delete or exclude the files")
@@ -231,6 +241,9 @@ func testFullStore(r *unattendedRig, disk string) {
 		r.follow("m1", findings, backUp)
 	} else { // the other store has the export, so the data has shrunk
 		r.follow("m1", r.screen("m1", printedCommand(r.VolumeRig, findings, backUp), 1), accept)
+	}
+	if strings.Contains(out, "back up service wiki on m1: the store is full") {
+		r.follow("m1", r.ReadStatus("m1").Findings(), backUp)
 	}
 	if after := usedBytes(r, disk); after > before+2<<20 {
 		r.Errorf("the store used %d bytes before the failed upload, and now uses %d", before, after)
