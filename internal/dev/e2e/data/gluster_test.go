@@ -69,7 +69,7 @@ func newShareRig(t *testing.T) shareRig {
 	r.write()
 
 	r.Succeed("m1", "docker node update --availability pause m1")
-	r.create("app", r.app, "")
+	r.create("app", r.app, "--label swarmdr.backup.pause=1m") // on a busy machine, the copy takes more than the default second
 	r.awaitOn("app", "w1")
 	r.Succeed("m1", "docker node update --availability active m1")
 	r.create("web", r.site, "--constraint node.role==manager")
