@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +36,9 @@ func testRecoveryKeepsData(t *testing.T, c e2e.SwarmCase) {
 	wantAsBefore := func(after string) {
 		f.Helper()
 		app.WantData("m1")
-		if diff := cmp.Diff(before, specs(f)); diff != "" {
+		now := specs(f)
+		acceptForcedTasks(f, before, now)
+		if diff := cmp.Diff(before, now); diff != "" {
 			f.Fatalf("after %s:\n%s", after, diff)
 		}
 	}
@@ -61,6 +64,21 @@ func testRecoveryKeepsData(t *testing.T, c e2e.SwarmCase) {
 	f.Start("m1", "m2", "m3")
 	testHeldOnPeer(app, append(f.SnapshotFlags(), f.RecoverFlags(c, others)...))
 	wantAsBefore("the loss of all managers")
+}
+
+// acceptForcedTasks updates want for each service that a recovery had reason to restart. A dockerd that has just started may
+// reject a task. If that task waits for its restart delay, the service has no other until the delay is over (swarmkit, waitRestart).
+func acceptForcedTasks(f *e2e.Fixture, want, got map[string]string) {
+	counter := regexp.MustCompile(`"ForceUpdate":\d+`)
+	for key, spec := range got {
+		service, isService := strings.CutPrefix(key, "service ")
+		if !isService || spec == want[key] {
+			continue
+		}
+		if strings.Contains(f.Succeed("m1", "docker service ps --no-trunc "+service), " Rejected ") {
+			want[key] = counter.ReplaceAllString(want[key], counter.FindString(spec))
+		}
+	}
 }
 
 // testHeldOnPeer recovers on m1 while the application's node has lost its volumes.
