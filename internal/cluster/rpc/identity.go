@@ -50,6 +50,8 @@ type Identity struct {
 	o       IdentityOptions
 	loading sync.Mutex
 	last    atomic.Pointer[loaded]
+	// parent is the identity of the same node whose credentials apply until this one has read its own. It may be nil.
+	parent *Identity
 }
 
 // loaded is the result of the last reading: credentials or an error, or both if
@@ -143,10 +145,19 @@ func (i *Identity) current() (*credentials, error) {
 		return last.answer()
 	}
 	next := &loaded{stamp: stamp}
-	next.creds, next.err = i.o.load(last.credentials())
+	next.creds, next.err = i.o.load(i.earlierCredentials())
 	next.at = time.Now()
 	i.last.Store(next)
 	return next.answer()
+}
+
+// earlierCredentials falls back to the parent, because the first use may come after the unlock key has been replaced.
+func (i *Identity) earlierCredentials() *credentials {
+	own := i.last.Load().credentials()
+	if own != nil || i.parent == nil {
+		return own
+	}
+	return i.parent.last.Load().credentials()
 }
 
 func (l *loaded) fresh(stamp string) bool {

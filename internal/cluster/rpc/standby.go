@@ -41,7 +41,7 @@ func (a *api) withNodeCalls(o ServerOptions, conf *tls.Config, others http.Handl
 		options.Manager = trusts
 		options.orWorker = true
 		options.admitsWorkers = name == standingName
-		identities[name] = NewIdentity(options)
+		identities[name] = &Identity{o: options, parent: o.Identity}
 		handlers[name] = identities[name].admit(a.router([]route{r}, nil))
 	}
 	if o.Standby != nil {

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -58,6 +59,28 @@ func TestStandby(t *testing.T) {
 			t.Errorf("%s: it is answered", name)
 		}
 	}
+}
+
+// TestFirstCallAfterANewUnlockKey has a manager that has missed a rotation, and whose key file has only the new key.
+func TestFirstCallAfterANewUnlockKey(t *testing.T) {
+	s := newSwarm(t)
+	old, err := unlock.GenerateKey()
+	require.NoError(t, err)
+	renewed, err := unlock.GenerateKey()
+	require.NoError(t, err)
+	var current atomic.Pointer[unlock.Key]
+	current.Store(&old)
+	id := NewIdentity(IdentityOptions{
+		Dir: swarmDir(t, s.ca.issue(node{id: m2}), old, s.ca.cert),
+		Key: func() (unlock.Key, error) { return *current.Load(), nil },
+	})
+	_, err = id.NodeID()
+	require.NoError(t, err)
+	a := s.serve(ServerOptions{Identity: id, Standby: echo{}, Listen: "127.0.0.1:0"}, defaultLimits())
+
+	current.Store(&renewed)
+	_, err = CallStandby(t.Context(), s.identity(m1), Peer{NodeID: m2, Addr: a.Addr}, membership.Request{})
+	require.NoError(t, err)
 }
 
 func (echo) AnswerStanding(_ context.Context, r StandingRequest) replacement.Answer {
