@@ -65,6 +65,7 @@ func (b DataBackup) localData() []workload.Data {
 type LocalData []workload.Data
 
 var (
+	findDataStep    = Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"}
 	restoreDataStep = Step{Kind: StepRestoreData, Text: "restore the data of the services from their backups"}
 	servicesStep    = Step{Kind: StepServices, Text: "check that the services run as before, and release those that have their data"}
 )

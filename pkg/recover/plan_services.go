@@ -86,7 +86,7 @@ func (p *Plan) planServices() {
 		if p.serves() { // otherwise the holds are written into the copy of the log
 			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services with local data until their nodes are back"})
 		}
-		p.insertBeforeVerify(Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
+		p.insertBeforeVerify(findDataStep)
 	}
 	p.planData()
 	p.Steps = append(p.Steps, servicesStep)

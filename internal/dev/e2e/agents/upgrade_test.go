@@ -1,6 +1,7 @@
 package agents_test
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -120,11 +121,26 @@ func finishRecoveryOf(t *testing.T, commit string) {
 			v.KillAt(step, e2e.TheCommand, run...)
 
 			v.Programs = nil
-			v.Must(run...)
+			finishWithHold(v, run)
 			v.WantFiles(near, wantNear)
 			v.WantFiles(far, wantFar)
 			v.WantReleased("near", "m1")
 			v.WantReleased("far", "w1")
 		})
 	}
+}
+
+// finishWithHold requires that far is held when its new host joins. Otherwise its task would race with the restore.
+func finishWithHold(v *e2e.VolumeRig, run []string) {
+	said, err := v.RunWatching("m1", run, func(line string, _ *os.Process) {
+		if !strings.Contains(line, "joining w1") {
+			return
+		}
+		if _, held := v.HoldOf("far"); !held {
+			v.Error("service far is not held when w1 joins")
+		}
+	})
+	v.WantNoPassword(said)
+	v.Log(said)
+	v.Check(err)
 }
