@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -61,14 +62,17 @@ func (s *sentry) isReplaced() bool { return s.current().Verdict != nil }
 // hasDecided is false while the first decision may yet hide the other problems of this host.
 func (s *sentry) hasDecided() bool { return s.latest.Load() != nil || s.isSettled() }
 
-// mayBeRewound reports whether this manager runs a rewind, or has just left its swarm while the agent was running. The other
+// mayBeRewound reports whether a manager runs a rewind, or this one has just left its swarm while the agent was running. The other
 // managers of a rewind do that, and cannot ask anybody without a certificate. After any other departure, its peers raise the alarm.
-func (s *sentry) mayBeRewound() bool {
+func (s *sentry) mayBeRewound(managers []health.Member) bool {
 	seen := s.current().Presence.Seen
 	if seen.Before(s.started) || time.Since(seen) > rewindTimeout {
 		return false
 	}
 	if id, _ := standing.Node(s.a.dir); id == "" && len(s.a.roster.Peers()) > 1 {
+		return true
+	}
+	if slices.ContainsFunc(managers, func(m health.Member) bool { return m.Local != nil && m.Local.Rewinding }) {
 		return true
 	}
 	return standing.IsRewinding(s.a.initial.StateDir)

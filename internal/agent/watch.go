@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/metrics"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -167,6 +168,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.Drill, local.Shipping = w.a.lastDrill(), w.a.shippingHealth()
 	local.Kit, local.Causes = w.a.kitHealth(), w.a.causes.last().Causes
 	local.Callers = w.a.callers.current()
+	local.Rewinding = standing.IsRewinding(w.a.initial.StateDir)
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
 		if local.State != r.Local.State { // the check that drops the outdated causes runs at the same time as the peers ask
@@ -199,7 +201,7 @@ func (w *watcher) publish() {
 	hasDecided := w.a.sentry.hasDecided()
 	r := w.report()
 	w.a.newest.Store(r)
-	if hasDecided && (r.Quorum.Status == quorum.StatusOK.String() || !w.a.sentry.mayBeRewound()) {
+	if hasDecided && (r.Quorum.Status == quorum.StatusOK.String() || !w.a.sentry.mayBeRewound(r.Quorum.Managers)) {
 		w.a.notifier.update(r)
 	}
 	w.moveTextfile(w.a.config().Metrics.Textfile)

@@ -174,6 +174,8 @@ type Local struct {
 	Alerts    map[string]Alert     `json:"alerts,omitempty"`
 	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
+	// Rewinding means that a rewind is running on this manager. The agent sets it for its peers.
+	Rewinding bool `json:"rewinding,omitempty"`
 	// Causes are the problems that only this host can see: why its dockerd does not work or would not after a
 	// restart, an unfinished recovery, and an unlock key that has stayed after a demotion.
 	Causes []quorum.Finding `json:"cause_findings,omitempty"`
