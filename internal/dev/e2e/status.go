@@ -30,14 +30,20 @@ func (f *Fixture) ReadStatus(node string) Status {
 // AwaitStatusOf repeats status until it prints JSON that satisfies ok.
 func (f *Fixture) AwaitStatusOf(node, what string, ok func(Status) bool) {
 	f.Helper()
+	var last Status
+	defer func() {
+		if f.Failed() {
+			f.Logf("the last status on %s has exit code %d, and these findings:\n%s", node, last.Exit, last.Findings())
+		}
+	}()
 	f.WaitFor("status on "+node+" shows "+what, func() bool {
 		out, _, code := f.Try(node, "status", "-o", "json")
 		if out == "" {
 			return false
 		}
-		s := Status{Exit: code}
-		f.Decode(out, &s)
-		return ok(s)
+		last = Status{Exit: code}
+		f.Decode(out, &last)
+		return ok(last)
 	})
 }
 

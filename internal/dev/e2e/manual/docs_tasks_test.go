@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -154,13 +155,22 @@ func (r *taskReader) followSection(title string) {
 			r.FailNow()
 		}
 		if strings.HasPrefix(l.Line, "swarmdr setup") || strings.HasPrefix(l.Line, "swarmdr kit create") {
-			if r.agents.Running[r.Here] != nil {
-				r.agents.EndAgent(r.Here, syscall.SIGTERM)
-			}
-			r.agents.StartAgent(r.Here)
+			r.restartAgent()
 		}
 	}
 	clear(r.Befores)
+}
+
+// restartAgent waits for a job that the clock has started. status would report its interruption until the next slot.
+func (r *taskReader) restartAgent() {
+	if r.agents.Running[r.Here] != nil {
+		r.WaitFor("no job runs on "+r.Here, func() bool {
+			report, err := r.agents.TryReport(r.Here)
+			return err == nil && !slices.ContainsFunc(report.Schedules, func(s health.Schedule) bool { return s.Running })
+		})
+		r.agents.EndAgent(r.Here, syscall.SIGTERM)
+	}
+	r.agents.StartAgent(r.Here)
 }
 
 func (r *taskReader) deployShop() {
