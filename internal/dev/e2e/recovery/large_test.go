@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -45,13 +46,13 @@ func loseZone(t *testing.T, c e2e.SwarmCase) {
 	f.Renew("m3")
 	survivor := f.Ahead("m4", "m5")
 	recoverAs(f, survivor, e2e.Without([]string{"m3", "m4", "m5"}, survivor), []string{"m1", "m2"})
-	f.WantVoters(survivor, 3)
+	f.WantVoters(survivor, 3, quorum.CodeZone)
 	for _, n := range f.Nodes(survivor) {
 		if got := n.Spec.Labels["zone"]; got != zones[n.Description.Hostname] {
 			t.Errorf("%s was in zone %s and is in %q", n.Description.Hostname, zones[n.Description.Hostname], got)
 		}
 	}
-	wantWhole(f, survivor, 3, acked)
+	wantWhole(f, survivor, 3, acked, quorum.CodeZone)
 }
 
 // recoverAs recovers the swarm from one manager. The managers in others rejoin, and those in gone do
@@ -79,9 +80,9 @@ func leftFlags(f *e2e.Fixture, names []string) []string {
 
 // wantWhole expects that many managers, no stale nodes, every acknowledged secret, and a swarm that
 // works without the survivor.
-func wantWhole(f *e2e.Fixture, survivor string, managers int, acked []string) {
+func wantWhole(f *e2e.Fixture, survivor string, managers int, acked []string, expectedFindings ...string) {
 	f.Helper()
-	f.WantVoters(survivor, managers)
+	f.WantVoters(survivor, managers, expectedFindings...)
 	f.WantSecrets(survivor, acked)
 	f.WantUnlockKey(survivor, f.Lab.Autolock())
 	if nodes := f.Nodes(survivor); len(nodes) != managers {
