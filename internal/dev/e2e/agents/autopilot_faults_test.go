@@ -1,6 +1,7 @@
 package agents_test
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,17 +20,22 @@ func interruptEachStep(p *e2e.Piloted, interrupt func(host string)) {
 	p.Helper()
 	acked := p.Secrets("m1", "acked", 3)
 	loseHost(p, "m1")
-	for _, kind := range []membership.Kind{
-		membership.Restart, membership.Demote, membership.Promote, membership.Confirm, membership.Remove, membership.Rejoin, membership.Adopt,
-	} {
-		if kind == membership.Rejoin {
-			bootHost(p, "m1")
-		}
-		host := awaitBegun(p, kind)
-		interrupt(host)
-		p.Logf("interrupted on %s: %s", host, kind)
-	}
+	interruptSteps(p, interrupt, membership.Restart, membership.Demote, membership.Promote, membership.Confirm, membership.Remove)
+	bootHost(p, "m1")
+	interruptSteps(p, interrupt, membership.Rejoin, membership.Adopt)
 	p.WantSecrets(awaitWhole(p), acked)
+}
+
+// interruptSteps accepts the steps in any order: while a change of the voters has to wait, the autopilot removes the old node.
+func interruptSteps(p *e2e.Piloted, interrupt func(host string), pending ...membership.Kind) {
+	p.Helper()
+	for len(pending) > 0 {
+		host := awaitBegun(p, pending...)
+		log := p.Running[host].Log // the restarted agent gets a new one
+		interrupt(host)
+		pending = slices.DeleteFunc(pending, func(kind membership.Kind) bool { return hasBegun(log.String(), kind) })
+		p.Logf("interrupted on %s, after this log:\n%s", host, log)
+	}
 }
 
 // TestAutopilotAgentKilled kills the leader's agent in each step.

@@ -1,6 +1,7 @@
 package agents_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -64,18 +65,24 @@ func awaitVoters(p *e2e.Piloted) (names []string) {
 	return names
 }
 
-// awaitBegun returns the host whose agent begins a step of that kind, as soon as it does.
-func awaitBegun(p *e2e.Piloted, kind membership.Kind) (host string) {
+// awaitBegun returns the host whose agent has begun one of these steps.
+func awaitBegun(p *e2e.Piloted, kinds ...membership.Kind) (host string) {
 	p.Helper()
-	p.Poll(5*time.Millisecond, "an agent begins to "+string(kind), func() bool {
+	p.Poll(5*time.Millisecond, fmt.Sprint("an agent begins one of ", kinds), func() bool {
 		for host = range p.Running {
-			if strings.Contains(p.LogOf(host), `the autopilot starts a step" step=`+string(kind)) {
+			if hasBegun(p.LogOf(host), kinds...) {
 				return true
 			}
 		}
 		return false
 	})
 	return host
+}
+
+func hasBegun(log string, kinds ...membership.Kind) bool {
+	return slices.ContainsFunc(kinds, func(kind membership.Kind) bool {
+		return strings.Contains(log, `the autopilot starts a step" step=`+string(kind))
+	})
 }
 
 // awaitWhole waits until there are three managers, all other hosts are eligible spares, and the
