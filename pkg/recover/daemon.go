@@ -224,7 +224,8 @@ type Agents interface {
 // AgentAnswer is what an agent reported, or why it did not answer.
 type AgentAnswer struct {
 	Position Position
-	Err      error
+	// Err wraps raftlog.ErrWorkerDir if the agent reports that its node has no log.
+	Err error
 	// Runs means that an agent is running although Err is set.
 	Runs bool
 }

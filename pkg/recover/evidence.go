@@ -137,6 +137,7 @@ type Peer struct {
 	AgentError string    `json:"agent_error,omitempty"`
 
 	agentRuns bool // see AgentAnswer.Runs
+	hasNoLog  bool // by its agent's report
 }
 
 // Manager is a dockerd that is reached by its Docker host URL. NodeID and Addr come from the manager

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
 // addressLister is a Daemon that can list the addresses of its host. It returns none if they are not known.
@@ -112,6 +113,33 @@ func (e *Evidence) queryOthers(ctx context.Context, o GatherOptions) {
 	e.queryManagers(ctx, o.Managers)
 	asking.Wait()
 	e.addAgentAnswers(answers)
+	e.ignorePortsWithoutLog()
+}
+
+// ignorePortsWithoutLog counts a node without a log as unreachable, even if it has answered on its port. A node that is stuck
+// in its demotion listens there during each attempt to join, so the plan would depend on the moment of the probe.
+func (e *Evidence) ignorePortsWithoutLog() {
+	answering := slices.DeleteFunc(e.Elsewhere(), func(p *Peer) bool { return !p.Alive })
+	if len(answering) >= e.majority() {
+		return // managers keep running for a while after their logs were deleted
+	}
+	for _, p := range answering {
+		if p.AnswersAs == "" && e.lacksLog(*p) {
+			p.Alive = false
+			p.Answer = nil
+		}
+	}
+}
+
+// lacksLog reports whether the peer's agent, or the named host at its address, has found no log. Between its
+// attempts to join, dockerd reports its address, but no node ID.
+func (e *Evidence) lacksLog(p Peer) bool {
+	m, _ := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	if m.Status.Control {
+		return false
+	}
+	addr, _ := hostport.Split(p.Addr)
+	return p.hasNoLog || (m.hasNoLog && m.Status.Addr == addr)
 }
 
 // addAgentAnswers records what the agents of the other managers reported. An unreachable
@@ -124,6 +152,7 @@ func (e *Evidence) addAgentAnswers(answers []AgentAnswer) {
 		case a.Err != nil:
 			p.AgentError = a.Err.Error()
 			p.agentRuns = a.Runs
+			p.hasNoLog = errors.Is(a.Err, raftlog.ErrWorkerDir)
 			continue
 		case a.Position.NodeID != p.NodeID:
 			p.AgentError = fmt.Sprintf("the agent belongs to node %s", a.Position.NodeID)

@@ -8,12 +8,14 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -76,6 +78,9 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	for i, p := range peers {
 		wg.Go(func() {
 			pos, err := a.client.Evidence(ctx, a.peer(p))
+			if err != nil && strings.Contains(err.Error(), raftlog.ErrWorkerDir.Error()) {
+				err = raftlog.ErrWorkerDir // the agent passes on only the text of its child process
+			}
 			answers[i] = recovery.AgentAnswer{Position: pos, Err: err, Runs: err != nil && isFromAgent(err)}
 		})
 	}

@@ -53,13 +53,18 @@ func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
 }
 
 // loseAllAfterDemotion leaves only the host without a log, so only a backup has the newest secret.
+// It returns while m3 tries to join as a manager, and so answers on the managers' port.
 func loseAllAfterDemotion(t *testing.T, s *aliveSwarm) {
-	s.hosts[0].follow(t, "swarmdr agent run hot")
-	demoteThird(t, s)
+	third := s.hosts[2]
+	s.hosts[0].follow(t, "swarmdr agent run hot", "docker node demote m3")
+	third.await(t, "m3 has no log", "! test -e /var/lib/docker/swarm/raft/wal-v3-encrypted")
+	s.cutOff(t, 2) // before m3 gets the certificate of a worker
 	s.switchOff(t, 1)
 	s.reinstall(t, 0)
+	s.reconnect(t, 2)
 	s.copyKit(t, s.hosts[0])
-	time.Sleep(answerDelay)
+	third.must(t, "iptables", "-I", "OUTPUT", "-d", s.address(1), "-j", "DROP") // prolongs an attempt through m2
+	third.await(t, "m3 tries to join", "bash -c 'exec 3<>/dev/tcp/127.0.0.1/2377'")
 }
 
 func wantManagers(slot, count int) func(*testing.T, *aliveSwarm) {
