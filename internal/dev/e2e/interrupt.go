@@ -37,7 +37,7 @@ func (f *Fixture) killFrom(node string, from int, args []string) int {
 		}
 	})
 	if strings.Contains(said, "services need attention") && killed == 0 { // it has finished
-		f.restartOldGossips(f.On(node, "recover", "status"))
+		f.RestartOldGossips(f.On(node, "recover", "status"))
 		f.On(node, args...) // fails the test unless the repeated run exits with code 0
 	} else if killed == 0 && err != nil {
 		f.Fatalf("before step %d: %v\n%s", from, err, said)

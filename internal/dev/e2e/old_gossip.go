@@ -37,9 +37,9 @@ func (f *Fixture) LeaveWithOldGossip(name string) {
 	f.WaitFor("the announcement to time out", func() bool { return strings.Contains(f.Read(n.LogFile()), oldGossipStays) })
 }
 
-// restartOldGossips follows a recovery's advice to restart a manager, but only if the log of that dockerd shows
+// RestartOldGossips follows a recovery's advice to restart a manager, but only if the log of that dockerd shows
 // Docker's fault, which occurs by chance. swarmdr cannot restart a dockerd that it reaches through a socket.
-func (f *Fixture) restartOldGossips(advice string) (restarted bool) {
+func (f *Fixture) RestartOldGossips(advice string) (restarted bool) {
 	f.Helper()
 	for _, name := range f.Managers() {
 		isAdvised := strings.Contains(advice, "restart and unlock dockerd on "+name)

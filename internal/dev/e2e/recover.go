@@ -78,7 +78,7 @@ func (f *Fixture) RunRecovery(node, token string, flags, others []string) {
 	defer f.RevivePanicked()()
 	run := RecoverRun(token, flags)
 	out, stderr, code := f.Try(node, run...)
-	if code == 8 && f.restartOldGossips(out) {
+	if code == 8 && f.RestartOldGossips(out) {
 		out, stderr, code = f.Try(node, run...)
 	}
 	if code != 0 {

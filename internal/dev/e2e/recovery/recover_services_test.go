@@ -209,9 +209,14 @@ func recoverStarting(f *e2e.Fixture, node string, run []string, heard func(line 
 		}
 	})
 	f.Log(said)
-	if err != nil {
-		f.Fatalf("%v\n%s", err, f.On(node, "recover", "status"))
+	if err == nil {
+		return
 	}
+	status := f.On(node, "recover", "status")
+	if !f.RestartOldGossips(status) {
+		f.Fatalf("%v\n%s", err, status)
+	}
+	f.On(node, run...)
 }
 
 // wantNoVolumes shows that no task of these services has started on any node.
