@@ -42,7 +42,11 @@ func (c Commands) Stop(ctx context.Context) error {
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return fmt.Errorf("dockerd did not stop within %v, see engine.stop_timeout: %w", c.Timeout, err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	removeLeftoverVXLANs()
+	return nil
 }
 
 // Start waits for any running StopArgv, then runs StartArgv. See CommandError.

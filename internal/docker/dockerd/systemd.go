@@ -67,7 +67,11 @@ func (s *Systemd) Stop(ctx context.Context) error {
 	if err := s.stopUnits(ctx, conn, units); err != nil {
 		return fmt.Errorf("stop %s: %w", s.service(), err)
 	}
-	return s.checkDown(ctx, conn, units)
+	if err := s.checkDown(ctx, conn, units); err != nil {
+		return err
+	}
+	removeLeftoverVXLANs()
+	return nil
 }
 
 func (s *Systemd) stopUnits(ctx context.Context, conn *dbus.Conn, units []string) error {

@@ -18,7 +18,7 @@ import (
 // The real fault is random, so the test occupies their port 7946/udp until the restart, and dockerd
 // then closes the TCP port too. On the third manager a firewall rejects the port, which is no reason
 // for a restart. There is no autolock, because each unlock may cause the real fault and use up the
-// restarts.
+// restarts. The survivor also has a leftover VXLAN device, beside one that is not dockerd's.
 func TestRecoveryRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	e2e.OnSwarms(t, e2e.InstalledFirst(t), e2e.OpenOnly, func(t *testing.T, c e2e.SwarmCase) {
@@ -34,6 +34,7 @@ func TestRecoveryRestoresOverlay(t *testing.T) {
 		firewall := []string{"INPUT", "-p", "tcp", "--dport", "7946", "-j", "REJECT"}
 		f.Filter("m3", append([]string{"-A"}, firewall...)...)
 		f.Start("m1")
+		f.Succeed("m1", "ip link add vx-001388-abcde type vxlan id 5000 dstport 4789 && ip link add vx-own type vxlan id 5001 dstport 4789")
 		c.Method = "rebuild"
 		flags := f.RecoverFlags(c, others)
 		token := f.Plan("m1", flags).Token
@@ -42,6 +43,7 @@ func TestRecoveryRestoresOverlay(t *testing.T) {
 		if !slices.Equal(restarted, []string{"m1", "m2"}) {
 			t.Errorf("restarted: %v", restarted)
 		}
+		f.Succeed("m1", "! ip link show vx-001388-abcde && ip link show vx-own")
 		f.Filter("m3", append([]string{"-D"}, firewall...)...)
 		app.WantData("m1")
 		for name := range held {

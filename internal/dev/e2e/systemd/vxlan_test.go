@@ -6,7 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestLeftoverVXLAN makes the device by hand, because it is not known when dockerd leaves one behind.
+// TestLeftoverVXLAN makes the device by hand, because dockerd leaves one behind only by chance.
 func TestLeftoverVXLAN(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -23,4 +23,8 @@ func TestLeftoverVXLAN(t *testing.T) {
 	h.follow(t, list+" | grep ^"+device, "ip link delete "+device)
 	h.await(t, "the task runs", "docker ps --quiet --filter name=web | grep .")
 	h.follow(t, "docker run --rm --network back 127.0.0.1/busybox /busybox ping -c 1 web", "! "+list+" | grep .")
+
+	h.follow(t, "ip link add vx-001389-abcde type vxlan id 5001 dstport 4789", "docker swarm update --autolock=false",
+		"swarmdr backup --mode cold --allow-outage --recipient $(swarmdr key new /root/identity.txt)",
+		"! ip link show vx-001389-abcde")
 }
