@@ -93,10 +93,10 @@ func TestRecoverAfterDemotion(t *testing.T) {
 	own, other, demoted := f.Backup("m1", "--mode", "hot").Name, f.Backup("m2", "--mode", "hot").Name, f.Backup("m3", "--mode", "hot").Name
 	f.UpdateNode("m1", f.NodeID("m3"), func(n *swarm.NodeSpec) { n.Role = swarm.NodeRoleWorker })
 	f.WaitFor("m3 has dropped its log", func() bool { return len(segments(f, "m3")) == 0 })
-	late := shippedSecret(f, "late")
 	f.WaitFor("the shipper has made its second snapshot", func() bool {
 		return strings.Count(shipper.Said.String(), "hot snapshot stored") == 2
 	})
+	late := shippedSecret(f, "late") // after that snapshot, so that only a delta can have it
 	shipper.Killed()
 	f.Check(os.RemoveAll(filepath.Join(f.StoreDir(), path.Dir(own)))) // as if the loss had come first
 	f.LoseManagers()
