@@ -268,12 +268,21 @@ func (w *world) write(dir string, contents files) {
 	}
 }
 
+// empty repeats, because FUSE keeps a deleted file under another name until its last close has arrived.
 func (w *world) empty(dir string) {
-	entries, err := os.ReadDir(dir)
-	require.NoError(w, err)
-	for _, e := range entries {
-		require.NoError(w, os.RemoveAll(filepath.Join(dir, e.Name())))
-	}
+	require.Eventually(w, dir+" is empty", func() error {
+		entries, err := os.ReadDir(dir)
+		require.NoError(w, err)
+		for _, e := range entries {
+			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+				return err
+			}
+		}
+		if left, _ := os.ReadDir(dir); len(left) > 0 {
+			return fmt.Errorf("it has %v", left)
+		}
+		return nil
+	})
 }
 
 func (w *world) want(dir string, want files) {
