@@ -36,6 +36,8 @@ func proxied(t testing.TB, server *s3test.Server) (*s3test.Server, *faulty) {
 	}
 	f := &faulty{t: t, server: server}
 	f.forward = &httputil.ReverseProxy{
+		// A server may close a connection after a refusal. Its reuse would be a fault that no test has asked for.
+		Transport: &http.Transport{DisableKeepAlives: true},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = target.Scheme, target.Host
 			r.Out.Host = r.In.Host // the host is part of the signature
