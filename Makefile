@@ -103,10 +103,9 @@ guest: build
 	done
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
-# each architecture; the pinned MinIO.
-MATRIX = $(if $(ALL_PACKAGES),./internal/dev/e2e/... ./internal/dev/packaging ./internal/store/s3,$(IN))
+# each architecture.
+MATRIX = $(if $(ALL_PACKAGES),./internal/dev/e2e/... ./internal/dev/packaging,$(IN))
 matrix: suite setup $(NFPM)
-	@$(RUN) GO=$(GO) testfixtures/setup.sh matrix
 	$(RUN) SWARMDR_TIER=matrix $(SUITE) -p 1 -parallel 1 -timeout 600m $(MATRIX)
 
 # The top-level tests that only make matrix has, each on one Docker Engine version.

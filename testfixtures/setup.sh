@@ -7,7 +7,6 @@
 #   losses   also for make losses: other Docker Engine versions
 #   e2e      also for make e2e: sshd, three more servers, a browser,
 #            rclone, rpm, databases, GlusterFS, qemu-user
-#   matrix   also for make matrix: the pinned MinIO
 #   guest    for make guest: QEMU and a current restic
 #
 # It starts and enables no service, and removes no package. Its last line names whatever it could
@@ -158,18 +157,6 @@ database() { # NAME PACKAGE...
 
 current_restic() { provide restic newer_than_debian github.com/restic/restic/cmd/restic 0.18.1; }
 
-pinned_minio() { compile "$1" github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c; } # NAME
-
-# The build of conda-forge is a year older than the pinned version.
-any_minio() { # NAME
-	if have micromamba; then
-		from_conda ".$1" minio-server=2025.01.20.14.49.07
-		ln -sf ".$1/bin/minio" "$servers/$1"
-	else
-		pinned_minio "$1"
-	fi
-}
-
 other_engines() {
 	[ -d "$engines" ] || progress "fetching and building other Docker Engine versions"
 	./engines.sh "$engines"
@@ -222,7 +209,6 @@ for what in "$@"; do
 		need git git
 		need sqlite3 sqlite3
 		;;
-	matrix) ;;
 	guest)
 		need mmdebstrap mmdebstrap
 		need mkfs.ext4 e2fsprogs
@@ -242,7 +228,8 @@ selected() { [[ $parts == *" $1 "* ]]; }
 compile_servers() {
 	! selected test || provide versitygw compile github.com/versity/versitygw/cmd/versitygw v1.8.0
 	! selected e2e || provide toxiproxy-server compile github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
-	! selected matrix || provide minio-pinned pinned_minio
+	# The build of conda-forge (2025-01) lists uploads that no longer exist, and keeps the parts of one that fills its disk.
+	! selected e2e || provide minio-pinned compile github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
 }
 
 # It needs gcc from install_missing.
@@ -252,7 +239,6 @@ download_servers() {
 	! selected test || have promtool || provide promtool unpack prometheus
 	! selected guest || current_restic
 	selected e2e || return 0
-	provide minio any_minio
 	provide rclone newer_than_debian github.com/rclone/rclone 1.73.3 # Debian 12's has no "serve s3"
 	current_restic
 	database etcd etcd=3.4.16

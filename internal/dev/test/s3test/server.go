@@ -93,7 +93,7 @@ func minIO(t testing.TB, s *Server) *Server {
 	if strings.HasPrefix(s.Endpoint, "https:") {
 		s.CAFile = writeCertificate(t, certs)
 	}
-	s.start(t, minIOProgram(), []string{"server", "--quiet", "--address", s.address(), "--certs-dir", certs, s.Dir},
+	s.start(t, "minio-pinned", []string{"server", "--quiet", "--address", s.address(), "--certs-dir", certs, s.Dir},
 		"MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
 		"MINIO_KMS_SECRET_KEY=test:"+kmsKey, "HOME="+t.TempDir())
 	// MinIO serves its root user before it has loaded the other users, who get 503 until then.
@@ -101,14 +101,6 @@ func minIO(t testing.TB, s *Server) *Server {
 	unknownUser.AccessKey = "nobody"
 	unknownUser.wait(t, func(err error) bool { return minio.ToErrorResponse(err).Code == "InvalidAccessKeyId" })
 	return s
-}
-
-// minIOProgram returns the pinned version only in make matrix, because it takes minutes to compile.
-func minIOProgram() string {
-	if tier.Now() == tier.Matrix && !tier.OneCase() {
-		return "minio-pinned"
-	}
-	return "minio"
 }
 
 // kmsKey is 32 zero bytes, in base64.
