@@ -46,6 +46,8 @@ func TestAbandonedChangesAreHarmless(t *testing.T) {
 		"put": func(ctx context.Context) error { return putText(ctx, s, "torn", nas.SwitchOff) },
 		"delete": func(ctx context.Context) error {
 			nas.SwitchOff()
+			// With cached attributes, the first call to block would be the unlink itself, which nobody can take back.
+			time.Sleep(1200 * time.Millisecond)
 			return s.Delete(ctx, "kept")
 		},
 	} {
