@@ -117,7 +117,7 @@ func (e *Evidence) queryOthers(ctx context.Context, o GatherOptions) {
 }
 
 // ignorePortsWithoutLog counts a node without a log as unreachable, even if it has answered on its port. A node that is stuck
-// in its demotion listens there during each attempt to join, so the plan would depend on the moment of the probe.
+// in its demotion listens there during each attempt to join, so the plan would depend on the time of the probe.
 func (e *Evidence) ignorePortsWithoutLog() {
 	answering := slices.DeleteFunc(e.Elsewhere(), func(p *Peer) bool { return !p.Alive })
 	if len(answering) >= e.majority() {
