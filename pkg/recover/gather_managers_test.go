@@ -49,7 +49,7 @@ func (d statusDaemon) Status(context.Context) (Status, error) { return d.status,
 func (d statusDaemon) Nodes(context.Context) ([]Node, error)  { return nil, ErrNoLeader }
 
 // A node that is stuck in its demotion answers on its port now and then. The probe is faked, because a real one
-// finds the port open only by chance. The states of dockerd are those of Docker 29.6.0.
+// finds the port open only by chance. Docker 29.6.0 reports these states.
 func TestPortOfANodeWithoutLog(t *testing.T) {
 	noLog := func(context.Context) (*Position, error) { return nil, raftlog.ErrWorkerDir }
 	for name, c := range map[string]struct {
