@@ -69,9 +69,12 @@ func TestAgentStartsWhileTheStoreBlocks(t *testing.T) {
 		"mount --bind /srv/share /mnt/backup",
 		"swarmdr setup --store file:///mnt/backup/swarm --new-kit kit.txt")
 	const (
-		dropIn         = "/etc/systemd/system/swarmdr.service.d/setup.conf"
-		backUp         = "swarmdr agent run hot"
-		restartBlocked = "systemctl kill --signal STOP nas; timeout 80 systemctl restart swarmdr; code=$?; systemctl kill --signal CONT nas; [ $code = 0 ]"
+		dropIn = "/etc/systemd/system/swarmdr.service.d/setup.conf"
+		backUp = "swarmdr agent run hot"
+		// The agent must not run while bindfs stops. Unlike on NFS, no signal ends a process whose request bindfs has already read.
+		restartBlocked = "systemctl stop swarmdr; systemctl kill --signal STOP nas; " +
+			"timeout 80 systemctl start swarmdr && timeout 80 systemctl restart swarmdr; code=$?; " +
+			"systemctl kill --signal CONT nas; [ $code = 0 ]"
 	)
 	t.Log("the drop-in of an earlier release")
 	h.follow(t, `sed -i 's,"-/mnt","-/mnt/backup/swarm",' `+dropIn+" && systemctl daemon-reload",
