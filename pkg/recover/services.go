@@ -348,7 +348,7 @@ func awaitServices(ctx context.Context, d ServiceEditor, wait serviceWait, expec
 	begun := time.Now()
 	fewest := 0
 	progress := time.Now()
-	var prepared time.Time
+	var lastStarting time.Time
 	restarts := restarter{}
 	err = poll(ctx, wait.timeout, "the services are running", func() (bool, error) {
 		if model != nil {
@@ -374,11 +374,11 @@ func awaitServices(ctx context.Context, d ServiceEditor, wait serviceWait, expec
 			}
 			missing = missing + f.Expected - f.Running
 			settled = settled && wait.skipsBlocked && f.Waits
-			if f.Prepared {
-				prepared = time.Now()
+			if f.Starting || f.Prepared {
+				lastStarting = time.Now()
 			}
-			// A task that exits until its database answers is not prepared at every moment.
-			if f.Starting || time.Since(prepared) < stalledTimeout {
+			// A service that exits until its database answers has no task between two attempts.
+			if time.Since(lastStarting) < stalledTimeout {
 				idleTimeout = startingTimeout
 			}
 			if f.Replaying {

@@ -3,6 +3,7 @@ package recover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,4 +59,21 @@ func TestWaitForFailingTasks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Swarm needs some time to replace a failed task, and a list of the tasks can fall into that gap.
+func TestWaitOutlastsTheGapBetweenFailingTasks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		_, short, err := awaitServices(t.Context(), nil, serviceWait{timeout: time.Hour}, map[string]int{"db": 1},
+			func(context.Context) (workload.Swarm, error) {
+				s := failingSwarm(begun.Add(-29*time.Second), 8)
+				s.Tasks = slices.DeleteFunc(s.Tasks, func(task workload.Task) bool { return time.Since(task.Created) < time.Second })
+				return s, nil
+			})
+		require.NoError(t, err)
+		if len(short) > 0 {
+			t.Errorf("the wait has ended after %s with %+v", time.Since(begun), short)
+		}
+	})
 }
