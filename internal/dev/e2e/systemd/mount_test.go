@@ -35,19 +35,26 @@ func TestBackupDiskIsSwapped(t *testing.T) {
 	}
 	const stale = "the host's mounts have changed"
 	backup("with the first disk", 0, "", "a")
-	shell("umount /mnt/backup")
+	h.unmountStore(t)
 	backup("without a disk", 6, stale, "a")
 	shell("mount --bind /disks/b /mnt/backup; cp /disks/a/swarm/.swarmdr-store-* /mnt/backup/swarm")
 	backup("with the second disk", 6, stale, "a")
 	shell("systemctl restart " + agentUnit)
 	backup("after a restart", 0, "", "a b")
-	shell("umount /mnt/backup; systemctl restart " + agentUnit)
+	h.unmountStore(t)
+	shell("systemctl restart " + agentUnit)
 	backup("started without a disk", 6, "missing", "a b")
 	if left := shell("find /mnt/backup -type f"); left != "" {
 		t.Errorf("below the mount point: %s", left)
 	}
 	shell("mount --bind /disks/a /mnt/backup")
 	backup("mounted after the start", 0, "", "a a b")
+}
+
+// unmountStore tries again while the mount is busy, because the agent lists the store after each backup.
+func (h agentHost) unmountStore(t *testing.T) {
+	t.Helper()
+	h.await(t, "the store is unmounted", "umount /mnt/backup")
 }
 
 // TestAgentStartsWhileTheStoreBlocks has a current systemd. A stopped bindfs stands for the server, because NFS needs
@@ -81,7 +88,8 @@ func TestAgentStartsWhileTheStoreBlocks(t *testing.T) {
 		`swarmdr status 2>&1 | tr -s '\n ' ' ' | grep -o 'The agent cannot start.*swarmdr setup'`,
 		"swarmdr setup && swarmdr config check >out && ! grep 'cannot start' out", restartBlocked, backUp)
 	t.Log("a share that is mounted after the start")
-	h.follow(t, "umount /mnt/backup", "! "+backUp, restartBlocked, "mount --bind /srv/share /mnt/backup", backUp)
+	h.unmountStore(t)
+	h.follow(t, "! "+backUp, restartBlocked, "mount --bind /srv/share /mnt/backup", backUp)
 	t.Log("a share directly below the root, behind a link")
 	h.follow(t, "systemctl stop swarmdr && umount /mnt/backup && mv /mnt/backup /nas && ln -s /nas /mnt/backup",
 		"mount --bind /srv/share /nas && swarmdr setup", restartBlocked, backUp)
