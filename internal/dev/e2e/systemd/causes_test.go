@@ -62,10 +62,13 @@ func (h agentHost) testStoppedService(t *testing.T) {
 			t.Fatalf("after %s: %v", after, err)
 		}
 	}
+	// A check that has just seen dockerd running would connect during the stop, and so start it again.
+	h.must(t, "systemctl", "stop", agentUnit)
 	_, err := h.docker(t, "stop")
 	require.NoError(t, err)
 	stopped := time.Now()
-	require.Eventually(t, "the agent has checked the manager again", func() error {
+	h.must(t, "systemctl", "start", agentUnit)
+	require.Eventually(t, "the agent has checked the manager", func() error {
 		if at := h.report(t).At; !at.After(stopped) {
 			return fmt.Errorf("its report is of %v", at)
 		}
