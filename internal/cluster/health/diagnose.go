@@ -213,10 +213,15 @@ func hasRaftDir(dir string) bool {
 }
 
 func configOf(s dockerd.Settings) cause.Config {
+	boot := s.Unit.Boot
 	config := cause.Config{
-		File: s.ConfigFile, LiveRestore: s.LiveRestore, LiveRestoreFlag: s.LiveRestoreFlag, SnapRoot: dockerd.SnapDataRoot,
+		File: s.ConfigFile, SnapRoot: dockerd.SnapDataRoot,
+		Boot:        cause.Boot{Unit: s.Unit.Name, IsSnap: s.Snap(), Masked: boot.Masked, Disabled: boot.Disabled, OnRequest: boot.OnRequest},
 		UsernsRemap: s.UsernsRemap != "" && !slices.ContainsFunc(s.Argv, func(arg string) bool { return strings.HasPrefix(arg, "--userns-remap") }),
 		DataRoot:    !s.DataRootFlag && !slices.Contains([]string{"", dockerd.DefaultDataRoot, dockerd.SnapDataRoot}, s.BaseRoot),
+	}
+	for _, c := range s.Conflicts {
+		config.Conflicts = append(config.Conflicts, cause.Conflict{Option: c.Option, Text: c.String(), Value: c.Value, Allowed: c.Allowed, IsFlag: c.IsFlag})
 	}
 	if syntax, ok := errors.AsType[*dockerd.SyntaxError](s.ConfigErr); ok {
 		config.Error = syntax.Error()

@@ -2,7 +2,6 @@ package dockerd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,7 +49,7 @@ func (o *Outage) PreflightRunning(ctx context.Context, st engine.Status) error {
 	if st.DataRoot != "" {
 		dir = filepath.Join(st.DataRoot, "swarm")
 	}
-	checks := []error{s.Validate(ctx), s.checkLiveRestore(st.LiveRestore), s.checkDataRoot(dir)}
+	checks := []error{s.Validate(ctx), s.checkConflicts(st.LiveRestore), s.checkDataRoot(dir)}
 	if c, ok := o.Control.(interface{ Check(context.Context) error }); ok {
 		checks = append(checks, c.Check(ctx))
 	}
@@ -87,17 +86,6 @@ func (o *Outage) isStopped(ctx context.Context) bool {
 	defer cancel()
 	_, err := o.Client.EngineVersion(ctx)
 	return errors.Is(err, engine.ErrUnavailable)
-}
-
-func (s Settings) checkLiveRestore(reported bool) error {
-	const problem = "live-restore is on, and a swarm node does not start with it"
-	switch {
-	case s.LiveRestoreFlag:
-		return errors.New(problem + ". Remove --live-restore from the command line of dockerd")
-	case s.LiveRestore || reported:
-		return fmt.Errorf(`%s. Set "live-restore": false in %s, and reload dockerd with SIGHUP if it runs`, problem, cmp.Or(s.ConfigFile, "daemon.json"))
-	}
-	return nil
 }
 
 // checkDataRoot compares the swarm directory of the next start with dir.

@@ -50,8 +50,8 @@ type Settings struct {
 	DataRootFlag       bool // BaseRoot is on the command line
 	// DataRootGuessed means that ConfigFile cannot be read and may name another data root.
 	DataRootGuessed bool
-	// LiveRestore is set in ConfigFile or, with LiveRestoreFlag, on the command line.
-	LiveRestore, LiveRestoreFlag bool
+	// Conflicts are the options with which a swarm node does not start.
+	Conflicts []Conflict
 }
 
 // Snap reports whether Docker Engine was installed as a snap.
@@ -147,17 +147,20 @@ func (s Settings) complete() Settings {
 	}
 	s.UsernsRemap = cmp.Or(lastOption(s.Argv, "--userns-remap"), file.UsernsRemap)
 	s.DataRoot = remappedRoot(s.BaseRoot, s.UsernsRemap, "/etc")
-	for _, arg := range s.Argv {
-		if name, value, _ := strings.Cut(arg, "="); name == "--live-restore" {
-			s.LiveRestoreFlag, _ = strconv.ParseBool(cmp.Or(value, "true"))
-		}
-	}
-	s.LiveRestore = s.LiveRestoreFlag || file.LiveRestore
+	s.Conflicts = findConflicts(s.Argv, file)
 	return s
 }
 
 // lastOption returns the last value of an option with these names, or "".
-func lastOption(argv []string, names ...string) (value string) {
+func lastOption(argv []string, names ...string) string {
+	values := optionValues(argv, names...)
+	if len(values) == 0 {
+		return ""
+	}
+	return values[len(values)-1]
+}
+
+func optionValues(argv []string, names ...string) (values []string) {
 	for i, arg := range argv {
 		name, v, joined := strings.Cut(arg, "=")
 		if !slices.Contains(names, name) {
@@ -166,9 +169,9 @@ func lastOption(argv []string, names ...string) (value string) {
 		if !joined && i+1 < len(argv) {
 			v = argv[i+1]
 		}
-		value = v
+		values = append(values, v)
 	}
-	return value
+	return values
 }
 
 type daemonJSON struct {
@@ -176,6 +179,10 @@ type daemonJSON struct {
 	Graph       string `json:"graph"` // the name of data-root before 17.05
 	UsernsRemap string `json:"userns-remap"`
 	LiveRestore bool   `json:"live-restore"`
+
+	FirewallBackend string          `json:"firewall-backend"`
+	IPTables        *bool           `json:"iptables"`
+	Features        map[string]bool `json:"features"`
 }
 
 func readDaemonJSON(path string) (file daemonJSON, err error) {

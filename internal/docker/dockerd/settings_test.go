@@ -44,7 +44,7 @@ func TestSettings(t *testing.T) {
 		if e, ok := errors.AsType[*SyntaxError](s.ConfigErr); ok {
 			line = e.Line
 		}
-		if s.DataRoot != c.root || s.LiveRestore != c.liveRestore || line != c.errorLine || s.DataRootGuessed != (line == 1) {
+		if s.DataRoot != c.root || slices.Contains(s.Conflicts, liveRestore(c.flags != "")) != c.liveRestore || line != c.errorLine || s.DataRootGuessed != (line == 1) {
 			t.Errorf("%+v: %+v", c, s)
 		}
 	}
@@ -57,7 +57,7 @@ func TestSettingsOfAStoppedLabEngine(t *testing.T) {
 	}
 	require.NoError(t, e.WriteConfigs())
 	require.WriteFile(t, filepath.Join(e.Dir, "daemon.json"), `{"live-restore": true}`)
-	if s := ReadSettings(t.Context(), e.Host()); s.DataRoot != e.DataRoot() || !s.LiveRestore {
+	if s := ReadSettings(t.Context(), e.Host()); s.DataRoot != e.DataRoot() || !slices.Contains(s.Conflicts, liveRestore(false)) {
 		t.Errorf("%+v", s)
 	}
 }

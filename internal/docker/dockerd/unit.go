@@ -34,6 +34,8 @@ type Unit struct {
 	Requires     []string
 	SocketActive bool // docker.socket listens
 	Started      bool // at least once since the boot
+	// Boot is known only while the unit runs dockerd. A stopped one may be disabled on purpose.
+	Boot Boot
 }
 
 // Down reports whether the unit exists and has no dockerd.
@@ -80,6 +82,9 @@ func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
 	u.Requires, _ = all["Requires"].([]string)
 	socket, _ := property(ctx, conn, s.socket(), "ActiveState")
 	u.SocketActive = socket == "active"
+	if u.ActiveState == "active" {
+		u.Boot = newUnitReader(ctx, conn).boot(s.service(), s.socket(), all)
+	}
 	// Each command is a path, argv and results (org.freedesktop.systemd1(5)).
 	if commands, _ := all["ExecStart"].([][]any); len(commands) > 0 && len(commands[0]) > 1 {
 		argv, _ := commands[0][1].([]string)

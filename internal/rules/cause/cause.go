@@ -75,6 +75,8 @@ type Evidence struct {
 	// Dir is the swarm directory of the manager. If dockerd uses a data root that does not
 	// contain it, that is OtherRoot.
 	Dir, OtherRoot string
+	// IsWorker means that this host is a worker. Dir is empty then.
+	IsWorker bool
 	// LostDir is where this host had the files of a manager, if they are gone and it is in no swarm.
 	LostDir  string
 	Autolock bool
@@ -99,8 +101,8 @@ type Control struct{ Stop, Start []string }
 type Config struct {
 	// Error is the syntax error in File, if there is one.
 	File, Error string
-	// LiveRestore is set in File or, with LiveRestoreFlag, on the command line.
-	LiveRestore, LiveRestoreFlag bool
+	Conflicts   []Conflict
+	Boot        Boot
 	// UsernsRemap and DataRoot are set if File has these options.
 	UsernsRemap, DataRoot bool
 	// SnapRoot is the data root of the snap.
@@ -160,7 +162,8 @@ func table() []rule {
 		{CodeEmptyRoot, "engine-down", Evidence.dataRootEmpty},
 		{"disk-full", "disk-full", Evidence.diskFull},
 		{"database-damaged", "engine-down", Evidence.databaseDamaged},
-		{"live-restore", "engine-down", Evidence.liveRestore},
+		{"live-restore", "engine-down", conflictOf("live-restore")},
+		{"firewall-backend", "engine-down", conflictOf("firewall-backend")},
 		{"certificate-not-yet-valid", "certificates-expired", Evidence.notYetValid},
 		{"certificate-expired", "certificates-expired", Evidence.expired},
 		{"tasks-db-damaged", "engine-down", Evidence.tasksDamaged},
@@ -170,6 +173,7 @@ func table() []rule {
 		{"rolled-back", "manager-broken", Evidence.rolledBack},
 		{"address-gone", "new-addresses", Evidence.addressGone},
 		{"address-late", "engine-down", Evidence.addressLate},
+		{"not-enabled", "engine-down", Evidence.notEnabled},
 	}
 }
 

@@ -30,6 +30,8 @@ func TestDiagnose(t *testing.T) {
 	const up, down = quorum.Reachable, quorum.Unreachable
 	const rollback = `level=panic msg="tocommit(52) is out of range [lastIndex(28)]"`
 	lost := netip.MustParseAddr("10.0.0.1")
+	liveRestore := []Conflict{{Option: "live-restore"}}
+	disabled := Boot{Unit: "docker.service", Disabled: true}
 	for _, c := range []struct {
 		name   string
 		others []quorum.Reach
@@ -41,14 +43,29 @@ func TestDiagnose(t *testing.T) {
 		{"locked", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Locked }, "", ""},
 		{"stopped", nil, func(e *Evidence) { e.Autolock = true }, "engine-stopped", "start; swarmdr key unlock"},
 		{"stopped for a backup", nil, func(e *Evidence) { e.Planned = true }, "", ""},
-		{"no manager", nil, func(e *Evidence) { e.Dir, e.Config.LiveRestore = "", true }, "", ""},
+		{"no manager", nil, func(e *Evidence) { e.Dir, e.Config.Conflicts, e.Config.Boot = "", liveRestore, disabled }, "", ""},
+		{"worker that would not start again", nil, func(e *Evidence) {
+			e.State, e.Dir, e.IsWorker = Serving, "", true
+			e.Config.Conflicts, e.Config.Boot = liveRestore, disabled
+		}, "live-restore not-enabled", ""},
+		{"stopped by nftables", nil, func(e *Evidence) {
+			e.Config.Conflicts = []Conflict{{Option: "firewall-backend", Allowed: `"iptables"`}}
+		}, "firewall-backend", `sed -i.bak -zE 's#("firewall-backend"\s*:\s*)(true|"[^"]*")#\1"iptables"#' /etc/docker/daemon.json; start`},
+		{"not enabled", nil, func(e *Evidence) { e.State, e.Config.Boot = Serving, disabled }, "not-enabled", "systemctl enable docker.service"},
+		{"not enabled hides no error", nil, func(e *Evidence) { e.State, e.Config.Boot = Failed, disabled }, "engine-error not-enabled", ""},
+		{"snap not enabled", nil, func(e *Evidence) {
+			e.State, e.Config.Boot = Serving, Boot{IsSnap: true, Disabled: true}
+		}, "not-enabled", "snap start --enable docker"},
+		{"masked", nil, func(e *Evidence) {
+			e.State, e.Config.Boot = Serving, Boot{Unit: "docker.service", Masked: true}
+		}, "not-enabled", "systemctl unmask docker.service; systemctl enable docker.service"},
 		{"stopped, and needed for the quorum", []quorum.Reach{up, down}, func(*Evidence) {}, "engine-stopped", ""},
 		{"all stopped", []quorum.Reach{down, down}, func(*Evidence) {}, "engine-stopped quorum-lost", ""},
 		{"failed without a quorum", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Inactive }, "engine-error quorum-lost", "swarmdr recover plan"},
 		{"failed, and needed for the quorum", []quorum.Reach{up, down}, func(e *Evidence) { e.State = Inactive }, "engine-error", "stop; start"},
 		{"survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Leaderless }, "quorum-lost", ""},
 		{"survivor that would not start again", []quorum.Reach{down, down}, func(e *Evidence) {
-			e.State, e.Config.LiveRestore = Leaderless, true
+			e.State, e.Config.Conflicts = Leaderless, liveRestore
 		}, "quorum-lost live-restore", ""},
 		{"slow survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Hung }, "quorum-lost", ""},
 		{"others not asked", []quorum.Reach{quorum.Unknown, down}, func(e *Evidence) { e.State = Leaderless }, "", ""},

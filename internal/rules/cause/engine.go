@@ -70,24 +70,6 @@ func (e Evidence) configInvalid() *Cause {
 	}}
 }
 
-func (e Evidence) liveRestore() *Cause {
-	if !e.Config.LiveRestore || e.Dir == "" {
-		return nil
-	}
-	c := &Cause{Text: "dockerd cannot start a swarm node while live-restore is on.", later: e.answers()}
-	if e.answers() {
-		c.Text = "dockerd will not start again, because live-restore is on and this host is a swarm node."
-	}
-	if e.Config.LiveRestoreFlag {
-		c.Evidence = append(e.quote("live-restore"), "The command line of dockerd has --live-restore.")
-		c.Fixes = []Fix{e.thenRestart("Remove --live-restore from the unit or script that starts dockerd.")}
-		return c
-	}
-	c.Evidence = append(e.quote("live-restore"), e.Config.File+` has "live-restore": true.`)
-	c.Fixes = []Fix{e.thenRestart("Switch live-restore off.", e.setOption("live-restore", "false"))}
-	return c
-}
-
 // plainPath matches the paths that need no escaping in JSON or in a script of sed.
 var plainPath = regexp.MustCompile(`^[\w./-]+$`)
 
