@@ -26,6 +26,9 @@ const (
 	evidencePause = 5 * time.Minute
 )
 
+// evidenceRetry is the pause after a failed backup. It doubles with each further failure, up to evidencePause.
+const evidenceRetry = 5 * time.Second
+
 // backUpForAbsent stores the evidence that the swarm still has a quorum. It keeps a manager that is cut off from recovering.
 func (a *Agent) backUpForAbsent(ctx context.Context) error {
 	outages := newOutages()
@@ -36,8 +39,13 @@ func (a *Agent) backUpForAbsent(ctx context.Context) error {
 			return false, nil
 		}
 		begin := time.Now()
-		if outages.isDue(r, begin) && a.runUnscheduled(ctx, []string{"backup", "--mode", "hot"}) {
-			outages.backedUp = begin
+		if !outages.isDue(r, begin) {
+			return false, nil
+		}
+		if a.runUnscheduled(ctx, []string{"backup", "--mode", "hot"}) {
+			outages.succeeded(begin)
+		} else {
+			outages.failed(time.Now())
 		}
 		return false, nil
 	})
@@ -45,9 +53,11 @@ func (a *Agent) backUpForAbsent(ctx context.Context) error {
 
 // outages remembers since when each other voter is unreachable.
 type outages struct {
-	since    map[string]time.Time
-	backedUp time.Time
-	limit    *rate.Limiter
+	since      map[string]time.Time
+	backedUp   time.Time
+	limit      *rate.Limiter // counts only the backups that succeed
+	retryAt    time.Time
+	retryPause time.Duration
 }
 
 func newOutages() *outages {
@@ -65,7 +75,24 @@ func (o *outages) isDue(r *health.Report, now time.Time) bool {
 			o.since[n.ID] = since
 		}
 	}
-	return d.Quorum == reach.Here && isFirstOfMajority(r) && o.lacksBackup(now) && o.limit.AllowN(now, 1)
+	if now.Before(o.retryAt) || o.limit.TokensAt(now) < 1 {
+		return false
+	}
+	return d.Quorum == reach.Here && isFirstOfMajority(r) && o.lacksBackup(now)
+}
+
+func (o *outages) succeeded(begin time.Time) {
+	o.limit.ReserveN(begin, 1)
+	o.backedUp = begin
+	o.retryPause = 0
+}
+
+func (o *outages) failed(now time.Time) {
+	if now.Sub(o.retryAt) > evidencePause { // the earlier failures belong to another outage
+		o.retryPause = 0
+	}
+	o.retryPause = min(max(2*o.retryPause, evidenceRetry), evidencePause)
+	o.retryAt = now.Add(o.retryPause)
 }
 
 func (o *outages) lacksBackup(now time.Time) bool {

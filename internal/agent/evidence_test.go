@@ -23,14 +23,25 @@ func reportOf(self string, down ...string) *health.Report {
 }
 
 // backupTimes returns the seconds of an hour at which an agent backs up.
-func backupTimes(reportAt func(second int) *health.Report) (seconds []int) {
+func backupTimes(reportAt func(second int) *health.Report) []int {
+	return attemptTimes(reportAt, func(int) bool { return false })
+}
+
+// attemptTimes includes the backups that fail. fails gets the number of earlier attempts.
+func attemptTimes(reportAt func(second int) *health.Report, fails func(attempts int) bool) (seconds []int) {
 	o := newOutages()
 	begin := time.Now()
 	for second := range 3600 {
-		if now := begin.Add(time.Duration(second) * time.Second); o.isDue(reportAt(second), now) {
-			o.backedUp = now
-			seconds = append(seconds, second)
+		now := begin.Add(time.Duration(second) * time.Second)
+		if !o.isDue(reportAt(second), now) {
+			continue
 		}
+		if fails(len(seconds)) {
+			o.failed(now)
+		} else {
+			o.succeeded(now)
+		}
+		seconds = append(seconds, second)
 	}
 	return seconds
 }
@@ -62,5 +73,34 @@ func TestFlappingLinkLimitsTheBackups(t *testing.T) {
 	})
 	if len(seconds) > 11 || slices.Max(seconds) < lastCut+18 {
 		t.Errorf("backups at %v, want 11 at most, and one for the cut that lasts", seconds)
+	}
+}
+
+func TestFailedBackupsAreRepeatedSoon(t *testing.T) {
+	down := reportOf("m1", "m2")
+	seconds := attemptTimes(func(int) *health.Report { return down }, func(attempts int) bool { return attempts < evidenceBurst })
+	if want := []int{18, 23, 33, 53, 93}; !slices.Equal(seconds, want) {
+		t.Errorf("attempts at %v, want %v", seconds, want)
+	}
+}
+
+func TestStoreThatStaysDownLimitsTheAttempts(t *testing.T) {
+	up, down := reportOf("m1"), reportOf("m1", "m2")
+	attemptsWhile := func(isCut func(second int) bool) []int {
+		return attemptTimes(func(second int) *health.Report {
+			if isCut(second) {
+				return down
+			}
+			return up
+		}, func(int) bool { return true })
+	}
+	if seconds := attemptsWhile(func(int) bool { return true }); len(seconds) > 17 {
+		t.Errorf("a lasting cut: attempts at %v", seconds)
+	}
+	if seconds := attemptsWhile(func(second int) bool { return second%60 < 30 }); len(seconds) > 17 {
+		t.Errorf("a flapping link: attempts at %v", seconds)
+	}
+	if seconds := attemptsWhile(func(second int) bool { return second < 900 || second >= 3000 }); !slices.Contains(seconds, 3023) {
+		t.Errorf("a later cut must begin with a short pause again: attempts at %v", seconds)
 	}
 }
