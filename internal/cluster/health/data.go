@@ -36,6 +36,8 @@ type DataBackups struct {
 	// Findings and Protection lack what depends on the schedules. See Report.Problems and Report.Protection.
 	Findings   quorum.Findings `json:"findings,omitempty"`
 	Protection []Protection    `json:"protection,omitempty"`
+	// Workers has the condition of each worker that was asked, by its name. That is nil if it has not reported one.
+	Workers map[string]*quorum.Condition `json:"workers,omitempty"`
 	// Outside names the containers outside the swarm, with their nodes.
 	Outside []string `json:"outside_containers,omitempty"`
 	// Waiting means that the policy covers data or images without a backup. Pending are the services among those that
@@ -253,6 +255,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	}
 	one.RemountRemedy = b.RemountRemedy
 	one.FailingRemedy = b.FailingRemedy
+	one.FailingCause = b.FailingCause
 	one.FailsSinceBackup = b.FailsSinceBackup
 	if len(b.Omitted) > 0 {
 		one.Omitted = b.Omitted[0].String()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -127,16 +128,43 @@ func workloadNode(n swarm.Node) workload.Node {
 	}
 }
 
-// previousImage is empty after a rollback, which makes the rejected spec the previous one.
-func previousImage(s swarm.Service) string {
+// previousTasks returns nil after a rollback, which makes the rejected spec the previous one.
+func previousTasks(s swarm.Service) *swarm.TaskSpec {
 	isRolledBack := s.UpdateStatus != nil && strings.HasPrefix(string(s.UpdateStatus.State), "rollback")
 	if isRolledBack || s.PreviousSpec == nil || s.PreviousSpec.TaskTemplate.ContainerSpec == nil || s.Spec.TaskTemplate.ContainerSpec == nil {
-		return ""
+		return nil
 	}
-	if image := s.PreviousSpec.TaskTemplate.ContainerSpec.Image; image != s.Spec.TaskTemplate.ContainerSpec.Image {
-		return image
+	return &s.PreviousSpec.TaskTemplate
+}
+
+func previousImage(s swarm.Service) string {
+	if old := previousTasks(s); old != nil && old.ContainerSpec.Image != s.Spec.TaskTemplate.ContainerSpec.Image {
+		return old.ContainerSpec.Image
 	}
 	return ""
+}
+
+func previousSpec(s swarm.Service) *workload.PreviousSpec {
+	old := previousTasks(s)
+	if old == nil {
+		return nil
+	}
+	task := s.Spec.TaskTemplate
+	task.Placement = old.Placement
+	task.ForceUpdate = old.ForceUpdate
+	return &workload.PreviousSpec{
+		Constraints:    cmp.Or(old.Placement, &swarm.Placement{}).Constraints,
+		HasOtherTasks:  !reflect.DeepEqual(task, *old),
+		HasOtherMounts: !maps.Equal(mountSources(task), mountSources(*old)),
+	}
+}
+
+func mountSources(task swarm.TaskSpec) map[string]string {
+	byTarget := map[string]string{}
+	for _, m := range task.ContainerSpec.Mounts {
+		byTarget[m.Target] = m.Source
+	}
+	return byTarget
 }
 
 func workloadService(s swarm.Service) workload.Service {
@@ -156,7 +184,9 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	w.Uses = hostUses(task)
 	w.PreviousImage = previousImage(s)
+	w.Previous = previousSpec(s)
 	if u := s.UpdateStatus; u != nil {
+		w.UpdatePaused = u.State == swarm.UpdateStatePaused
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})
 	}

@@ -41,6 +41,8 @@ type DataBackup struct {
 	// FailingRemedy is set if the tasks keep failing. The newest backup was made meanwhile, unless FailsSinceBackup is set.
 	FailingRemedy    string
 	FailsSinceBackup bool
+	// FailingCause, if set, has the likely reason and its remedy, which come before any restore.
+	FailingCause string
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration
 	Unscheduled bool

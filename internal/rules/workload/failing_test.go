@@ -25,6 +25,12 @@ func withHistory(t *testing.T, history string) Swarm {
 		case "running", "ready":
 			task.Desired = state
 			task.Changed = task.Created
+		case "starting":
+			task.Desired = "running"
+			task.HasContainer = true
+		case "pending":
+			task.Desired = "running"
+			task.NodeID = ""
 		case "failed":
 			task.Error = "task: non-zero exit (1)"
 		case "rebooted":

@@ -99,13 +99,18 @@ func (m *Model) need(s *service, matching []*node) Need {
 		homes[t.home] = true
 	}
 	n.Nodes = m.nodeNames(running)
-	if _, held := s.Hold(); held {
+	_, held := s.Hold()
+	if held {
 		text, remedy := m.describeHold(s)
 		n.addRisk(IsHeld, text, remedy)
 	}
-	if !s.Job && n.Running < n.Desired {
-		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s%s.", n.Running, n.Desired, failing, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
-			cmp.Or(m.remedyForHost(s), "See `docker service ps --no-trunc "+s.Name+"`."))
+	if !s.Job && n.Running+len(m.restingReplicas(s)) < n.Desired {
+		var c Cause
+		if !held { // the hold has its own remedy
+			c = m.CauseOf(s.Name, m.dataNodesOfTasks(s))
+		}
+		details := failing + prefixed(". ", c.Reason) + prefixed(". The last error is: ", cmp.Or(reason, s.lastError))
+		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, details), cmp.Or(c.Remedy, LookAtTasks(s.Name))+".")
 	}
 	tied := m.tied(s)
 	if len(tied) > 0 {

@@ -111,11 +111,7 @@ func (m *Model) ReturnRemedy(service, nodeID string) string {
 
 func (m *Model) returnCommands(s *service, to *node) (commands []string) {
 	if to.Availability != Active {
-		name := to.Name()
-		if slices.ContainsFunc(m.nodes, func(n node) bool { return n.ID != to.ID && n.Hostname == name }) {
-			name = to.ID
-		}
-		commands = append(commands, "docker node update --availability active "+sanitize.ShellWord(name))
+		commands = append(commands, "docker node update --availability active "+m.reference(to))
 	}
 	update := "docker service update"
 	for _, c := range s.Constraints {
@@ -124,4 +120,12 @@ func (m *Model) returnCommands(s *service, to *node) (commands []string) {
 		}
 	}
 	return append(commands, update+" --constraint-add "+sanitize.ShellWord(m.pin(to.ID))+" "+s.Name)
+}
+
+// reference returns the argument that names a node in a command of Docker, which refuses an ambiguous name.
+func (m *Model) reference(n *node) string {
+	if slices.ContainsFunc(m.nodes, func(other node) bool { return other.ID != n.ID && other.Hostname == n.Name() }) {
+		return n.ID
+	}
+	return sanitize.ShellWord(n.Name())
 }

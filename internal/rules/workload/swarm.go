@@ -110,6 +110,17 @@ type Service struct {
 	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
 	// Docker API supplies it.
 	EndedHold *Hold
+	// Previous is nil for a new service, and after a rollback. UpdatePaused means that Swarm has stopped the last update,
+	// because its tasks have failed. Only the Docker API supplies these.
+	Previous     *PreviousSpec `json:"-"`
+	UpdatePaused bool          `json:"-"`
+}
+
+// PreviousSpec is what `docker service rollback` would bring back.
+type PreviousSpec struct {
+	Constraints []string
+	// HasOtherTasks ignores the placement and a forced update.
+	HasOtherTasks, HasOtherMounts bool
 }
 
 // Task is one attempt to run a slot of a service.

@@ -67,6 +67,8 @@ type Coverage struct {
 	// FailingRemedy is set if the tasks keep failing. The newest backup was made meanwhile, unless FailsSinceBackup is set.
 	FailingRemedy    string `json:"failing_remedy,omitempty"`
 	FailsSinceBackup bool   `json:"fails_since_backup,omitempty"`
+	// FailingCause has the likely reason for those failures and its remedy, if the service or its tasks show one.
+	FailingCause string `json:"failing_cause,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
@@ -182,6 +184,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	if it.Backup != nil {
 		x.addBackup(&c, it)
 		x.addNewFailures(&c, s, it)
+		x.addFailingCause(&c)
 		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)
 	}
 	wanted := s.Wanted(it)

@@ -1,0 +1,265 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/swarmkit/v2/manager/constraint"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// recentUpdate is how long an update stays a suspect, unless Swarm itself has paused it. After a minute of failures,
+// the tasks no longer show when those began.
+const recentUpdate = 24 * time.Hour
+
+// Cause is why a service lacks tasks, and what to do. Both are sentences, and the last has no period.
+// Reason quotes no error of a node, because that may contain the password of a mount.
+type Cause struct{ Reason, Remedy string }
+
+// CauseOf returns the zero Cause if the facts show none. dataNodes are the IDs of the nodes that have the local data
+// of the service. No command in the remedy lets the service start on another node.
+func (m *Model) CauseOf(name string, dataNodes []string) Cause {
+	s := m.service(name)
+	if s == nil {
+		return Cause{}
+	}
+	var homes []string
+	for _, id := range dataNodes {
+		homes = append(homes, m.successor(id))
+	}
+	slices.Sort(homes)
+	homes = slices.Compact(homes)
+	if len(m.tied(s)) == 0 {
+		homes = nil
+	}
+
+	if m.countMatching(s) == 0 {
+		return m.unmetConstraint(s, homes)
+	}
+	if c := m.absentHome(s, homes); c.Reason != "" {
+		return c
+	}
+	if remedy := m.remedyForHost(s); remedy != "" {
+		return Cause{Remedy: strings.TrimSuffix(remedy, ".")}
+	}
+	path := m.missingPath(s, homes)
+	update := m.failedUpdate(s, homes)
+	if path.Reason == "" || update.Reason == "" {
+		return cmp.Or(path, update, m.givenUp(s, homes))
+	}
+	return Cause{path.Reason + ". " + update.Reason, update.Remedy + ". " + path.Remedy} // the update may have named a wrong path
+}
+
+// LookAtTasks is the remedy for a service without a known Cause.
+func LookAtTasks(service string) string {
+	return "For the cause, see `docker service ps --no-trunc " + service + "` and `docker service logs " + service + "`"
+}
+
+// dataNodesOfTasks returns the argument for CauseOf, as far as the tasks show it.
+func (m *Model) dataNodesOfTasks(s *service) (ids []string) {
+	for _, t := range s.tasks {
+		if t.started() && (s.Global || len(s.slots) == 0) {
+			ids = append(ids, t.NodeID)
+		}
+	}
+	for _, t := range s.slots {
+		if !s.Global && !s.lastStart[t.home].IsZero() {
+			ids = append(ids, m.origin(s, t))
+		}
+	}
+	return ids
+}
+
+func (m *Model) unmetConstraint(s *service, homes []string) Cause {
+	c := Cause{Reason: "No node has the platform of its image"}
+	if len(s.Constraints) > 0 {
+		c.Reason = "No node meets its " + words.Plural(len(s.Constraints), "constraint ", "constraints ") + list(s.Constraints)
+	}
+	home := m.onlyNode(homes)
+	switch {
+	case len(m.tied(s)) == 0 || len(s.Constraints) == 0:
+		c.Remedy = "Add such a node, or correct the service's placement"
+	case len(homes) == 0:
+		c.Remedy = "Correct the constraint or the node, so that only the node with its data matches. `swarmdr volume list " + s.Name + "` names that node"
+	case home != nil && (s.Global || s.Replicas == 1):
+		c.Reason += ". Its data is on " + home.Name()
+		c.Remedy = m.matchAgain(s, home)
+	case len(homes) == 1 && home == nil:
+		c.Reason += ". The node with its data has left the swarm"
+		c.Remedy = m.restoreElsewhere(s)
+	default:
+		c.Reason += ". Its data is on " + list(m.namesOf(homes))
+		c.Remedy = "Correct the constraint or the nodes, so that only the nodes with its data match"
+	}
+	return c
+}
+
+// matchAgain prefers to give the node its labels back, because the next deployment would undo a change of the service.
+func (m *Model) matchAgain(s *service, home *node) string {
+	flags := ""
+	for _, text := range s.Constraints {
+		if constraint.NodeMatches(parseConstraints([]string{text}), home.object) {
+			continue
+		}
+		key, value, isEquality := strings.Cut(text, "==")
+		label, isLabel := strings.CutPrefix(strings.TrimSpace(key), "node.labels.")
+		if _, isSet := home.Labels[label]; !isEquality || !isLabel || isSet {
+			return "To start it there, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`. Put that constraint into its stack file too"
+		}
+		flags += " --label-add " + sanitize.ShellWord(label+"="+strings.TrimSpace(value))
+	}
+	if flags == "" {
+		return "Give it an image for the platform of " + home.Name()
+	}
+	return "To start it there, run `docker node update" + flags + " " + m.reference(home) + "`"
+}
+
+func (m *Model) restoreElsewhere(s *service) string {
+	restore := m.LocalRestore(s.Name)
+	restore.On = "NODE"
+	return "Do not let it start on another node without its data. To restore its backup on a node, run " + restore.String()
+}
+
+// absentHome applies if the only node with the data takes no tasks.
+func (m *Model) absentHome(s *service, homes []string) Cause {
+	home := m.onlyNode(homes)
+	switch {
+	case home == nil || !s.matches(home):
+		return Cause{}
+	case !home.Ready:
+		return Cause{"Its data is on " + home.Name() + ", which is down", "Start " + home.Name() + ". If it is lost, run `swarmdr recover plan` on a manager"}
+	case home.IsInactive():
+		reason := fmt.Sprintf("Its data is on %s, whose availability is %s", home.Name(), home.Availability)
+		return Cause{reason, "If the work on that node is finished, run `docker node update --availability active " + m.reference(home) + "`"}
+	}
+	return Cause{}
+}
+
+// missingPath reads dockerd's error, because nothing else shows why a node has refused a task.
+func (m *Model) missingPath(s *service, homes []string) Cause {
+	i := slices.IndexFunc(s.tasks, func(t *Task) bool { return t.hasFailed() })
+	if i < 0 {
+		return Cause{}
+	}
+	failed := s.tasks[i]
+	_, path, isMissing := strings.Cut(failed.Error, "bind source path does not exist: ")
+	for _, mount := range s.Mounts {
+		dir := BoundDirectory(mount.Options)
+		if dir != "" && strings.Contains(failed.Error, "mount "+dir+":") && strings.Contains(failed.Error, "no such file or directory") {
+			path, isMissing = dir, true
+		}
+	}
+	if !isMissing {
+		return Cause{}
+	}
+
+	host := m.nodeName(failed.NodeID)
+	c := Cause{Reason: fmt.Sprintf("The path %s does not exist on %s", path, host)}
+	if home := m.onlyNode(homes); home != nil && home.ID != failed.NodeID { // Swarm tries each node that it may use
+		host = home.Name()
+		c.Reason += ". Its data was on " + host
+	}
+	c.Remedy = fmt.Sprintf("If it is on a disk or a share, mount that on %s, and Swarm starts the service again. "+
+		"Do not create an empty directory there, because the service would start without its data", host)
+	if m.Decide(s.Service).Action == BackUp {
+		c.Remedy += ". Only if the files are lost, run " + m.LocalRestore(s.Name).String()
+	}
+	return c
+}
+
+func (m *Model) failedUpdate(s *service, homes []string) Cause {
+	if !m.failsSinceUpdate(s) {
+		return Cause{}
+	}
+	c := Cause{Reason: "It was last updated at " + units.Time(s.UpdateStarted)}
+	if s.UpdatePaused {
+		c.Reason = "Its tasks have failed since the update at " + units.Time(s.UpdateStarted)
+	}
+	c.Remedy = LookAtTasks(s.Name) + ". If the update is at fault, "
+
+	if !m.mayLeaveHomes(s.withConstraints(s.Previous.Constraints), homes) {
+		c.Remedy += "run `docker service rollback " + s.Name + "`"
+		return c
+	}
+	c.Remedy += "deploy the earlier version with a constraint to the node that has its data"
+	if home := m.onlyNode(homes); home != nil {
+		c.Remedy += ", " + m.pin(home.ID)
+	}
+	c.Remedy += ". A plain rollback could start it on another node"
+	return c
+}
+
+func (m *Model) failsSinceUpdate(s *service) bool {
+	// A release by swarmdr is an update too, and its rollback would bring the hold back.
+	if s.Previous == nil || !s.Previous.HasOtherTasks || s.EndedHold != nil || s.UpdateStarted.IsZero() {
+		return false
+	}
+	hasFailed := false
+	for _, t := range s.tasks {
+		if t.Created.Before(s.UpdateStarted) {
+			continue
+		}
+		hasWorked := m.hasRunFor(t, maxFailedLifetime) || (t.started() && t.Changed.Sub(t.Created) > maxFailedLifetime)
+		if hasWorked {
+			return false
+		}
+		hasFailed = hasFailed || t.hasFailed()
+	}
+	if !hasFailed || s.UpdatePaused {
+		return hasFailed
+	}
+	// The service may have worked with its new mounts, and the earlier ones would then have older data.
+	return !s.Previous.HasOtherMounts && m.read.Sub(s.UpdateStarted) < recentUpdate
+}
+
+// givenUp applies if Swarm creates no further task.
+func (m *Model) givenUp(s *service, homes []string) Cause {
+	if len(s.slots) > 0 || len(s.tasks) == 0 || m.read.Sub(s.tasks[0].Changed) <= longDelay {
+		return Cause{}
+	}
+	c := Cause{"Its restart policy allows no further task", LookAtTasks(s.Name)}
+	home := m.onlyNode(homes)
+	switch {
+	case !m.mayLeaveHomes(s, homes):
+		c.Remedy += ". To start it again, run `docker service update --force " + s.Name + "`"
+	case home != nil && s.Replicas == 1:
+		c.Remedy += ". To start it again on the node with its data, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`"
+	}
+	return c
+}
+
+// mayLeaveHomes reports whether a new task could start without the data of its replica.
+func (m *Model) mayLeaveHomes(s *service, homes []string) bool {
+	if s.Global || len(m.tied(s)) == 0 {
+		return false
+	}
+	if len(homes) == 0 { // no task has left a trace
+		return m.countMatching(s) > 1
+	}
+	return slices.ContainsFunc(m.nodes, func(n node) bool { return s.matches(&n) && !slices.Contains(homes, n.ID) })
+}
+
+// onlyNode returns nil unless there is one ID, and that node is in the swarm.
+func (m *Model) onlyNode(ids []string) *node {
+	if len(ids) != 1 {
+		return nil
+	}
+	if i, exists := m.byID[ids[0]]; exists {
+		return &m.nodes[i]
+	}
+	return nil
+}
+
+func (m *Model) namesOf(ids []string) (names []string) {
+	for _, id := range ids {
+		names = append(names, m.nodeName(id))
+	}
+	slices.Sort(names)
+	return names
+}
