@@ -69,6 +69,7 @@ type Agent struct {
 	drillErr  errorLatch
 	followErr errorLatch
 	newest    atomic.Pointer[health.Report]
+	remotes   atomic.Pointer[[]recovery.Remote]
 	// failedSlots has the names of the schedules whose last slot on this manager has failed.
 	failedSlots sync.Map
 }

@@ -70,6 +70,9 @@ func (a *Agent) dataRoot(ctx context.Context) string {
 // renewSandbox has a transient unit update and restart the agent's unit, if root requires that.
 func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved bool) (restarts bool, err error) {
 	problem := a.checkAccess(ctx, root)
+	if errors.Is(problem, unix.EIO) { // a new agent could not read its certificate, and so could not report the disk
+		return false, nil
+	}
 	renewed, _ := textfile.Read(a.path(renewalFile)) // usually missing
 	if problem == nil && !hasMoved {
 		return false, os.RemoveAll(a.path(renewalFile))

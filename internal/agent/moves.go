@@ -17,7 +17,8 @@ const (
 	maxWatchedWorkers  = 50
 )
 
-// watchMoves reads the stores again when a service with local data has started on another node.
+// watchMoves reads the stores again when a service with local data has started on another node, has lost its tasks,
+// or has got one again.
 func (a *Agent) watchMoves(ctx context.Context) error {
 	known := ""
 	return await.Until(ctx, movesInterval, func() (bool, error) {
@@ -32,8 +33,14 @@ func (a *Agent) watchMoves(ctx context.Context) error {
 			return false, nil // the watcher reports a swarm that does not answer
 		}
 		state := ""
-		for _, move := range workload.New(swarm).Moves() {
+		model := workload.New(swarm)
+		for _, move := range model.Moves() {
 			state += fmt.Sprint(move.Placed, move.From.ID)
+		}
+		for _, b := range r.Data.All() {
+			if b.Requested && model.IsDown(b.Service) {
+				state += " " + b.Service
+			}
 		}
 		if state != known {
 			a.store.wake()

@@ -27,8 +27,17 @@ const resumeInterval = 5 * time.Second
 
 // TrustsWithVolumes implements rpc.Volumes. It accepts the managers that dockerd knows.
 func (a *Agent) TrustsWithVolumes(nodeID string) bool {
-	remotes, _ := recovery.ReadRemotes(a.dir) // a missing file means no known managers
-	return slices.ContainsFunc(remotes, func(r recovery.Remote) bool { return r.NodeID == nodeID })
+	return slices.ContainsFunc(a.knownManagers(), func(r recovery.Remote) bool { return r.NodeID == nodeID })
+}
+
+// knownManagers keeps the last list if the disk fails, so that the managers can still ask what is wrong.
+func (a *Agent) knownManagers() []recovery.Remote {
+	remotes, err := recovery.ReadRemotes(a.dir) // a missing file means no known managers
+	if last := a.remotes.Load(); last != nil && errors.Is(err, syscall.EIO) {
+		return *last
+	}
+	a.remotes.Store(&remotes)
+	return remotes
 }
 
 // ServeVolumes implements rpc.Volumes.

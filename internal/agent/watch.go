@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"runtime/debug"
@@ -61,7 +62,10 @@ func (w *watcher) run(ctx context.Context) error {
 }
 
 // engineState changes when the causes may have changed.
-func (w *watcher) engineState() string { return w.result.Local.State + " " + w.result.Quorum.Source }
+func (w *watcher) engineState() string {
+	local := w.result.Local
+	return fmt.Sprint(local.State, local.Dockerd, local.CannotWrite(), w.result.Quorum.Source)
+}
 
 // startupChecks is the number of checks that count as startup.
 const startupChecks = 1

@@ -251,7 +251,11 @@ func printCritical(s *terminal.Streams, format string, d health.DiagnosedError) 
 	case "nagios":
 		_, err = fmt.Fprintln(s.Out, nagiosError("CRITICAL", d))
 	default:
-		verdict := s.Screen.Field(d.Status().String(), terminal.LabelWidth, terminal.Bad, "This manager has lost its swarm.")
+		text := "This manager has lost its swarm."
+		if d.Causes[0].Code == cause.CodeDiskFailed {
+			text = "Docker cannot work on this host."
+		}
+		verdict := s.Screen.Field(d.Status().String(), terminal.LabelWidth, terminal.Bad, text)
 		_, err = fmt.Fprint(s.Out, verdict, "\n", status.CausesText(s.Screen, d.Causes))
 	}
 	return err

@@ -32,7 +32,7 @@ func TestNagiosLine(t *testing.T) {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
 	seen.Local = health.Local{
-		Term: 3, Index: 90, LogBytes: 100, FsyncMin: 1500 * time.Microsecond, DiskFree: 5e9, DiskSize: 9e9,
+		Term: 3, Index: 90, LogBytes: 100, FsyncMin: 1500 * time.Microsecond, Condition: quorum.Condition{DiskFree: 5e9, DiskSize: 9e9},
 		CertificateNotAfter: at.Add(-time.Minute),
 	}
 	_, data, _ := strings.Cut(nagiosLine(seen), " | ")

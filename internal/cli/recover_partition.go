@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ func describeReturn(refusal restore.CutOffError) string {
 		return check + "first stop dockerd here with `systemctl stop docker.socket docker`, or this manager will overwrite their state. " +
 			"Then repair the network between the managers (port 2377/tcp), and run `swarmdr recover plan" + formatArgs(moveArgs(rejoin)) + "`"
 	case d.Step == reach.PlanThere && d.Self.HasMoved:
-		return "the other managers have newer logs, so " + planThere(d)
+		return bringUpAddress + ". If the address has changed for good, " + planThere(d) + ", because the other managers have newer logs"
 	}
 	return check + "repair the network between the managers (port 2377/tcp), and this manager returns by itself"
 }
@@ -65,9 +66,37 @@ func withRemedy(err error, d reach.Diagnosis) error {
 	case errors.Is(err, recovery.ErrQuorumAlive):
 		return hinted{err, problem + ". " + remedy}
 	case errors.Is(err, recovery.ErrVotersNeedAttention):
-		return hinted{err, "no node is lost. " + remedy + ". To replace a running host anyway, see `swarmdr runbook replace-host`"}
+		return hinted{err, "a repair keeps the newest data. " + remedy + ". To replace a node instead, add" + replacementFlags(d.Absent())}
 	}
 	return err
+}
+
+func replacementFlags(nodes []reach.Node) (flags string) {
+	for _, n := range nodes {
+		old := recovery.OldNode{Name: n.Name, Manager: n.Role == reach.Voter}
+		flags += " --" + roleOf(old) + " " + shellQuote(n.Name+"="+sshURL(placeholderOf(old)))
+	}
+	return flags
+}
+
+// describeDisconnect has no final period.
+func describeDisconnect(names []string) string {
+	return "The swarm still lists " + words.List(names) + " as working. To replace a node, first stop its dockerd with " +
+		"`systemctl stop docker.socket docker`, or switch it off. Then wait until `docker node ls` shows it as Down"
+}
+
+// printFailedDisks says what comes before a replacement.
+func printFailedDisks(b *sheet, d reach.Diagnosis) {
+	failed := slices.DeleteFunc(d.Absent(), func(n reach.Node) bool { return !n.DiskFails })
+	if len(failed) == 0 {
+		return
+	}
+	text := "If you can repair a disk, do that instead, because its data is newer than any backup."
+	if connected := slices.DeleteFunc(failed, func(n reach.Node) bool { return n.Link != reach.LinkUp }); len(connected) > 0 {
+		text += " " + describeDisconnect(reach.Names(connected)) + "."
+	}
+	b.paragraph(text)
+	b.gap()
 }
 
 // printDiagnosis comes before the questions, because a survivor cannot tell a lost manager from one that is cut off.
@@ -80,6 +109,7 @@ func printDiagnosis(b *sheet, q *restore.Question) {
 		b.paragraph(problem + ".")
 		b.gap()
 	}
+	printFailedDisks(b, d)
 
 	var silent []string
 	for _, old := range q.Open() {

@@ -87,6 +87,14 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		}
 	}
 	q := r.Question
+	if q.WithoutReturning() == nil && !dialog.askToReplace(q) {
+		if dialog.err != nil {
+			return dialog.err
+		}
+		o.offersRun = false
+		_, err := printRecoverPlan(c, s, o, false)
+		return err
+	}
 	o.expectsNoQuorum = !q.HasQuorum
 	if err := dialog.askHosts(q); err != nil {
 		return err
@@ -110,6 +118,7 @@ func printRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions, 
 			return err
 		}
 		r.Question = nil
+		q = q.WithoutReturning()
 		if o.offersRun && isForDialog(r.Move) {
 			return err
 		}

@@ -55,7 +55,11 @@ func summarizeProblem(p *recovery.Plan, newest *restore.StoredWrite) string {
 	case e.Rewind != nil:
 		return "You asked to return the swarm to an earlier state."
 	case e.AddressChanged() && len(unreachablePeers(e)) > 0:
-		return fmt.Sprintf("%s has a new address, and cannot reach %s at the old ones.", e.Hostname, words.List(unreachablePeers(e)))
+		text := fmt.Sprintf("%s has a new address, and cannot reach %s at the old ones.", e.Hostname, words.List(unreachablePeers(e)))
+		if d.MayBeCutOff() {
+			text += " Check there first whether they have a quorum."
+		}
+		return text
 	case e.Snapshot != nil && e.HasSurvivor() && d.MayBeCutOff():
 		return describeIsolation(e, newest) + " The backups are newer than the log of " + e.Hostname + "."
 	case e.HasSurvivor() && d.MayBeCutOff():

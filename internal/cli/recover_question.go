@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -52,7 +53,7 @@ func placeholderOf(n recovery.OldNode) string {
 // addressOf returns the address at which a node answers, or else a placeholder.
 func addressOf(q *restore.Question, n recovery.OldNode) string {
 	known := q.Diagnosis.Node(n.NodeID)
-	if !known.Runs() {
+	if !known.Runs() || known.DiskFails {
 		return placeholderOf(n)
 	}
 	return cmp.Or(known.NewAddr, withoutPort(n.Addr))
@@ -149,6 +150,18 @@ func newHostDialog(c *cobra.Command, s *terminal.Streams) *hostDialog {
 }
 
 func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)) }
+
+// askToReplace is for a swarm in which each absent node runs. It reports whether the operator wants to replace one anyway.
+func (d *hostDialog) askToReplace(q *restore.Question) bool {
+	absent := q.Diagnosis.Absent()
+	problem, remedy := reach.Explain(absent...)
+	b := newSheet(d.s)
+	b.paragraph(problem + ". " + remedy + ".")
+	b.gap()
+	fmt.Fprint(d.s.Err, b.String())
+	hosts := sanitize.Text(words.List(reach.Names(absent)))
+	return d.agrees("A repair keeps the newest data. Do you want to replace " + hosts + " instead?")
+}
 
 func (d *hostDialog) askHosts(q *restore.Question) error {
 	b := newSheet(d.s)
@@ -260,7 +273,11 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 	for d.err == nil {
 		r, err := plan()
 		unready := d.answersFor(r.Unready)
+		connected := d.toDisconnect(r.Diagnosis)
 		switch {
+		case len(connected) > 0:
+			fmt.Fprintf(d.s.Err, "%s.\n\n", sanitize.Text(describeDisconnect(connected)))
+			unready = nil
 		case isForDialog(r.Move):
 			d.takeMove(r.Move)
 			continue
@@ -293,6 +310,16 @@ func (d *hostDialog) planUntilReady(plan func() (restore.Report, error)) (*recov
 		}
 	}
 	return nil, d.err
+}
+
+// toDisconnect returns the nodes with a failed disk that have got a host, but that the swarm still lists as working.
+func (d *hostDialog) toDisconnect(now reach.Diagnosis) (names []string) {
+	for _, a := range d.answers {
+		if n := now.Node(a.NodeID); a.url != "" && n.DiskFails && n.Link == reach.LinkUp {
+			names = append(names, a.Name)
+		}
+	}
+	return names
 }
 
 // askKeepOld reports whether the operator wants the backups of the services that have other files in place of their data.

@@ -55,7 +55,7 @@ func (o *recoverOptions) withNextPlan(err error, m *restore.Move, flags string) 
 		where = "on " + m.On + " "
 		flags = ""
 	}
-	return hinted{err, "if the change of address is permanent, " + where + "run `swarmdr recover plan" + formatArgs(moveArgs(m)) + flags + "`"}
+	return hinted{err, bringUpAddress + ". If the change of address is permanent, " + where + "run `swarmdr recover plan" + formatArgs(moveArgs(m)) + flags + "`"}
 }
 
 // isForDialog reports whether a move follows from the hosts that the operator has named.
@@ -114,6 +114,13 @@ func formatMoveQuestion(s *terminal.Streams, q *restore.Question, flags string) 
 	return b.String() + terminal.Command(0, "swarmdr recover plan"+formatArgs(moveArgs(m))+hosts+flags)
 }
 
+// bringUpAddress precedes each offer of a new address.
+const bringUpAddress = "if only a network interface or a VPN is down, bring it up, and this manager needs no recovery"
+
 func describeOldAddress(q *restore.Question) string {
-	return "This host no longer has the address " + q.OldAddress + ", at which the other nodes look for it. If NAT forwards that address to this host, give it as the present one."
+	text := "This host no longer has the address " + q.OldAddress + ", at which the other nodes look for it. Check its network first: " + bringUpAddress + "."
+	if q.Diagnosis.MayBeCutOff() {
+		text += " The other managers may still have a quorum, so check there too."
+	}
+	return text + " If NAT forwards that address to this host, give it as the present one."
 }

@@ -44,6 +44,7 @@ func TestEnterKeepsWhatMayRun(t *testing.T) {
 		shows, want string
 	}{
 		{diagnosed(working), "Host [skip, it stays as it is]", ""},
+		{diagnosed(working, "m2"), "Host [skip, it stays as it is]", ""},
 		{diagnosed(quorumLost, "m2"), "Host [same, it rejoins with its data]", " --manager m2=ssh://admin@10.0.0.2"},
 		{diagnosed(quorumLost), "Host [none, its data moves to this host]", " --manager m2=ssh://admin@10.0.0.1"},
 	} {
@@ -55,6 +56,17 @@ func TestEnterKeepsWhatMayRun(t *testing.T) {
 		if got := repeatFlags(c, c); got != test.want || !strings.Contains(screen.String(), test.shows) {
 			t.Errorf("Enter gives %q, want %q, after:\n%s", got, test.want, &screen)
 		}
+	}
+}
+
+func TestPrintedCommandReplacesNoNodeThatMayReturn(t *testing.T) {
+	q := diagnosed(restore.Question{HasSurvivor: true, HasQuorum: true, Nodes: []recovery.OldNode{
+		{NodeID: "id-m2", Name: "m2", Manager: true, Addr: "10.0.0.2:2377"},
+		{NodeID: "id-w1", Name: "w1"},
+	}}, "m2")
+	got := formatQuestion(&terminal.Streams{}, q.WithoutReturning(), "", false)
+	if strings.Contains(got, "--manager") || !strings.Contains(got, "--worker") {
+		t.Errorf("got:\n%s", got)
 	}
 }
 

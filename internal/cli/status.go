@@ -52,8 +52,8 @@ key is known to be off the managers: stored for the kit, or confirmed with
 
 It names the services that are not running, have moved or can move without their
 data, or are pinned to a node ID. They do not change the exit code, but a service that
-is held is a warning. If the swarm does not list its tasks within 5 s, the services are
-shown as not known, which is a warning too.
+is held, or that has backed-up data and no task, is a warning. If the swarm does not list
+its tasks within 5 s, the services are shown as not known, which is a warning too.
 
 It shows which services would return after the loss of all hosts, and the age of their
 data. It warns of data or an image without a backup, of a backup that has failed, is too
@@ -61,9 +61,9 @@ old or has a live copy of a database, and of a node that cannot make backups. It
 the containers outside the swarm, which a recovery does not start. The status page, the
 metrics and the notifications have the same findings.
 
-On a worker, it only checks restic, and warns if the host has the unlock key. The exit
-code is 3 unless the host is set up as a worker, with a store and without recipients or
-schedules.
+On a worker, it checks dockerd, its disk and restic, and warns if the host has the unlock
+key. The exit code is 3 unless the host is set up as a worker, with a store and without
+recipients or schedules.
 
 On a host that was replaced while it was lost, it shows only that, the data on its disk,
 and how to retire the host or take it back.
@@ -115,9 +115,12 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		r.DemotedBy = found.DemotedBy
 	}
 	hasNoLog := err != nil || r.Local.Index == 0 // a demoted manager may still know the voters
-	if hasNoLog && isWorker(ctx, h) {
-		return o.printWorker(ctx, s, h)
-	} else if err != nil {
+	if hasNoLog {
+		if n, _ := health.InspectNode(ctx, h); n != nil && n.IsWorker { // Refresh has met the same error
+			return o.printWorker(ctx, s, h, n)
+		}
+	}
+	if err != nil {
 		return printCauses(s, o.format, err)
 	}
 	r.Partition = <-partition

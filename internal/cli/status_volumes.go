@@ -3,43 +3,31 @@ package cli
 import (
 	"context"
 	"fmt"
-	"time"
+	"os"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// isWorker is false for a manager that fails to start, which still lists itself as a manager.
-func isWorker(ctx context.Context, h *host.Host) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	client, err := h.Engine()
-	if err != nil || !client.IsLocal() {
-		return false
-	}
-	st, err := client.Status(ctx)
-	if err != nil || st.State != engine.StateActive {
-		return false
-	}
-	knowsOnlyOtherManagers := len(st.Remotes) > 0 && st.Remotes[st.NodeID] == ""
-	return !st.ControlAvailable && knowsOnlyOtherManagers
-}
-
 // printWorker exits with code 3 unless the host is set up as a worker: the check of a demoted manager
 // must not pass.
-func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host) error {
+func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host, n *cause.NodeHealth) error {
+	hostname, _ := os.Hostname() // empty after an error
 	w := struct {
 		Status      quorum.Status    `json:"status"`
 		Role        string           `json:"role"`
 		Restic      string           `json:"restic,omitempty"`
 		ResticError string           `json:"restic_error,omitempty"`
 		Problems    []quorum.Finding `json:"problems,omitempty"`
-	}{Role: "worker", Problems: health.FindKeyOnWorker(h)}
+		Causes      []cause.Cause    `json:"causes,omitempty"`
+	}{Role: "worker", Problems: slices.Concat(quorum.FindLowDisk(hostname, n.Condition), health.FindKeyOnWorker(h)), Causes: n.Causes}
 	program, err := restic.Find(ctx, h.Config.Volumes.Restic)
 	w.Restic = program.Version
 	text := "version " + w.Restic
@@ -51,8 +39,11 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	}
 	warnings := ""
 	for _, f := range w.Problems {
-		w.Status = f.Status
+		w.Status = max(w.Status, f.Status)
 		warnings += s.Screen.Field(f.Status.String(), terminal.LabelWidth, terminal.Warning, f.Text)
+	}
+	for _, c := range w.Causes {
+		w.Status = max(w.Status, c.Status)
 	}
 	role := "This node is a worker. For the swarm and its backups, see `swarmdr status` on a manager."
 	c := h.Config
@@ -68,7 +59,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 		err = terminal.WriteJSON(s.Out, w)
 	} else {
 		_, err = fmt.Fprint(s.Out, s.Screen.Field(w.Status.String(), terminal.LabelWidth, terminal.Plain, role),
-			warnings, s.Screen.Field("restic", terminal.LabelWidth, style, text))
+			warnings, status.CausesText(s.Screen, w.Causes), s.Screen.Field("restic", terminal.LabelWidth, style, text))
 	}
 	if err == nil && w.Status != quorum.StatusOK {
 		return exitStatus{int(w.Status)}

@@ -25,7 +25,7 @@ func (e *Evidence) Diagnose(store reach.Store) reach.Diagnosis {
 		if n.ID == f.Self {
 			f.Nodes[i] = e.describeSelf(n)
 		} else {
-			f.Nodes[i] = n.SeenAt(e.seen[n.ID])
+			f.Nodes[i] = n.With(e.seen[n.ID])
 		}
 	}
 	return reach.Diagnose(f)

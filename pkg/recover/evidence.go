@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
@@ -95,7 +96,7 @@ type Evidence struct {
 
 	// nonVoters are the nodes of the log without a vote. seen is the result of nodeProver.
 	nonVoters []nonVoter
-	seen      map[string]string
+	seen      map[string]reach.Sighting
 	// lastRemoval is the index at which the log has last begun to remove voters, or else the index of its raft snapshot.
 	lastRemoval uint64
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
@@ -19,8 +20,8 @@ type addressLister interface {
 
 // nodeProver is an Agents that reaches the agents of workers too.
 type nodeProver interface {
-	// FindRunning returns the IP addresses at which the agents of nodes prove their identities, by node ID.
-	FindRunning(ctx context.Context, nodes []Peer) map[string]string
+	// FindRunning returns the nodes whose agents prove their identities, by node ID.
+	FindRunning(ctx context.Context, nodes []Peer) map[string]reach.Sighting
 }
 
 // queryManagers asks all dockerd processes at once, because a host that is gone takes long to fail.

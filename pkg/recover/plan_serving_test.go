@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 )
 
 // TestServingPlans runs the files in testdata/serving. A file is comments and
@@ -19,7 +20,7 @@ import (
 //	manager NAME down|STATE [cluster=ID] [node=ID] [named=HOST] [daemon=ADDR] [says=WORDS]
 //	node NAME[/ID] manager|worker reachable|unreachable|ghost|- ready|down|unknown [leader] [free] [host=IP] [label=NAME]
 //	stray NAME
-//	agent NAME IP
+//	agent NAME IP [up|down|disk-fails]
 //	----
 //	the error, or the plan
 //
@@ -117,7 +118,7 @@ func parseServing(t *testing.T, input string) (*Evidence, PlanOptions) {
 		case "node":
 			e.Serving.Nodes = append(e.Serving.Nodes, parseNode(f[1:]))
 		case "agent":
-			e.seen = map[string]string{"id-" + f[1]: f[2]}
+			e.seen = map[string]reach.Sighting{"id-" + f[1]: sightingOf(f[2:])}
 		case "stray":
 			e.Serving.Strays = append(e.Serving.Strays, f[1])
 		default:
@@ -125,6 +126,17 @@ func parseServing(t *testing.T, input string) (*Evidence, PlanOptions) {
 		}
 	}
 	return e, o
+}
+
+func sightingOf(f []string) reach.Sighting {
+	s := reach.Sighting{IP: f[0]}
+	switch state := strings.Join(f[1:], ""); state {
+	case "disk-fails":
+		s.DiskFails = true
+	default:
+		s.Dockerd = reach.Dockerd(state)
+	}
+	return s
 }
 
 func parseHere(e *Evidence, f []string) {

@@ -194,6 +194,8 @@ type agentReply struct {
 	local   Local
 	skew    time.Duration
 	err     error
+	// wasReachable means that the reply is from an earlier check, which has not found the manager unreachable.
+	wasReachable bool
 }
 
 // findVoters uses the API, then the known voters, then the log. Only the API shows the

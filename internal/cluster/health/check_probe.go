@@ -183,7 +183,7 @@ func (o *Options) queryAgents(ctx context.Context, voters []quorum.Voter, self s
 func reportedReply(m Member) agentReply {
 	switch {
 	case m.Local != nil:
-		return agentReply{queried: true, local: *m.Local, skew: m.Skew}
+		return agentReply{queried: true, local: *m.Local, skew: m.Skew, wasReachable: m.Reach != quorum.Unreachable.String()}
 	case m.NotSetUp:
 		return agentReply{queried: true, err: NotSetUpError{errors.New(m.AgentError)}}
 	case m.AgentError != "":

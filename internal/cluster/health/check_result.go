@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -74,6 +73,9 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	a, queried := f.replies[voterKey{v.ID, v.Addr}]
 	if queried {
 		f.applyProbe(v, a.port)
+	}
+	if v.Reach == quorum.Unreachable && a.agent.wasReachable { // the host may have been switched off since that reply
+		return
 	}
 	switch {
 	case v.ID == f.self && f.localErr == nil && f.local.NodeID != "":
@@ -154,26 +156,19 @@ func peer(id string, port probe.Result, closed []string) Peer {
 
 func facts(l Local, skew time.Duration) *quorum.Facts {
 	f := &quorum.Facts{
-		Locked: l.State == "locked", NotStarted: l.isNotStarted(), Stopped: l.plannedOutage(), Held: l.Held,
-		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
+		Locked: l.State == "locked", Condition: l.Condition, Stopped: l.plannedOutage(), Held: l.Held,
+		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index,
 		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, FsyncSlowFor: l.FsyncSlowFor, CertificateNotBefore: l.CertificateNotBefore,
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
 		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered, PageError: l.PageError,
 	}
+	f.Dockerd = cmp.Or(l.Dockerd, dockerdIn(engine.NodeState(l.State))) // an agent of an earlier release sends only the state
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
 	}
 	return f
-}
-
-// isNotStarted is false for a dockerd that is only slow, as it is without a leader.
-func (local Local) isNotStarted() bool {
-	if local.State == "" { // another agent sends only the text of the error
-		return strings.Contains(local.StateError, engine.ErrUnavailable.Error())
-	}
-	return local.State == string(engine.StateInactive) || local.State == string(engine.StateError)
 }
 
 func (f *survey) report(v quorum.Verdict) Quorum {

@@ -34,7 +34,7 @@ func (e DiagnosedError) Error() string { return e.Causes[0].Text + " (" + e.Err.
 
 // Status is unknown, unless this host has lost the files of its manager.
 func (e DiagnosedError) Status() quorum.Status {
-	if slices.ContainsFunc(e.Causes, func(c cause.Cause) bool { return c.Code == cause.CodeEmptyRoot }) {
+	if slices.ContainsFunc(e.Causes, func(c cause.Cause) bool { return c.Code == cause.CodeEmptyRoot || c.Code == cause.CodeDiskFailed }) {
 		return quorum.StatusCritical
 	}
 	return quorum.StatusUnknown
@@ -92,6 +92,11 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 	if e.Dir == "" {
 		e.LostDir = c.lostDir(e.State, st.DataRoot)
 	}
+	own := c.ownDir(st, settings)
+	e.IsWorker = e.Dir == "" && isWorker(e.State, st, own)
+	if e.IsWorker && e.State == cause.Leaderless {
+		e.State = cause.Serving
+	}
 	local := r.Local
 	if dir := cmp.Or(e.Dir, e.LostDir); dir != "" && local.NodeID == "" {
 		local = inspectFiles(dir, c.host.Config.StateDir)
@@ -113,8 +118,9 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 		}
 	}
 	if e.Dir != "" {
-		readFiles(ctx, &e)
+		readFiles(&e)
 	}
+	readSpace(ctx, &e, cmp.Or(e.Dir, own))
 	return e, local.Held == nil
 }
 
@@ -256,12 +262,21 @@ func shellLine(argv []string) string {
 	return strings.Join(words, " ")
 }
 
-// readFiles checks the disk and the files in e.Dir. While the manager runs, it reads none of them.
-func readFiles(ctx context.Context, e *cause.Evidence) {
-	e.Disk = statDisk(e.Dir)
-	if e.DiskFull() {
-		e.Disk.Largest, e.Disk.Partial = largestFiles(ctx, e.Dir)
+// readSpace checks the disk of a swarm directory. A failed disk may hide that the host is in a swarm.
+func readSpace(ctx context.Context, e *cause.Evidence, dir string) {
+	if e.Dir != "" || e.IsWorker {
+		e.Disk = statDisk(dir)
 	}
+	condition := readDisk(dir)
+	e.Disk.DataRoot = condition.DataRoot
+	e.Disk.Error = condition.DiskError
+	if e.DiskFull() {
+		e.Disk.Largest, e.Disk.Partial = largestFiles(ctx, dir)
+	}
+}
+
+// readFiles checks the files in e.Dir. While the manager runs, it reads none of them.
+func readFiles(e *cause.Evidence) {
 	path := filepath.Join(e.Dir, tasksdb.File)
 	var db tasksdb.State
 	if e.State != cause.Serving && e.State != cause.Leaderless {

@@ -66,6 +66,9 @@ func NeedsSnapshot(code string) bool { return slices.Contains(needSnapshot, code
 // Explains reports whether a finding is the likely cause of another one, by their codes and subjects. No code may lead back to itself.
 func (r *Report) Explains(cause, f quorum.Finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
+	if r.isDiskFault(cause) && r.followsFromDisk(cause.Subject, f) {
+		return true
+	}
 	switch cause.Code {
 	case quorum.CodeLost:
 		return among(needStore...) || among(needManager...) || among(quorum.CodeUnreachable, quorum.CodeDataNode)
@@ -90,6 +93,41 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 		return among(quorum.CodeDataStale)
 	}
 	return false
+}
+
+// isDiskFault reports whether a finding is about a node that cannot write. A disk that is only filling up explains nothing.
+func (r *Report) isDiskFault(f quorum.Finding) bool {
+	c := r.ConditionOf(f.Subject)
+	switch {
+	case c == nil:
+		return false
+	case c.DiskError != "":
+		return f.Code == quorum.CodeCause
+	}
+	return f.Code == quorum.CodeDisk && c.CannotWrite()
+}
+
+func (r *Report) followsFromDisk(hostname string, f quorum.Finding) bool {
+	switch f.Code {
+	case quorum.CodeDataNode:
+		return f.Subject == hostname
+	case quorum.CodeServiceDown, quorum.CodeDataSuspect:
+		return r.hasDataOn(f.Subject, hostname)
+	}
+	return IsHealedByBackup(f.Code) && r.hasDataOn(f.Subject, hostname)
+}
+
+// ConditionOf returns what a manager or a worker has reported about its dockerd and its disk, or nil.
+func (r *Report) ConditionOf(hostname string) *quorum.Condition {
+	for _, l := range r.locals() {
+		if l.Hostname == hostname {
+			return &l.Condition
+		}
+	}
+	if r.Data == nil {
+		return nil
+	}
+	return r.Data.Workers[hostname]
 }
 
 // IsUnreachable reports whether a host is a manager that is known to be unreachable.

@@ -22,6 +22,8 @@ type LocalOptions struct {
 	// StateDir holds swarmdr's records of holds, outages and escrows.
 	StateDir string
 	Status   func(ctx context.Context) (engine.Status, error)
+	// Ping is asked if Status times out, as it does without a leader.
+	Ping func(ctx context.Context) error
 	// Key returns the unlock key, or the zero key if none is configured. It is called rarely,
 	// and its errors appear in reports.
 	Key func(ctx context.Context) (unlock.Key, error)
@@ -64,11 +66,11 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	defer cancel()
 	local := &Local{At: time.Now(), Version: l.o.Version}
 	local.Hostname, _ = os.Hostname()
-	if err := l.readLog(local); err != nil {
+	local.Condition = readDisk(l.o.Dir)
+	if err := l.readLog(local); err != nil && local.DiskError == "" { // on a failed disk, a log only seems to be missing
 		return Local{}, err
 	}
 	l.readCertificates(local)
-	l.readDisk(local)
 	l.readSettings(local)
 	l.readHold(local)
 
@@ -76,7 +78,10 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	var stErr, fsyncErr error
 	var wg sync.WaitGroup
 	if l.o.Status != nil {
-		wg.Go(func() { st, stErr = l.o.Status(ctx) })
+		wg.Go(func() {
+			st, stErr = l.o.Status(ctx)
+			local.Dockerd = judgeDockerd(ctx, st, stErr, l.o.Ping)
+		})
 	}
 	wg.Go(func() { local.FsyncMin, local.Fsync, fsyncErr = l.fsync.run(ctx, filepath.Dir(l.o.Dir), l.o.Dir) })
 	wg.Go(func() { l.checkKey(ctx, local) })

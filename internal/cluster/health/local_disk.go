@@ -50,16 +50,6 @@ func (l *Inspector) readLog(local *Local) error {
 	return nil
 }
 
-func (l *Inspector) readDisk(local *Local) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(l.o.Dir, &st); err != nil {
-		local.addError(fmt.Errorf("read free disk space: %v", err))
-		return
-	}
-	local.DiskFree = int64(st.Bavail) * st.Bsize
-	local.DiskSize = int64(st.Blocks) * st.Bsize
-}
-
 // readSettings checks for a missing advertise address: dockerd then picks one at each start (moby
 // daemon/cluster/swarm.go, Join).
 func (l *Inspector) readSettings(local *Local) {

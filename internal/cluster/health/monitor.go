@@ -92,6 +92,7 @@ func (m *Monitor) Local(ctx context.Context) (Local, error) {
 			o := m.o.Local
 			o.Dir = dir
 			o.Status = m.api.Status
+			o.Ping = m.api.Ping
 			m.inspector = NewInspector(o)
 		}
 		return m.inspector.Inspect(ctx)

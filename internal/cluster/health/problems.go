@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -141,8 +142,12 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 		if c.Code == cause.CodeEmptyRoot {
 			status = quorum.StatusCritical
 		}
+		remedy := "Run `swarmdr status` on " + hostname + " for the fix"
+		if c.Code == cause.CodeDiskFailed { // that host may no longer run any command
+			remedy += ". If the disk is lost, run `swarmdr recover plan` on a working manager"
+		}
 		if c.Runbook != "quorum-lost" {
-			all.AddFor(c.Runbook, status, quorum.CodeCause, hostname, "%s: %s Run `swarmdr status` on %[1]s for the fix", hostname, c.Text)
+			all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s %s", hostname, c.Text, remedy)
 		}
 	}
 	return all

@@ -11,7 +11,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -60,9 +59,11 @@ func (a *assessment) run() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data. %s %s", h.Name, h.Text, h.Remedy)
 	}
 	for _, n := range a.nodes {
+		a.findWorkerFaults(n)
 		a.findNode(n)
 	}
 	a.findNeeds()
+	a.findDown()
 	a.findFailures()
 	a.findQueued()
 	a.findOutside()
@@ -101,8 +102,7 @@ func (a *assessment) findNode(n NodeReport) {
 		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
 	case n.Err == nil, n.UsesCron, len(services) == 0:
 	case !n.Ready && !n.Manager && n.AgentRuns:
-		problem, remedy := reach.Explain(reach.Node{Name: n.Name(), Link: reach.LinkDown, Answer: reach.Answered})
-		a.Findings.AddFor("split-brain", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "%s. %s", problem, remedy)
+		a.findAbsentWorker(n)
 	case !n.Ready && !n.Manager:
 		role := "has the data of " + words.List(local)
 		if len(local) == 0 {
@@ -156,9 +156,13 @@ func listServices(names []string) string {
 
 // addOnce adds a warning, unless the service has one with that code from another node.
 func (a *assessment) addOnce(code, service, format string, args ...any) {
-	if !slices.ContainsFunc(a.Findings, func(f quorum.Finding) bool { return f.Code == code && f.Subject == service }) {
+	if !a.has(code, service) {
 		a.Findings.Add(quorum.StatusWarning, code, service, format, args...)
 	}
+}
+
+func (a *assessment) has(code, subject string) bool {
+	return slices.ContainsFunc(a.Findings, func(f quorum.Finding) bool { return f.Code == code && f.Subject == subject })
 }
 
 // A new task gets startDelay to initialize its data before its backup.

@@ -197,9 +197,7 @@ type Local struct {
 	Commit uint64 `json:"commit"`
 	// LogBytes is the size of the raft directory without preallocated zeros.
 	LogBytes int64 `json:"log_bytes"`
-	// DiskFree and DiskSize are bytes of the file system that holds the log.
-	DiskFree int64 `json:"disk_free"`
-	DiskSize int64 `json:"disk_size"`
+	quorum.Condition
 	// Fsync and FsyncMin are the slowest and fastest of five synced 4 KiB writes.
 	Fsync    time.Duration `json:"fsync_ns"`
 	FsyncMin time.Duration `json:"fsync_least_ns"`

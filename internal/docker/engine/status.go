@@ -78,6 +78,12 @@ func status(r client.SystemInfoResult) Status {
 	return st
 }
 
+// Ping returns nil if dockerd answers. Unlike Status, it does not wait for a leader.
+func (c *Client) Ping(ctx context.Context) error {
+	_, err := query(ctx, c, "ping dockerd", c.api.Ping, client.PingOptions{})
+	return err
+}
+
 // pingTimeout bounds one attempt of WaitAPI: docker.socket accepts connections even if no dockerd will
 // ever read them.
 const pingTimeout = 5 * time.Second

@@ -2,10 +2,10 @@ package restore
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -15,13 +15,19 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// agentsTimeout is how long a plan waits for the agents.
-const agentsTimeout = 10 * time.Second
+const (
+	// agentsTimeout is how long a plan waits for the agents.
+	agentsTimeout = 10 * time.Second
+	// diagnoseTimeout applies to an answer that the plan can do without.
+	diagnoseTimeout = 4 * time.Second
+)
 
 // agents are the agents of the managers in the log. Requests use the node certificate of the manager
 // being recovered. An agent that cannot serve a request returns the reason.
@@ -88,10 +94,10 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	return answers
 }
 
-// FindRunning returns the IP addresses at which the agents of managers and workers prove their identities, by node ID.
-func (a *agents) FindRunning(ctx context.Context, nodes []recovery.Peer) map[string]string {
+// FindRunning returns the managers and workers whose agents prove their identities, by node ID.
+func (a *agents) FindRunning(ctx context.Context, nodes []recovery.Peer) map[string]reach.Sighting {
 	var own health.Local
-	answers := make([]bool, len(nodes))
+	answers := make([]reach.Sighting, len(nodes))
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		socket := rpc.OpenSocket(a.socket)
@@ -99,17 +105,41 @@ func (a *agents) FindRunning(ctx context.Context, nodes []recovery.Peer) map[str
 		own, _ = socket.Local(ctx) // this host may have no agent
 	})
 	for i, n := range nodes {
-		wg.Go(func() { answers[i] = rpc.Runs(ctx, a.identity, a.agentOf(n)) })
+		wg.Go(func() { answers[i] = a.look(ctx, n) })
 	}
 	wg.Wait()
 
-	found := maps.Collect(maps.All(own.Callers))
+	found := map[string]reach.Sighting{}
+	for id, ip := range own.Callers {
+		found[id] = reach.Sighting{IP: ip}
+	}
 	for i, n := range nodes {
-		if answers[i] {
-			found[n.NodeID], _, _ = net.SplitHostPort(n.Addr)
+		if answers[i].IP != "" {
+			found[n.NodeID] = answers[i]
 		}
 	}
 	return found
+}
+
+// look returns the zero value unless the agent of a node runs. One of release 8909fc07 or earlier shows no more than that.
+func (a *agents) look(ctx context.Context, n recovery.Peer) (s reach.Sighting) {
+	if !rpc.Runs(ctx, a.identity, a.agentOf(n)) {
+		return s
+	}
+	s.IP, _, _ = net.SplitHostPort(n.Addr)
+
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+	defer cancel()
+	request, _ := json.Marshal(node.Request{Op: node.Diagnose}) // it has only a string
+	answer, err := rpc.CallVolumes(ctx, a.identity, a.agentOf(n), request, func(string) {})
+	if err != nil {
+		return s
+	}
+	if result, _ := node.ParseResult(answer); result.Health != nil {
+		s.Dockerd = result.Health.Dockerd
+		s.DiskFails = result.Health.DiskError != ""
+	}
+	return s
 }
 
 // isFromAgent reports whether an agent that may belong to this swarm caused the error. The agent of a

@@ -48,6 +48,26 @@ func (q *Question) MayRejoin(n recovery.OldNode) bool {
 	return q.Diagnosis.DefaultFor(q.Diagnosis.Node(n.NodeID)) == reach.OwnHost
 }
 
+// MayReturn reports whether a node runs outside a swarm with a quorum, and needs only a repair for all that is known.
+func (q *Question) MayReturn(n recovery.OldNode) bool {
+	known := q.Diagnosis.Node(n.NodeID)
+	return q.HasQuorum && !n.HasHost && known.IsAbsent() && !known.DiskFails && q.Diagnosis.DefaultFor(known) == reach.Keep
+}
+
+// WithoutReturning leaves out the nodes that may return, which a printed command must not replace. It returns nil if
+// there are no others. q may be nil.
+func (q *Question) WithoutReturning() *Question {
+	if q == nil || !slices.ContainsFunc(q.Nodes, q.MayReturn) {
+		return q
+	}
+	rest := *q
+	rest.Nodes = slices.DeleteFunc(slices.Clone(q.Nodes), q.MayReturn)
+	if len(rest.Nodes) == 0 {
+		return nil
+	}
+	return &rest
+}
+
 // isAnswerable reports whether the list of the old nodes helps with a refusal.
 func isAnswerable(err error) bool {
 	kinds := []error{
@@ -135,7 +155,8 @@ func (q *Question) withoutRunningWorkers(ctx context.Context) (silent []recovery
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		addr, err := netip.ParseAddr(n.Addr)
-		if n.Manager || q.MayRejoin(n) || err != nil || !addr.IsGlobalUnicast() {
+		needsAnswer := n.Manager || q.MayRejoin(n) || q.Diagnosis.Node(n.NodeID).DiskFails
+		if needsAnswer || err != nil || !addr.IsGlobalUnicast() {
 			continue
 		}
 		wg.Go(func() {

@@ -67,14 +67,19 @@ func (s *swarm) agentRemedy(n workload.Node, err error) string {
 func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Request) health.NodeReport {
 	result := node.Result{}
 	err := ErrNodeDown
+	var own health.NodeReport
+	var diagnosing sync.WaitGroup
+	if !n.Manager { // the agents of managers report it to each other
+		diagnosing.Go(func() { own = s.diagnoseWorker(ctx, n) })
+	}
 	if n.Ready {
 		result, err = s.call(ctx, n, request, func(string) {})
 	}
+	diagnosing.Wait()
 	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
-	if !n.Ready && !n.Manager && s.agentRuns != nil {
-		r.AgentRuns = s.agentRuns(ctx, n)
-	}
+	r.AgentRuns = own.AgentRuns
+	r.Health = own.Health
 	if len(result.Blocked) > 0 {
 		r.Blocked = s.confirmBlocked(ctx, n, result.Blocked)
 	} else if err == nil {
@@ -91,6 +96,18 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	}
 	for _, c := range result.Outside {
 		r.Outside[c.Name] = c.Data
+	}
+	return r
+}
+
+// diagnoseWorker sets AgentRuns and Health. An agent of release 8909fc07 or earlier refuses the request.
+func (s *swarm) diagnoseWorker(ctx context.Context, n workload.Node) (r health.NodeReport) {
+	if !n.Ready {
+		r.AgentRuns = s.agentRuns != nil && s.agentRuns(ctx, n) // a request to a lost host would take longer to fail
+	}
+	if n.Ready || r.AgentRuns {
+		result, _ := s.call(ctx, n, node.Request{Op: node.Diagnose}, func(string) {}) // the check reports an agent that fails
+		r.Health = result.Health
 	}
 	return r
 }

@@ -33,7 +33,7 @@ func full() *health.Report {
 	local := health.Local{
 		At: at, Version: "1.0", NodeID: "id1", Hostname: "m1", ClusterID: "c1", Engine: "28.5.2", State: "active",
 		StateError: noted, Autolock: true, KeyOpens: true, KeyError: noted, Term: 3, Index: 120, Commit: 118,
-		LogBytes: 4096, DiskFree: 10, DiskSize: 100, Fsync: 3 * time.Millisecond, FsyncMin: time.Millisecond, Key: quorum.KeyOpens, Escrow: quorum.EscrowNone, CertificateNotAfter: at.Add(time.Hour),
+		LogBytes: 4096, Condition: quorum.Condition{DiskFree: 10, DiskSize: 100, DiskError: noted}, Fsync: 3 * time.Millisecond, FsyncMin: time.Millisecond, Key: quorum.KeyOpens, Escrow: quorum.EscrowNone, CertificateNotAfter: at.Add(time.Hour),
 		RootNotAfter: at.Add(2 * time.Hour), Tasks: 2, Drained: true, Held: &quorum.Hold{Token: noted, From: noted, Since: at},
 		Shipping: &health.Shipping{Every: time.Second, Stores: []health.ShippingStore{{URL: noted, Active: true}, {Unshipped: time.Minute, Error: noted}}},
 		Peers:    map[string]health.Peer{"id2": {Reach: "reachable", Error: noted}, "id3": {Reach: "unreachable"}, "id4": {Reach: "unknown"}},

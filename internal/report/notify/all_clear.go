@@ -55,7 +55,7 @@ func describeEnd(r *health.Report, key string, c Condition) string {
 		return "the swarm is set up to have only one manager"
 	case isAdvice && code != quorum.CodeDynamic: // that advice is about another matter
 		return "no action is required any more, although " + advice.Problem()
-	case clearForManager[code] != "" && !isManager(r, subject):
+	case clearForManager[code] != "" && !isManager(r, subject) && !isAboutWorker(r, code, subject):
 		return subject + " is no longer a manager"
 	}
 	text := clearForSwarm[code]

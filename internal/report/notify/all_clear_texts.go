@@ -91,6 +91,7 @@ var clearForSubject = map[string]string{
 	quorum.CodeOutside:       "each container outside the swarm on %s has a backup, is excluded, or is gone",
 	quorum.CodeDrillFailed:   "service %s no longer has a failed drill as its last result",
 	quorum.CodeServiceHeld:   "service %s is no longer held",
+	quorum.CodeServiceDown:   "service %s has a task again, or needs none",
 	quorum.CodeNoDataBackup:  "no requested data backup of service %s is reported as missing any more",
 	quorum.CodeDataStale:     "the data backup of service %s is no longer overdue",
 	quorum.CodeDataLabels:    "the backup settings of service %s need no more correction",

@@ -180,7 +180,7 @@ func ended(r *health.Report, key string) (gone, known bool) {
 		if code == quorum.CodeKeyOnWorker || code == quorum.CodeHostReplaced { // a worker never knows the state of the quorum
 			return false, true
 		}
-		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)
+		return false, decided && reportsItself(r, code, subject) && isEndKnown(r, code)
 	}
 	if strings.HasPrefix(key, bad) { // from an earlier version
 		return true, true
@@ -212,13 +212,22 @@ func isEndKnown(r *health.Report, code string) bool {
 	return true
 }
 
-// reportsItself reports whether a manager has supplied its own data, because a missing report does not
-// resolve a problem. A node that is no longer a manager has no problems.
-func reportsItself(r *health.Report, hostname string) bool {
+// reportsItself reports whether a node has supplied its own data, because a missing report does not
+// resolve a problem. A node that is no longer watched has no problems.
+func reportsItself(r *health.Report, code, hostname string) bool {
 	for _, m := range r.Quorum.Managers {
 		if hostname != "" && m.Hostname == hostname {
 			return m.Self || m.Local != nil
 		}
 	}
-	return true
+	return !isAboutWorker(r, code, hostname) || r.ConditionOf(hostname) != nil
+}
+
+// isAboutWorker reports whether a finding that managers can have too is about a worker that the swarm still has.
+func isAboutWorker(r *health.Report, code, hostname string) bool {
+	if r.Data == nil || (code != quorum.CodeDisk && code != quorum.CodeCause) {
+		return false
+	}
+	_, isWorker := r.Data.Workers[hostname]
+	return isWorker
 }

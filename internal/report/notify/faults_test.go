@@ -73,3 +73,22 @@ func TestOneAlarmAfterMonthsOff(t *testing.T) {
 		}
 	}
 }
+
+func TestAlarmAboutAWorkersDisk(t *testing.T) {
+	report := func(c *quorum.Condition) *health.Report {
+		r := withM2("reachable")
+		r.Data = &health.DataBackups{Workers: map[string]*quorum.Condition{"w1": c}}
+		if c != nil {
+			r.Data.Findings = quorum.FindLowDisk("w1", *c)
+		}
+		return r
+	}
+	const alarm = "critical: w1 has 0 B of disk left"
+	full := report(&quorum.Condition{DiskSize: 1e10})
+	if got := titlesOf(full, report(nil)); !slices.Equal(got, []string{alarm}) {
+		t.Errorf("a worker that no longer answers gives %q", got)
+	}
+	if got := titlesOf(full, report(&quorum.Condition{DiskSize: 1e10, DiskFree: 5e9})); !slices.Equal(got, []string{alarm, "resolved: the disk of w1 has free space again"}) {
+		t.Errorf("a worker with free space gives %q", got)
+	}
+}

@@ -106,6 +106,10 @@ func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
 	switch f.Code {
 	case quorum.CodeUnreachable:
 		return unreachableRemedy(d)
+	case quorum.CodeLocked:
+		return unlockRemedy(f.Subject, d)
+	case quorum.CodeDisk:
+		return "Free space on " + f.Subject + ", or enlarge its disk. If it is full, `swarmdr status` there lists the largest files"
 	case quorum.CodeStore:
 		return "Check that the store is online or mounted, and that this host has access. To test it, run `swarmdr store check`"
 	case quorum.CodeAgentDown:
@@ -117,6 +121,17 @@ func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
 		return "Start the agent on " + f.Subject + ", and check its firewall. If it is not set up yet, on " + f.Subject + " run `swarmdr setup`"
 	case quorum.CodeNoBackup, quorum.CodeBackup:
 		return "Run `swarmdr backup --mode hot`"
+	}
+	return ""
+}
+
+// unlockRemedy returns "" if several managers must be unlocked at once, as the runbook shows.
+func unlockRemedy(hostname string, d reach.Diagnosis) string {
+	if stopped := d.ToStartFirst(); len(stopped) > 0 {
+		return "An unlock would wait for a quorum, so start dockerd first. Run `swarmdr status` on " + words.List(reach.Names(stopped)) + ", which shows how"
+	}
+	if d.Quorum == reach.Here {
+		return "Run `swarmdr key unlock` on " + hostname
 	}
 	return ""
 }

@@ -157,7 +157,8 @@ func (s view) describe(e entry) []row {
 		}
 	}
 	for _, effect := range s.entries(effects) {
-		canWait := effect.Runbook == "backup-failing" || effect.Code == quorum.CodeUnreachable || e.Code == quorum.CodeNotSetUp
+		isHostUnusable := slices.Contains([]string{quorum.CodeNotSetUp, quorum.CodeCause, quorum.CodeDisk}, e.Code)
+		canWait := effect.Runbook == "backup-failing" || effect.Code == quorum.CodeUnreachable || isHostUnusable
 		isNeeded := !canWait && !strings.HasPrefix(e.remedy, effect.remedy)
 		text := effect.problem
 		if s.verbose || isNeeded {

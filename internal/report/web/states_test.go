@@ -28,7 +28,7 @@ func local(i int) *health.Local {
 	now := time.Now()
 	return &health.Local{
 		At: now, Version: "1.4.0", NodeID: id(i), Hostname: host(i), ClusterID: "c1", Engine: "28.5.2", State: "active", Autolock: true, KeyOpens: true,
-		Key: quorum.KeyOpens, Term: 12, Index: 48213, Commit: 48213, LogBytes: 3 << 20, DiskFree: 71e9, DiskSize: 200e9,
+		Key: quorum.KeyOpens, Term: 12, Index: 48213, Commit: 48213, LogBytes: 3 << 20, Condition: quorum.Condition{DiskFree: 71e9, DiskSize: 200e9},
 		Fsync: 4200 * time.Microsecond, FsyncMin: 900 * time.Microsecond, CertificateNotAfter: now.Add(61 * 24 * time.Hour), RootNotAfter: now.Add(19 * 365 * 24 * time.Hour),
 	}
 }

@@ -32,6 +32,14 @@ type Cause struct {
 	later bool
 }
 
+// NodeHealth is what a node of any role finds on its own host.
+type NodeHealth struct {
+	quorum.Condition
+	IsWorker bool `json:"is_worker,omitempty"`
+	// Causes are left out for a manager, because they depend on a check of the quorum.
+	Causes []Cause `json:"causes,omitempty"`
+}
+
 // Fix is an instruction, and the shell commands that carry it out on this host.
 type Fix struct {
 	Text     string   `json:"text"`
@@ -127,6 +135,9 @@ type WAL struct {
 
 // Disk is the file system of the swarm directory.
 type Disk struct {
+	// DataRoot is the directory that was checked. Error is set if its file system fails.
+	DataRoot, Error string
+
 	Size, Free int64
 	NoInodes   bool
 	// Largest are its largest files outside the swarm directory, if Evidence.DiskFull.
@@ -157,6 +168,7 @@ type rule struct {
 // a full disk comes before the files that it damages.
 func table() []rule {
 	return []rule{
+		{CodeDiskFailed, "engine-down", Evidence.diskFailed},
 		{"config-invalid", "engine-down", Evidence.configInvalid},
 		{"data-root-moved", "engine-down", Evidence.dataRootMoved},
 		{CodeEmptyRoot, "engine-down", Evidence.dataRootEmpty},
@@ -198,6 +210,9 @@ func quorumRules() []rule {
 // that is a finding of package quorum.
 func Diagnose(e Evidence) []Cause {
 	causes := e.apply(table())
+	if len(causes) > 0 && causes[0].Code == CodeDiskFailed { // any other evidence may be its effect
+		return causes[:1]
+	}
 	explained := slices.ContainsFunc(causes, func(c Cause) bool { return !c.harmless && !c.later })
 	other := e.apply(fallbacks())
 	switch {

@@ -42,6 +42,11 @@ func TestDiagnose(t *testing.T) {
 		{"serving", nil, func(e *Evidence) { e.State = Serving }, "", ""},
 		{"locked", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Locked }, "", ""},
 		{"stopped", nil, func(e *Evidence) { e.Autolock = true }, "engine-stopped", "start; swarmdr key unlock"},
+		{"stopped, and an unlock would hang", []quorum.Reach{down, down}, func(e *Evidence) { e.Autolock = true }, "engine-stopped quorum-lost", "start"},
+		{"stopped worker", nil, func(e *Evidence) { e.Dir, e.IsWorker = "", true }, "engine-stopped", "start"},
+		{"a failed disk hides its effects", nil, func(e *Evidence) {
+			e.Dir, e.LostDir, e.Disk.Error = "", e.Dir, "input/output error"
+		}, "disk-failed", ""},
 		{"stopped for a backup", nil, func(e *Evidence) { e.Planned = true }, "", ""},
 		{"no manager", nil, func(e *Evidence) { e.Dir, e.Config.Conflicts, e.Config.Boot = "", liveRestore, disabled }, "", ""},
 		{"worker that would not start again", nil, func(e *Evidence) {

@@ -9,8 +9,28 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// CodeEmptyRoot is critical even though the state of the quorum is unknown.
-const CodeEmptyRoot = "data-root-empty"
+// These causes are critical even if the state of the quorum is unknown.
+const (
+	CodeEmptyRoot  = "data-root-empty"
+	CodeDiskFailed = "disk-failed"
+)
+
+func (e Evidence) diskFailed() *Cause {
+	if e.Disk.Error == "" {
+		return nil
+	}
+	replace := Fix{Text: "If the disk is lost, run `" + plan + "` on a working manager, or on a new host if there is none."}
+	if e.State != Down { // a plan replaces no node that is still connected
+		replace = Fix{"If the disk is lost, stop dockerd here. Then run `" + plan + "` on a working manager, or on a new host if there is none.", e.Control.Stop}
+	}
+	return &Cause{
+		Text: fmt.Sprintf("The disk of %s fails: %s.", e.Disk.DataRoot, e.Disk.Error),
+		Fixes: []Fix{
+			{"Read the kernel's messages. If you can repair the disk or its file system, do that and reboot. Its data is newer than any backup.", []string{"dmesg | tail -n 30"}},
+			replace,
+		},
+	}
+}
 
 func (e Evidence) dataRootEmpty() *Cause {
 	if e.LostDir == "" {

@@ -8,14 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // start returns the commands that start dockerd and unlock the manager.
 func (e Evidence) start() []string { return e.thenUnlock(e.Control.Start...) }
 
 func (e Evidence) thenUnlock(start ...string) []string {
-	if e.Autolock && len(start) > 0 {
+	if e.Autolock && len(start) > 0 && e.mayFindQuorum() { // without one, the unlock would hang
 		return append(slices.Clone(start), "swarmdr key unlock")
 	}
 	return start
@@ -106,7 +108,7 @@ func (e Evidence) dataRootMoved() *Cause {
 
 func (e Evidence) engineError() *Cause {
 	hasFailed := e.lastError() != "" || e.State == Inactive || e.State == Failed
-	if !hasFailed || e.Dir == "" || e.running() || e.State == Locked {
+	if !hasFailed || !e.isSwarmNode() || e.running() || e.State == Locked {
 		return nil
 	}
 	c := &Cause{Text: "dockerd has failed, and swarmdr does not know the cause.", Evidence: e.quote("")}
@@ -128,13 +130,15 @@ func (e Evidence) engineError() *Cause {
 	if e.LogCommand != "" {
 		c.Fixes = append(c.Fixes, Fix{"If it fails again, read its log.", []string{e.LogCommand}})
 	}
-	c.Fixes = append(c.Fixes, Fix{"If the error is about the swarm's files, plan a recovery. The plan changes nothing.", []string{plan}})
+	if !e.IsWorker {
+		c.Fixes = append(c.Fixes, Fix{"If the error is about the swarm's files, plan a recovery. The plan changes nothing.", []string{plan}})
+	}
 	return c
 }
 
 // engineHung does not apply to a manager that is cut off, whose API is slow for that reason.
 func (e Evidence) engineHung() *Cause {
-	if e.State != Hung || e.Dir == "" || e.Planned || e.LostAddr.IsValid() || e.quorumLost() != nil {
+	if e.State != Hung || !e.isSwarmNode() || e.Planned || e.LostAddr.IsValid() || e.quorumLost() != nil {
 		return nil
 	}
 	return &Cause{Text: "dockerd does not answer. It is starting, overloaded or hung.", Evidence: e.logTail(), Fixes: []Fix{
@@ -143,7 +147,7 @@ func (e Evidence) engineHung() *Cause {
 }
 
 func (e Evidence) engineStopped() *Cause {
-	if e.State != Down || e.Dir == "" || e.Planned {
+	if e.State != Down || !e.isSwarmNode() || e.Planned {
 		return nil
 	}
 	c := &Cause{Text: "dockerd is not running.", Evidence: e.logTail(), Fixes: []Fix{{"Start dockerd.", e.start()}}}
@@ -157,6 +161,9 @@ func (e Evidence) engineStopped() *Cause {
 	}
 	if e.Verdict.Voters > 1 {
 		c.Fixes[0].Text = "Start dockerd, unless the swarm was recovered without this manager."
+	}
+	if all := e.Verdict.Diagnosis.ToStartFirst(); len(all) > 1 && e.Autolock {
+		c.Fixes[0].Text += " It must run on " + words.List(reach.Names(all)) + " before you unlock a manager. Then run `swarmdr status` again."
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 
@@ -20,6 +21,8 @@ func (e Evidence) DiskFull() bool {
 	return e.Disk.NoInodes || (e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical)
 }
 
+func (e Evidence) diskPath() string { return cmp.Or(e.Dir, e.Disk.DataRoot) }
+
 // containerLog matches a file of the json-file logging driver.
 var containerLog = regexp.MustCompile(`^[\w./-]*/containers/[0-9a-f]{64}/[0-9a-f]{64}-json\.log(\.\d+)?$`)
 
@@ -31,14 +34,17 @@ func (e Evidence) diskFull() *Cause {
 		}
 		return &Cause{
 			Text: "dockerd failed because a disk was full.", Fixes: []Fix{{"Restart dockerd.", e.restart()}},
-			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.Dir, units.Size(e.Disk.Free))),
+			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.diskPath(), units.Size(e.Disk.Free))),
 		}
 	}
-	free := fmt.Sprintf("%s of %s are free. A manager needs %s.", units.Size(e.Disk.Free), units.Size(e.Disk.Size), units.Size(quorum.DiskCritical))
+	free := fmt.Sprintf("%s of %s are free.", units.Size(e.Disk.Free), units.Size(e.Disk.Size))
+	if !e.IsWorker {
+		free += " A manager needs " + units.Size(quorum.DiskCritical) + "."
+	}
 	if e.Disk.NoInodes {
 		free = "It has no free inodes: look for a directory with very many small files."
 	}
-	c := &Cause{Text: "The disk of " + e.Dir + " is full.", Evidence: append(evidence, free), later: e.running()}
+	c := &Cause{Text: "The disk of " + e.diskPath() + " is full.", Evidence: append(evidence, free), later: e.running()}
 	var truncate []string
 	freed := e.Disk.Free
 	for _, f := range e.Disk.Largest {

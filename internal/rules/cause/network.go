@@ -87,10 +87,15 @@ func (e Evidence) others(want quorum.Reach) (n int) {
 	return n
 }
 
+// mayFindQuorum reports whether this manager and those that may be reachable are a majority.
+func (e Evidence) mayFindQuorum() bool {
+	return e.Verdict.Voters-e.others(quorum.Unreachable) >= e.Verdict.Majority
+}
+
 // quorumLost applies if there would be no majority even with this manager. While it is locked,
 // the others probably are too.
 func (e Evidence) quorumLost() *Cause {
-	if e.State == Serving || e.State == Locked || e.Verdict.Voters-e.others(quorum.Unreachable) >= e.Verdict.Majority {
+	if e.State == Serving || e.State == Locked || e.mayFindQuorum() {
 		return nil
 	}
 	c := &Cause{

@@ -8,6 +8,7 @@ func (v View) Diagnose(hasQuorum bool, store reach.Store) reach.Diagnosis {
 	for _, m := range v.Voters {
 		n := reach.Node{ID: m.ID, Name: m.name(), Addr: m.Addr, Role: reach.Voter, Link: links[m.Reach], Answer: m.answer()}
 		n.IsReplaced = m.Successor != ""
+		n.DiskFails = m.linkFacts() != nil && m.linkFacts().DiskError != ""
 		n.HasMoved = m.Facts != nil && m.Facts.Moved && !m.Facts.LacksNewAddress
 		if m.ID == v.Self && hasQuorum {
 			n.Answer = reach.HasLeader
@@ -29,10 +30,10 @@ func (m Voter) answer() reach.Answer {
 		return reach.Answered
 	case facts.Locked:
 		return reach.NeedsKey
-	case facts.NotStarted, facts.Stopped, facts.Held != nil:
+	case facts.Stopped, facts.Held != nil:
 		return reach.NotStarted
 	}
-	return reach.Answered
+	return facts.Dockerd.Answer()
 }
 
 // findBlocked reports the unreachable managers that run. It leaves time for one that has just been started.

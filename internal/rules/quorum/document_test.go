@@ -101,7 +101,7 @@ func codeSections() []codeSection {
 		{"Managers", []codeRow{
 			{CodeLocked, warning, "dockerd is waiting for the unlock key."},
 			{CodeHeld, warning, "The agent keeps dockerd stopped for a recovery on another manager."},
-			{CodeDisk, graded, f("Less than %s of disk space is left. Critical below %s.", units.DescribeSize(DiskWarn), units.DescribeSize(DiskCritical))},
+			{CodeDisk, graded, f("Less than %s of disk space is left for Docker on a manager or a worker. Critical below %s.", units.DescribeSize(DiskWarn), units.DescribeSize(DiskCritical))},
 			{CodeFsync, advice + ", " + graded, f("The fastest fsync takes %s or more, or the slowest %s or more. A warning once the agent has seen that for %s. Critical if the fastest takes %[2]s or more.", units.Latency(FsyncWarn), units.Age(FsyncCritical), units.DescribeAge(fsyncSpan))},
 			{CodeClock, graded, f("A manager's clock is off by %s or more. Critical from %s.", age(SkewWarn), age(SkewCritical))},
 			{CodeLag, graded, f("A manager's raft log is %d or more entries behind. Critical from %d.", LagWarn, LagCritical)},
@@ -158,7 +158,7 @@ func codeSections() []codeSection {
 			{CodeReplaced, mild, "The autopilot replaced a manager. A warning if that host has returned and cannot rejoin."},
 		}},
 		{"Outside `swarmdr quorum`", []codeRow{
-			{CodeCause, warning, "A manager's dockerd does not work, or would not after a restart. The text has the cause."},
+			{CodeCause, warning, "A manager's dockerd does not work, a node's would not after a restart, or Docker's disk fails. The text has the cause."},
 			{CodeHostReplaced, critical, "This host was replaced, or its node was removed, so its agent does no work. The managers warn of such a host if it has no notification URLs."},
 			{CodeUnfinished, warning, "A recovery or its rollback has stopped before its end, and is not running now."},
 			{CodeKeyOnWorker, warning, "A demoted manager still has the unlock key. Its own agent reports that, unless it has the autopilot configured, as a spare does."},
@@ -169,6 +169,7 @@ func codeSections() []codeSection {
 			{CodeDrillFailed, warning, "The last drill failed."},
 			{CodeKitRecipients, warning, "The kit decrypts for none of a manager's recipients."},
 			{CodeSigner, warning, "A manager's own signer is not in its `trusted_signers`, and no kit trusts it."},
+			{CodeServiceDown, warning, "A service with backed-up data has no task that runs or starts. The text has the cause, if one is known."},
 			{CodeServiceHeld, warning, "A service is held, or an update has ended its hold too early."},
 			{CodeUnprotected, mild, "A service has data that is neither backed up nor excluded. Advice for a remote volume, and otherwise a warning."},
 			{CodeNoImageBackup, warning, "An image has no backup, and no outside registry is known to have it."},

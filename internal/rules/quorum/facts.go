@@ -1,12 +1,15 @@
 package quorum
 
-import "time"
+import (
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
+)
 
 // Facts are what a manager reports about itself. Zero values mean unknown.
 type Facts struct {
 	Locked bool // dockerd is waiting for the unlock key
-	// NotStarted means that dockerd does not run, or has not started the manager.
-	NotStarted bool
+	Condition
 	// Stopped is true while swarmdr restarts dockerd for a backup.
 	Stopped   bool
 	Shipping  *Shipping
@@ -23,10 +26,9 @@ type Facts struct {
 	// ReplacedCluster is the swarm that it is expected to be in, if it is in another one.
 	ReplacedCluster string
 	// Failing lists the manager's failing schedules, unless it is the observer.
-	Failing            []Failing
-	UnitDisabled       bool
-	Index              uint64 // of the last log entry
-	DiskFree, DiskSize int64  // bytes of the file system of the log
+	Failing      []Failing
+	UnitDisabled bool
+	Index        uint64 // of the last log entry
 	// The fastest and slowest of several synced writes beside the log.
 	FsyncMin, FsyncMax time.Duration
 	// FsyncSlowFor is how long every check has found the disk slow.
@@ -51,6 +53,22 @@ type Facts struct {
 	Undelivered []string
 	// PageError is why its agent serves no status page.
 	PageError string
+}
+
+// Condition is what a node of any role reports about its dockerd and its disk. Zero values mean unknown.
+type Condition struct {
+	Dockerd reach.Dockerd `json:"dockerd,omitempty"`
+	// DataRoot is Docker's data root. DiskFree and DiskSize are bytes of its file system.
+	DataRoot string `json:"data_root,omitempty"`
+	DiskFree int64  `json:"disk_free"`
+	DiskSize int64  `json:"disk_size"`
+	// DiskError is set if that file system returns I/O errors, or has become read-only.
+	DiskError string `json:"disk_error,omitempty"`
+}
+
+// CannotWrite reports whether the disk has failed, or is as good as full.
+func (c Condition) CannotWrite() bool {
+	return c.DiskError != "" || (c.DiskSize > 0 && c.DiskFree < DiskCritical)
 }
 
 // Hold records that dockerd is kept stopped for the recovery of another manager. It must have the

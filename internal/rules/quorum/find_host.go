@@ -50,10 +50,21 @@ func (v View) findHold(f *Findings, name string, h *Hold) {
 		name, v.nameOf(h.From), units.Time(h.Since), h.Token, name)
 }
 
-func findDisk(f *Findings, name string, h Facts) {
-	if h.DiskSize > 0 && h.DiskFree < DiskWarn {
-		f.Add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, units.Size(h.DiskFree))
+// FindLowDisk returns the finding about a manager or a worker that has little disk space left, if there is one.
+func FindLowDisk(name string, c Condition) (f Findings) {
+	if c.DiskSize == 0 || c.DiskFree >= DiskWarn {
+		return nil
 	}
+	place := ""
+	if c.DataRoot != "" { // an agent of an earlier release does not report it
+		place = " for " + c.DataRoot
+	}
+	f.Add(severity(c.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left%s", name, units.Size(c.DiskFree), place)
+	return f
+}
+
+func findDisk(f *Findings, name string, h Facts) {
+	*f = append(*f, FindLowDisk(name, h.Condition)...)
 	switch {
 	case h.FsyncMin >= FsyncWarn:
 		f.Add(h.fsyncStatus(), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))

@@ -113,6 +113,7 @@ const (
 	CodeKitRecipients = "kit-recipients"
 	CodeSigner        = "signer-unlisted"
 	CodeServiceHeld   = "service-held"
+	CodeServiceDown   = "service-down"
 	CodeDataNode      = "data-node-unreachable"
 	CodeRestic        = "restic-unusable"
 	CodeDataFailed    = "data-backup-failed"

@@ -65,7 +65,7 @@ func (f Finding) layer() int {
 		among(CodeCause, CodeUnfinished, CodeHeld),
 		among(CodeUnreachable) || f.isAbsentStaleNode(),
 		f.IsWorkerDown(),
-		among(CodeServiceHeld, CodeDataSuspect),
+		among(CodeServiceHeld, CodeDataSuspect, CodeServiceDown),
 		among(CodeStore),
 		among(CodeOneWay, CodeCut, CodePort),
 		among(CodeNotSetUp, CodeAgentDown, CodeAgent),

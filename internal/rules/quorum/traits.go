@@ -90,6 +90,7 @@ var traits = map[string]Traits{
 	CodeKitRecipients:   {Runbook: "backup-failing", RisksRecovery: true},
 	CodeSigner:          {Runbook: "backup-failing", RisksRecovery: true},
 	CodeServiceHeld:     {Runbook: "service-held", IsCause: true, IsAboutData: true},
+	CodeServiceDown:     {IsAboutData: true},
 	CodeDataNode:        {Runbook: "backup-failing", IsCause: true, IsAboutData: true},
 	CodeRestic:          {Runbook: "backup-failing", IsCause: true, IsAboutData: true},
 	CodeDataFailed:      {Runbook: "backup-failing", IsCause: true, RisksRecovery: true, IsAboutData: true},

@@ -23,11 +23,15 @@ func (d Diagnosis) DefaultFor(n Node) Default {
 	switch {
 	case n.State() == Replaced && !isNewHost:
 		return NotAsked
+	case n.State() == DiskFailed && n.Role == Voter && d.Quorum != Here: // it cannot rejoin, but a repair may still save its data
+		return NoDefault
+	case n.State() == DiskFailed:
+		return Keep
 	case n.changesRole() && n.Link == LinkDown: // without an agent, only a login shows whether it runs
 		return OwnHost
 	case n.NewAddr != "":
 		return OwnHost
-	case d.Quorum == Here && n.State() == Silent: // nothing forces a decision while the swarm works
+	case d.Quorum == Here && (n.State() == Silent || n.IsAbsent()): // nothing forces a decision while the swarm works
 		return Keep
 	case d.Quorum == Here:
 		return NotAsked

@@ -19,7 +19,8 @@ func Names(nodes []Node) (names []string) {
 // Absent returns the other nodes that run, but do not take part in the swarm. Without a quorum, that is normal for a worker.
 func (d Diagnosis) Absent() []Node {
 	return slices.DeleteFunc(slices.Clone(d.Others), func(n Node) bool {
-		return !n.IsAbsent() || (n.Role == Worker && d.Quorum != Here)
+		lacksOnlyQuorum := n.Role == Worker && d.Quorum != Here && !n.DiskFails
+		return !n.IsAbsent() || lacksOnlyQuorum
 	})
 }
 
@@ -29,7 +30,7 @@ func Explain(absent ...Node) (problem, remedy string) {
 	for len(absent) > 0 {
 		first := absent[0]
 		differs := func(n Node) bool {
-			return n.State() != first.State() || n.Role != first.Role || n.port() != first.port()
+			return n.State() != first.State() || n.Role != first.Role || n.Link != first.Link || n.port() != first.port()
 		}
 		problem, remedy := first.explain(Names(slices.DeleteFunc(slices.Clone(absent), differs)))
 		problems = append(problems, problem)
@@ -46,8 +47,14 @@ func (n Node) explain(names []string) (problem, remedy string) {
 	runs := hosts + choose(" runs", " run")
 	const reconnects = "The nodes then reconnect by themselves, and keep their data"
 	const plan = "Run `swarmdr recover plan` on a manager"
+	look := "Run `swarmdr status` on " + hosts
 
 	switch state := n.State(); {
+	case state == DiskFailed && n.Link == LinkUp:
+		return runs + ", but Docker's disk fails there",
+			look + ", which shows the error. To replace a node, first stop its dockerd or switch it off, and then run `swarmdr recover plan` on a manager"
+	case state == DiskFailed:
+		return runs + ", but Docker's disk fails there", look + ", which shows the error. If the disk is lost, run `swarmdr recover plan` on a manager"
 	case state == Moved:
 		return runs + choose(" at a new address", " at new addresses"), plan
 	case state == Stuck && n.Role == Promoted:
@@ -57,10 +64,13 @@ func (n Node) explain(names []string) (problem, remedy string) {
 	case state == Locked:
 		return runs + ", but dockerd is locked there", "Run `swarmdr key unlock` on " + hosts
 	case state == Stopped:
-		return runs + ", but dockerd does not work there", "Run `swarmdr status` on " + hosts + ", which shows the cause"
+		return runs + ", but dockerd is stopped or has failed there", look + ", which shows the cause and how to start dockerd"
+	case state == Unexplained:
+		return runs + ", but " + choose("takes", "take") + " no part in the swarm",
+			look + ", which shows whether dockerd works there. If it does, check the firewalls and the network between the nodes"
 	case n.Role == Worker:
 		return runs + ", but dockerd there has no connection to port " + n.port() + " of the managers",
-			"Start dockerd on " + hosts + " if it is stopped, or else repair the network. " + reconnects
+			"Open that port in the firewalls, or else repair the network. " + reconnects
 	}
 	return runs + ", but the connection to " + choose("its", "their") + " port " + n.port() + " fails",
 		"Open port " + n.port() + " between the managers, in both directions. " + reconnects

@@ -81,7 +81,7 @@ func (d Diagnosis) findQuorum(store Store) Quorum {
 		switch n.State() {
 		case Connected, Unchecked: // their leader would reach this manager too
 			return !isConnected && n.Answer != HasNoLeader
-		case Silent:
+		case Silent, Unexplained:
 			return true
 		case Blocked:
 			return n.Answer != HasNoLeader
@@ -123,7 +123,7 @@ func (d Diagnosis) nextStep(store Store) (Step, Node) {
 
 func (d Diagnosis) stepWithQuorum() Step {
 	switch {
-	case slices.ContainsFunc(d.Others, In(Silent, Stuck, Replaced, Moved)):
+	case slices.ContainsFunc(d.Others, In(Silent, Stuck, Replaced, Moved, DiskFailed)):
 		return PlanHere
 	case slices.ContainsFunc(d.Others, Node.IsAbsent):
 		return Repair
@@ -147,7 +147,20 @@ func (d Diagnosis) workingManager() (Node, bool) {
 
 // canReturn reports whether the managers that run at their addresses are a majority.
 func (d Diagnosis) canReturn(hasVote bool) bool {
-	return d.isMajority(d.countVotes(hasVote, Connected, Stopped, Locked, Blocked))
+	return d.isMajority(d.countVotes(hasVote, Connected, Stopped, Locked, Blocked, Unexplained))
+}
+
+// ToStartFirst returns the managers whose dockerd is down, including this one, if an unlock would wait for them.
+func (d Diagnosis) ToStartFirst() []Node {
+	stopped := d.Voters(In(Stopped))
+	isStopped := d.Self.State() == Stopped
+	if isStopped {
+		stopped = append(stopped, d.Self)
+	}
+	if d.isMajority(d.countVotes(d.Self.Role == Voter && !isStopped, Connected, Locked)) {
+		return nil
+	}
+	return stopped
 }
 
 // countVotes counts the other voters in these states, and this manager if it has a vote.

@@ -3,12 +3,13 @@ package reach
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
 // allVoters returns a voter for each combination of its facts, apart from its log.
 func allVoters(id string) []Node {
-	all := []Node{{ID: id, Name: id, Role: Voter, Link: LinkDown, IsReplaced: true}}
+	all := []Node{{ID: id, Name: id, Role: Voter, Link: LinkDown, IsReplaced: true}, {ID: id, Name: id, Role: Voter, Link: LinkDown, Answer: Answered, DiskFails: true}}
 	for link := LinkUnknown; link <= LinkDown; link++ {
 		for answer := NoAnswer; answer <= HasLeader; answer++ {
 			for _, hasMoved := range []bool{false, true} {
@@ -22,7 +23,7 @@ func allVoters(id string) []Node {
 func allWorkers() (all []Node) {
 	for _, role := range []Role{Worker, Promoted, Demoted} {
 		for link := LinkUnknown; link <= LinkDown; link++ {
-			for _, answer := range []Answer{NoAnswer, Answered} { // the agent of a worker reports no more
+			for _, answer := range []Answer{NoAnswer, Answered} { // no default depends on the dockerd of a worker
 				all = append(all, Node{ID: "w1", Name: "w1", Role: role, Link: link, Answer: answer})
 			}
 		}
@@ -179,7 +180,8 @@ func TestDiagnose(t *testing.T) {
 		leads    = Node{Link: LinkUp, Answer: HasLeader}
 		up       = Node{Link: LinkUp, Answer: Answered}
 		silent   = Node{Link: LinkDown}
-		blocked  = Node{Link: LinkDown, Answer: Answered}
+		blocked  = Node{Link: LinkDown, Answer: Started}
+		deadDisk = Node{Link: LinkDown, Answer: NotStarted, DiskFails: true}
 		locked   = Node{Link: LinkDown, Answer: NeedsKey}
 		moved    = Node{Link: LinkUp, Answer: Answered, HasMoved: true, Log: Log{2, 10}}
 		older    = Node{Link: LinkUp, Answer: HasNoLeader, Log: Log{2, 9}}
@@ -196,7 +198,9 @@ func TestDiagnose(t *testing.T) {
 		defaults []Default
 	}{
 		"healthy":               {[]Node{leads, up, up}, Store{}, Here, Nothing, "", []Default{NotAsked, NotAsked}},
-		"one closed port":       {[]Node{leads, up, blocked}, Store{}, Here, Repair, "", []Default{NotAsked, NotAsked}},
+		"one closed port":       {[]Node{leads, up, blocked}, Store{}, Here, Repair, "", []Default{NotAsked, Keep}},
+		"one dead disk":         {[]Node{leads, up, deadDisk}, Store{}, Here, PlanHere, "", []Default{NotAsked, Keep}},
+		"two dead disks":        {[]Node{up, deadDisk, deadDisk}, Store{}, NotElsewhere, PlanHere, "", []Default{NoDefault, NoDefault}},
 		"one silent":            {[]Node{leads, up, silent}, Store{}, Here, PlanHere, "", []Default{NotAsked, Keep}},
 		"behind the firewall":   {[]Node{up, follower, follower}, Store{}, Elsewhere, Repair, "", []Default{OwnHost, OwnHost}},
 		"two silent":            {[]Node{up, silent, silent}, Store{}, MayBeElsewhere, PlanHere, "", []Default{GiveUp, GiveUp}},
@@ -230,11 +234,50 @@ func TestDiagnose(t *testing.T) {
 
 func TestExplainNamesThePort(t *testing.T) {
 	blocked := func(name, addr string) Node {
-		return Node{Name: name, Addr: addr, Role: Voter, Link: LinkDown, Answer: Answered}
+		return Node{Name: name, Addr: addr, Role: Voter, Link: LinkDown, Answer: Started}
 	}
 	problem, _ := Explain(blocked("m2", "10.0.0.2:2377"), blocked("m4", "10.0.0.4:3000"), blocked("m1", "10.0.0.1:2377"))
 	const want = "m1 and m2 run, but the connection to their port 2377/tcp fails. m4 runs, but the connection to its port 3000/tcp fails"
 	if problem != want {
 		t.Errorf("got %q", problem)
+	}
+}
+
+func TestOnlyARunningDockerdHasAClosedPort(t *testing.T) {
+	for _, role := range []Role{Voter, Worker} {
+		for _, s := range []Sighting{{}, {Dockerd: DockerdDown}, {Dockerd: DockerdUp}, {Dockerd: DockerdUp, DiskFails: true}} {
+			s.IP = "10.0.0.2"
+			n := Node{ID: "n", Name: "n", Addr: s.IP, Role: role, Link: LinkDown}.With(s)
+			problem, remedy := Explain(n)
+			isBlocked := s.Dockerd == DockerdUp && !s.DiskFails
+			for _, claim := range []string{"port 2377", "keep their data"} {
+				if strings.Contains(problem+remedy, claim) != isBlocked {
+					t.Errorf("%+v is explained as %q and %q", s, problem, remedy)
+				}
+			}
+
+			d := Diagnose(Facts{Self: "m1", Nodes: []Node{{ID: "m1", Role: Voter, Link: LinkUp, Answer: HasLeader}, n}})
+			if got := d.DefaultFor(n); got != Keep {
+				t.Errorf("the default for %+v is %d, but the dialogue must offer a new host, and Enter must keep the node", s, got)
+			}
+		}
+	}
+}
+
+func TestToStartFirst(t *testing.T) {
+	for want, answers := range map[string][]Answer{
+		"m1 m2 m3": {NotStarted, NotStarted, NotStarted},
+		"m2 m3":    {NeedsKey, NotStarted, NotStarted},
+		"m1 m3":    {NotStarted, NeedsKey, NotStarted},
+		"":         {NeedsKey, NeedsKey, NotStarted},
+	} {
+		f := Facts{Self: "m1"}
+		for i, answer := range answers {
+			id := fmt.Sprint("m", i+1)
+			f.Nodes = append(f.Nodes, Node{ID: id, Name: id, Role: Voter, Link: LinkDown, Answer: answer})
+		}
+		if got := strings.Join(Names(Diagnose(f).ToStartFirst()), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -32,7 +32,48 @@ type Node struct {
 	NewAddr string
 	// IsReplaced means that its host has joined again as another node.
 	IsReplaced bool
-	Log        Log
+	// DiskFails means that its agent has found an I/O error or a read-only file system in Docker's data root.
+	DiskFails bool
+	Log       Log
+}
+
+// Dockerd is what a host has just found out about its own dockerd. It is empty if dockerd has not answered in time,
+// and in the reports of release 8909fc07 and earlier.
+type Dockerd string
+
+// The states of dockerd.
+const (
+	DockerdUp Dockerd = "up"
+	// DockerdDown means that dockerd, or its part in the swarm, does not run.
+	DockerdDown Dockerd = "down"
+)
+
+// Answer returns the answer of a host that has reported this state.
+func (d Dockerd) Answer() Answer {
+	switch d {
+	case DockerdUp:
+		return Started
+	case DockerdDown:
+		return NotStarted
+	}
+	return Answered
+}
+
+// Sighting is what the agent of a node has shown to a recovery. IP is where it has proved its identity.
+type Sighting struct {
+	IP        string
+	Dockerd   Dockerd
+	DiskFails bool
+}
+
+// With adds a sighting, which may be zero.
+func (n Node) With(s Sighting) Node {
+	n = n.SeenAt(s.IP)
+	n.DiskFails = s.DiskFails
+	if n.Answer == Answered {
+		n.Answer = s.Dockerd.Answer()
+	}
+	return n
 }
 
 // SeenAt adds that the agent of a node has proved its identity at an IP address, which may be empty.
@@ -91,6 +132,8 @@ const (
 	// NotStarted means that dockerd, or its part in the swarm, does not run.
 	NotStarted
 	NeedsKey
+	// Started means that dockerd runs. So do the answers below, which also say whether it has a leader.
+	Started
 	HasNoLeader
 	HasLeader
 )
@@ -115,7 +158,7 @@ type Store struct {
 // State is what is known to be wrong with a node.
 type State int
 
-// The states. Only a Silent node may be lost.
+// The states. Only a Silent node may be lost, and only one whose disk fails is known to need its backups.
 const (
 	Unchecked State = iota
 	Connected
@@ -126,8 +169,12 @@ const (
 	Stuck
 	Stopped
 	Locked
-	// Blocked has no connection on the managers' port.
+	// Blocked has a running dockerd, and no connection on the managers' port.
 	Blocked
+	// Unexplained has no such connection either, and nothing is known about its dockerd.
+	Unexplained
+	// DiskFailed may still have its connection.
+	DiskFailed
 )
 
 // State depends on this node alone.
@@ -135,6 +182,8 @@ func (n Node) State() State {
 	switch {
 	case n.IsReplaced:
 		return Replaced
+	case n.DiskFails:
+		return DiskFailed
 	case n.HasMoved:
 		return Moved
 	case n.Link == LinkUp:
@@ -149,6 +198,8 @@ func (n Node) State() State {
 		return Stopped
 	case n.Answer == NeedsKey:
 		return Locked
+	case n.Answer == Answered:
+		return Unexplained
 	}
 	return Blocked
 }
@@ -163,7 +214,7 @@ func (n Node) Runs() bool {
 	}
 }
 
-// IsAbsent reports whether the node runs, but does not take part in the swarm.
+// IsAbsent reports whether the node runs, but does not take part in the swarm, or cannot go on doing so.
 func (n Node) IsAbsent() bool { return n.Runs() && n.State() != Connected }
 
 func (n Node) changesRole() bool { return n.Role == Promoted || n.Role == Demoted }

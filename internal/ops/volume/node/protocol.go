@@ -32,6 +32,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -49,6 +50,8 @@ const (
 	// Check changes nothing. It verifies that restic works, and reports which mounts have data. It also describes the
 	// containers and the images, as Survey does.
 	Check Op = "check"
+	// Diagnose changes nothing, and needs neither restic nor dockerd. It reports the condition of dockerd and its disk.
+	Diagnose Op = "diagnose"
 	// Survey changes nothing, and needs no restic. It reports which of the mounts exist, and what the
 	// containers of the services really have mounted.
 	Survey Op = "survey"
@@ -191,6 +194,8 @@ type Result struct {
 	// Version and Obstacles are the result of Inspect.
 	Version   string    `json:"version,omitempty"`
 	Obstacles []Failure `json:"obstacles,omitempty"`
+	// Health is the result of Diagnose.
+	Health *cause.NodeHealth `json:"health,omitempty"`
 	// Outcomes are in the order of Request.Dial.
 	Outcomes []probe.Outcome `json:"outcomes,omitempty"`
 	// These are the result of Survey.

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -93,6 +94,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 	restores := &restorer{worker: w}
 	upkeep := &maintainer{worker: w}
 	switch w.Op {
+	case Diagnose:
+		w.result.Health, err = health.InspectNode(ctx, w.Host)
+		return err
 	case Survey:
 		return w.survey(ctx)
 	case Grant:

@@ -1,0 +1,86 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+)
+
+// pingTimeout fits into a check after statusTimeout.
+const pingTimeout = 300 * time.Millisecond
+
+// judgeDockerd takes the result of a request for the status. ping may be nil.
+func judgeDockerd(ctx context.Context, st engine.Status, err error, ping func(context.Context) error) reach.Dockerd {
+	if err == nil {
+		return dockerdIn(st.State)
+	}
+	if errors.Is(err, engine.ErrUnavailable) {
+		return reach.DockerdDown
+	}
+
+	// The status times out both without a leader and if dockerd hangs.
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	if ping != nil && ping(ctx) == nil {
+		return reach.DockerdUp
+	}
+	return ""
+}
+
+func dockerdIn(state engine.NodeState) reach.Dockerd {
+	switch state {
+	case engine.StateInactive, engine.StateError:
+		return reach.DockerdDown
+	case engine.StateActive, engine.StatePending, engine.StateLocked:
+		return reach.DockerdUp
+	}
+	return ""
+}
+
+// readDisk describes the disk of a swarm directory, which may be unknown or missing.
+func readDisk(dir string) quorum.Condition {
+	if dir == "" {
+		return quorum.Condition{}
+	}
+	root := filepath.Dir(dir)
+	if err := findDiskFault(root); err != nil {
+		return quorum.Condition{DataRoot: root, DiskError: err.Error()}
+	}
+	disk := statDisk(dir)
+	return quorum.Condition{DataRoot: root, DiskFree: disk.Free, DiskSize: disk.Size}
+}
+
+// findDiskFault creates a file without a name or contents, because the kernel answers most reads from its cache. It ignores
+// the errors that say nothing about the disk, such as a lack of permission.
+func findDiskFault(dir string) error {
+	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
+	switch {
+	case err == nil:
+		_ = unix.Close(fd)
+	case errors.Is(err, unix.EIO), errors.Is(err, unix.EUCLEAN):
+		return err
+	case errors.Is(err, unix.EROFS) && !isReadOnlyView(dir):
+		return err
+	}
+	return nil
+}
+
+// isReadOnlyView reports whether this process sees a writable file system through a read-only mount, as in a sandbox.
+func isReadOnlyView(dir string) bool {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil || st.Flags&unix.ST_RDONLY == 0 {
+		return false
+	}
+	dir, _ = filepath.Abs(dir)
+	return !slices.Contains(strings.Split(mounts.Read().Of(dir).Options, ","), "ro")
+}

@@ -1,0 +1,61 @@
+package health_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
+)
+
+func TestInspectDockerd(t *testing.T) {
+	dir := fixture.Copy(t, fixture.Plain).Dir
+	for name, c := range map[string]struct {
+		state           engine.NodeState
+		status, pingErr error
+		want            reach.Dockerd
+	}{
+		"active":     {state: engine.StateActive, want: reach.DockerdUp},
+		"failed":     {state: engine.StateError, want: reach.DockerdDown},
+		"stopped":    {status: engine.ErrUnavailable, want: reach.DockerdDown},
+		"leaderless": {status: context.DeadlineExceeded, want: reach.DockerdUp},
+		"hung":       {status: context.DeadlineExceeded, pingErr: context.DeadlineExceeded},
+	} {
+		local := inspect(t, health.NewInspector(health.LocalOptions{
+			Dir:    dir,
+			Status: func(context.Context) (engine.Status, error) { return engine.Status{State: c.state}, c.status },
+			Ping:   func(context.Context) error { return c.pingErr },
+		}))
+		if local.Dockerd != c.want || local.DiskError != "" {
+			t.Errorf("%s: got %+v, want %q", name, local.Condition, c.want)
+		}
+	}
+}
+
+// The reply in the agent's last report may be older than the failure.
+func TestStateOfAnUnreachableManager(t *testing.T) {
+	up := quorum.Condition{Dockerd: reach.DockerdUp}
+	for name, c := range map[string]struct {
+		reachThen string
+		reply     health.Local
+		want      reach.State
+	}{
+		"switched off since":     {"reachable", health.Local{Condition: up}, reach.Silent},
+		"firewall":               {"unreachable", health.Local{Condition: up}, reach.Blocked},
+		"stopped":                {"unreachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}, reach.Stopped},
+		"earlier agent":          {"unreachable", health.Local{StateError: "any text"}, reach.Unexplained},
+		"earlier agent, working": {"unreachable", health.Local{State: "active"}, reach.Blocked},
+	} {
+		voters := []quorum.Voter{{ID: "n1", Addr: manager(t, "n1"), Leader: true}, {ID: "n2", Addr: "127.0.0.1:1"}}
+		result := check(t, health.Options{
+			Engine:   api{view: quorum.View{Voters: voters, LeaderKnown: true}},
+			Reported: []health.Member{{NodeID: "n2", Reach: c.reachThen, Local: &c.reply}},
+		})
+		if got := (&health.Report{Quorum: result.Quorum}).Diagnose().Node("n2").State(); got != c.want {
+			t.Errorf("%s: the state is %d, want %d", name, got, c.want)
+		}
+	}
+}
