@@ -47,7 +47,7 @@ func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, 
 		return r, err // the evidence is on another host
 	}
 	e, ok := c.evidence(ctx, r)
-	if !ok {
+	if !ok || e.IsWorker { // the managers report a worker's causes, from InspectNode
 		return r, err
 	}
 	causes := cause.Diagnose(e)
