@@ -552,3 +552,23 @@ tests:
         eval_time: 65m
         exp_samples:
           - {labels: '{alertname="SwarmdrDataNotBackedUp", subject="db"}', value: 1}
+
+  - name: a service is down, and the disks of a worker and a manager are nearly full
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_build_info{job="swarmdr", instance="m1"}'
+        values: 1x40
+      - series: 'swarmdr_manager_info{job="swarmdr", instance="m1", node_id="1", hostname="m1"}'
+        values: 1x40
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="disk-low", severity="warning", subject="m1"}'
+        values: 1x40
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="disk-low", severity="warning", subject="w1"}'
+        values: 1x40
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="service-down", severity="warning", subject="db"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: count by (subject) (ALERTS{alertstate="firing", alertname="SwarmdrFinding"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{subject="w1"}', value: 1}
+          - {labels: '{subject="db"}', value: 1}

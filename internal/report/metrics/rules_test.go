@@ -135,7 +135,7 @@ func TestEveryFindingAlerts(t *testing.T) {
 	otherwise := []string{
 		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader, // status
 		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeUnchecked, quorum.CodeEven,
-		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeDisk, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
+		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
 		quorum.CodeAgent, quorum.CodeNotSetUp, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
 		quorum.CodeSchedule,
 		quorum.CodeSingle, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeDynamic, quorum.CodeWork, // advice
