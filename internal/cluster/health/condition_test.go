@@ -3,6 +3,7 @@ package health_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
@@ -45,6 +46,7 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 	}{
 		"switched off since":     {"reachable", health.Local{Condition: up}, reach.Silent},
 		"firewall":               {"unreachable", health.Local{Condition: up}, reach.Blocked},
+		"just started":           {"unreachable", health.Local{Condition: up, UpSince: time.Now()}, reach.Unexplained},
 		"stopped":                {"unreachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}, reach.Stopped},
 		"earlier agent":          {"unreachable", health.Local{StateError: "any text"}, reach.Unexplained},
 		"earlier agent, working": {"unreachable", health.Local{State: "active"}, reach.Blocked},

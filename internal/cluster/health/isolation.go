@@ -26,7 +26,7 @@ func (q Quorum) Reach() replacement.Reach {
 
 // Diagnose tells the managers that run from those that may be lost.
 func (r *Report) Diagnose() reach.Diagnosis {
-	var view quorum.View
+	view := quorum.View{At: r.Quorum.At}
 	for _, m := range r.Quorum.Managers {
 		v := m.voter()
 		v.CallsFrom = r.Local.Callers[m.NodeID]

@@ -6,7 +6,7 @@ import "github.com/swarmdr/swarmdr/internal/rules/reach"
 func (v View) Diagnose(hasQuorum bool, store reach.Store) reach.Diagnosis {
 	facts := reach.Facts{Self: v.Self, Store: store}
 	for _, m := range v.Voters {
-		n := reach.Node{ID: m.ID, Name: m.name(), Addr: m.Addr, Role: reach.Voter, Link: links[m.Reach], Answer: m.answer()}
+		n := reach.Node{ID: m.ID, Name: m.name(), Addr: m.Addr, Role: reach.Voter, Link: links[m.Reach], Answer: v.answerOf(m)}
 		n.IsReplaced = m.Successor != ""
 		n.DiskFails = m.linkFacts() != nil && m.linkFacts().DiskError != ""
 		n.HasMoved = m.Facts != nil && m.Facts.Moved && !m.Facts.LacksNewAddress
@@ -20,7 +20,7 @@ func (v View) Diagnose(hasQuorum bool, store reach.Store) reach.Diagnosis {
 
 var links = map[Reach]reach.Link{Unknown: reach.LinkUnknown, Reachable: reach.LinkUp, Unreachable: reach.LinkDown}
 
-func (m Voter) answer() reach.Answer {
+func (v View) answerOf(m Voter) reach.Answer {
 	facts := m.linkFacts()
 	hasCertificateOnPort := !m.NotAfter.IsZero()
 	switch {
@@ -32,20 +32,19 @@ func (m Voter) answer() reach.Answer {
 		return reach.NeedsKey
 	case facts.Stopped, facts.Held != nil:
 		return reach.NotStarted
+	case facts.Dockerd == reach.DockerdUp && v.changedWithin(sessionTimeout, facts.UpSince): // the leader may not have noticed it yet
+		return reach.Answered
 	}
 	return facts.Dockerd.Answer()
 }
 
-// findBlocked reports the unreachable managers that run. It leaves time for one that has just been started.
+// findBlocked reports the unreachable managers whose dockerd runs.
 func (d Verdict) findBlocked(f *Findings) {
 	if !d.HasQuorum { // the cause of the outage names them
 		return
 	}
 	for _, n := range d.Diagnosis.Voters(reach.In(reach.Blocked)) {
-		m, _ := d.View.voter(n.ID)
-		facts := m.linkFacts()
-		isStarting := facts != nil && d.View.changedWithin(sessionTimeout, facts.UpSince)
-		if isStarting || d.View.restarting(m) {
+		if m, _ := d.View.voter(n.ID); d.View.restarting(m) {
 			continue
 		}
 		problem, remedy := reach.Explain(n)

@@ -223,6 +223,9 @@ func (m *Model) givenUp(s *service, homes []string) Cause {
 	if len(s.slots) > 0 || len(s.tasks) == 0 || m.read.Sub(s.tasks[0].Changed) <= longDelay {
 		return Cause{}
 	}
+	if !slices.ContainsFunc(m.nodes, func(n node) bool { return n.takesTasks() && s.matches(&n) }) { // a global service gets none then
+		return Cause{}
+	}
 	c := Cause{"Its restart policy allows no further task", LookAtTasks(s.Name)}
 	home := m.onlyNode(homes)
 	switch {
