@@ -127,11 +127,11 @@ func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
 
 // unlockRemedy returns "" if several managers must be unlocked at once, as the runbook shows.
 func unlockRemedy(hostname string, d reach.Diagnosis) string {
+	if d.NeedsAtMostOne() {
+		return "Run `swarmdr key unlock` on " + hostname
+	}
 	if stopped := d.ToStartFirst(); len(stopped) > 0 {
 		return "An unlock would wait for a quorum, so start dockerd first. Run `swarmdr status` on " + words.List(reach.Names(stopped)) + ", which shows how"
-	}
-	if d.Quorum == reach.Here {
-		return "Run `swarmdr key unlock` on " + hostname
 	}
 	return ""
 }

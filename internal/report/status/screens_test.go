@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -141,6 +142,27 @@ func TestManagerThatIsDownDoesNotSpeakForTheOthers(t *testing.T) {
 		text := status.Summarize(health.Report{Quorum: q}, true, true).Text(terminal.Screen{})
 		if !strings.HasPrefix(text, "critical   This manager ") || !strings.Contains(text, want) {
 			t.Errorf("want a verdict about this manager, and %q:\n%s", want, text)
+		}
+	}
+}
+
+// An unlock does not return before there is a quorum.
+func TestUnlockIsAdvisedOnlyIfItCanFinish(t *testing.T) {
+	locked := health.Member{Reach: "unreachable", Local: &health.Local{State: "locked"}}
+	stopped := health.Member{Reach: "unreachable", Local: &health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}}
+	for want, other := range map[string]health.Member{
+		"On m1, run `swarmdr key unlock`":          {Reach: "reachable"},
+		"`swarmdr runbook locked-after-reboot`":    locked,
+		"first. Run `swarmdr status` on m2 and m3": stopped,
+	} {
+		q := health.Quorum{Voters: 3, Majority: 2, Managers: []health.Member{locked, other, other}}
+		for i := range q.Managers {
+			q.Managers[i].Hostname = fmt.Sprint("m", i+1)
+		}
+		q.Managers[0].Self = true
+		(*quorum.Findings)(&q.Findings).Add(quorum.StatusWarning, quorum.CodeLocked, "m1", "m1 is locked")
+		if text := status.Summarize(health.Report{Quorum: q}, true, true).Text(terminal.Screen{}); !strings.Contains(text, want) {
+			t.Errorf("want %q:\n%s", want, text)
 		}
 	}
 }

@@ -150,6 +150,11 @@ func (d Diagnosis) canReturn(hasVote bool) bool {
 	return d.isMajority(d.countVotes(hasVote, Connected, Stopped, Locked, Blocked, Unexplained))
 }
 
+// NeedsAtMostOne reports whether one further manager would make a majority with those that are connected.
+func (d Diagnosis) NeedsAtMostOne() bool {
+	return d.isMajority(1 + d.countVotes(d.Self.Role == Voter && d.Self.State() == Connected, Connected))
+}
+
 // ToStartFirst returns the managers whose dockerd is down, including this one, if an unlock would wait for them.
 func (d Diagnosis) ToStartFirst() []Node {
 	stopped := d.Voters(In(Stopped))
