@@ -82,9 +82,10 @@ func newBackupCommand(s *terminal.Streams) *cobra.Command {
 	o := backupOptions{}
 	c := &cobra.Command{
 		Use:   "backup",
-		Short: "Back up the swarm's state from this manager",
+		Short: "Back up the swarm's state from this manager, without the volumes",
 		Long: `Take a snapshot of this manager, verify it by decrypting and replaying it, encrypt
-it, store it, and read it back.
+it, store it, and read it back. A snapshot has the swarm's services, secrets, configs and
+networks. It has no data of volumes or bind mounts: "swarmdr volume backup" backs that up.
 
 A cold backup, the default, stops dockerd during a local copy, and with it every
 container on this manager. Containers with --restart=no stay stopped, and replicated
@@ -177,9 +178,6 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 		return errors.Join(err, printRoll(s, result, o.json()))
 	}
 	result, err := backup.Run(ctx, h, o.backup)
-	if errors.Is(err, snapshot.ErrNoRecipient) {
-		return hinted{err, "to back up without `swarmdr setup`, write a passphrase to a file, and add `--recipient-passphrase-file FILE`. A restore needs that passphrase"}
-	}
 	if result == nil {
 		return err
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+const noVolumesNote = "A snapshot has no data of volumes. `swarmdr volume backup` backs that up."
+
 func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
@@ -34,6 +36,7 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	if r.Spooled {
 		fmt.Fprintln(s.Out, "  kept in the spool until the next backup uploads it")
 	}
+	fmt.Fprintln(s.Out, noVolumesNote)
 	return nil
 }
 
@@ -51,7 +54,11 @@ func printRoll(s *terminal.Streams, r *backup.RollResult, asJSON bool) error {
 		}
 		t.Row(m.Hostname, state, string(m.Mode), formatSeconds(m.Down), formatSeconds(m.Took), m.Snapshot)
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.Out, noVolumesNote)
+	return nil
 }
 
 func formatSeconds(d time.Duration) string {

@@ -2,8 +2,11 @@ package cli
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
+
+	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -80,7 +83,11 @@ func hintFor(isRoot bool, err error) string {
 	if problems := (*config.Error)(nil); errors.As(err, &problems) {
 		return "`swarmdr config check` lists all problems, and `swarmdr config reference` explains each field"
 	}
-	if usage := (host.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
+	if unknown, ok := errors.AsType[host.UnknownServiceError](err); ok && len(unknown.Known) > 0 {
+		return suggestServices(unknown.Name, unknown.Known)
+	}
+	hasRemedy := errors.Is(err, engine.ErrNoContext) || lacksRecipient(err)
+	if usage := (host.UsageError{}); errors.As(err, &usage) && !hasRemedy {
 		return "see --help"
 	}
 	if failed := (*recovery.ReleaseError)(nil); errors.As(err, &failed) && failed.Remedy != "" {
@@ -93,9 +100,30 @@ func hintFor(isRoot bool, err error) string {
 		return "run `docker swarm unlock-key -q` on an unlocked manager to print the key"
 	}
 	if key := (host.KeyError{}); errors.As(err, &key) {
+		if errors.Is(key, fs.ErrNotExist) {
+			return "check the path, or copy the file to this host"
+		}
 		return "use a file that contains the key, or a command that prints it"
 	}
 	return ""
+}
+
+func lacksRecipient(err error) bool {
+	return errors.Is(err, snapshot.ErrNoRecipient) || errors.Is(err, unlock.ErrNoRecipient)
+}
+
+// withFlagHint adds a remedy that only some commands have a flag for.
+func withFlagHint(c *cobra.Command, err error) error {
+	hasFlag := func(name string) bool { return c.Flags().Lookup(name) != nil }
+	switch {
+	case errors.Is(err, host.ErrNoDir) && hasFlag("dir"):
+		return hinted{err, hint(err) + ". --dir names the swarm directory for one command"}
+	case lacksRecipient(err) && hasFlag("recipient"):
+		return hinted{err, hint(err) + ". Without a setup, name your own public key with --recipient KEY"}
+	case errors.Is(err, host.ErrNoKitFile) && hasFlag("new-kit"):
+		return hinted{err, hint(err) + ". In the first setup of a swarm, use --new-kit FILE instead"}
+	}
+	return err
 }
 
 // exitCode looks at the type of an error first, then at the table.

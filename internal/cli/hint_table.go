@@ -51,6 +51,17 @@ const keyLost = "If the key is lost, see `swarmdr runbook unlock-key-lost`"
 
 const noneLeft = "If no manager is left, see `swarmdr runbook all-managers-lost`"
 
+// otherLosses names the remedies for the losses that leave all nodes running.
+const otherLosses = "\nIf files or a database are lost, `swarmdr volume restore` brings them back. For the steps, run `swarmdr runbook data-lost`." +
+	"\nIf a service fails since its update, read `docker service logs SERVICE`. To undo the update, run `docker service rollback SERVICE`." +
+	"\nIf a stack or another object was removed, run `swarmdr runbook accidental-removal`."
+
+const notSetUp = "if this manager is not set up yet, run `swarmdr setup`. If this host is a worker, run the command on a manager"
+
+const heldHint = "`swarmdr services` shows which services are held"
+
+const noDockerd = "check that dockerd is running, and install Docker Engine if it is missing. DOCKER_HOST selects another dockerd"
+
 // criticalHints take precedence over all others.
 func criticalHints() []hintEntry {
 	return []hintEntry{
@@ -84,7 +95,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrQuorumReturned, exitRefused, "nothing was changed, and the managers need no recovery. `swarmdr status` shows whether anything else is wrong"},
 		{recovery.ErrServicesDown, exitAtRisk, "`swarmdr services` shows what each service needs"},
 		{recovery.ErrDataMissing, exitRefused, "copy the data first; --on NODE names another node that has it, and --force accepts an empty volume"},
-		{recovery.ErrServiceNotHeld, exitUsage, "`swarmdr services` shows which services are held"},
+		{recovery.ErrServiceNotHeld, exitUsage, heldHint},
 		{recovery.ErrDamaged, exitDamaged, "recover on another manager, or from a snapshot with `swarmdr recover plan --snapshot latest`. To keep only the entries before the damage, add --accept-loss"},
 		{recovery.ErrClock, exitRefused, "set the clock of that host and plan again"},
 		{recovery.ErrExternalCA, exitRefused, "run the command on a manager whose certificate is valid. Or have your CA sign a new certificate for the same key, with CN=NODE, OU=swarm-manager and O=CLUSTER. Replace certificates/swarm-node.crt with it and plan again. To make the request: `swarmdr key strip --out FILE`, then sed /:/d FILE | openssl req -new -key /dev/stdin -subj /O=CLUSTER/OU=swarm-manager/CN=NODE"},
@@ -131,8 +142,8 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrUnfinished, exitRefused, "resume that recovery with `swarmdr recover run --confirm` and its token, or undo it with `swarmdr recover rollback --confirm`"},
 		{recovery.ErrNoExchange, exitRefused, "while dockerd is stopped, turn it into a plain directory: `cp -a DIR DIR.copy`, `umount DIR` if it is a mount point, `mv DIR DIR.before`, `mv DIR.copy DIR`. Remove the mount from /etc/fstab, or mount the data root of dockerd instead. The file system must support renameat2(EXCHANGE), as ext4, xfs, btrfs and ZFS from 2.2 do"},
 		{recovery.ErrServicesHeld, exitRefused, "a recovery or a restore is still running, or has not finished. On the manager where it began, run `swarmdr status`. If that manager is lost, `swarmdr services` shows what each held service needs"},
-		{recovery.ErrVotersNeedAttention, exitRefused, "bring an unreachable manager back, or remove it with --remove NAME. For an odd number of voters, add one with --promote NAME, or remove one with `docker node demote NAME`. After a demotion, tasks that need a manager move without their local data"},
-		{recovery.ErrNothingToDo, exitRefused, "the managers need no recovery. For the services and their data, see `swarmdr status`. If a stack or another object was removed, see `swarmdr runbook accidental-removal`. If an installer has created this swarm in place of yours, run `swarmdr recover plan --other-swarm --kit FILE`"},
+		{recovery.ErrVotersNeedAttention, exitRefused, "bring an unreachable manager back, or remove it with --remove NAME. For an odd number of voters, add one with --promote NAME, or remove one with `docker node demote NAME`. After a demotion, tasks that need a manager move without their local data." + otherLosses},
+		{recovery.ErrNothingToDo, exitRefused, "the managers need no recovery. `swarmdr status` checks the services and their backups." + otherLosses + "\nIf an installer has created this swarm in place of yours, run `swarmdr recover plan --other-swarm --kit FILE`"},
 		{recovery.ErrNotVoter, exitRefused, "recover on a manager that was not removed. If none is left, run `swarmdr recover plan --kit KITFILE --behind NAME` on a new host, with the name of this one"},
 		{recovery.ErrOtherNodes, exitRefused, "they would lose their manager. If you do not need that swarm, run `docker swarm leave --force` on each of them (demote a manager first), and `docker node rm --force NAME` here"},
 		{recovery.ErrOtherSwarm, exitRefused, "make the node leave that swarm first, or name another dockerd. When you recover from a snapshot, --other-swarm renames and keeps the other swarm's directory"},
@@ -156,6 +167,7 @@ func busyHints() []hintEntry {
 // kitHints are for the recovery kit and its records.
 func kitHints() []hintEntry {
 	return []hintEntry{
+		{host.ErrNoKitFile, exitKey, "check the path after --kit, or copy the kit to this host. The setup of the first manager wrote the kit, and advised to keep it off the swarm"},
 		{kit.ErrNotKit, exitKey, "use the file that `swarmdr setup` or `swarmdr kit create` wrote. Pass a plain identity with --identity"},
 		{kit.ErrDamaged, exitKey, "use another copy, or compare the lines from BEGIN SWARMDR KIT to END SWARMDR KIT with the original"},
 		{kit.ErrNeedPassphrase, exitKey, "pass the passphrase with --kit-passphrase-file, or with --identity-passphrase-file if the kit is used as --identity"},
@@ -170,6 +182,8 @@ func kitHints() []hintEntry {
 		{keys.ErrWrongToken, exitRefused, "run the command without --confirm to see the plan and its token"},
 		{host.ErrSwarmReplaced, exitRefused, "`swarmdr status` shows how to restore the old swarm. To keep the new swarm, run `swarmdr recover accept` first"},
 		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
+		{snapshot.ErrNoRecipient, exitUsage, notSetUp},
+		{unlock.ErrNoRecipient, exitUsage, notSetUp},
 		{setup.ErrHasKit, exitRefused, "run `swarmdr setup` to connect a manager to that kit, or use --kit FILE to reissue it. If the kit is lost, use --new-anchor"},
 	}
 }
@@ -274,8 +288,8 @@ func engineHints() []hintEntry {
 		{recovery.ErrUnknownManager, exitUsage, "use the managers' host names, as `swarmdr log state node` shows them. For a new machine, use the name of the lost manager that it replaces"},
 		{compose.ErrNotFound, exitFailed, "list the services with `swarmdr log state service` or, " + removedHint},
 		{host.ErrStaleDir, exitFailed, "correct or remove swarm_dir if the configuration has it. Then run `systemctl restart swarmdr`"},
-		{host.ErrNoDir, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST. If dockerd is stopped, name the swarm directory with --dir, or with swarm_dir in the configuration"},
-		{engine.ErrUnavailable, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST"},
+		{host.ErrNoDir, exitFailed, noDockerd + ". If this host is a manager whose dockerd cannot start, set swarm_dir in the configuration to its swarm directory"},
+		{engine.ErrUnavailable, exitFailed, noDockerd},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost. Check `swarmdr quorum`. `swarmdr recover plan` shows how to recover"},
 		{engine.ErrNotManager, exitFailed, "run the command on a manager. " + wasManager},
 		{health.ErrNoSwarm, exitFailed, "run the command on a manager. If no manager is left, run `swarmdr recover plan` on this host"},

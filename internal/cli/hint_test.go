@@ -134,3 +134,30 @@ func TestHintOfFailedRelease(t *testing.T) {
 		t.Errorf("exit %d, hint %q", code, got)
 	}
 }
+
+// A swarm with two managers gets advice about its voters, and is healthy too.
+func TestHealthySwarmLeadsToTheOtherLosses(t *testing.T) {
+	for _, err := range []error{recovery.ErrNothingToDo, errors.Join(recovery.ErrNothingToDo, recovery.ErrVotersNeedAttention)} {
+		for _, command := range []string{
+			"swarmdr volume restore", "swarmdr runbook data-lost", "docker service logs SERVICE", "docker service rollback SERVICE",
+			"swarmdr runbook accidental-removal",
+		} {
+			if !strings.Contains(hint(err), "`"+command+"`") || exitCode(err) != exitRefused {
+				t.Errorf("exit %d, and the hint %q should name %s", exitCode(err), hint(err), command)
+			}
+		}
+	}
+}
+
+func TestHintOfRestoreIntoUnknownService(t *testing.T) {
+	o := volumeRestoreOptions{}
+	err := host.UnknownServiceError{Err: usagef("no service db"), Name: "db", Known: []string{"shop_db"}}
+	if got := hint(o.withTargetHint(err)); !strings.HasPrefix(got, "did you mean shop_db?") || !strings.Contains(got, "accidental-removal") {
+		t.Errorf("in place: hint %q", got)
+	}
+
+	o.restore.IntoService = "db"
+	if got := hint(o.withTargetHint(err)); strings.Contains(got, "shop_db") || !strings.Contains(got, "--into-service") {
+		t.Errorf("into another service: hint %q", got)
+	}
+}

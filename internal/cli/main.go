@@ -6,7 +6,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -34,12 +33,12 @@ func Main(args []string, streams *terminal.Streams) int {
 		return exitOK
 	}
 	if !ran {
-		err = host.UsageError{Err: err}
+		err = explainUsage(root, args, err)
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = interrupted(err)
 	}
-	report(s, err)
+	report(s, withFlagHint(c, err))
 	return exitCodeOf(c, err)
 }
 
@@ -82,8 +81,9 @@ of its services. It watches the quorum and the backups, and recovers lost hosts 
 
 Begin with "swarmdr setup". "swarmdr status" shows what is protected and what is wrong.
 After a loss, run "swarmdr recover plan".`,
-		SilenceErrors: true,
-		SilenceUsage:  true,
+		DisableSuggestions: true, // see suggestCommand
+		SilenceErrors:      true,
+		SilenceUsage:       true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {
 			if token, _ := c.Flags().GetString("confirm"); token != "" {
 				s.SurviveHangup()
@@ -123,13 +123,8 @@ func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use:   use,
 		Short: short,
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return nil
-			}
-			return host.UsageError{Err: fmt.Errorf("unknown command %q for %q", args[0], c.CommandPath())}
-		},
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+		Args:  cobra.NoArgs,
+		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(commands...)
 	return c

@@ -164,11 +164,9 @@ func (o *anySignerOptions) AddFlags(c *cobra.Command) {
 }
 
 func newRecoverCommand(s *terminal.Streams) *cobra.Command {
-	c := group("recover", "Recover lost managers, workers and their data",
+	return group("recover", "Recover lost managers, workers and their data",
 		newRecoverEvidenceCommand(s), newRecoverPlanCommand(s), newRecoverRunCommand(s), newRecoverStatusCommand(s), newRecoverRollbackCommand(s), newRecoverUnfenceCommand(s), newRecoverWorkerCommand(s),
 		newRecoverRetireCommand(s), newRecoverUndeleteCommand(s), newRecoverAcceptCommand(s))
-	c.SuggestFor = []string{"restore"}
-	return c
 }
 
 // repeatFlags returns the flags that c shares with the command next, quoted for a shell.

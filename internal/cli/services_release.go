@@ -30,7 +30,12 @@ stays held, unless its tasks fail although it has its data and no other node to 
 `,
 		Example: `  swarmdr services release db
   swarmdr services release db --on m4`,
-		Args: cobra.MinimumNArgs(1),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return hinted{usagef("expected the name of a service"), heldHint}
+			}
+			return nil
+		},
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
 			for _, name := range args {
 				if err := services.Release(ctx, h, name, release); err != nil {

@@ -24,8 +24,9 @@ func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotOptions{}
 	long := false
 	c := &cobra.Command{
-		Use:   "list [PREFIX]",
-		Short: "List the snapshots in a store",
+		Use:        "list [PREFIX]",
+		SuggestFor: []string{"ls"},
+		Short:      "List the snapshots in a store",
 		Long: `List the complete snapshots in a store whose names begin with PREFIX. Names are
 CLUSTER/NODE/TIME. --long shows more of each manifest, and fails if one is damaged or
 not trusted. Without it, only the newest 500 are read, unless they show a fork.

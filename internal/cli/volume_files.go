@@ -59,7 +59,8 @@ It needs the kit or an identity, and restic, but no swarm. To get files back, ru
 ` + timeHelp + `
 ` + exitHelp,
 		Example: `  swarmdr volume files db --kit swarmdr-kit.txt`,
-		Args:    cobra.MinimumNArgs(1),
+		Args:    cobra.ArbitraryArgs,
+		PreRunE: o.requireService(s, &choice),
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, args []string) error {
 			files, err := volume.ReadFiles(ctx, h, args[0], args[1:], choice.options())
 			if err != nil {

@@ -51,7 +51,8 @@ A worker is lost. Do not join its replacement by hand:
 ` + exitHelp + `  8    the data is restored, but the service does not run, is held, or keeps suspect data
 `,
 		Example: `  swarmdr volume restore db --kit swarmdr-kit.txt`,
-		Args:    cobra.ExactArgs(1),
+		Args:    cobra.MaximumNArgs(1),
+		PreRunE: o.requireService(s, &o.backupChoice),
 	}
 	c.RunE = o.hostRun(s, func() error { return o.validate(c) }, func(ctx context.Context, h *host.Host, args []string) error {
 		if o.target != "" {
@@ -67,7 +68,7 @@ A worker is lost. Do not join its replacement by hand:
 			o.printPlan(s, steps)
 			return err
 		}
-		err = withSuspectHint(err)
+		err = withSuspectHint(o.withTargetHint(err))
 		if o.json() && len(steps) > 0 {
 			return cmp.Or(err, terminal.WriteJSON(s.Out, map[string]any{"steps": steps}))
 		}
@@ -130,6 +131,18 @@ func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *
 	}
 	defer host.CloseManagers(o.restore.Workers)
 	return volume.Restore(ctx, h, service, o.options())
+}
+
+// withTargetHint explains how to get a service to restore into, if the swarm lacks it.
+func (o *volumeRestoreOptions) withTargetHint(err error) error {
+	unknown, ok := errors.AsType[host.UnknownServiceError](err)
+	if !ok || errors.Is(err, volume.ErrNoBackup) {
+		return err
+	}
+	if unknown.Name == o.restore.IntoService { // a suggestion could be the original, which must stay as it is
+		return hinted{err, "--into-service needs an existing service with its own volume. `swarmdr runbook data-lost` shows how to create one"}
+	}
+	return hinted{err, hint(err) + "\nIf the service was removed, bring it back first. See `swarmdr runbook accidental-removal`"}
 }
 
 func describeReplacement(name, url string) string {

@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
@@ -50,9 +52,15 @@ type Kit struct {
 	keys     sync.Map       // fingerprint to unlock.Key; a hardware key may ask for a touch each time
 }
 
+// ErrNoKitFile is returned by ReadKit for a path that does not lead to a file.
+var ErrNoKitFile = errors.New("the recovery kit is not there")
+
 // ReadKit reads the file of a kit. Its errors are KeyErrors.
 func ReadKit(o KitOptions) (*kit.Kit, error) {
 	file, err := textfile.Read(o.File)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EISDIR) {
+		return nil, KeyError{fmt.Errorf("%w: %w", ErrNoKitFile, err)}
+	}
 	if err != nil {
 		return nil, KeyError{fmt.Errorf("read recovery kit: %w", err)}
 	}

@@ -158,7 +158,7 @@ func (r *rehearsal) selected() (tested []*subject, err error) {
 	stackOf := func(s workload.Service) string { return s.Labels[workload.StackLabel] }
 	for _, name := range r.Names {
 		if !slices.ContainsFunc(all, func(s workload.Service) bool { return s.Name == name }) {
-			return nil, host.Usagef("--service %s: the snapshot has no such service", name)
+			return nil, host.UnknownService(host.Usagef("--service %s: the snapshot has no such service", name), name, all)
 		}
 	}
 	for _, name := range r.Stacks {

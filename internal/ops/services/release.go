@@ -23,7 +23,7 @@ func Release(ctx context.Context, h *host.Host, service string, o recovery.Relea
 	}
 	found := slices.IndexFunc(swarm.Services, func(s workload.Service) bool { return s.Name == service || s.ID == service })
 	if found < 0 {
-		return host.Usagef("the swarm has no service %q", service)
+		return unknownService(service, swarm.Services)
 	}
 	if failures := workload.New(swarm).FailuresOn(swarm.Services[found].Name, ""); failures.Repeated {
 		o.Probation = failures.Probation

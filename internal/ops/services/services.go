@@ -57,7 +57,7 @@ func Describe(ctx context.Context, h *host.Host, o Options) (*Report, error) {
 	if len(changes) > 0 {
 		r.Impact = new(model.If(changes...))
 	}
-	if err := r.restrict(o.Names); err != nil {
+	if err := r.restrict(o.Names, swarm.Services); err != nil {
 		return r, err
 	}
 	if r.Impact == nil || o.CheckImages {
@@ -153,13 +153,17 @@ func findNode(nodes []workload.Node, name string) (id string, err error) {
 	return "", host.Usagef("%d nodes have the host name %q. Use a node ID", len(found), name)
 }
 
-func (r *Report) restrict(names []string) error {
+func unknownService(name string, all []workload.Service) error {
+	return host.UnknownService(host.Usagef("the swarm has no service %q", name), name, all)
+}
+
+func (r *Report) restrict(names []string, all []workload.Service) error {
 	if len(names) == 0 {
 		return nil
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(r.Services, func(n workload.Need) bool { return n.Name == name }) {
-			return host.Usagef("the swarm has no service %q", name)
+			return unknownService(name, all)
 		}
 	}
 	r.Services = slices.DeleteFunc(r.Services, func(n workload.Need) bool { return !slices.Contains(names, n.Name) })

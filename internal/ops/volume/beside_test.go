@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -62,6 +63,11 @@ func testFiles(w *world) {
 	_, err = w.extract("wik", dir)
 	w.wantError(err, "there is no backup")
 	w.want(dir, files{"srv/up/sub/c": "mine"})
+
+	_, err = w.restore("wik", RestoreOptions{})
+	if unknown, _ := errors.AsType[host.UnknownServiceError](err); !slices.Equal(unknown.Known, []string{"wiki"}) {
+		w.Errorf("got the error %v with the services %q", err, unknown.Known)
+	}
 }
 
 func testLinks(w *world) {

@@ -68,7 +68,7 @@ func ReadFiles(ctx context.Context, h *host.Host, service string, patterns []str
 	}
 	b, skipped, err := o.pick(newest, o.From)
 	if err != nil {
-		return nil, fmt.Errorf("service %s: %w", service, err)
+		return nil, serviceError(index, service, err)
 	}
 	h.Noticef("%s", strings.Join(slices.Concat([]string{fmt.Sprintf("Reading %s, made on %s.", b, b.Hostname)}, cautions(b, skipped, ""), otherNodes(newest, b)), " "))
 	f := &Files{Backup: b}

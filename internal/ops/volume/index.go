@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -42,6 +44,15 @@ func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.
 		return nil, err
 	}
 	return cache.Read(ctx, stores, cluster, trusted)
+}
+
+// serviceError names a service in an error about its backups. If the index has none, it adds the services that have some.
+func serviceError(index *volumes.Index, name string, err error) error {
+	err = fmt.Errorf("service %s: %w", name, err)
+	if known := index.Services(); errors.Is(err, ErrNoBackup) && !slices.Contains(known, name) {
+		return host.UnknownServiceError{Err: err, Name: name, Known: known}
+	}
+	return err
 }
 
 // readSnapshotInventory is readInventory for the swarm in a snapshot or a log. It uses no cache, because it tests the stores.

@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -87,7 +86,7 @@ func backupsOf(ctx context.Context, index *volumes.Index, services []string) (al
 			return nil, err
 		}
 		if len(found) == 0 || name == "" {
-			return nil, fmt.Errorf("service %s: %w", name, ErrNoBackup)
+			return nil, serviceError(index, name, ErrNoBackup)
 		}
 		all = append(all, found...)
 	}

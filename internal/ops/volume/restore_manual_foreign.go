@@ -120,7 +120,7 @@ func (r *manualRestore) planForeign(s *inventory.Service, home workload.Home) (*
 	}
 	b, skipped, err := r.pick(r.foreign, from)
 	if err != nil {
-		return nil, fmt.Errorf("service %s: %w", r.origin, err)
+		return nil, serviceError(r.index, r.origin, err)
 	}
 	names, err := r.matchMounts(s, home, b)
 	if err != nil {

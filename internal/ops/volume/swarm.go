@@ -187,7 +187,12 @@ func (s *swarm) service(name string) (*inventory.Service, error) {
 	if found := s.inventory.Service(name); found != nil {
 		return found, nil
 	}
-	return nil, host.Usagef("the swarm has no service %q with a local volume or a bind mount", name)
+
+	var withData []workload.Service
+	for _, one := range s.inventory.Services {
+		withData = append(withData, one.Service)
+	}
+	return nil, host.UnknownService(host.Usagef("the swarm has no service %q with a local volume or a bind mount", name), name, withData)
 }
 
 func find[T any](all []T, fits func(T) bool) (found T, ok bool) {

@@ -118,6 +118,18 @@ func (x *Index) Cluster() string { return x.cluster }
 // IsEmpty reports whether the stores have no record.
 func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
 
+// Services returns the sorted names of the services and the included data that have records, in any timeline. It
+// reads no record.
+func (x *Index) Services() (names []string) {
+	for key := range x.series {
+		if name, _, _ := strings.Cut(key, "/"); workload.ParseSubject(name).Kind != workload.ImageSubject {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // IsLarge reports whether the records and their restic snapshots are too many to be listed often.
 func (x *Index) IsLarge() bool {
 	records := 0
