@@ -105,7 +105,10 @@ func formatQuestion(s *terminal.Streams, q *restore.Question, flags string, hasA
 	}
 	b.paragraph("Each new host needs Docker Engine, swarmdr and restic. Nodes with the same address share one host, which may be this one.")
 	printFirstLogins(b, q)
-	if slices.ContainsFunc(q.Open(), func(n recovery.OldNode) bool { return !n.Manager && !q.MayRejoin(n) }) {
+	mayStillWork := func(n recovery.OldNode) bool {
+		return !n.Manager && !q.MayRejoin(n) && !q.Diagnosis.Node(n.NodeID).DiskFails
+	}
+	if slices.ContainsFunc(q.Open(), mayStillWork) {
 		b.paragraph("Remove --worker from the next command for each worker that still runs. Otherwise it is replaced, with older data.")
 	}
 	b.paragraph("To give each node a host, fill in the new addresses. This confirms that the old managers stay off:")

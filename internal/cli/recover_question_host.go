@@ -71,7 +71,8 @@ func hostQuestion(q *restore.Question, a *hostAnswer) string {
 	} else {
 		question += `"here" for this host.`
 	}
-	if q.OldAddress != "" || (q.HasSurvivor && a.Manager) {
+	mayHaveMoved := q.OldAddress != "" || (q.HasSurvivor && a.Manager)
+	if mayHaveMoved && !q.Diagnosis.Node(a.NodeID).DiskFails {
 		question += " If it only has a new address, answer with that, and it keeps its data."
 	}
 	if q.HasQuorum && q.Diagnosis.Node(a.NodeID).Role != reach.Promoted { // each plan removes a stale node that does not answer

@@ -66,7 +66,7 @@ func NeedsSnapshot(code string) bool { return slices.Contains(needSnapshot, code
 // Explains reports whether a finding is the likely cause of another one, by their codes and subjects. No code may lead back to itself.
 func (r *Report) Explains(cause, f quorum.Finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
-	if r.isDiskFault(cause) && r.followsFromDisk(cause.Subject, f) {
+	if r.isDiskFault(cause) && r.followsFromDisk(cause, f) {
 		return true
 	}
 	switch cause.Code {
@@ -97,24 +97,36 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 
 // isDiskFault reports whether a finding is about a node that cannot write. A disk that is only filling up explains nothing.
 func (r *Report) isDiskFault(f quorum.Finding) bool {
-	c := r.ConditionOf(f.Subject)
-	switch {
+	if f.Code != quorum.CodeCause && f.Code != quorum.CodeDisk {
+		return false
+	}
+	switch c := r.ConditionOf(f.Subject); {
 	case c == nil:
 		return false
 	case c.DiskError != "":
 		return f.Code == quorum.CodeCause
+	default:
+		return f.Code == quorum.CodeDisk && c.CannotWrite()
 	}
-	return f.Code == quorum.CodeDisk && c.CannotWrite()
 }
 
-func (r *Report) followsFromDisk(hostname string, f quorum.Finding) bool {
-	switch f.Code {
-	case quorum.CodeDataNode:
-		return f.Subject == hostname
-	case quorum.CodeServiceDown, quorum.CodeDataSuspect:
-		return r.hasDataOn(f.Subject, hostname)
+// followsFromDisk takes a finding for which isDiskFault is true.
+func (r *Report) followsFromDisk(fault, f quorum.Finding) bool {
+	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
+	hasFailed := fault.Code == quorum.CodeCause
+	switch {
+	case hasFailed && fault.Subject == r.Local.Hostname && among(quorum.CodeStore, quorum.CodeDataNode): // both need this host's certificate
+		return true
+	case among(quorum.CodeServiceDown, quorum.CodeDataSuspect), among(healedByBackup...):
+		return r.hasDataOn(f.Subject, fault.Subject)
+	case f.Subject != fault.Subject:
+		return false
+	case hasFailed:
+		return among(quorum.CodeDataNode, quorum.CodeKeyUnknown, quorum.CodeKitIncomplete)
+	case among(quorum.CodeCause): // the host has diagnosed the same full disk
+		return f.Runbook == "disk-full"
 	}
-	return IsHealedByBackup(f.Code) && r.hasDataOn(f.Subject, hostname)
+	return among(quorum.CodeDataNode)
 }
 
 // ConditionOf returns what a manager or a worker has reported about its dockerd and its disk, or nil.

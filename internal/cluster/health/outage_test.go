@@ -77,7 +77,11 @@ func TestOneIncidentForAnOutage(t *testing.T) {
 		"earlier agent":   {func(o *outage) { o.stopWorker(nil) }, "data-node-unreachable", "takes no part"},
 		"dead disk":       {func(o *outage) { o.stopWorker(deadDisk) }, "engine-fault", "recover plan"},
 		"full disk":       {func(o *outage) { o.report.Health = withDisk(0) }, "disk-low", "left for /var/lib/docker"},
-		"low disk":        {func(o *outage) { o.report.Health = withDisk(5e8) }, "service-down disk-low", ""},
+		"full disk, diagnosed": {func(o *outage) {
+			o.report.Health = withDisk(0)
+			o.report.Health.Causes = []cause.Cause{{Code: "disk-full", Runbook: "disk-full"}}
+		}, "disk-low", ""},
+		"low disk": {func(o *outage) { o.report.Health = withDisk(5e8) }, "service-down disk-low", ""},
 	} {
 		o := newOutage()
 		c.change(o)

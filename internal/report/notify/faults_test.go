@@ -92,3 +92,16 @@ func TestAlarmAboutAWorkersDisk(t *testing.T) {
 		t.Errorf("a worker with free space gives %q", got)
 	}
 }
+
+func TestOneAlarmForAFailedDisk(t *testing.T) {
+	var found quorum.Findings
+	found.Add(quorum.StatusWarning, quorum.CodeKeyUnknown, "m1", "the key cannot be read")
+	found.Add(quorum.StatusWarning, quorum.CodeKitIncomplete, "m1", "the kit cannot be updated")
+	r := withM2("reachable", found...)
+	r.Local.DiskError = "input/output error"
+	r.Local.Causes = []quorum.Finding{fault("m1", "engine-down")}
+	r.SnapshotsError = "read certificate: input/output error"
+	if got := titlesOf(r); !slices.Equal(got, []string{"warning: engine-down"}) {
+		t.Errorf("got %q", got)
+	}
+}

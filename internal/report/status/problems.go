@@ -140,11 +140,19 @@ func (s view) isDiagnosed(f quorum.Finding) bool {
 		return false
 	case f.Code == quorum.CodeLocked && cause.Runbook(s.Causes) == "new-addresses": // unlocking this manager would hang
 		return f.Subject == s.Local.Hostname
+	case f.Code == quorum.CodeLocked && s.mustStartFirst():
+		return true
 	case cause.Runbook(s.Causes) == "": // the manager still works
 		return f.Subject == s.Local.Hostname && f.Runbook == s.Causes[0].Runbook
 	}
 	isOwnOutage := f.Code == quorum.CodeUnreachable && slices.Equal(s.unreachable(), []string{s.Local.Hostname})
 	return isOwnOutage || quorum.IsOutage(f.Code) || f.Runbook == s.Causes[0].Runbook
+}
+
+// mustStartFirst reports whether this manager is among those to start before any unlock.
+func (s view) mustStartFirst() bool {
+	d := s.Diagnose()
+	return slices.Contains(d.ToStartFirst(), d.Self)
 }
 
 // describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -180,5 +181,19 @@ func TestTableIsDocumented(t *testing.T) {
 func TestGossipKeysAreRedacted(t *testing.T) {
 	if got := clean("BindPort:0 Keys:[[95 77 187] [118 23 75]] PacketBufferSize:1400"); got != "BindPort:0 Keys:[redacted] PacketBufferSize:1400" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestNoSingleUnlockWithoutAQuorum(t *testing.T) {
+	e := stopped()
+	e.Autolock = true
+	view := e.Verdict.View
+	view.Self = e.Self
+	view.Voters = append(view.Voters,
+		quorum.Voter{ID: "id2", Hostname: "m2", Reach: quorum.Unreachable, Facts: &quorum.Facts{Locked: true}},
+		quorum.Voter{ID: "id3", Hostname: "m3", Reach: quorum.Unreachable, Facts: &quorum.Facts{Stopped: true}})
+	e.Verdict = quorum.Judge(view)
+	if got := fmt.Sprint(Diagnose(e)); strings.Contains(got, "key unlock") || !strings.Contains(got, "`swarmdr status` on m3") {
+		t.Errorf("got %s", got)
 	}
 }

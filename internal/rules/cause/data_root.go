@@ -26,7 +26,7 @@ func (e Evidence) diskFailed() *Cause {
 	return &Cause{
 		Text: fmt.Sprintf("The disk of %s fails: %s.", e.Disk.DataRoot, e.Disk.Error),
 		Fixes: []Fix{
-			{"Read the kernel's messages. If you can repair the disk or its file system, do that and reboot. Its data is newer than any backup.", []string{"dmesg | tail -n 30"}},
+			{"Read the kernel's messages. If you can repair the disk or its file system, do that and reboot. Its data is newer than any backup.", []string{"dmesg --level=emerg,alert,crit,err | tail -n 30"}},
 			replace,
 		},
 	}

@@ -111,6 +111,10 @@ func (e Evidence) quorumLost() *Cause {
 	if problem != "" {
 		c.Evidence = append(c.Evidence, problem+".")
 	}
+	if len(d.Voters(reach.In(reach.Locked))) > 0 && !d.NeedsAtMostOne() { // a single unlock would hang
+		_, remedy = reach.Explain(slices.DeleteFunc(d.Absent(), reach.In(reach.Locked))...)
+		remedy = strings.TrimPrefix(remedy+". When dockerd runs on a majority, unlock those managers at once, as `swarmdr runbook locked-after-reboot` shows", ". ")
+	}
 
 	hasMoved := len(d.Voters(reach.In(reach.Moved))) > 0
 	switch {

@@ -110,14 +110,14 @@ func (m *Model) matchAgain(s *service, home *node) string {
 		key, value, isEquality := strings.Cut(text, "==")
 		label, isLabel := strings.CutPrefix(strings.TrimSpace(key), "node.labels.")
 		if _, isSet := home.Labels[label]; !isEquality || !isLabel || isSet {
-			return "To start it there, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`. Put that constraint into its stack file too"
+			return "To let it run on its data again, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`. Put that constraint into its stack file too"
 		}
 		flags += " --label-add " + sanitize.ShellWord(label+"="+strings.TrimSpace(value))
 	}
 	if flags == "" {
 		return "Give it an image for the platform of " + home.Name()
 	}
-	return "To start it there, run `docker node update" + flags + " " + m.reference(home) + "`"
+	return "To let it run on its data again, run `docker node update" + flags + " " + m.reference(home) + "`"
 }
 
 func (m *Model) restoreElsewhere(s *service) string {
@@ -179,7 +179,7 @@ func (m *Model) failedUpdate(s *service, homes []string) Cause {
 	}
 	c := Cause{Reason: "It was last updated at " + units.Time(s.UpdateStarted)}
 	if s.UpdatePaused {
-		c.Reason = "Its tasks have failed since the update at " + units.Time(s.UpdateStarted)
+		c.Reason = "That began with the update at " + units.Time(s.UpdateStarted)
 	}
 	c.Remedy = LookAtTasks(s.Name) + ". If the update is at fault, "
 

@@ -100,7 +100,7 @@ func TestCauseOf(t *testing.T) {
 		want, forbids string
 	}{
 		"renamed node": {pending, func(s *Swarm) { s.Nodes[0].Hostname = "new" },
-			"No node meets its constraint node.hostname==w1. Its data is on new. To start it there, run " +
+			"No node meets its constraint node.hostname==w1. Its data is on new. To let it run on its data again, run " +
 				"`docker service update --constraint-rm node.hostname==w1 --constraint-add node.hostname==new db`", ""},
 		"lost label": {pending, func(s *Swarm) { s.Services[0].Constraints = []string{"node.labels.db == yes"} },
 			"`docker node update --label-add db=yes w1`", ""},

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -58,8 +59,14 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, w)
 	} else {
-		_, err = fmt.Fprint(s.Out, s.Screen.Field(w.Status.String(), terminal.LabelWidth, terminal.Plain, role),
-			warnings, status.CausesText(s.Screen, w.Causes), s.Screen.Field("restic", terminal.LabelWidth, style, text))
+		label := w.Status.String()
+		if len(w.Causes) > 0 {
+			verdict := s.Screen.Field(label, terminal.LabelWidth, terminal.Warning, "dockerd on "+sanitize.Text(hostname)+" needs attention.")
+			fmt.Fprint(s.Out, verdict, "\n", status.CausesText(s.Screen, w.Causes), "\n")
+			label = "Role"
+		}
+		_, err = fmt.Fprint(s.Out, s.Screen.Field(label, terminal.LabelWidth, terminal.Plain, role),
+			warnings, s.Screen.Field("restic", terminal.LabelWidth, style, text))
 	}
 	if err == nil && w.Status != quorum.StatusOK {
 		return exitStatus{int(w.Status)}
