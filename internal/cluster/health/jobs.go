@@ -20,11 +20,18 @@ func (r *Report) Ages() (backup, drill quorum.Age) {
 	}
 	listed := !r.SnapshotsAt.IsZero() && r.SnapshotsError == ""
 	backup.Never = backup.Every > 0 && listed && backup.At.IsZero() && !r.HasOtherTimeline()
+	backup.Gone = listed && len(r.Snapshots) == 0 && slices.ContainsFunc(r.Schedules, r.hasBackedUp)
 	if good := r.Drill.Good(); good != nil {
 		drill.At = good.At
 	}
 	drill.Never = drill.Every > 0 && drill.At.IsZero()
 	return backup, drill
+}
+
+// hasBackedUp reports whether a schedule has stored a snapshot before the stores were listed.
+func (r *Report) hasBackedUp(s Schedule) bool {
+	name, _, _ := strings.Cut(s.Command, " ")
+	return name == "backup" && !s.LastSuccess.IsZero() && s.LastSuccess.Before(r.SnapshotsAt)
 }
 
 // HasOtherTimeline reports whether a store has good snapshots, but none of this swarm's timeline.

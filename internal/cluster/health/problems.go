@@ -52,7 +52,8 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 		all.Last().MountBlocked = r.Data.MountBlocked
 	}
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
-		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "no backup has succeeded yet")
+		backup, _ := r.Ages()
+		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "%s", backup.DescribeNone("backup"))
 	}
 	all = append(all, r.findIdleManagers()...)
 	// Without the API, the findings about the quorum have the cause.

@@ -121,6 +121,8 @@ func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
 		return "Start the agent on " + f.Subject + ", and check its firewall. If it is not set up yet, on " + f.Subject + " run `swarmdr setup`"
 	case quorum.CodeNoBackup, quorum.CodeBackup:
 		return "Run `swarmdr backup --mode hot`"
+	case quorum.CodeSpooled:
+		return "Run `swarmdr snapshot drain`"
 	}
 	return ""
 }

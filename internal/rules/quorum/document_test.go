@@ -120,7 +120,7 @@ func codeSections() []codeSection {
 			{CodeRotation, warning, "A CA rotation is blocked by nodes that are down."},
 		}},
 		{"Backups, log shipping and drills", []codeRow{
-			{CodeNoBackup, warning, "No backup has succeeded yet."},
+			{CodeNoBackup, warning, "No backup has succeeded yet, or the backups are gone from the stores."},
 			{CodeBackup, graded, overdueBy("backup")},
 			{CodeOnHost, warning, "All backups are on the disk of the only manager."},
 			{CodeOutdated, warning, "A store has no usable snapshot of the current timeline, or its newest snapshot predates a change of the unlock key or the recipients."},

@@ -164,4 +164,5 @@ type Age struct {
 	At    time.Time
 	Every time.Duration // the expected interval; 0 if there is none
 	Never bool          // it is known never to have succeeded
+	Gone  bool          // one has succeeded, but no store has any
 }

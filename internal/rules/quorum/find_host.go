@@ -140,12 +140,21 @@ func (v View) findRoot(f *Findings, m Voter) {
 func (v View) findAge(f *Findings, noun, stale, none string, a Age) {
 	age := v.At.Sub(a.At)
 	switch {
-	case a.Never:
-		f.Add(StatusWarning, none, "", "no %s has succeeded yet", noun)
+	case a.Never && a.At.IsZero():
+		f.Add(StatusWarning, none, "", "%s", a.DescribeNone(noun))
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
 	case age > staleWarn*a.Every:
 		f.Add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
 	}
+}
+
+// DescribeNone says why there is no backup or drill.
+func (a Age) DescribeNone(noun string) string {
+	if a.Gone {
+		return "the backups of this swarm are gone: a scheduled backup has succeeded, but no store has one now. " +
+			"Check whether the store was emptied or replaced, or has a rule that deletes objects. Then run `swarmdr backup --mode hot`"
+	}
+	return "no " + noun + " has succeeded yet"
 }
 
 func describeExpiry(left time.Duration) string {

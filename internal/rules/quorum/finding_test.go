@@ -21,3 +21,14 @@ func TestRunbookOfVerdict(t *testing.T) {
 		}
 	}
 }
+
+// status finds a new backup before the agent does, whose report still has none.
+func TestFoundBackupEndsNoBackup(t *testing.T) {
+	v := quorum.View{At: now(), Voters: []quorum.Voter{{ID: "m1", Reach: quorum.Reachable}}}
+	v.Backup = quorum.Age{At: now(), Never: true}
+	for _, f := range quorum.Judge(v).Findings {
+		if f.Code == quorum.CodeNoBackup {
+			t.Error(f.Text)
+		}
+	}
+}
