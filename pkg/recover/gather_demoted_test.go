@@ -56,6 +56,29 @@ func TestDemotedAtEachEntry(t *testing.T) {
 	}
 }
 
+func TestLockedDemotedNodeIsUnlocked(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Plan)
+		calls  string
+	}{
+		"with its login":    {func(*Plan) {}, "unlock m3, demote id-m3"},
+		"on another host":   {func(p *Plan) { p.Evidence.RunningWorkers[0].Status.Hostname = "other" }, ""},
+		"if joining is bad": {func(p *Plan) { p.JoinFault = "fault" }, ""},
+	} {
+		bubble(t, name, func(t *testing.T) {
+			f := newFakeManagers(t)
+			f.state["m3"] = StateLocked
+			r := f.run("m1")
+			r.plan().Evidence.Demoted = []Worker{{NodeID: "id-m3", Hostname: "m3"}}
+			r.plan().Evidence.RunningWorkers = []Manager{{Name: "m3", NodeID: "id-m3", Status: Status{Hostname: "m3"}}}
+			r.o.Gather.Workers = []NamedDaemon{{Name: "m3", Daemon: fakeManager{f: f, name: "m3"}}}
+			c.change(r.plan())
+			require.NoError(t, r.demoteAgain(t.Context(), "id-m3"))
+			f.wantCalls(t, c.calls)
+		})
+	}
+}
+
 // The recovered log lists a recently demoted node as a manager. m3 is the host that takes its place.
 func TestDemotedAndLostIsReplaced(t *testing.T) {
 	lose := func(t *testing.T) (*fakeManagers, *run, NamedDaemon) {

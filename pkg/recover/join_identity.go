@@ -86,11 +86,8 @@ func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, tok
 	if err != nil {
 		return fmt.Errorf("%w: %w", errIDLost, err)
 	}
-	if !slices.Contains(r.journal.Certified, id.NodeID) {
-		r.journal.Certified = append(r.journal.Certified, id.NodeID)
-		if err := r.journal.save(); err != nil {
-			return err
-		}
+	if err := r.noteCertified(id.NodeID); err != nil {
+		return err
 	}
 	err = w.WriteCertificates(ctx, files)
 	if d, ok := w.(Daemon); ok && err != nil {
@@ -99,6 +96,14 @@ func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, tok
 		}
 	}
 	return err
+}
+
+func (r *run) noteCertified(id string) error {
+	if slices.Contains(r.journal.Certified, id) {
+		return nil
+	}
+	r.journal.Certified = append(r.journal.Certified, id)
+	return r.journal.save()
 }
 
 // caDigest returns the part of a join token, SWMTKN-1-DIGEST-SECRET, that identifies the root CA.

@@ -219,14 +219,18 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	began := time.Now()
 	warned := false
 	isManager := false
+	help := r.demotedHelper(id)
 	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
+		n, _ := nodeByID(nodes, id)
+		isManager = n.Manager
+		if !isManager || (n.Voter && n.Reachable) {
+			return true, nil
+		}
 		if time.Since(began) > downTimeout && !warned {
 			warned = true
 			r.o.Progress(name + " is down. " + unlockAdvice)
 		}
-		n, _ := nodeByID(nodes, id)
-		isManager = n.Manager
-		return !isManager || (n.Voter && n.Reachable), nil
+		return false, help(ctx)
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
 		r.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/moby/swarmkit/v2/api"
+
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -101,7 +103,11 @@ func (e *Evidence) canSign() bool {
 		return false
 	}
 	cluster, err := e.state.Cluster()
-	return err == nil && nodedir.HasCAKey(&cluster.RootCA) && len(cluster.Spec.CAConfig.ExternalCAs) == 0
+	return err == nil && signsItself(cluster)
+}
+
+func signsItself(cluster *api.Cluster) bool {
+	return nodedir.HasCAKey(&cluster.RootCA) && len(cluster.Spec.CAConfig.ExternalCAs) == 0
 }
 
 // planSuccessors lists the removed nodes whose hosts are in the swarm under another ID.

@@ -1,7 +1,9 @@
 package recovery_test
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -34,6 +36,45 @@ func TestDemotedJustBefore(t *testing.T) {
 		}
 		s.end()
 	})
+}
+
+// TestDemotedWithLogin restarts the demoted host after the run has seen it work, which locks it. Once unlocked,
+// dockerd asks one of its old managers at random, so the test leaves it only one.
+func TestDemotedWithLogin(t *testing.T) {
+	e2e.OnOldestAndNewest(t, true, func(t *testing.T, c e2e.SwarmCase) {
+		t.Run("asks the survivor", func(t *testing.T) { testDemotedWithLogin(t, c, false) })
+		t.Run("asks the lost manager", func(t *testing.T) { testDemotedWithLogin(t, c, true) })
+	})
+}
+
+func testDemotedWithLogin(t *testing.T, c e2e.SwarmCase, asksLost bool) {
+	f := e2e.NewFixture(t, c.Lab(3, 0))
+	asked := f.Leader()
+	others := f.Others(asked)
+	demoted := others[0]
+	if asksLost {
+		asked = others[1]
+	}
+	id := f.NodeID(demoted)
+	remotes := fmt.Sprintf(`[{"node_id":%q,"addr":"%s:2377"}]`, f.NodeID(asked), f.Node(asked).Address)
+
+	s := demoting(f)
+	flags := append(s.flags, "--worker", demoted+"="+f.Node(demoted).DockerHost())
+	run := append([]string{"recover", "run", "--confirm", f.Plan(s.host, flags).Token}, flags...)
+	said, err := f.RunWatching(s.host, run, func(line string, _ *os.Process) {
+		if strings.Contains(line, "[2/") {
+			f.Kill(demoted)
+			f.Check(os.WriteFile(filepath.Join(f.Node(demoted).SwarmDir(), "state.json"), []byte(remotes), 0o600))
+			f.Start(demoted)
+		}
+	})
+	if err != nil || !strings.Contains(said, "unlocking "+demoted) || strings.Contains(said, "leaves the swarm") != asksLost {
+		t.Fatalf("%v\n%s", err, said)
+	}
+	s.end()
+	if now := f.NodeID(demoted); now != id {
+		t.Errorf("%s was node %s, and is node %s", demoted, id, now)
+	}
 }
 
 // unlocks follows the run's instructions. A dockerd that tried to join through a dead manager must be
