@@ -183,7 +183,7 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 	if errors.Is(s.Err, workload.ErrSettingsGone) && !s.ByPolicy {
 		j.warnf("The service has lost its labels for backups, so the earlier ones were used. Add them to its stack file, or set %s=false there.", workload.BackupLabel)
 	}
-	j.noteUnseen(v)
+	j.noteUnseen(v, r.inventory)
 	j.noteManual()
 	return nil
 }

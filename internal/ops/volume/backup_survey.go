@@ -162,7 +162,7 @@ func (r *backupRun) notFound(surveys map[string]*survey) error {
 }
 
 // noteUnseen records what the containers have where the spec does not show it.
-func (j *job) noteUnseen(v *survey) {
+func (j *job) noteUnseen(v *survey, x *inventory.Inventory) {
 	unsupported := j.service.Unsupported()
 	for _, m := range unsupported {
 		j.warnf("The volume at %s is not backed up, because it is remote or belongs to a single task.", m.Target)
@@ -176,6 +176,11 @@ func (j *job) noteUnseen(v *survey) {
 				j.omit(outer, fmt.Errorf("the image's VOLUME %s hides a part of it, so those files are in an anonymous volume that each new task loses. Mount a named volume there", target))
 			default:
 				j.warnf("The files in %s are not backed up, because the image's VOLUME puts them into an anonymous volume.", target)
+			}
+		}
+		for _, d := range task.InContainer {
+			if !x.ExcludesContainerData(j.Service, d) {
+				j.warnf("The database in %s is not backed up, because it is in the container, outside any volume. See `swarmdr status`.", d.Dir)
 			}
 		}
 		for _, target := range task.Stale {

@@ -90,7 +90,9 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 		r.UsesCron = n.Manager && s.host.UsesCron()
 	}
 	r.Plain = map[string][]string{}
+	r.InContainers = map[string][]volumes.ContainerData{}
 	for _, task := range result.Tasks {
+		r.InContainers[task.ServiceID] = append(r.InContainers[task.ServiceID], task.InContainer...)
 		r.Plain[task.ServiceID] = append(r.Plain[task.ServiceID], task.Plain...)
 		r.Anonymous[task.ServiceID] = append(r.Anonymous[task.ServiceID], task.Anonymous...)
 	}

@@ -115,6 +115,8 @@ type NodeReport struct {
 	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
 	// node has found no database.
 	Anonymous, Plain map[string][]string
+	// InContainers has the databases that tasks have written outside their mounts, by service ID.
+	InContainers map[string][]volumes.ContainerData
 	// Blocked has a clause for each mount of a container that does not answer.
 	Blocked []string
 	// NotMounted names a path whose share the node lacks, although a service has used it there.
@@ -148,7 +150,7 @@ func (x *Inventory) judge(spec workload.Service, e Evidence, images ...Need) Ver
 	v.Add(images...)
 	v.Add(x.unsupportedNeeds(spec, e)...)
 	if v.State == Protected {
-		v.Note = cmp.Or(x.emptyNote(spec, s), pinnedNote(spec, images))
+		v.Note = cmp.Or(emptyNote(s), pinnedNote(spec, images))
 	}
 	return v
 }

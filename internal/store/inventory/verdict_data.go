@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -112,7 +111,7 @@ func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Kind: UncoveredData, Text: text}}
 }
 
-// unsupportedNeeds covers the files that no backup can contain: those in anonymous and in remote volumes.
+// unsupportedNeeds covers the files that no backup can contain: those in containers, and in anonymous and remote volumes.
 func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need) {
 	policy := x.Model.Policy()
 	decision := x.Model.Decide(s)
@@ -125,6 +124,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 	isExcluded := func(m workload.Mount) bool {
 		return policy.ExcludesTarget(s.Name, m.Target) || policy.Excludes("mount", cmp.Or(m.Source, m.Target))
 	}
+	all = x.containerNeeds(s, e) // only the first warning is shown, and this remedy must precede any update
 	var anonymous []workload.Mount
 	hasDatabase := false
 	for _, n := range e.Nodes {
@@ -193,13 +193,9 @@ func listTargets(mounts []workload.Mount) string {
 	return words.List(targets)
 }
 
-// isDatabaseImage matches the names of database images. It is used only for a note, because names can mislead.
-var isDatabaseImage = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly|postgres(ql)?|postgis|mysql|mariadb|mongo(db)?|etcd)(:[^/]*|@.*)?$`).MatchString
-
 // emptyNote returns a caveat for a service whose backups have no file. A database may keep all in memory, as Redis
 // does until its first save, and nothing on the disk shows that. s may be nil.
-func (x *Inventory) emptyNote(spec workload.Service, s *Service) string {
-	const consequence = ", so what it keeps in memory or in its container does not return"
+func emptyNote(s *Service) string {
 	isRunning := false
 	for _, it := range cmp.Or(s, &Service{}).Items {
 		if it.Backup == nil || it.Backup.Bytes > 0 {
@@ -207,13 +203,10 @@ func (x *Inventory) emptyNote(spec workload.Service, s *Service) string {
 		}
 		isRunning = isRunning || len(it.InUse) > 0
 	}
-	switch {
-	case isRunning:
-		return "its mounts were empty at its last backup" + consequence
-	case s == nil && len(spec.Remote()) == 0 && isDatabaseImage(spec.Image):
-		return "it seems to be a database, but has no volume" + consequence
+	if !isRunning {
+		return ""
 	}
-	return ""
+	return "its mounts were empty at its last backup, so what it keeps in memory or in its container does not return"
 }
 
 // ListData names volumes and bind mounts.

@@ -231,12 +231,12 @@ func TestJudgeData(t *testing.T) {
 			change: func(f *fixture) { f.backup.Bytes = 0 },
 			state:  Protected, note: "were empty",
 		},
-		"database without a volume": {
+		"client of a database": {
 			change: func(f *fixture) {
 				f.db.Mounts = nil
-				f.db.Image = "valkey/valkey:9@sha256:" + strings.Repeat("0", 64)
+				f.db.Image = "postgres:18@sha256:" + strings.Repeat("0", 64)
 			},
-			state: Protected, note: "has no volume",
+			state: Protected,
 		},
 	})
 }
@@ -290,6 +290,57 @@ func TestJudgeUnsupportedVolumes(t *testing.T) {
 		"swarm from a snapshot": {
 			change: func(f *fixture) { f.evidence.Nodes = nil },
 			state:  Protected,
+		},
+	})
+}
+
+func TestJudgeDatabasesInContainers(t *testing.T) {
+	const id = "0123456789abcdef"
+	has := func(f *fixture, mountable bool, dirs ...string) {
+		var found []volumes.ContainerData
+		for _, dir := range dirs {
+			found = append(found, volumes.ContainerData{Container: id, Dir: dir, Mountable: mountable})
+		}
+		f.evidence.Nodes[0].InContainers = map[string][]volumes.ContainerData{"db": found}
+	}
+	runVerdictCases(t, map[string]verdictCase{
+		"in its own directory": {
+			change: func(f *fixture) { has(f, true, "/state") },
+			state:  Unprotected, reason: "in its container at /state", warns: true,
+			finding: "--mount-add src=db_012345,dst=/state --constraint-add node.hostname==w1 db`",
+		},
+		"beside the application": {
+			change: func(f *fixture) { has(f, false, "/app") },
+			state:  Unprotected, reason: "at /app", finding: "on w1, run `docker cp 0123456789ab:/app saved-0123456789ab`", warns: true,
+		},
+		"moving one would lose the other": {
+			change: func(f *fixture) { has(f, true, "/a", "/b") },
+			state:  Unprotected, reason: "at /a and /b", finding: "copy each such directory out", warns: true,
+		},
+		"name that a shell would interpret": {
+			change: func(f *fixture) { has(f, true, "/a;b") },
+			state:  Unprotected, reason: "at /a;b", finding: "`docker cp '0123456789ab:/a;b' ", warns: true,
+		},
+		"several replicas": {
+			change: func(f *fixture) {
+				has(f, true, "/state")
+				f.db.Replicas = 2
+			},
+			state: Unprotected, reason: "at /state", finding: "copy each such directory out",
+		},
+		"excluded above, and for another directory": {
+			change: func(f *fixture) {
+				has(f, true, "/work/17", "/workers")
+				f.Policy.Exclude = []string{"target:db:/work"}
+			},
+			state: Unprotected, reason: "container at /workers", finding: "--exclude target:db:/workers`", warns: true,
+		},
+		"excluded": {
+			change: func(f *fixture) {
+				has(f, true, "/state")
+				f.Policy.Exclude = []string{"target:db:/state"}
+			},
+			state: Protected,
 		},
 	})
 }

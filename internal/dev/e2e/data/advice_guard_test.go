@@ -39,6 +39,11 @@ var followedElsewhere = map[string]string{
 	"docker service update --detach --env-add --env-rm --secret-add": "TestMySQLDumps",
 	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
 
+	"docker volume create --numeric-owner": "TestDatabaseInContainer",
+	"docker unpause":                       "TestDatabaseInContainer",
+	"docker cp":                            "TestDatabaseInContainer",
+	"docker service update --constraint-add --detach --mount-add": "TestDatabaseInContainer",
+
 	"docker volume rm":                     "TestVolumeOnDevice",
 	"docker volume create":                 "TestVolumeOnDevice",
 	"docker node rm":                       "TestAdviceOnTwoNodes",
@@ -156,7 +161,7 @@ func printedCommands(text string) (all []string) {
 
 // signatureOf returns the name of a command and its sorted flags. It drops all values but that of --volumes.
 func signatureOf(line string) string {
-	name := regexp.MustCompile(`^(docker \w+ \w+|swarmdr (volume \w+|recover \w+|services release|\w+))`).FindString(line)
+	name := regexp.MustCompile(`^(docker (cp|unpause|\w+ \w+)|swarmdr (volume \w+|recover \w+|services release|\w+))`).FindString(line)
 	flags := regexp.MustCompile(` --(volumes [a-z]+|[a-z-]+)`).FindAllString(line, -1)
 	return name + strings.Join(slices.Compact(slices.Sorted(slices.Values(flags))), "")
 }

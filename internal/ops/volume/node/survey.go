@@ -59,6 +59,8 @@ type Task struct {
 	// Anonymous are the targets of the anonymous volumes that have data. Plain are those among them without a database.
 	Anonymous []string `json:"anonymous,omitempty"`
 	Plain     []string `json:"plain,omitempty"`
+	// InContainer are the databases outside its mounts. Earlier releases do not search for them.
+	InContainer []volumes.ContainerData `json:"in_container,omitempty"`
 	// Stale are the targets at which the container does not see what the host has at the source now.
 	Stale []string `json:"stale,omitempty"`
 }
@@ -124,13 +126,17 @@ func (w *worker) survey(ctx context.Context) error {
 
 func (w *worker) describeContainers(ctx context.Context) error {
 	containers, err := w.Engine.Containers(ctx)
+	layers := make(chan map[string][]volumes.ContainerData, 1)
+	go func() { layers <- w.searchLayers(ctx, containers) }() // it then overlaps the wait for blocked mounts
 	w.noteBlocked(ctx, containers)
+	inContainers := <-layers
 	for _, c := range containers {
 		if c.ServiceID == "" {
 			w.result.Outside = append(w.result.Outside, Container{c.Name, w.lastingData(ctx, c)})
 			continue
 		}
 		task, taskErr := w.describeTask(ctx, c)
+		task.InContainer = inContainers[c.ID]
 		w.result.Tasks = append(w.result.Tasks, task)
 		err = errors.Join(err, taskErr)
 	}

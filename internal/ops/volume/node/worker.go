@@ -52,6 +52,8 @@ type Node struct {
 	Engine Engine
 	// StartGuard makes sure that Guard runs, even if this process is killed.
 	StartGuard func() error
+	// FindLayer is engine.Client.Layer. Without it, no container is searched for databases.
+	FindLayer func(ctx context.Context, id string) (engine.Layer, error)
 	// Restricted means that the caller has not logged in as root, so that volumes.bind_paths limits
 	// restores as well as backups.
 	Restricted bool
@@ -62,7 +64,7 @@ type Node struct {
 // New returns the node with the dockerd of h.
 func New(h *host.Host) (Node, error) {
 	client, err := h.Engine()
-	return Node{Host: h, Engine: client, StartGuard: func() error { return startGuard(h) }, executable: "/proc/self/exe"}, err
+	return Node{Host: h, Engine: client, FindLayer: client.Layer, StartGuard: func() error { return startGuard(h) }, executable: "/proc/self/exe"}, err
 }
 
 // worker carries out one request. It has what all jobs share, and answers the questions about the host itself.

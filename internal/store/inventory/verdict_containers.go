@@ -1,0 +1,85 @@
+package inventory
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// ExcludesContainerData reports whether a rule names the directory, or one above it.
+func (x *Inventory) ExcludesContainerData(service string, d volumes.ContainerData) bool {
+	for dir := d.Dir; ; dir = path.Dir(dir) {
+		if x.Model.Policy().ExcludesTarget(service, dir) {
+			return true
+		}
+		if dir == path.Dir(dir) {
+			return false
+		}
+	}
+}
+
+// placedData is ContainerData with its node.
+type placedData struct {
+	volumes.ContainerData
+	node workload.Node
+}
+
+// containerNeeds covers the databases that the tasks of a service have written into their containers.
+func (x *Inventory) containerNeeds(s workload.Service, e Evidence) []Need {
+	var found []placedData
+	var dirs []workload.Mount
+	for _, n := range e.Nodes {
+		for _, d := range n.InContainers[s.ID] {
+			if x.ExcludesContainerData(s.Name, d) {
+				continue
+			}
+			found = append(found, placedData{d, n.Node})
+			if !slices.ContainsFunc(dirs, func(m workload.Mount) bool { return m.Target == d.Dir }) {
+				dirs = append(dirs, workload.Mount{Target: d.Dir})
+			}
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+
+	// Each task has its own files, so a service that is made for many tasks is unlikely to rely on them.
+	hasManyTasks := s.Job || s.Global || s.Replicas > 1
+	remedy := copyOutRemedy(found[0])
+	if !hasManyTasks && len(found) == 1 && found[0].Mountable && isPlainPath(found[0].Dir) {
+		remedy = moveRemedy(s.Name, found[0])
+	}
+	place := "a database in its container at " + listTargets(dirs)
+	text := fmt.Sprintf("service %s has %s, outside any volume. No backup contains it, and each new task loses it. %s. If it is only a cache, run %s",
+		s.Name, place, remedy, ExcludeCommand(s.Name, dirs...))
+	return []Need{{Reason: "it has " + place, Finding: Problem{Kind: AnonymousVolume, Text: text, IsAdvice: hasManyTasks}}}
+}
+
+// isPlainPath matches a path that needs no quotes, in a shell or in the value of --mount-add.
+var isPlainPath = regexp.MustCompile(`^[\w./-]+$`).MatchString
+
+// moveRemedy leaves the task paused, so that the copy is of one instant and stays current until the update. tar keeps the
+// owners, which docker cp alone does not. The volume is named after the container, so that the copy overwrites no other data.
+func moveRemedy(service string, d placedData) string {
+	id := sanitize.ShellWord(fmt.Sprintf("%.12s", d.Container))
+	volume := sanitize.ShellWord(fmt.Sprintf("%s_%.6s", service, d.Container))
+	fill := fmt.Sprintf("`docker volume create %[1]s && docker pause %[2]s && docker cp %[2]s:%[3]s/. - | "+
+		"tar -x --numeric-owner -C \"$(docker volume inspect -f '{{.Mountpoint}}' %[1]s)\"`", volume, id, d.Dir)
+	mount := command("docker service update", "--detach", "--mount-add", "src="+volume+",dst="+d.Dir, "--constraint-add", "node.hostname=="+d.node.Hostname, service)
+	return fmt.Sprintf("If you need other files from that container, save them first. To pause the task and copy the database into a volume, on %s run %s. "+
+		"If that fails, run `docker unpause %s`. Otherwise, on a manager run %s. Add that mount and that constraint to the stack file too",
+		d.node.Name(), fill, id, mount)
+}
+
+// copyOutRemedy is for data that needs a decision about its new place.
+func copyOutRemedy(d placedData) string {
+	id := fmt.Sprintf("%.12s", d.Container)
+	return fmt.Sprintf("Before you update the service, copy each such directory out while nothing writes to it: on %s, run %s. "+
+		"Then put the database into a named volume that hides none of the application's own files, and make the application use it there",
+		d.node.Name(), command("docker cp", id+":"+d.Dir, "saved-"+id))
+}
