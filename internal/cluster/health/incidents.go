@@ -89,6 +89,8 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 		return among(healedByBackup...) && f.Subject == cause.Subject
 	case quorum.CodeDataFailed:
 		return among(healedByBackup...) && f.Code != cause.Code && f.Subject == cause.Subject
+	case quorum.CodeNoBackup: // an emptied store has lost both
+		return among(quorum.CodeKitIncomplete)
 	case quorum.CodeDataUnscheduled:
 		return among(quorum.CodeDataStale)
 	}

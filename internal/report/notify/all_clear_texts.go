@@ -101,6 +101,6 @@ var clearForSubject = map[string]string{
 	quorum.CodeUnprotected:   "the data of service %s is selected for backups, is excluded, or is no longer used",
 	quorum.CodeLiveDatabase:  "service %s no longer relies on a live copy of a database",
 	quorum.CodeImageMissing:  "service %s no longer waits for its image",
-	quorum.CodeAnonymous:     "service %s no longer has unprotected data in an anonymous volume",
+	quorum.CodeAnonymous:     "service %s no longer has unprotected data in its container or in an anonymous volume",
 	quorum.CodeNoImageBackup: "the image of service %s has a backup, or needs none",
 }

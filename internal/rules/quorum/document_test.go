@@ -176,7 +176,7 @@ func codeSections() []codeSection {
 			{CodeImageMissing, warning, "A service cannot start, because its node lacks an image that has a backup."},
 			{CodeDataFailed, warning, "The last backup of a service's data or image has failed. An agent tries it again."},
 			{CodeLiveDatabase, warning, "A backup has only a live copy of a database."},
-			{CodeAnonymous, mild, "A task has files in an anonymous volume. A warning if they include a recognized database."},
+			{CodeAnonymous, mild, "A task has files in an anonymous volume, or a database in its container. A warning if there is a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
 			{CodeDataNode, warning, "A node with service data cannot be checked, one of its mounts does not answer, or the services cannot be listed."},
