@@ -30,6 +30,8 @@ type rack struct {
 	moves map[int]int
 	// binds are mounted on each host, also on a new one.
 	binds []string
+	// hasDataDisks gives each host a file system of its own for Docker's data root.
+	hasDataDisks bool
 	// writes are the forwarded requests that can change a store.
 	writes requestLog
 }
@@ -37,6 +39,13 @@ type rack struct {
 const switchAddr = "10.0.0.254"
 
 func startRack(t *testing.T, managers int, binds ...string) *rack {
+	t.Helper()
+	r := &rack{managers: managers, binds: binds}
+	r.start(t)
+	return r
+}
+
+func (r *rack) start(t *testing.T) {
 	t.Helper()
 	tier.NeedRoot(t)
 	holder := exec.Command("cat") // exits when its stdin is closed
@@ -48,20 +57,20 @@ func startRack(t *testing.T, managers int, binds ...string) *rack {
 		input.Close()
 		holder.Wait()
 	})
-	r := &rack{managers: managers, binds: binds, moves: map[int]int{}, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
+	r.moves = map[int]int{}
+	r.netns = fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)
 	r.onSwitch(t, "ip link add br0 address 02:00:00:00:00:fe up type bridge && ip addr add "+switchAddr+"/24 dev br0")
 	r.sshKey = filepath.Join(t.TempDir(), "id_ed25519")
 	here(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", r.sshKey)
-	for i := range managers {
+	for i := range r.managers {
 		r.hosts = append(r.hosts, r.newHost(t, i))
 	}
 	r.powerOn(t)
 	r.hosts[0].must(t, "docker", "swarm", "init", "--advertise-addr", "10.0.0.1", "--autolock")
-	for i := 1; i < managers; i++ {
+	for i := 1; i < r.managers; i++ {
 		r.join(t, i, 0)
 	}
 	r.awaitManagers(t)
-	return r
 }
 
 func (r *rack) onSwitch(t *testing.T, script string) {
@@ -77,6 +86,9 @@ func (r *rack) newHost(t *testing.T, i int) agentHost {
 	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), r.name(i)+"\n")
 	require.WriteFile(t, filepath.Join(h.dir, "root/etc/ssh/sshd_config.d/test.conf"), e2e.FastKeyExchange)
 	r.installSSHKey(t, h)
+	if r.hasDataDisks {
+		h.addDataDisk(t)
+	}
 	return agentHost{h}
 }
 

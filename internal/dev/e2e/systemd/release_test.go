@@ -82,6 +82,8 @@ func (b *sharedBuild) get(t *testing.T, build func(dir string) error) string {
 	return b.dir
 }
 
+func (b *sharedBuild) remove() error { return os.RemoveAll(b.dir) }
+
 // program returns the path of swarmdr.
 func program(t *testing.T) string {
 	t.Helper()
@@ -92,7 +94,7 @@ func program(t *testing.T) string {
 func TestMain(m *testing.M) {
 	tier.DisableCache()
 	code := m.Run()
-	if err := errors.Join(os.RemoveAll(sharedRelease.dir), os.RemoveAll(sharedProgram.dir)); err != nil {
+	if err := errors.Join(sharedRelease.remove(), sharedProgram.remove(), shortDelayProgram.remove(), longDelayProgram.remove()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
