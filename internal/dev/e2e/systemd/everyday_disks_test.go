@@ -59,7 +59,7 @@ const ioError = `input/output error|I/O error`
 func diskFails(name string, slot int, host, symptom string, fail func(*testing.T, agentHost), repair func(*testing.T, *everydaySwarm, int)) everydayRow {
 	never := []string{"no node is lost", "keeps? (its|their) data", aPort}
 	return everydayRow{
-		name: "11 disk " + name, alarm: host,
+		name: "11 disk " + name, alarm: host, isOnlyAlarm: true,
 		cause: func(t *testing.T, s *everydaySwarm) {
 			s.hosts[m1].follow(t, "swarmdr agent run volumes")
 			fail(t, s.hosts[slot])

@@ -21,7 +21,6 @@ var (
 	alternativePattern = regexp.MustCompile(`^(If|Or|Otherwise|Only if)\b`)
 	hostsPattern       = regexp.MustCompile(`\b[Oo]n (?:each of )?((?:[mw]\d|ip-[\d-]+)(?:(?:, | and )[mw]\d)*)`)
 	readingPattern     = regexp.MustCompile(`^(swarmdr (status|runbook|services|store check)|docker (service (logs|ps)|system df)|journalctl|dmesg|df|du|findmnt|ls)\b`)
-	forManagerPattern  = regexp.MustCompile(`^docker (node|service) `)
 	confirmPattern     = regexp.MustCompile(`swarmdr [^\n` + "`" + `]*--confirm [^\n` + "`" + `]*`)
 )
 
@@ -48,11 +47,7 @@ func (s *everydaySwarm) firstRemedy(slot int, screen string) (commands []typed) 
 		}
 		sentence, _, _ = strings.Cut(strings.Replace(sentence, "`, or ", "`\n", 1), "\n")
 		for _, command := range quotedPattern.FindAllStringSubmatch(sentence, -1) {
-			places := s.placesIn(sentence, remedy[1], slot)
-			if forManagerPattern.MatchString(command[1]) {
-				places = []int{m1}
-			}
-			for _, place := range places {
+			for _, place := range s.placesIn(sentence, remedy[1], slot) {
 				commands = append(commands, typed{place, command[1]})
 			}
 			hasRepair = hasRepair || !readingPattern.MatchString(command[1])
@@ -91,11 +86,7 @@ func (s *everydaySwarm) followScreen(t *testing.T, slot int, screen string) (has
 			s.typePrinted(t, c)
 			hasRepaired = hasRepaired || !readingPattern.MatchString(c.command)
 		} else if slot == m1 && c.slot != m1 {
-			screen := s.statusThere(t, c.slot)
-			if _, own, hasCause := strings.Cut(screen, "\nCause "); hasCause { // the operator was sent there for that
-				screen = own
-			}
-			hasRepaired = s.followScreen(t, c.slot, screen) || hasRepaired
+			hasRepaired = s.followScreen(t, c.slot, s.statusThere(t, c.slot)) || hasRepaired
 		}
 	}
 	return hasRepaired
