@@ -54,7 +54,7 @@ func (o *outage) incidents() []Incident {
 
 func (o *outage) stopWorker(health *cause.NodeHealth) {
 	o.Nodes[0].Ready = false
-	o.report = NodeReport{Err: errNoAPI, AgentRuns: true, Health: health}
+	o.report = NodeReport{inventory.NodeReport{Err: errNoAPI, AgentRuns: true}, health}
 }
 
 func TestOneIncidentForAnOutage(t *testing.T) {

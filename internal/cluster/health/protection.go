@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -34,7 +35,19 @@ const PinnedNote = inventory.PinnedNote
 type Protection = inventory.Verdict
 
 // NodeReport is what a node has answered.
-type NodeReport = inventory.NodeReport
+type NodeReport struct {
+	inventory.NodeReport
+	// Health is nil for a manager, and for a worker that has not reported it.
+	Health *cause.NodeHealth
+}
+
+// EvidenceOf returns what the reports say about data and images.
+func EvidenceOf(nodes []NodeReport) (e inventory.Evidence) {
+	for _, n := range nodes {
+		e.Nodes = append(e.Nodes, n.NodeReport)
+	}
+	return e
+}
 
 // NodeChecker asks the nodes that matter for an inventory.
 type NodeChecker func(context.Context, *host.Host, *inventory.Inventory) ([]NodeReport, error)
@@ -48,7 +61,9 @@ type assessment struct {
 }
 
 func (a *assessment) run() {
-	a.Protection = a.inventory.Judge(inventory.Evidence{StoreFailed: a.Error != "", Nodes: a.nodes})
+	evidence := EvidenceOf(a.nodes)
+	evidence.StoreFailed = a.Error != ""
+	a.Protection = a.inventory.Judge(evidence)
 	if a.policy.Err != nil {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)
 	}

@@ -76,10 +76,10 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 		result, err = s.call(ctx, n, request, func(string) {})
 	}
 	diagnosing.Wait()
-	r := health.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
+	r := health.NodeReport{Health: own.Health}
+	r.NodeReport = inventory.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, ErrNoAgent)
 	r.AgentRuns = own.AgentRuns
-	r.Health = own.Health
 	if len(result.Blocked) > 0 {
 		r.Blocked = s.confirmBlocked(ctx, n, result.Blocked)
 	} else if err == nil {

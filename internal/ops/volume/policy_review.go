@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -33,7 +34,7 @@ func (s *swarm) newPolicyReview(ctx context.Context, isChange bool) *policyRevie
 			s.host.Noticef("warning: the change may stop more backups than are listed, because the stores cannot be read: %v", err)
 		}
 	}
-	return &policyReview{s, inventory.Evidence{Nodes: s.withPolicy(workload.Policy{Volumes: workload.AllData}).checkNodes(ctx)}}
+	return &policyReview{s, health.EvidenceOf(s.withPolicy(workload.Policy{Volumes: workload.AllData}).checkNodes(ctx))}
 }
 
 // withPolicy returns the swarm as it would be with another policy.

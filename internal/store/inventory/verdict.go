@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -107,8 +106,6 @@ type NodeReport struct {
 	UsesCron bool
 	// AgentRuns is set for a worker that is down, although its agent answers.
 	AgentRuns bool
-	// Health is nil for a manager, and for a worker that has not reported it.
-	Health *cause.NodeHealth
 	// AgentRemedy says what to do about NoAgent. It has no final period.
 	AgentRemedy string
 	Images      []volumes.FoundImage
