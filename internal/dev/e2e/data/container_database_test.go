@@ -27,12 +27,14 @@ func TestDatabaseInContainer(t *testing.T) {
 // withOverlay returns a dockerd that uses the default storage driver of its version.
 func withOverlay(t *testing.T, dockerd string) string {
 	const script = `#!/bin/bash
-arguments="${*/driver vfs/driver overlay2}"
+arguments="$*"
+arguments="${arguments/driver vfs/driver overlay2}"
 exec %s ${arguments/driver native/driver overlayfs}
 `
 	wrapper := filepath.Join(t.TempDir(), "sbin", "dockerd")
 	require.NoError(t, os.Mkdir(filepath.Dir(wrapper), 0o755))
 	require.NoError(t, os.Symlink(filepath.Join(dockerd, "../../bin"), filepath.Join(wrapper, "../../bin")))
+	require.NoError(t, os.Symlink(filepath.Join(dockerd, "../runc"), filepath.Join(wrapper, "../runc")))
 	require.NoError(t, os.WriteFile(wrapper, fmt.Appendf(nil, script, dockerd), 0o755))
 	return wrapper
 }
