@@ -66,6 +66,10 @@ func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool
 // for its new certificate after 10 s, then after 15 s at most (swarmkit ca/renewer.go).
 const repromoteDelay = 30 * time.Second
 
+// managerStartTime is how long a manager votes before it is demoted. A node that was demoted in the moment in which
+// it joined never reconnected (Docker 20.10.24).
+const managerStartTime = 3 * time.Second
+
 // downTimeout is how long a node takes at most to report to a new leader.
 const downTimeout = 30 * time.Second
 
@@ -220,11 +224,16 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	warned := false
 	isManager := false
 	help := r.demotedHelper(id)
+	var voting stopwatch
 	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		n, _ := nodeByID(nodes, id)
 		isManager = n.Manager
-		if !isManager || (n.Voter && n.Reachable) {
+		isVoting := n.Voter && n.Reachable
+		if !isManager || voting.exceeds(isVoting, managerStartTime) {
 			return true, nil
+		}
+		if isVoting {
+			return false, nil
 		}
 		if time.Since(began) > downTimeout && !warned {
 			warned = true

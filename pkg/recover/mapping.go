@@ -133,6 +133,11 @@ func (e *Evidence) queryWorkers(ctx context.Context, named []NamedDaemon) {
 // workersNamed returns the nodes with a host name or node ID. If some of them are not ready, it returns only these.
 func (e *Evidence) workersNamed(named Manager) []Worker {
 	all := slices.Clone(e.Workers)
+	for _, n := range e.nonVoters { // the role changes some seconds after the vote is removed
+		if e.isDemoted(n.NodeID) && e.worker(n.NodeID).NodeID == "" {
+			all = append(all, Worker{NodeID: n.NodeID, Hostname: n.Hostname})
+		}
+	}
 	if named.Shares != nil && e.Rewind == nil {
 		for _, p := range append(slices.Clone(e.Peers), Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname}) {
 			all = append(all, Worker{NodeID: p.NodeID, Hostname: p.Hostname})

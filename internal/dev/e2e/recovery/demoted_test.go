@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,7 +57,7 @@ func testDemotedWithLogin(t *testing.T, c e2e.SwarmCase, asksLost bool) {
 		asked = others[1]
 	}
 	id := f.NodeID(demoted)
-	remotes := fmt.Sprintf(`[{"node_id":%q,"addr":"%s:2377"}]`, f.NodeID(asked), f.Node(asked).Address)
+	askedID := f.NodeID(asked)
 
 	s := demoting(f)
 	flags := append(s.flags, "--worker", demoted+"="+f.Node(demoted).DockerHost())
@@ -64,7 +65,7 @@ func testDemotedWithLogin(t *testing.T, c e2e.SwarmCase, asksLost bool) {
 	said, err := f.RunWatching(s.host, run, func(line string, _ *os.Process) {
 		if strings.Contains(line, "[2/") {
 			f.Kill(demoted)
-			f.Check(os.WriteFile(filepath.Join(f.Node(demoted).SwarmDir(), "state.json"), []byte(remotes), 0o600))
+			leaveOneManager(f, demoted, askedID, fmt.Sprint(f.Node(asked).Address, ":2377"))
 			f.Start(demoted)
 		}
 	})
@@ -75,6 +76,16 @@ func testDemotedWithLogin(t *testing.T, c e2e.SwarmCase, asksLost bool) {
 	if now := f.NodeID(demoted); now != id {
 		t.Errorf("%s was node %s, and is node %s", demoted, id, now)
 	}
+}
+
+// leaveOneManager makes a stopped node forget all other managers, including the one through which it has joined.
+func leaveOneManager(f *e2e.Fixture, name, id, address string) {
+	dir := f.Node(name).SwarmDir()
+	f.Check(os.WriteFile(filepath.Join(dir, "state.json"), fmt.Appendf(nil, `[{"node_id":%q,"addr":%q}]`, id, address), 0o600))
+	joined, err := os.ReadFile(filepath.Join(dir, "docker-state.json"))
+	f.Check(err)
+	joined = regexp.MustCompile(`"RemoteAddr":"[^"]*"`).ReplaceAll(joined, fmt.Appendf(nil, `"RemoteAddr":%q`, address))
+	f.Check(os.WriteFile(filepath.Join(dir, "docker-state.json"), joined, 0o600))
 }
 
 // unlocks follows the run's instructions. A dockerd that tried to join through a dead manager must be
