@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -84,7 +85,10 @@ func hintFor(isRoot bool, err error) string {
 		return "`swarmdr config check` lists all problems, and `swarmdr config reference` explains each field"
 	}
 	if unknown, ok := errors.AsType[host.UnknownServiceError](err); ok && len(unknown.Known) > 0 {
-		return suggestServices(unknown.Name, unknown.Known)
+		if errors.Is(err, volume.ErrNoBackup) { // the name may be right
+			return suggestServices(unknown.Name, "services with a backup", unknown.Known)
+		}
+		return suggestServices(unknown.Name, "possible services", unknown.Known)
 	}
 	hasRemedy := errors.Is(err, engine.ErrNoContext) || lacksRecipient(err)
 	if usage := (host.UsageError{}); errors.As(err, &usage) && !hasRemedy {

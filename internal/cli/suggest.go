@@ -62,7 +62,8 @@ func suggestCommand(c *cobra.Command, word string) string {
 const maxSuggestions = 10
 
 // suggestServices names the services that contain the typed name, such as shop_web for web, or else all.
-func suggestServices(typed string, known []string) string {
+// kind says what the known services are.
+func suggestServices(typed, kind string, known []string) string {
 	fold := func(name string) string { return strings.ReplaceAll(strings.ToLower(name), "-", "_") }
 	all := slices.Sorted(slices.Values(known))
 	fitting := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.Contains(fold(name), fold(typed)) })
@@ -72,7 +73,7 @@ func suggestServices(typed string, known []string) string {
 	if len(fitting) == 0 {
 		fitting = all
 	}
-	return "possible services: " + sanitize.Text(words.ListSome(fitting, maxSuggestions))
+	return kind + ": " + sanitize.Text(words.ListSome(fitting, maxSuggestions))
 }
 
 // suggestionTimeout limits how long a store may delay a usage error.
@@ -86,7 +87,7 @@ func (o *hostOptions) requireService(s *terminal.Streams, choice *backupChoice) 
 		}
 		text := "`swarmdr volume list` lists the backups of the services"
 		if known := o.servicesWithBackups(c.Context(), s, choice.restore.Cluster); len(known) > 0 {
-			text = suggestServices("", known) + ". " + text
+			text = suggestServices("", "possible services", known) + ". " + text
 		}
 		return hinted{usagef("expected the name of a service"), text}
 	}

@@ -67,7 +67,7 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
 				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "", Restarts: t.Spec.ForceUpdate,
-				Changed: stateChanged(t),
+				Changed: stateChanged(t), Placement: &workload.Placement{Constraints: cmp.Or(t.Spec.Placement, &swarm.Placement{}).Constraints},
 			}
 		}
 		return err
@@ -186,7 +186,6 @@ func workloadService(s swarm.Service) workload.Service {
 	w.PreviousImage = previousImage(s)
 	w.Previous = previousSpec(s)
 	if u := s.UpdateStatus; u != nil {
-		w.UpdatePaused = u.State == swarm.UpdateStatePaused
 		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
 		w.UpdateStarted = *cmp.Or(u.StartedAt, &time.Time{})
 	}

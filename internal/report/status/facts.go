@@ -137,7 +137,8 @@ func (s view) reasons() (rows []row) {
 	queued := s.Queued()
 	byReason := map[string][]string{}
 	for _, p := range s.Protection {
-		if (p.IsAtRisk() || !hasProtected) && !slices.Contains(queued, p.Service) {
+		isCaveat := p.State == health.NotKnown
+		if (p.IsAtRisk() || !hasProtected) && !isCaveat && !slices.Contains(queued, p.Service) {
 			byReason[p.Reason] = append(byReason[p.Reason], p.Service)
 		}
 	}

@@ -64,6 +64,10 @@ func (m *Model) PinFlag(serviceName string) string {
 // describeCompleteHold is describeHold for a service that has all its data.
 func (m *Model) describeCompleteHold(s *service) (text, remedy string) {
 	release := "swarmdr services release " + s.Name
+	if own := s.withoutHold(); m.countMatching(own) == 0 && len(own.Constraints) > 0 {
+		return "It has its data, but no node meets " + list(own.Constraints) + ".",
+			"Correct its constraints, so that the node with its data meets them. When its tasks run, release it with `" + release + "`."
+	}
 	isFailing := m.failsWithItsData(s) && !slices.ContainsFunc(s.tasks, func(t *Task) bool { return m.hasRunFor(t, MaxProbation) })
 	if !isFailing || !m.couldLeaveData(s) {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `" + release + "`."

@@ -35,9 +35,19 @@ func (m *Model) wantsTask(s *service) bool {
 	if !s.Global {
 		return s.Replicas > 0
 	}
-	// A global service cannot be scaled to 0, so people give it a constraint that no node meets.
-	isSwitchedOff := s.Previous != nil && m.countMatching(s) == 0 && m.countMatching(s.withConstraints(s.Previous.Constraints)) > 0
-	return !isSwitchedOff
+	return !m.isSwitchedOff(s)
+}
+
+// isSwitchedOff reports whether the service has changed so that no node matches, and not its nodes. A global service
+// cannot be scaled to 0, so people give it such a constraint.
+func (m *Model) isSwitchedOff(s *service) bool {
+	if m.countMatching(s) > 0 {
+		return false
+	}
+	if len(s.tasks) > 0 && s.tasks[0].Placement != nil { // it outlasts later updates
+		return m.countMatching(s.withConstraints(s.tasks[0].Placement.Constraints)) > 0
+	}
+	return s.Previous != nil && m.countMatching(s.withConstraints(s.Previous.Constraints)) > 0
 }
 
 func (s *service) withConstraints(texts []string) *service {

@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// recentUpdate is how long an update stays a suspect, unless Swarm itself has paused it. After a minute of failures,
-// the tasks no longer show when those began.
+// recentUpdate is how long an update stays a suspect. After a minute of failures, the tasks no longer show when those
+// began. A paused update is no better evidence, because it stays paused even if the next task works.
 const recentUpdate = 24 * time.Hour
 
 // Cause is why a service lacks tasks, and what to do. Both are sentences, and the last has no period.
@@ -48,12 +48,7 @@ func (m *Model) CauseOf(name string, dataNodes []string) Cause {
 	if remedy := m.remedyForHost(s); remedy != "" {
 		return Cause{Remedy: strings.TrimSuffix(remedy, ".")}
 	}
-	path := m.missingPath(s, homes)
-	update := m.failedUpdate(s, homes)
-	if path.Reason == "" || update.Reason == "" {
-		return cmp.Or(path, update, m.givenUp(s, homes))
-	}
-	return Cause{path.Reason + ". " + update.Reason, update.Remedy + ". " + path.Remedy} // the update may have named a wrong path
+	return cmp.Or(m.missingPath(s, homes), m.failedUpdate(s, homes), m.givenUp(s, homes))
 }
 
 // LookAtTasks is the remedy for a service without a known Cause.
@@ -86,7 +81,7 @@ func (m *Model) unmetConstraint(s *service, homes []string) Cause {
 	case len(m.tied(s)) == 0 || len(s.Constraints) == 0:
 		c.Remedy = "Add such a node, or correct the service's placement"
 	case len(homes) == 0:
-		c.Remedy = "Correct the constraint or the node, so that only the node with its data matches. `swarmdr volume list " + s.Name + "` names that node"
+		c.Remedy = "Correct the constraint or a node. If the service has run before, only the node with its data may match. `swarmdr volume list` names that node"
 	case home != nil && (s.Global || s.Replicas == 1):
 		c.Reason += ". Its data is on " + home.Name()
 		c.Remedy = m.matchAgain(s, home)
@@ -123,7 +118,12 @@ func (m *Model) matchAgain(s *service, home *node) string {
 func (m *Model) restoreElsewhere(s *service) string {
 	restore := m.LocalRestore(s.Name)
 	restore.On = "NODE"
-	return "Do not let it start on another node without its data. To restore its backup on a node, run " + restore.String()
+	update := "docker service update --detach"
+	for _, text := range s.Constraints { // a constraint that another node meets may still exclude NODE
+		update += " --constraint-rm " + sanitize.ShellWord(text)
+	}
+	return fmt.Sprintf("Do not let it start on another node without its data. To restore its backup on a node, run %s. The service then stays held. "+
+		"To start it there, run `%s --constraint-add node.hostname==NODE %s`, and then `swarmdr services release %[3]s`", restore, update, s.Name)
 }
 
 // absentHome applies if the only node with the data takes no tasks.
@@ -165,8 +165,15 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 		host = home.Name()
 		c.Reason += ". Its data was on " + host
 	}
-	c.Remedy = fmt.Sprintf("If it is on a disk or a share, mount that on %s, and Swarm starts the service again. "+
-		"Do not create an empty directory there, because the service would start without its data", host)
+	c.Remedy = fmt.Sprintf("If it is on a disk or a share, mount that on %s, and Swarm starts the service again. ", host)
+	if s.Previous != nil && s.Previous.HasOtherMounts {
+		c.Remedy = "If the last update has named a wrong path, correct it. " + c.Remedy
+	}
+	if len(homes) == 0 {
+		c.Remedy += "Create the directory only if the service is new, because it would start without any earlier data"
+		return c
+	}
+	c.Remedy += "Do not create an empty directory there, because the service would start without its data"
 	if m.Decide(s.Service).Action == BackUp {
 		c.Remedy += ". Only if the files are lost, run " + m.LocalRestore(s.Name).String()
 	}
@@ -178,9 +185,6 @@ func (m *Model) failedUpdate(s *service, homes []string) Cause {
 		return Cause{}
 	}
 	c := Cause{Reason: "It was last updated at " + units.Time(s.UpdateStarted)}
-	if s.UpdatePaused {
-		c.Reason = "That began with the update at " + units.Time(s.UpdateStarted)
-	}
 	c.Remedy = LookAtTasks(s.Name) + ". If the update is at fault, "
 
 	if !m.mayLeaveHomes(s.withConstraints(s.Previous.Constraints), homes) {
@@ -211,11 +215,8 @@ func (m *Model) failsSinceUpdate(s *service) bool {
 		}
 		hasFailed = hasFailed || t.hasFailed()
 	}
-	if !hasFailed || s.UpdatePaused {
-		return hasFailed
-	}
 	// The service may have worked with its new mounts, and the earlier ones would then have older data.
-	return !s.Previous.HasOtherMounts && m.read.Sub(s.UpdateStarted) < recentUpdate
+	return hasFailed && !s.Previous.HasOtherMounts && m.read.Sub(s.UpdateStarted) < recentUpdate
 }
 
 // givenUp applies if Swarm creates no further task.
@@ -232,7 +233,8 @@ func (m *Model) givenUp(s *service, homes []string) Cause {
 	case !m.mayLeaveHomes(s, homes):
 		c.Remedy += ". To start it again, run `docker service update --force " + s.Name + "`"
 	case home != nil && s.Replicas == 1:
-		c.Remedy += ". To start it again on the node with its data, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`"
+		// Swarm creates no task for a new placement that the last task meets.
+		c.Remedy += ". To start it again on the node with its data, run `" + strings.Join(m.returnCommands(s, home, "--force"), "`, and then `") + "`"
 	}
 	return c
 }

@@ -62,6 +62,23 @@ func TestGlobalServiceWithoutANode(t *testing.T) {
 	if New(s).IsDown("db") {
 		t.Error("it is down after the operator has switched it off")
 	}
+	s.Services[0].Previous.Constraints = s.Services[0].Constraints
+	s.Tasks[0].Placement = &Placement{}
+	if New(s).IsDown("db") {
+		t.Error("it is down after another update while it is switched off")
+	}
+	s.Tasks[0].Placement.Constraints = s.Services[0].Constraints
+	if !New(s).IsDown("db") {
+		t.Error("it is not down after a lost label and another update")
+	}
+}
+
+func TestNewServiceMayGetItsDirectory(t *testing.T) {
+	s := pinnedDatabase(t, rejectLoop)
+	rejectPath(&s, "n1")
+	if got := New(s).CauseOf("db", nil).Remedy; !strings.Contains(got, "only if the service is new") || strings.Contains(got, "restore") {
+		t.Error(got)
+	}
 }
 
 // pinnedDatabase has its data on w1, and a second node.
@@ -112,17 +129,21 @@ func TestCauseOf(t *testing.T) {
 			s.Services[0].Constraints = []string{"node.labels.db==yes"}
 			s.Services[0].Replicas = 2
 		}, "Its data is on w1", "`"},
-		"removed node": {pending, func(s *Swarm) { s.Nodes = s.Nodes[1:] }, "`swarmdr volume restore db --on NODE", "docker "},
+		"removed node": {pending, func(s *Swarm) { s.Nodes = s.Nodes[1:] }, "--kit FILE`. The service then stays held. To start it there, run " +
+			"`docker service update --detach --constraint-rm node.hostname==w1 --constraint-add node.hostname==NODE db`, and then `swarmdr services release db`", ""},
 		"drained node": {pending, func(s *Swarm) { s.Nodes[0].Availability = Drain }, "`docker node update --availability active w1`", ""},
 
 		"missing path": {rejectLoop, func(s *Swarm) { rejectPath(s, "n1") }, "The path /srv/db does not exist on w1", "mkdir"},
+		"path of an update": {rejectLoop, func(s *Swarm) {
+			rejectPath(s, "n1")
+			update(s, time.Hour).Previous.HasOtherMounts = true
+		}, "wrong path", "rollback"},
 		"missing path on all nodes": {rejectLoop, func(s *Swarm) {
 			s.Services[0].Constraints = nil
 			rejectPath(s, "n2")
 		}, "mount that on w1", ""},
 
 		"recent update":          {crashLoop, func(s *Swarm) { update(s, time.Hour) }, rollback, "restore"},
-		"paused update":          {crashLoop, func(s *Swarm) { update(s, 72*time.Hour).UpdatePaused = true }, rollback, ""},
 		"old update":             {crashLoop, func(s *Swarm) { update(s, 72*time.Hour) }, "", "update"},
 		"update that has worked": {"failed:1h " + crashLoop, func(s *Swarm) { update(s, 2*time.Hour) }, "", "update"},
 		"forced update":          {crashLoop, func(s *Swarm) { update(s, time.Hour).Previous.HasOtherTasks = false }, "", "rollback"},
@@ -132,7 +153,7 @@ func TestCauseOf(t *testing.T) {
 			"the node that has its data, node.hostname==w1", rollback},
 
 		"no further task":           {"failed:9h gap:1m", func(*Swarm) {}, "`docker service update --force db`", ""},
-		"no further task, unpinned": {"failed:9h gap:1m", func(s *Swarm) { s.Services[0].Constraints = nil }, "--constraint-add node.hostname==w1 db", "--force"},
+		"no further task, unpinned": {"failed:9h gap:1m", func(s *Swarm) { s.Services[0].Constraints = nil }, "--force --constraint-add node.hostname==w1 db", ""},
 	} {
 		s := pinnedDatabase(t, c.history)
 		c.change(&s)

@@ -109,11 +109,11 @@ func (m *Model) ReturnRemedy(service, nodeID string) string {
 	return fmt.Sprintf("To send it back to its data on %s, run `%s`", from.Name(), strings.Join(m.returnCommands(s, from), "`, and then `"))
 }
 
-func (m *Model) returnCommands(s *service, to *node) (commands []string) {
+func (m *Model) returnCommands(s *service, to *node, flags ...string) (commands []string) {
 	if to.Availability != Active {
 		commands = append(commands, "docker node update --availability active "+m.reference(to))
 	}
-	update := "docker service update"
+	update := strings.Join(append([]string{"docker service update"}, flags...), " ")
 	for _, c := range s.Constraints {
 		if !constraint.NodeMatches(parseConstraints([]string{c}), to.object) {
 			update += " --constraint-rm " + sanitize.ShellWord(c)

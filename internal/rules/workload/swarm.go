@@ -110,10 +110,8 @@ type Service struct {
 	// EndedHold is the hold of the previous spec, if the last update has ended it without a release. Only the
 	// Docker API supplies it.
 	EndedHold *Hold
-	// Previous is nil for a new service, and after a rollback. UpdatePaused means that Swarm has stopped the last update,
-	// because its tasks have failed. Only the Docker API supplies these.
-	Previous     *PreviousSpec `json:"-"`
-	UpdatePaused bool          `json:"-"`
+	// Previous is nil for a new service, and after a rollback. Only the Docker API supplies it.
+	Previous *PreviousSpec `json:"-"`
 }
 
 // PreviousSpec is what `docker service rollback` would bring back.
@@ -138,7 +136,12 @@ type Task struct {
 	HasContainer bool
 	// Restarts is the value that its service had.
 	Restarts uint64
+	// Placement is nil unless the Docker API supplies it.
+	Placement *Placement `json:"-"`
 }
+
+// Placement has the constraints that a service had when it created a task.
+type Placement struct{ Constraints []string }
 
 // wanted reports whether the task should still be running.
 func (t Task) wanted() bool {

@@ -72,7 +72,8 @@ func moveRemedy(service string, d placedData) string {
 		"tar -x --numeric-owner -C \"$(docker volume inspect -f '{{.Mountpoint}}' %[1]s)\"`", volume, id, d.Dir)
 	mount := command("docker service update", "--detach", "--mount-add", "src="+volume+",dst="+d.Dir, "--constraint-add", "node.hostname=="+d.node.Hostname, service)
 	return fmt.Sprintf("If you need other files from that container, save them first. To pause the task and copy the database into a volume, on %s run %s. "+
-		"If that fails, run `docker unpause %s`. Otherwise, on a manager run %s. Add that mount and that constraint to the stack file too",
+		"If that fails, run `docker unpause %s`. Otherwise, keep its clients away, and on a manager run %s. "+
+		"Add that constraint and that mount to the stack file too. Declare the volume with \"external: true\", or the stack creates an empty one",
 		d.node.Name(), fill, id, mount)
 }
 
