@@ -410,6 +410,7 @@ func agentHints() []hintEntry {
 func generalHints() []hintEntry {
 	return []hintEntry{
 		{syscall.ENOSPC, exitFailed, "free disk space, or set state_dir to a larger file system"},
+		{syscall.EIO, exitFailed, "a disk or a share may have failed. If it is Docker's disk, `swarmdr status` shows what to do"},
 		{context.DeadlineExceeded, exitFailed, ""},
 		{fs.ErrPermission, exitFailed, "check the owner and the mode of the file. A container, a systemd sandbox, a security module or NFS can deny access even to root"},
 	}
