@@ -74,7 +74,8 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	if queried {
 		f.applyProbe(v, a.port)
 	}
-	if v.Reach == quorum.Unreachable && a.agent.wasReachable { // the host may have been switched off since that reply
+	// The host may have been switched off since an earlier reply. A failed disk still explains its absence.
+	if v.Reach == quorum.Unreachable && a.agent.wasReachable && a.agent.local.DiskError == "" {
 		return
 	}
 	switch {

@@ -45,6 +45,7 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 		want      reach.State
 	}{
 		"switched off since":     {"reachable", health.Local{Condition: up}, reach.Silent},
+		"disk failed before":     {"reachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdUp, DiskError: "input/output error"}}, reach.DiskFailed},
 		"firewall":               {"unreachable", health.Local{Condition: up}, reach.Blocked},
 		"just started":           {"unreachable", health.Local{Condition: up, UpSince: time.Now()}, reach.Unexplained},
 		"stopped":                {"unreachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}, reach.Stopped},

@@ -145,7 +145,7 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 		}
 		remedy := "Run `swarmdr status` on " + hostname + " for the fix"
 		if c.Code == cause.CodeDiskFailed { // that host may no longer run any command
-			remedy += ". If the disk is lost, run `swarmdr recover plan` on a working manager"
+			remedy += ". If the disk is lost, stop dockerd there or switch the host off. Then run `swarmdr recover plan` on a working manager"
 		}
 		if c.Runbook != "quorum-lost" {
 			all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s %s", hostname, c.Text, remedy)

@@ -4,8 +4,10 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -67,7 +69,11 @@ func diskFails(name string, slot int, host, symptom string, fail func(*testing.T
 		},
 		first: content{names: []string{host, "disk", symptom}, never: never},
 		look: func(t *testing.T, s *everydaySwarm) {
-			s.statusThere(t, slot)
+			saysStop := findIn(s.statusThere(t, slot), "if the disk is lost, stop dockerd") != ""
+			if saysStop && s.isConnected(t, slot) {
+				s.hosts[slot].follow(t, stopDocker)
+			}
+			within(noticeTime, 3*time.Second, func() bool { return !s.isConnected(t, slot) })
 			content{
 				names: []string{`Which host replaces the \w+ ` + host},
 				never: append([]string{"run this plan"}, never...), // Enter gives nothing up
@@ -75,6 +81,12 @@ func diskFails(name string, slot int, host, symptom string, fail func(*testing.T
 		},
 		byHand: func(t *testing.T, s *everydaySwarm) { repair(t, s, slot) },
 	}
+}
+
+// isConnected reports whether the swarm lists a node as ready, and not as unreachable. dockerd may outlive its disk.
+func (s *everydaySwarm) isConnected(t *testing.T, slot int) bool {
+	state := s.hosts[m1].follow(t, "docker node ls --format '{{.Status}} {{.ManagerStatus}}' --filter name="+s.names[slot])
+	return strings.Contains(state, "Ready") && !strings.Contains(state, "Unreachable")
 }
 
 // abortJournal makes ext4 do what it does after an error of its disk.
@@ -117,10 +129,6 @@ func replaceWorker(t *testing.T, s *everydaySwarm, old int) {
 	s.names = append(s.names, s.name(slot))
 	s.boot(t, slot)
 	s.equip(t, s.hosts[slot])
-	if findIn(s.statusThere(t, old), "if the disk is lost, stop dockerd") != "" {
-		s.hosts[old].follow(t, stopDocker)
-		s.hosts[m1].await(t, "the worker is down", "docker node ls | grep Down")
-	}
 	s.recoverOnto(t, s.names[old], slot)
 	s.switchOff(t, old)
 	s.db = slot
@@ -130,6 +138,9 @@ func replaceWorker(t *testing.T, s *everydaySwarm, old int) {
 func (s *everydaySwarm) recoverOnto(t *testing.T, node string, slot int) {
 	isNamed := false
 	screen := s.typeWith(t, typed{m1, "swarmdr recover plan"}, func(label, question string) string {
+		if strings.Contains(onOneLine(question), "replace "+node+" instead?") {
+			return "yes"
+		}
 		lost := lostPattern.FindStringSubmatch(question)
 		if label != "Host" || lost == nil || lost[1] != node {
 			return s.answer(label, question)
