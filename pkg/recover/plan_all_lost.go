@@ -89,6 +89,8 @@ func (p *Plan) setAddresses(o PlanOptions) (err error) {
 			}
 		case p.Situation == AllLost && p.moved(), p.Evidence.isNewElsewhere(*m):
 			m.Addr = ""
+		case p.Situation == AllLost && p.Evidence.HasMoved(*m) && isHere(old, p.Evidence.Addrs): // behind NAT, dockerd would choose wrongly
+			m.Addr = ""
 		case p.Evidence.isOtherVoter() && o.Advertise != "" && p.doubtAddress(*m) != "": // the others may have moved without this host
 			m.Addr = ""
 		}

@@ -19,6 +19,11 @@ var addressRows = []aliveRow{
 		wants: []string{"m2 and m3 run at new addresses"}, forbids: wrongForNewAddresses,
 		check: wantLaterSecret,
 	},
+	{
+		name: "two addresses new after a backup", data: 2, starts: []int{0}, hasNoAutolock: true, cause: changeTwoAddressesAfterBackup,
+		wants: []string{"the backups are newer"}, forbids: wrongForNewAddresses,
+		check: wantLaterSecret,
+	},
 	{name: "one address new", data: 2, starts: []int{2, 0}, cause: changeOneAddress, forbids: wrongForNewAddresses},
 	{
 		name: "new swarm", data: 1, starts: []int{0}, cause: makeNewSwarm, losesVolume: true,
@@ -40,6 +45,15 @@ func changeTwoAddresses(t *testing.T, s *aliveSwarm) {
 	s.reboot(t, 0)
 	s.seeStatus(t, 0, "m2 and m3 run at new addresses")
 	s.seeStatus(t, 1, "no longer has the address.*recover plan")
+}
+
+func changeTwoAddressesAfterBackup(t *testing.T, s *aliveSwarm) {
+	s.switchOff(t, 0)
+	s.hosts[1].await(t, "the majority writes", writeLaterSecret)
+	s.hosts[2].await(t, "m3 has a backup", "swarmdr agent run hot")
+	s.changeAddresses(t, 1, 2)
+	s.reboot(t, 0)
+	s.seeStatus(t, 0, "m2 and m3 run at new addresses")
 }
 
 func changeOneAddress(t *testing.T, s *aliveSwarm) {
