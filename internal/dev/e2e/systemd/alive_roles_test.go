@@ -38,16 +38,15 @@ func promoteAfterFounderLeft(t *testing.T, s *aliveSwarm) {
 	s.seeStatus(t, 1, "w1 has the manager role")
 }
 
-// demoteThird returns before m3 gets the certificate of a worker, which takes ten seconds.
-func demoteThird(t *testing.T, s *aliveSwarm) {
-	s.hosts[0].follow(t, "docker node demote m3")
-	time.Sleep(3 * time.Second)
-}
-
 // loseManagerAfterDemotion leaves m3 to ask m1, through which it has joined, for its vote again.
 func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
-	demoteThird(t, s)
+	const signal = "systemctl kill --kill-whom=main docker.service --signal="
+	s.hosts[2].follow(t, signal+"STOP") // or it may get the certificate of a worker at once
+	s.hosts[0].await(t, "m3 is demoted", "docker node demote m3")
+	s.hosts[1].await(t, "m3 has no vote", "docker node ls | grep ' m3 ' | grep -vE 'Leader|eachable'")
+	time.Sleep(6 * time.Second) // until the leader has changed its role
 	s.switchOff(t, 0)
+	s.hosts[2].follow(t, signal+"CONT")
 	time.Sleep(answerDelay)
 	s.hosts[2].await(t, "m3 is locked", "docker info | grep 'Swarm: locked'")
 }
