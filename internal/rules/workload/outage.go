@@ -29,7 +29,7 @@ func (m *Model) IsDown(name string) bool {
 }
 
 func (m *Model) wantsTask(s *service) bool {
-	if _, isHeld := s.Hold(); isHeld || s.Job || s.Finished {
+	if _, isHeld := s.Hold(); isHeld || s.Job || s.Finished || s.IsIncluded() {
 		return false
 	}
 	if !s.Global {

@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -105,11 +106,22 @@ func (s *everydaySwarm) followUntilOK(t *testing.T) bool {
 		if s.becomesOK(t, noticeTime) {
 			return true
 		}
-		if !s.followScreen(t, m1, s.statusThere(t, m1)) {
+		screen := s.statusThere(t, m1)
+		s.advanceSchedules(t, screen)
+		if !s.followScreen(t, m1, screen) {
 			break
 		}
 	}
 	return s.becomesOK(t, settleTime)
+}
+
+var failedSchedulePattern = regexp.MustCompile(`The schedule hot fails(?: on (\w+))?:`)
+
+// advanceSchedules stands for waiting up to 15 minutes. A backup that was due during the trouble is reported until the next one.
+func (s *everydaySwarm) advanceSchedules(t *testing.T, screen string) {
+	for _, found := range failedSchedulePattern.FindAllStringSubmatch(onOneLine(screen), -1) {
+		s.typePrinted(t, typed{slices.Index(s.names, cmp.Or(found[1], s.names[m1])), "swarmdr agent run hot"})
+	}
 }
 
 // typePrinted runs a command on a terminal, and then the command with --confirm that it prints. It agrees to each question.
