@@ -60,7 +60,7 @@ func isWorker(state cause.State, st engine.Status, dir string) bool {
 	return len(chain) > 0 && slices.Contains(chain[0].Subject.OrganizationalUnit, nodecert.WorkerRole)
 }
 
-// findWorkerFaults reports what the agent of a manager reports about its own host.
+// findWorkerFaults reports the dockerd and the disk of a worker. Each manager's agent reports its own host.
 func (a *assessment) findWorkerFaults(n NodeReport) {
 	if n.Manager {
 		return

@@ -79,7 +79,7 @@ func (s *everydaySwarm) placesIn(sentence, remedy string, self int) (slots []int
 	return slots
 }
 
-// followScreen types the first remedy of a screen, and that of each other host's status to which it leads.
+// followScreen types the first remedy of a screen. If that leads to the status of another host, it follows that screen too.
 // It reports whether any of these commands was a repair.
 func (s *everydaySwarm) followScreen(t *testing.T, slot int, screen string) (hasRepaired bool) {
 	for _, c := range s.firstRemedy(slot, screen) {
