@@ -20,8 +20,8 @@ func (s view) phrase(f quorum.Finding) (problem, remedy string) {
 	switch {
 	case f.Code == quorum.CodeUnreachable && len(down) > 0:
 		problem = s.describeUnreachable(withoutThisHost(down, d))
-		if moved, _ := reach.Explain(d.Voters(reach.In(reach.Moved))...); moved != "" && s.Quorum.HasQuorum { // otherwise the cause says so
-			problem += ". " + moved
+		if why, _ := reach.Explain(d.Voters(reach.In(reach.Moved, reach.DiskFailed))...); why != "" && s.Quorum.HasQuorum { // otherwise the cause says so
+			problem += ". " + why
 		}
 	case f.Code == quorum.CodeNoMargin:
 		problem = "One more failure of a manager can stop the swarm's API"

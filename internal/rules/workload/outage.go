@@ -21,11 +21,22 @@ func (m *Model) IsDown(name string) bool {
 
 	failures := m.failures(s)
 	for key, history := range s.histories() {
-		if !failures[key].Repeated && m.runsOrStarts(history) {
+		if m.mayHaveDoneItsWork(history) || (!failures[key].Repeated && m.runsOrStarts(history)) {
 			return false
 		}
 	}
 	return true
+}
+
+// mayHaveDoneItsWork takes the tasks of one replica, the newest first.
+func (m *Model) mayHaveDoneItsWork(history []*Task) bool {
+	newest := history[0]
+	if newest.State == "complete" { // its restart policy may allow no further run
+		return m.isReady(newest.NodeID)
+	}
+
+	// With a task history limit of 1, nothing shows why a task waits for its restart delay.
+	return len(history) == 1 && newest.State == "ready" && m.isReady(newest.NodeID)
 }
 
 func (m *Model) wantsTask(s *service) bool {
@@ -42,6 +53,9 @@ func (m *Model) wantsTask(s *service) bool {
 // cannot be scaled to 0, so people give it such a constraint.
 func (m *Model) isSwitchedOff(s *service) bool {
 	if m.countMatching(s) > 0 {
+		return false
+	}
+	if len(s.tasks) > 0 && s.tasks[0].wasStoppedByConstraint() { // Swarm reports that only if the node has changed
 		return false
 	}
 	if len(s.tasks) > 0 && s.tasks[0].Placement != nil { // it outlasts later updates

@@ -97,6 +97,10 @@ func (m *Model) unmetConstraint(s *service, homes []string) Cause {
 
 // matchAgain prefers to give the node its labels back, because the next deployment would undo a change of the service.
 func (m *Model) matchAgain(s *service, home *node) string {
+	var force []string
+	if len(s.slots) == 0 && !s.Global { // the restart policy allows no further task, even if a node matches again
+		force = []string{"--force"}
+	}
 	flags := ""
 	for _, text := range s.Constraints {
 		if constraint.NodeMatches(parseConstraints([]string{text}), home.object) {
@@ -105,14 +109,18 @@ func (m *Model) matchAgain(s *service, home *node) string {
 		key, value, isEquality := strings.Cut(text, "==")
 		label, isLabel := strings.CutPrefix(strings.TrimSpace(key), "node.labels.")
 		if _, isSet := home.Labels[label]; !isEquality || !isLabel || isSet {
-			return "To let it run on its data again, run `" + strings.Join(m.returnCommands(s, home), "`, and then `") + "`. Put that constraint into its stack file too"
+			return "To let it run on its data again, run `" + strings.Join(m.returnCommands(s, home, force...), "`, and then `") + "`. Put that constraint into its stack file too"
 		}
 		flags += " --label-add " + sanitize.ShellWord(label+"="+strings.TrimSpace(value))
 	}
 	if flags == "" {
 		return "Give it an image for the platform of " + home.Name()
 	}
-	return "To let it run on its data again, run `docker node update" + flags + " " + m.reference(home) + "`"
+	remedy := "To let it run on its data again, run `docker node update" + flags + " " + m.reference(home) + "`"
+	if force != nil {
+		remedy += ", and then `docker service update --force " + s.Name + "`"
+	}
+	return remedy
 }
 
 func (m *Model) restoreElsewhere(s *service) string {

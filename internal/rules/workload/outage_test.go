@@ -21,6 +21,8 @@ func TestIsDown(t *testing.T) {
 		"failed:9h ready:5s":                  false,
 		"complete:3s ready:5s":                false,
 		"complete:3s ready:9h":                false,
+		"complete:3s complete:8s gap:1m":      false,
+		"ready:9h":                            false,
 		"shutdown:9h pending:5s":              false,
 		"rejected:5s rejected:5s starting:1s": false,
 		rejectLoop + " starting:9m":           false,
@@ -67,6 +69,11 @@ func TestGlobalServiceWithoutANode(t *testing.T) {
 	if New(s).IsDown("db") {
 		t.Error("it is down after another update while it is switched off")
 	}
+	s.Tasks[0].Error = "assigned node no longer meets constraints"
+	if !New(s).IsDown("db") {
+		t.Error("it is not down after its node has lost a label that the task predates")
+	}
+	s.Tasks[0].Error = ""
 	s.Tasks[0].Placement.Constraints = s.Services[0].Constraints
 	if !New(s).IsDown("db") {
 		t.Error("it is not down after a lost label and another update")
@@ -121,6 +128,9 @@ func TestCauseOf(t *testing.T) {
 				"`docker service update --constraint-rm node.hostname==w1 --constraint-add node.hostname==new db`", ""},
 		"lost label": {pending, func(s *Swarm) { s.Services[0].Constraints = []string{"node.labels.db == yes"} },
 			"`docker node update --label-add db=yes w1`", ""},
+		"renamed node, no further task": {"failed:9h gap:1m", func(s *Swarm) { s.Nodes[0].Hostname = "new" }, "`docker service update --force --constraint-rm", ""},
+		"lost label, no further task": {"failed:9h gap:1m", func(s *Swarm) { s.Services[0].Constraints = []string{"node.labels.db==yes"} },
+			"db=yes w1`, and then `docker service update --force db`", ""},
 		"label that others may need": {pending, func(s *Swarm) {
 			s.Services[0].Constraints = []string{"node.labels.zone==a"}
 			s.Nodes[0].Labels = map[string]string{"zone": "b"}
