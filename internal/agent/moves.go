@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -40,6 +41,9 @@ func (a *Agent) watchMoves(ctx context.Context) error {
 		for _, b := range r.Data.All() {
 			if b.Requested && model.IsDown(b.Service) {
 				state += " " + b.Service
+			}
+			if ids := model.NodesOf(b.Service); b.Requested && len(ids) > 0 && !b.Unchanged && !slices.Contains(ids, b.NodeID) { // its host may have joined again
+				state += " " + b.NodeID
 			}
 		}
 		if state != known {

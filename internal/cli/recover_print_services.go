@@ -143,7 +143,8 @@ func (v planScreen) printBackups(b *sheet) {
 				b.fieldf("Restore", "%s on %s gets %s", workload.ParseSubject(f.Service).Describe(), f.Hostname, f.Backup)
 			}
 			for _, part := range f.Backup.Parts {
-				if part.Kind == workload.Bind && !v.isOnShare(f.Service, part.Data) { // a forged backup could name any path, so all are shown
+				isWritten := !slices.Contains(f.Kept, part.Data)
+				if part.Kind == workload.Bind && isWritten && !v.isOnShare(f.Service, part.Data) { // a forged backup could name any path, so all are shown
 					paths = appendOnce(paths, part.Source+" on "+f.Hostname)
 				}
 			}

@@ -228,7 +228,7 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 	results := map[workload.Data]presence{}
 	for _, r := range needs {
 		if _, ok := results[r.Data]; !ok {
-			results[r.Data] = h.forData(r).check(ctx, r.Data)
+			results[r.Data] = h.forData(r).checkNeed(ctx, r)
 		}
 		switch results[r.Data] {
 		case absent:
@@ -259,6 +259,35 @@ func (h inspector) forData(r workload.Requirement) inspector {
 // inspectTimeout is short, because a manager without a leader looks for an unknown volume in the
 // swarm too, and does not answer for 20 s.
 const inspectTimeout = 5 * time.Second
+
+// checkNeed also finds the data of a volume that binds a directory, although Docker creates that volume only for its first task.
+func (h inspector) checkNeed(ctx context.Context, r workload.Requirement) presence {
+	found := h.check(ctx, r.Data)
+	if found != absent || r.Kind != workload.Volume || h.model == nil || h.isMember {
+		return found
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	h.newDisk = true // an empty directory may be a bare mount point
+	dir := h.model.PlaceOf(r.Service, h.nodeID, r.Data).Path
+	if dir != "" && h.lacksVolume(ctx, r.Data) && h.checkPath(ctx, dir) == present {
+		return present
+	}
+	return absent
+}
+
+// lacksVolume is false if that is not known. A volume that exists keeps its options, whatever a spec says.
+func (h inspector) lacksVolume(ctx context.Context, d workload.Data) bool {
+	if h.dataRoot != "" && h.isEmptyDir != nil {
+		_, err := h.isEmptyDir(ctx, filepath.Join(h.dataRoot, "volumes", d.Source))
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if h.editor == nil {
+		return false
+	}
+	has, err := h.editor.Has(ctx, d)
+	return err == nil && !has
+}
 
 func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)

@@ -36,6 +36,8 @@ type DataBackup struct {
 	Image string `json:"image,omitempty"`
 	// MovedFrom is the ID of the node that had the data, if the service runs on NodeID without it.
 	MovedFrom string `json:"moved_from,omitempty"`
+	// Predecessor is the ID of the node that has made the backup, if nothing shows that NodeID has got its data.
+	Predecessor string `json:"predecessor,omitempty"`
 	// Restored means that the run has restored the backup. Kept is a sentence on why that was not needed.
 	Restored bool   `json:"restored,omitempty"`
 	Kept     string `json:"kept,omitempty"`

@@ -8,7 +8,7 @@ import (
 )
 
 // FoundData is the part of a backup that stays unused, because a host without this swarm's raft directory has files under the
-// same names. The DataRestorer reports them unless they are the old ones.
+// same names, or because its service runs on a new node already. The DataRestorer reports them unless they are the old ones.
 type FoundData struct {
 	Backup DataBackup `json:"backup"`
 	Data   LocalData  `json:"data"`
@@ -18,6 +18,10 @@ type FoundData struct {
 func (p *Plan) planFound(fates workload.Fates) {
 	for _, b := range p.Evidence.backups {
 		h, isMapped := p.HostOf(b.NodeID)
+		if !isMapped && b.Predecessor != "" {
+			p.Services.Found = append(p.Services.Found, FoundData{b, b.localData()})
+			continue
+		}
 		if !isMapped || h.Member || b.Name == "" || b.Final {
 			continue
 		}

@@ -153,7 +153,7 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 		}
 	}
 	for _, one := range needed {
-		if (inspector{editor: d, isEmptyDir: isEmptyDir}).check(ctx, one) != present {
+		if (inspector{editor: d, isEmptyDir: isEmptyDir, model: model}).checkNeed(ctx, workload.Requirement{Service: held.Name, Data: one}) != present {
 			return fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, one, held.Name)
 		}
 	}

@@ -253,6 +253,7 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
 		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
 	}
+	one.Unverified = b.Unverified
 	one.RemountRemedy = b.RemountRemedy
 	one.FailingRemedy = b.FailingRemedy
 	one.FailingCause = b.FailingCause

@@ -28,19 +28,22 @@ func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Invent
 	if !errors.Is(err, ErrSuspect) {
 		return err
 	}
-	if remedy := r.inventory.CoverageOf(j.service, j.item).MoveRemedy; remedy != "" {
-		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
-	}
 	s := cmp.Or(after().Service(j.Service), &inventory.Service{})
 	it := itemOf(s, j.item.Home)
+	if moved := r.inventory.CoverageOf(j.service, j.item); moved.MoveRemedy != "" {
+		remedy := moved.MoveRemedy
+		if it != nil && cmp.Or(it.Left, it.Good) != nil {
+			remedy += fmt.Sprintf(". To keep it on %s instead, with the newest backup from %s, run %s", j.Hostname, moved.MovedFrom, after().RestoreRemedy(s, it))
+		}
+		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
+	}
 	if it == nil || len(s.DoubtsAfter(it)) == 0 {
 		return err
 	}
 	if remedy := after().RemountRemedy(s, it); remedy != "" {
 		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
 	}
-	command := after().RestoreOfDoubted(s, it, s.DoubtsAfter(it))
-	return SuspectError{err, "The last good backup is kept. " + suspectRemedy(j.Service, command.String())}
+	return SuspectError{err, "The last good backup is kept. " + suspectRemedy(j.Service, after().RestoreRemedy(s, it))}
 }
 
 // noteEarlierData asks the node whether it still has the data that the service has mounted at the last good backup.
@@ -51,9 +54,9 @@ func (r *backupRun) noteEarlierData(ctx context.Context, j *job, b *volumes.Back
 	}
 	n, _ := r.node(b.NodeID)
 	for _, old := range good.Parts {
-		name, isRenamed := j.service.NewNameOf(good, old)
+		name, hasSuccessor := j.service.SuccessorOf(good, old)
 		i := slices.IndexFunc(b.Doubts, func(doubt volumes.Doubt) bool { return doubt.Data == name })
-		if !isRenamed || i < 0 {
+		if !hasSuccessor || i < 0 {
 			continue
 		}
 		request := node.Request{Op: node.Check, Mounts: []node.Mount{{Part: volumes.Part{Data: old.Data}, Uncovered: true}}, KeepOld: true}

@@ -120,6 +120,10 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			}
 			b := recovery.DataBackup{Service: s.Name, NodeID: it.NodeID, Started: f.Backup.Started, Stopped: !isHome, MovedFrom: f.movedFrom}
 			b.Shares = new(r.shares[s.Name])
+			if len(inv.UnverifiedData(s, it)) > 0 {
+				b.Predecessor = it.Backup.NodeID
+				b.Local = new(localData(f.Backup))
+			}
 			switch {
 			case !isStopped && !isHome:
 				f.isUnused = true

@@ -1,64 +1,158 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// foundProblems reports the files that a host had before the recovery, and that are not the old ones. The installer of a
+// foundData is the data of a service that a node had before the recovery.
+type foundData struct {
+	service *inventory.Service
+	node    workload.Node
+	backup  *volumes.Backup
+	data    []workload.Data
+}
+
+// foundProblems reports the files that a host had before the recovery, unless they are known to be the old ones. The installer of a
 // platform creates an empty database under the old name, for example. A problem lasts until the operator has restored the
 // backup, or has accepted these files.
 func (r *recoveryRun) foundProblems(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem) {
-	for _, found := range p.Services.Found {
-		if problem, exists := r.checkFound(ctx, found, nodeIDs[found.Backup.NodeID]); exists {
-			problems = append(problems, problem)
+	var survivors []workload.RestoredMount
+	for _, planned := range p.Services.Found {
+		f := r.resolveFound(ctx, planned, cmp.Or(nodeIDs[planned.Backup.NodeID], planned.Backup.NodeID))
+		if len(f.data) == 0 {
+			continue
+		}
+		all, err := r.lookAtFound(ctx, f)
+		others := map[workload.Data]string{}
+		for _, now := range all {
+			if reason := f.service.WhyOtherFiles(f.backup, f.node.ID, now); reason != "" {
+				others[now.Data] = reason
+			} else if now.IsMeasured && (now.Equals(f.backup) || !f.isInDoubt()) {
+				survivors = append(survivors, f.noteOf(now))
+			}
+		}
+		if len(others) > 0 {
+			problems = append(problems, r.foundProblem(f, others, err))
+		} else if err != nil {
+			r.Progress(fmt.Sprintf("warning: service %s keeps the files that it reads on %s, which were not compared with its backup: %v", f.service.Name, f.node.Name(), err))
 		}
 	}
+	r.noteSurvivors(ctx, survivors)
 	return problems
 }
 
-func (r *recoveryRun) checkFound(ctx context.Context, found recovery.FoundData, nodeID string) (_ recovery.Problem, exists bool) {
-	s := r.inventory.Service(found.Backup.Service)
+// resolveFound leaves out the data that needs no look.
+func (r *recoveryRun) resolveFound(ctx context.Context, planned recovery.FoundData, nodeID string) foundData {
+	s := r.inventory.Service(planned.Backup.Service)
 	n, isMember := r.node(nodeID)
-	b := r.index.Find(ctx, found.Backup.Name)
-	if s == nil || !isMember || b == nil || wasAccepted(s, found.Backup, n.ID) {
-		return recovery.Problem{}, false
+	if s == nil || !isMember || wasAccepted(s, planned.Backup, n.ID) {
+		return foundData{}
 	}
+	b := r.index.Find(ctx, planned.Backup.Name)
+	if it := itemOf(s, workload.Home{NodeID: n.ID}); b == nil && it != nil { // without the kit, the plan names no backup
+		b = it.Good
+	}
+	if b == nil {
+		return foundData{}
+	}
+	data := slices.DeleteFunc(slices.Clone(planned.Data), func(d workload.Data) bool { return !s.NeedsEvidence(b, n.ID, d) })
+	return foundData{s, n, b, data}
+}
 
-	request := node.Request{Op: node.Check, ServiceID: s.ID, ExcludeFiles: b.ExcludedFiles, KeepOld: true}
-	for _, part := range b.Parts {
-		if slices.Contains(found.Data, part.Data) {
-			m := r.mountFor(s, part, false)
-			m.Uncovered = true
-			request.Mounts = append(request.Mounts, m)
-		}
+// lookAtFound returns all data of f, even with an error.
+func (r *recoveryRun) lookAtFound(ctx context.Context, f foundData) (all []inventory.FoundFiles, err error) {
+	request := node.Request{Op: node.Check, ServiceID: f.service.ID, ExcludeFiles: f.backup.ExcludedFiles, KeepOld: true}
+	for _, d := range f.data {
+		m := r.mountFor(f.service, f.backup.CopyOf(d).Part, false)
+		m.Uncovered = true
+		request.Mounts = append(request.Mounts, m)
 	}
-	result, err := r.call(ctx, n, request, func(string) {})
+	result, err := r.call(ctx, f.node, request, func(string) {})
+
+	for _, d := range f.data {
+		var now inventory.FoundFiles
+		now.Part, now.IsMeasured = find(result.Measured, func(p volumes.Part) bool { return p.Data == d })
+		now.Data = d
+		if err == nil && !slices.Contains(result.Present, d) {
+			now.IsMeasured = true
+		}
+		if origin, isKnown := find(result.Origins, func(o node.Origin) bool { return o.Data == d }); isKnown {
+			now.FileSystem = origin.FileSystem
+			now.Created = origin.Created
+			now.HasSameContents = !now.Equals(f.backup) && r.hasDigest(ctx, f.backup, origin)
+		}
+		all = append(all, now)
+	}
+	return all, err
+}
+
+// hasDigest reports whether a backup has the files of an origin. It is false if the backup cannot be read.
+func (r *recoveryRun) hasDigest(ctx context.Context, b *volumes.Backup, origin node.Origin) bool {
+	if origin.Digest == "" {
+		return false
+	}
+	repository, err := r.open(ctx, r.host, r.index, b)
 	if err != nil {
-		r.Progress(fmt.Sprintf("warning: service %s keeps the files on %s, which were not compared with its backup: %v", s.Name, n.Name(), err))
-		return recovery.Problem{}, false
+		return false
 	}
+	digest, err := b.CopyOf(origin.Data).ReadDigest(ctx, repository)
+	return err == nil && digest == origin.Digest
+}
 
+// foundProblem takes the reason for each mount that is in doubt, and the error of the look.
+func (r *recoveryRun) foundProblem(f foundData, reasons map[workload.Data]string, err error) recovery.Problem {
 	var others []workload.Data
-	var reasons []string
-	for _, now := range result.Measured {
-		if reason := s.WhyOtherFiles(b, n.ID, now); reason != "" {
-			others = append(others, now.Data)
-			reasons = append(reasons, reason)
+	var clauses []string
+	for _, d := range f.data {
+		if reasons[d] != "" {
+			others = append(others, d)
+			clauses = append(clauses, reasons[d])
 		}
 	}
-	slices.Sort(reasons)
-	home, _ := homeOn(s, n.ID, b.NodeID)
-	return recovery.Problem{
-		Service: s.Name,
-		Reason: fmt.Sprintf("Its backup was not restored, because %s already had files. Unless you have copied them there, they are not its data: %s.",
-			n.Name(), strings.Join(reasons, "; ")),
-		Remedy: replaceAdvice(r.inventory.RestoreOf(s, home, b, others), n.Name()) + acceptAdvice(s.Name) + " Then repeat this command.",
-	}, len(others) > 0
+	home, _ := homeOn(f.service, f.node.ID, f.backup.NodeID)
+	reason := fmt.Sprintf("The run has left %s on %s as it was, although that may not be its data: %s", listData(others), f.node.Name(), strings.Join(clauses, "; "))
+	remedy := replaceAdvice(r.inventory.RestoreOf(f.service, home, f.backup, others), f.node.Name()) + acceptAdvice(f.service.Name) + " Then repeat this command."
+	if err != nil {
+		reason += ": " + strings.ReplaceAll(err.Error(), "\n", "; ")
+		remedy = "The present files may be newer than the backup, so first correct that error, and repeat this command. " + remedy
+	}
+	return recovery.Problem{Service: f.service.Name, Reason: reason + ".", Remedy: remedy}
+}
+
+// isInDoubt reports whether the newest backup is suspect. The old directory does not end that.
+func (f foundData) isInDoubt() bool {
+	it := itemOf(f.service, workload.Home{NodeID: f.node.ID})
+	return it != nil && len(f.service.DoubtsAfter(it)) > 0
+}
+
+func (f foundData) noteOf(now inventory.FoundFiles) workload.RestoredMount {
+	at := workload.Placed{Service: f.service.Name, NodeID: f.node.ID}
+	return workload.RestoredMount{Placed: at, Data: now.Data, At: time.Now().UTC(), FoundOn: now.FileSystem}
+}
+
+// noteSurvivors keeps the status and the next backup from doubting what the recovery has verified.
+func (r *recoveryRun) noteSurvivors(ctx context.Context, notes []workload.RestoredMount) {
+	if len(notes) == 0 {
+		return
+	}
+	_, err := r.manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		for _, note := range notes {
+			p.Runs.AddRestoredMount(note)
+		}
+		return nil
+	})
+	if err != nil {
+		r.Progress(fmt.Sprintf("warning: the next backup may doubt the files that the hosts had already: %v", err))
+	}
 }

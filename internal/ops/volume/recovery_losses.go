@@ -25,6 +25,8 @@ type Losses struct {
 	// These services run on another node without their data. The run restores only those in Replaced.
 	Replaced, Moved, MovedWithoutBackup workload.Fates
 	Shares                              ShareLosses
+	// Unverified names the services that run on a new node, which may lack their data.
+	Unverified []string
 	// OtherFiles names the services whose present files may be incomplete or outdated.
 	OtherFiles []string
 }
@@ -52,6 +54,11 @@ func LossesOf(p *recovery.Plan, forecasts []Forecast) (l Losses) {
 		l.Shares.add(c)
 		if c.State == workload.Depleted {
 			l.OtherFiles = appendName(l.OtherFiles, c.Service)
+		}
+	}
+	for _, found := range p.Services.Found {
+		if found.Backup.Predecessor != "" {
+			l.Unverified = appendName(l.Unverified, found.Backup.Service)
 		}
 	}
 	for _, b := range p.Services.Restores {

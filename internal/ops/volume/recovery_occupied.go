@@ -30,6 +30,9 @@ func (s *Step) refusedData() []workload.Data {
 		if m.isAttached { // its disk has survived
 			return false
 		}
+		if wrong.data != (workload.Data{}) && m.fate == workload.KeepPresent { // nothing is known against its files
+			return false
+		}
 		return !isAboutShare || m.state.IsLost()
 	})
 }

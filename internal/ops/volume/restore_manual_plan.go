@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // plan also returns the steps if a node has refused one of them.
@@ -38,6 +39,7 @@ func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps [
 	}
 	steps, err = r.withNested(ctx, steps, func() ([]*Step, error) { return r.planSteps(s, homes) })
 	r.warnOfFailures(steps)
+	r.warnOfNewerData(steps)
 	return steps, err
 }
 
@@ -181,6 +183,25 @@ func (r *manualRestore) warnOfFailures(steps []*Step) {
 		}
 		if b.Failing.Before.Name != "" && !r.isForeign() {
 			step.Warnings = append(step.Warnings, r.inventory.FailingRemedy(b, step.home.NodeID)+".")
+		}
+	}
+}
+
+// warnOfNewerData adds a warning to each step that restores older data than its operator may expect.
+func (r *manualRestore) warnOfNewerData(steps []*Step) {
+	// Only a printed command has a fraction of a second.
+	namesBackup := r.At.Nanosecond() != 0
+	isNamed := func(b *volumes.Backup) bool { return workload.FormatAt(b.Finished) == workload.FormatAt(r.At) }
+	for _, step := range pending(steps) {
+		if r.isForeign() || step.isNested {
+			continue
+		}
+		if namesBackup && !slices.ContainsFunc(r.newest, isNamed) {
+			step.Warnings = append(step.Warnings, "This backup is older than the time after --at. If a screen has printed that time, its backup has expired since.")
+		}
+		if r.inventory.HasNewerData(step.service, step.Backup, step.node.ID) {
+			step.Warnings = append(step.Warnings, fmt.Sprintf("%s may have newer data than this backup. To restore that instead, run `swarmdr volume backup %s`, and then this command without --at.",
+				step.Backup.Hostname, sanitize.ShellWord(step.Service)))
 		}
 	}
 }

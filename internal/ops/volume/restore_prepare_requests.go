@@ -16,14 +16,17 @@ import (
 )
 
 // checkService refuses a service that could not use the restored data.
-func checkService(step *Step) error {
+func (p *preparation) checkService(step *Step) error {
 	s := step.service
 	b := step.Backup
-	renamed := func(p volumes.Part) bool {
-		return (step.node.ID != b.NodeID && strings.Contains(p.Source, b.NodeID)) ||
-			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(p.Data).Source, ".Node.Hostname"))
+	renamed := func(part volumes.Part) bool {
+		return (step.node.ID != b.NodeID && strings.Contains(part.Source, b.NodeID)) ||
+			(step.node.Hostname != b.Hostname && strings.Contains(s.MountOf(part.Data).Source, ".Node.Hostname"))
 	}
-	isFilled := func(d workload.Data) bool { return isRequested(step.mount(d)) }
+	isFilled := func(d workload.Data) bool {
+		isFilledByOthers := p.isRecovery && !step.isDump() && s.HasCopyByOthers(b, d)
+		return isRequested(step.mount(d)) || isFilledByOthers
+	}
 	switch {
 	case s.Job:
 		return errors.New("a job cannot be held, so its data must be restored by hand")
@@ -72,7 +75,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		return slices.Index(step.downloads, a.source) - slices.Index(step.downloads, b.source)
 	})
 
-	if err := checkService(step); err != nil {
+	if err := p.checkService(step); err != nil {
 		return err
 	}
 	for _, dl := range step.downloads {

@@ -27,7 +27,9 @@ type DataBackup struct {
 	// MoveRemedy, if set, leads to the data on that host. MovedWithoutBackup means that there is nothing to restore.
 	MoveRemedy         string
 	MovedWithoutBackup bool
-	// RestoreRemedy is the command that replaces the suspect or moved data. An agent of release 1fb436d2 reports none.
+	// Unverified means that the node is new, so that it may lack the data.
+	Unverified bool
+	// RestoreRemedy has the commands that replace the suspect, moved or unverified data. An agent of release 1fb436d2 reports none.
 	RestoreRemedy string
 	// RemountRemedy replaces it if the service only has to mount its old data again.
 	RemountRemedy string
@@ -82,6 +84,8 @@ func (b DataBackup) findings() (all []dataFinding) {
 	}
 	switch {
 	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:
+	case b.Unverified:
+		add(CodeNoDataBackup, "service %s may have no data, because %s has joined the swarm as a new node since its last backup. Run `swarmdr volume backup %[1]s`, which compares the data with that backup. Only if that finds a loss, run %[3]s", b.Service, b.Hostname, restore)
 	case IsOverdue(b.Age, b.Every):
 		add(CodeDataStale, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every))
 	case b.Omitted != "":
@@ -110,7 +114,7 @@ func (b DataBackup) moveRemedy(restore string) string {
 	case b.MoveRemedy == "":
 		return "If the data is missing, run " + restore
 	}
-	return fmt.Sprintf("%s. To keep it on %s with the data of its last good backup instead, run %s", b.MoveRemedy, b.Hostname, restore)
+	return fmt.Sprintf("%s. To keep it on %s instead, with the newest backup from %s, run %s", b.MoveRemedy, b.Hostname, b.MovedFrom, restore)
 }
 
 // Advice returns the texts of its findings.

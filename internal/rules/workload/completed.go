@@ -30,7 +30,7 @@ func (m *Model) hasCompleted(s *service, history []*Task) bool {
 		return false
 	}
 	hold, held := s.Hold()
-	if hold.IsRestoring(newest.NodeID) {
+	if hold.IsRestoring(newest.NodeID) || m.mustKeepRunning(s) {
 		return false
 	}
 
@@ -51,6 +51,27 @@ func (m *Model) hasCompleted(s *service, history []*Task) bool {
 	last := slices.IndexFunc(ended, func(t *Task) bool { return t.State == "complete" || (t.hasFailed() && !t.wasLostInRestart()) })
 	isDelayed := newest.State == "ready" && newest.Desired == "ready" && m.read.Sub(newest.Created) > longDelay
 	return isDelayed && last >= 0 && ended[last].State == "complete"
+}
+
+// completes reports whether the history shows tasks that do their work and exit with 0. The tasks of a server exit so at each
+// reboot, but only after a long time, and the next one does not wait.
+func (s *service) completes() bool {
+	for _, history := range s.histories() {
+		completed := slices.DeleteFunc(slices.Clone(history), func(t *Task) bool { return t.State != "complete" })
+		short := slices.DeleteFunc(slices.Clone(completed), func(t *Task) bool { return t.Changed.Sub(t.Created) >= MaxProbation })
+		isWaiting := history[0].Desired == "ready"
+		if len(short) > 1 || (isWaiting && len(completed) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// mustKeepRunning reports whether an exit with 0 is no reason to release a held service. A server may exit so because it cannot use
+// its restored data, and Swarm could then start the next task without that data.
+func (m *Model) mustKeepRunning(s *service) bool {
+	hold, held := s.Hold()
+	return held && !hold.Completes && !hold.Finished && m.couldLeaveData(s)
 }
 
 // histories returns the tasks of each replica, the newest first.

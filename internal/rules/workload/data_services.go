@@ -13,6 +13,7 @@ func (m *Model) DataServices() (all []DataService) {
 	for _, s := range slices.Concat(m.services, m.included) {
 		if d := m.Decide(s.Service); len(s.data) > 0 || d.Err != nil {
 			d.Homes = m.homes(s)
+			d.Completes = s.completes()
 			all = append(all, d)
 		}
 	}

@@ -1,6 +1,10 @@
 package workload
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // HasRunOn reports whether the remaining tasks of a service with local data show that it has run on a node.
 func (m *Model) HasRunOn(serviceName, nodeID string) bool {
@@ -10,4 +14,11 @@ func (m *Model) HasRunOn(serviceName, nodeID string) bool {
 	}
 	hasRun := func(t slot) bool { return t.home == nodeID || slices.Contains(t.earlier, nodeID) }
 	return slices.ContainsFunc(s.slots, hasRun) || slices.Contains(s.stoppedOn, nodeID)
+}
+
+// HasStoppedSince reports whether a task of the service with this name has run on a node until after a time.
+func (m *Model) HasStoppedSince(serviceName, nodeID string, since time.Time) bool {
+	return slices.ContainsFunc(cmp.Or(m.service(serviceName), &service{}).tasks, func(t *Task) bool {
+		return t.NodeID == nodeID && t.started() && t.Changed.After(since)
+	})
 }

@@ -54,6 +54,8 @@ type Hold struct {
 	Slots map[string][]string `json:"slots,omitempty"`
 	// Finished means that the service had finished before the hold, so that its tasks are not expected to keep running.
 	Finished bool `json:"finished,omitempty"`
+	// Completes means that its tasks did their work and exited with 0 before the hold.
+	Completes bool `json:"completes,omitempty"`
 }
 
 // Home is a node on which a service has kept data. The node may have left the swarm.
@@ -215,6 +217,7 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		if held {
 			g.NodeLabel = old.NodeLabel
 			g.Restoring = old.Restoring
+			g.Completes = old.Completes
 		}
 		couldMove := func() bool { return !s.Global && (grows || m.countMatching(s) > 1) }
 		if held || len(g.Missing) > 0 || couldMove() {
@@ -225,7 +228,7 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 }
 
 func (s *service) guard(homes []Home, hasData func(Home) bool) Guard {
-	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, Finished: s.Finished}}
+	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, Finished: s.Finished, Completes: s.completes()}}
 	for _, h := range homes {
 		if hasData(h) {
 			g.Present = append(g.Present, h)

@@ -68,16 +68,42 @@ func (m *Model) describeCompleteHold(s *service) (text, remedy string) {
 		return "It has its data, but no node meets " + list(own.Constraints) + ".",
 			"Correct its constraints, so that the node with its data meets them. When its tasks run, release it with `" + release + "`."
 	}
-	isFailing := m.failsWithItsData(s) && !slices.ContainsFunc(s.tasks, func(t *Task) bool { return m.hasRunFor(t, MaxProbation) })
-	if !isFailing || !m.couldLeaveData(s) {
+	if text = m.whyHoldStays(s); text == "" {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `" + release + "`."
 	}
-
-	text = "It has its data, but its tasks fail. Swarm avoids a node on which tasks have failed, so without the hold it could start one without that data."
 	if flag := m.PinFlag(s.Name); flag != "" {
 		remedy = fmt.Sprintf("To end the hold now, pin the service with `docker service update --detach %s %s`, and run `%s`. ", flag, s.Name, release)
 	}
 	return text, remedy + fmt.Sprintf("When its tasks run, `%s` is enough. Only if a task may start without its data, run `%[1]s --force`.", release)
+}
+
+// whyHoldStays returns "" unless the tasks of a service with all its data end, and the next one could start elsewhere.
+func (m *Model) whyHoldStays(s *service) string {
+	if !m.couldLeaveData(s) || slices.ContainsFunc(s.tasks, func(t *Task) bool { return m.hasRunFor(t, MaxProbation) }) {
+		return ""
+	}
+	if m.failsWithItsData(s) {
+		return "It has its data, but its tasks fail. Swarm avoids a node on which tasks have failed, so without the hold it could start one without that data."
+	}
+	last := slices.IndexFunc(s.tasks, func(t *Task) bool { return !t.wanted() })
+	if last >= 0 && s.tasks[last].State == "complete" && m.mustKeepRunning(s) {
+		return "It has its data, but its tasks exit with 0, and are not known to have done so before. Without the hold, Swarm could start the next one without that data."
+	}
+	return ""
+}
+
+// pinAdvice is for a failing service that stays with its data only because the swarm has no other node.
+func (m *Model) pinAdvice(s *service) string {
+	if len(m.nodes) != 1 || s.Global || len(m.tied(s)) == 0 {
+		return ""
+	}
+	other := m.nodes[0].Node
+	other.ID, other.Hostname = "other", "other"
+	if !New(Swarm{Nodes: []Node{other}}).MayRun(s.Service, other.ID) {
+		return ""
+	}
+	return fmt.Sprintf(" Before another node joins, pin the service with `docker service update --detach --constraint-add %s %s`, because Swarm avoids a node on which tasks have failed.",
+		sanitize.ShellWord(m.pin(m.nodes[0].ID)), s.Name)
 }
 
 // IsInSlowStart reports whether a service has SlowStart, or still has the task that began with it.

@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -183,9 +184,18 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 	}
 	c.Remedy += "Do not create an empty directory there, because the service would start without its data"
 	if m.Decide(s.Service).Action == BackUp {
-		c.Remedy += ". Only if the files are lost, run " + m.LocalRestore(s.Name).String()
+		c.Remedy += ". Only if the files are lost, run " + m.restoreOfPath(s, path).String()
 	}
 	return c
+}
+
+// restoreOfPath leaves the other mounts of a service alone.
+func (m *Model) restoreOfPath(s *service, path string) RestoreCommand {
+	i := slices.IndexFunc(s.data, func(d Data) bool { return m.PlaceOf(s.Name, "", d).Path == filepath.Clean(path) })
+	if i < 0 || len(s.data) == 1 {
+		return m.LocalRestore(s.Name)
+	}
+	return RestoreCommand{Service: s.Name, Mounts: s.Targets(s.data[i])}
 }
 
 func (m *Model) failedUpdate(s *service, homes []string) Cause {

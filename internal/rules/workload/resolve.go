@@ -25,9 +25,10 @@ const (
 // DataService is a service with the decision of Resolve about its data. It contains secrets.
 type DataService struct {
 	Service
-	// Homes are the nodes to which its tasks belong. Only Model.DataServices sets them.
-	Homes  []Home
-	Action Action
+	// Homes are the nodes to which its tasks belong, and Completes is as in a Hold. Only Model.DataServices sets them.
+	Homes     []Home
+	Completes bool
+	Action    Action
 	// Policy is set if and only if Action is BackUp. Settings are the labels that state it, for the record.
 	Policy   *BackupPolicy
 	Settings map[string]string

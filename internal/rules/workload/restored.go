@@ -14,13 +14,16 @@ type Restored struct {
 	ByMount bool `json:"by_mount,omitempty"`
 }
 
-// RestoredMount notes that a restore has put a copy in the place of some data.
+// RestoredMount notes that a restore has put a copy in the place of some data, or that a recovery has verified the
+// files that were there.
 type RestoredMount struct {
 	Placed
 	Data Data      `json:"data"`
 	At   time.Time `json:"at"`
 	// Finished is the time of the restored backup. Releases up to 982b1626 have not noted it.
 	Finished time.Time `json:"finished,omitzero"`
+	// FoundOn is the file system of such verified files.
+	FoundOn string `json:"found_on,omitempty"`
 	Gaps
 }
 

@@ -32,7 +32,9 @@ func (h Hold) IsMissing(nodeID string) bool {
 
 // NewGuard returns a guard that allows a service on all nodes that have its data.
 func (s DataService) NewGuard() Guard {
-	return (&service{Service: s.Service}).guard(s.Homes, func(Home) bool { return true })
+	g := (&service{Service: s.Service}).guard(s.Homes, func(Home) bool { return true })
+	g.Completes = s.Completes
+	return g
 }
 
 // AwaitData records in a held service that a home lacks its data.

@@ -128,6 +128,9 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		case f.Running < f.Expected:
 			m.explain(s, &f, state)
 			f.EndsHold = !f.Waits && m.failsWithItsData(s) && !m.couldLeaveData(s)
+			if f.EndsHold {
+				f.Remedy += m.pinAdvice(s)
+			}
 			inProgress := f.Waits || s.Updating
 			lacksReplicas := replicas < f.Expected && (held || replicas == 0)
 			f.Abandoned = !inProgress && lacksReplicas && len(m.awaited(s))+len(m.absentNodes(s)) == 0

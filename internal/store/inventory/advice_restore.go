@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// RestoreOfDoubted returns the command that replaces the pieces of an item that have these doubts, and nothing else.
+// RestoreOfDoubted returns the command that replaces the mounts of an item that have these doubts, and the rest of their databases.
 func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doubt) workload.RestoreCommand {
 	good := s.AsMounted(cmp.Or(it.Left, it.Good))
 	isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
@@ -19,6 +19,25 @@ func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doub
 	return x.RestoreOf(s, it.Home, good, x.doubtedData(s, it, good, doubts))
 }
 
+// RestoreRemedy returns the commands that end the doubts about an item.
+func (x *Inventory) RestoreRemedy(s *Service, it *Item) string {
+	restore := x.RestoreOfDoubted(s, it, s.DoubtsAfter(it))
+	if restore.Extracts || !x.HasNewerData(s, cmp.Or(it.Left, it.Good), it.NodeID) {
+		return restore.String()
+	}
+	restore.At = time.Time{} // the backup does not exist yet, and later ones of that unused data are the same
+	return command("swarmdr volume backup", s.Name) + ", and then " + restore.String()
+}
+
+// HasNewerData reports whether the node of b runs, is not the node with this ID, and may have been written to since b. b may be nil.
+func (x *Inventory) HasNewerData(s *Service, b *volumes.Backup, nodeID string) bool {
+	if b == nil || b.NodeID == nodeID || !slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return n.ID == b.NodeID && n.Ready }) {
+		return false
+	}
+	hasRunSince := x.Model.HasStoppedSince(s.Name, b.NodeID, b.Started)
+	return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return !p.Shared && s.Writes(p.Data) && (!p.Idle || hasRunSince) })
+}
+
 // doubtedData leaves out what belongs to other services, unless that data itself looks lost.
 func (x *Inventory) doubtedData(s *Service, it *Item, good *volumes.Backup, doubts []volumes.Doubt) (all []workload.Data) {
 	partOf := func(d workload.Data) volumes.Part {
@@ -26,12 +45,16 @@ func (x *Inventory) doubtedData(s *Service, it *Item, good *volumes.Backup, doub
 		p.Shared = s.shares[d] != nil
 		return p
 	}
-	for _, d := range s.restorable(it.Home, good) {
+	restorable := s.restorable(it.Home, good)
+	for _, d := range restorable {
 		isDoubted := slices.ContainsFunc(doubts, func(doubt volumes.Doubt) bool {
 			if x.Model.BelongsToOthers(s.Service, it.NodeID, d) || x.Model.BelongsToOthers(s.Service, it.NodeID, doubt.Data) {
 				return doubt.Data == d && doubt.Kind != volumes.Moved
 			}
-			return partOf(d).IsOnePieceWith(partOf(doubt.Data))
+			if !slices.Contains(restorable, doubt.Data) { // only a restore of all local data ends such a doubt
+				return partOf(d).IsOnePieceWith(partOf(doubt.Data))
+			}
+			return doubt.Data == d
 		})
 		if isDoubted {
 			all = append(all, d)
@@ -60,7 +83,7 @@ func (x *Inventory) RestoreOf(s *Service, home workload.Home, b *volumes.Backup,
 		data = x.ReplacedByDefault(s, home, b)
 	}
 	for _, p := range b.Parts {
-		if slices.ContainsFunc(data, func(d workload.Data) bool { return b.CopyOf(d).IsOneDatabaseWith(p) }) {
+		if slices.ContainsFunc(data, func(d workload.Data) bool { return b.MustMatch(d, p.Data) }) {
 			data = append(slices.Clone(data), p.Data)
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Service) comparePart(was past, b *volumes.Backup, p volumes.Part) (doub
 		}
 	}
 	if !was.isRestored && s.shares[p.Data] == nil { // each node describes a share differently
-		add(volumes.Replaced, replaced(old, p))
+		add(volumes.Replaced, s.replaced(was.base, b.NodeID, p))
 	}
 	add(volumes.Replaced, s.initializedAgain(was, b, p))
 	add(shrinkKind(old), shrunk(was.base, b, p))
@@ -229,14 +229,30 @@ func (s *Service) lostParts(it *Item, good, b *volumes.Backup) (doubts []volumes
 	return doubts
 }
 
-func replaced(old, p volumes.Part) string {
+// replaced describes a local part that is not in the place of its copy in base, or returns "".
+func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) string {
+	old, _ := base.Part(p.Data)
+	isElsewhere := old.FileSystem != "" && !p.HasFileSystemOf(old.Measurement)
+	isNew := !old.Created.IsZero() && !old.Created.Equal(p.Created)
 	switch {
-	case old.FileSystem != "" && !p.HasFileSystemOf(old.Measurement):
+	case !isElsewhere && !isNew:
+		return ""
+	case isUnchanged(old.Measurement, p.Measurement): // as after a move of Docker's data root
+		return ""
+	case s.isOnlyRead(nodeID, p.Data): // it comes from elsewhere, such as a playbook
+		return ""
+	case s.hasSurvived(base, nodeID, p):
+		return ""
+	case isElsewhere:
 		return fmt.Sprintf("%s is on another file system than before", p.Data)
-	case !old.Created.IsZero() && !old.Created.Equal(p.Created):
-		return fmt.Sprintf("%s was removed and created again", p.Data)
 	}
-	return ""
+	return fmt.Sprintf("%s was removed and created again", p.Data)
+}
+
+// isOnlyRead reports whether no service can write to data that this one mounts.
+func (s *Service) isOnlyRead(nodeID string, d workload.Data) bool {
+	isRead := s.MountOf(d).Source != "" && !s.Writes(d) && !s.IsIncluded()
+	return isRead && !s.inventory.Model.BelongsToOthers(s.Service, nodeID, d)
 }
 
 // initializedAgain describes a database server whose directory is not the one of the last good copy, or returns "". The size

@@ -53,7 +53,9 @@ type Coverage struct {
 	Omitted  []volumes.Omission `json:"omitted,omitempty"`
 	Suspect  []string           `json:"suspect,omitempty"`
 	LastGood time.Time          `json:"last_good,omitzero"`
-	// RestoreRemedy is the command that replaces the suspect or moved data with its last good copy.
+	// Unverified means that the node is new, and that neither a restore nor a backup has shown that it has the data.
+	Unverified bool `json:"unverified,omitempty"`
+	// RestoreRemedy has the commands that replace the suspect, moved or unverified data with its last good copy.
 	RestoreRemedy string `json:"restore_remedy,omitempty"`
 	// RemountRemedy is the result of Inventory.RemountRemedy. It comes before any restore.
 	RemountRemedy string `json:"remount_remedy,omitempty"`
@@ -210,7 +212,10 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	}
 	if len(c.Suspect) > 0 || c.MovedFrom != "" {
 		c.RemountRemedy = x.RemountRemedy(s, it)
-		c.RestoreRemedy = x.RestoreOfDoubted(s, it, s.DoubtsAfter(it)).String()
+		c.RestoreRemedy = x.RestoreRemedy(s, it)
+	} else if data := x.UnverifiedData(s, it); len(data) > 0 {
+		c.Unverified = true
+		c.RestoreRemedy = x.RestoreOf(s, it.Home, it.Good, data).String()
 	}
 	return c
 }

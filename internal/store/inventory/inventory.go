@@ -23,6 +23,7 @@
 //	renamed.go                   which data a service mounts in place of the data in a backup
 //	copies.go                    which copy a restore takes of data that several services have
 //	state.go                     whether the files on a node still match a backup
+//	found.go                     whether the files on a new host or node are the old ones
 //	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// NewNameOf returns the data that the service now mounts in place of a part of its backup b.
-func (s *Service) NewNameOf(b *volumes.Backup, p volumes.Part) (d workload.Data, isRenamed bool) {
+// SuccessorOf returns the data that the service now mounts in place of a part of its backup b.
+func (s *Service) SuccessorOf(b *volumes.Backup, p volumes.Part) (d workload.Data, exists bool) {
 	if b.Service != s.Name || p.Target == "" || s.MountOf(p.Data).Source != "" {
 		return d, false
 	}
@@ -25,13 +25,36 @@ func (s *Service) NewNameOf(b *volumes.Backup, p volumes.Part) (d workload.Data,
 	return d, false
 }
 
-// AsMounted returns a backup whose parts have the names that the service now uses for them. b may be nil.
+// hasOtherOwner reports whether d is known to be other data than the old data in b, because it belongs to another service.
+func (s *Service) hasOtherOwner(b *volumes.Backup, old, d workload.Data) bool {
+	x := s.inventory
+	return s.HasCopyByOthers(b, d) || slices.ContainsFunc(x.Services, func(other *Service) bool {
+		hasSameHistory := slices.ContainsFunc(x.newest[other.Name], func(theirs *volumes.Backup) bool { return theirs.Covers(old) })
+		return other != s && other.Writes(d) && !hasSameHistory
+	})
+}
+
+// HasCopyByOthers reports whether another service has a good copy of d, from the node of b or from a share.
+func (s *Service) HasCopyByOthers(b *volumes.Backup, d workload.Data) bool {
+	isCopy := func(other *volumes.Backup) bool {
+		return (other.NodeID == b.NodeID || other.Hostname == b.Hostname || other.CopyOf(d).Shared) && other.HasGood(d)
+	}
+	for name, backups := range s.inventory.newest {
+		if name != s.Name && slices.ContainsFunc(backups, isCopy) {
+			return true
+		}
+	}
+	return false
+}
+
+// AsMounted returns a backup whose parts have the names that the service now uses for them. That is a guess, so it is never
+// made for the data of another service. b may be nil.
 func (s *Service) AsMounted(b *volumes.Backup) *volumes.Backup {
 	if b == nil {
 		return nil
 	}
 	for i, p := range b.Parts {
-		if d, isRenamed := s.NewNameOf(b, p); isRenamed {
+		if d, exists := s.SuccessorOf(b, p); exists && !s.hasOtherOwner(b, p.Data, d) {
 			renamed := *b
 			renamed.Parts = slices.Clone(b.Parts)
 			renamed.Parts[i].Data = d

@@ -9,7 +9,7 @@ import (
 // value if the node has found no file. Data that may be empty in normal operation is then still intact.
 func (s *Service) StateOf(base *volumes.Backup, nodeID string, d workload.Data, found volumes.Measurement) workload.DataState {
 	old, _ := base.Part(d)
-	if !old.Modified.IsZero() && old.Modified.Equal(found.Modified) && old.Files == found.Files && old.Size == found.Size {
+	if isUnchanged(old.Measurement, found) {
 		return workload.Unchanged
 	}
 	p := old
@@ -29,23 +29,7 @@ func (s *Service) StateOf(base *volumes.Backup, nodeID string, d workload.Data, 
 	return workload.Depleted
 }
 
-// WhyOtherFiles returns a clause on why the files that a node has measured do not continue their copy in base, or "" if they may.
-func (s *Service) WhyOtherFiles(base *volumes.Backup, nodeID string, now volumes.Part) string {
-	old, _ := base.Part(now.Data)
-	if !s.Writes(now.Data) || !s.compares(old) || s.wasRestoredSince(nodeID, now.Data, base.Started) {
-		return ""
-	}
-	if _, isByHand := base.VolumeOptions[now.Source]; isByHand || len(s.MountOf(now.Data).Options) > 0 {
-		now.Created = old.Created // its files outlive the volume
-	}
-
-	state := s.StateOf(base, nodeID, now.Data, now.Measurement)
-	looksCopied := old.Database == "" && old.Files == now.Files && old.Size == now.Size // an empty database can have the old size
-	if state == workload.Unchanged || looksCopied {
-		return ""
-	}
-	if state.IsLost() {
-		return now.Data.String() + " lacks much of what the backup has"
-	}
-	return replaced(old, now)
+// isUnchanged compares the number, the size and the newest time of the files.
+func isUnchanged(old, now volumes.Measurement) bool {
+	return !old.Modified.IsZero() && old.Modified.Equal(now.Modified) && old.Files == now.Files && old.Size == now.Size
 }

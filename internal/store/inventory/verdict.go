@@ -54,7 +54,7 @@ type Need struct {
 	// Usable means that a backup has all of it, so that a drill can test it in spite of a doubt.
 	Usable bool
 	// Due means that the policy wants a backup of it, which the agent can make without the operator.
-	// IsObsolete means that a restore or a setting has made a new backup due under any policy.
+	// IsObsolete means that a restore, a new node or a setting has made a new backup due under any policy.
 	Due, IsObsolete bool
 	// IsFirst means that it has had no backup yet, and has no other problem.
 	IsFirst bool

@@ -21,7 +21,7 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 		n.Subject = workload.ParseSubject(s.Name)
 		n.Coverage = c
 		n.Backup = it.Backup
-		n.IsObsolete = it.isSettled && s.Policy != nil
+		n.IsObsolete = (it.isSettled || c.Unverified) && s.Policy != nil
 		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && c.MovedFrom == "")
 		all = append(all, n)
 	}
@@ -48,6 +48,8 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 		return Need{Reason: "its newest backup is suspect: " + strings.Join(c.Suspect, "; ")}
 	case c.MovedFrom != "":
 		return Need{Reason: fmt.Sprintf("it has moved from %s to %s, and has no backup there", c.MovedFrom, c.Hostname)}
+	case c.Unverified:
+		return Need{State: NotKnown, Reason: c.Hostname + " is a new node, and has no backup yet", Usable: true}
 	case len(c.Omitted) > 0:
 		problem, _, _ := strings.Cut(c.Omitted[0].String(), ". ")
 		return Need{Reason: problem}

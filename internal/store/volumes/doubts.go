@@ -151,13 +151,15 @@ func (p Part) IsOneDatabaseWith(other Part) bool {
 
 // Sparing returns the data that can be restored without any of spared, and without a part of the same database.
 func (b *Backup) Sparing(all, spared []workload.Data) []workload.Data {
-	isLoaded := func(d workload.Data) bool { return IsLoadedInto(b.Method, b.Parts, d) }
 	return slices.DeleteFunc(slices.Clone(all), func(d workload.Data) bool {
-		return slices.ContainsFunc(spared, func(other workload.Data) bool {
-			isOneDump := isLoaded(d) && isLoaded(other)
-			return d == other || isOneDump || b.CopyOf(d).IsOneDatabaseWith(b.CopyOf(other).Part)
-		})
+		return slices.ContainsFunc(spared, func(other workload.Data) bool { return d == other || b.MustMatch(d, other) })
 	})
+}
+
+// MustMatch reports whether two different mounts can only be restored together, because one database may span them.
+func (b *Backup) MustMatch(d, other workload.Data) bool {
+	isOneDump := d != other && IsLoadedInto(b.Method, b.Parts, d) && IsLoadedInto(b.Method, b.Parts, other)
+	return isOneDump || b.CopyOf(d).IsOneDatabaseWith(b.CopyOf(other).Part)
 }
 
 // HasGood reports whether the backup has a copy of d that is not in doubt. Local data counts only in a backup without any

@@ -214,6 +214,8 @@ type Result struct {
 	Paths []string `json:"paths,omitempty"`
 	// Measured describes the files of the mounts, if a Check or an Inspect names no backup. It may lack any mount.
 	Measured []volumes.Part `json:"measured,omitempty"`
+	// Origins has the measured mounts on the node's own disks, and those that took too long. Releases up to 8909fc07 leave it out.
+	Origins []Origin `json:"origins,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.

@@ -115,6 +115,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 		if err := w.describeContainers(ctx); err != nil {
 			return err
 		}
+		if onlyLooks := len(w.Mounts) > 0 && len(w.Snapshots) == 0; onlyLooks {
+			return restores.check(ctx)
+		}
 	}
 	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err != nil {
 		return err

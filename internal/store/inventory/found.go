@@ -1,0 +1,89 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// Data on a new host or a new node is trusted only with evidence: it equals its backup, it is in the very directory that was
+// backed up, a restore has put it there, or a backup has compared it.
+
+// FoundFiles is what a node has seen of the files that it had before a recovery.
+type FoundFiles struct {
+	// Created is when their directory was created. Unless IsMeasured is set, only that and FileSystem may be known.
+	volumes.Part
+	IsMeasured bool
+	// HasSameContents means that each file was compared with its copy.
+	HasSameContents bool
+}
+
+// NeedsEvidence reports whether a recovery must show that the files on a node continue their copy in base.
+func (s *Service) NeedsEvidence(base *volumes.Backup, nodeID string, d workload.Data) bool {
+	old, _ := base.Part(d)
+	switch {
+	case old.Files == 0, !s.compares(old):
+		return false
+	case s.inventory.Model.BelongsToOthers(s.Service, nodeID, d): // their backups decide
+		return false
+	}
+
+	// A restore in an earlier timeline may have been on another host with this node ID.
+	since := slices.MaxFunc([]time.Time{base.Started, s.inventory.Model.Lineage().Own().Started}, time.Time.Compare)
+	return !s.wasRestoredSince(nodeID, d, since)
+}
+
+// WhyOtherFiles returns a clause on why the files that a node has found do not continue their copy in base, or "" if they do.
+func (s *Service) WhyOtherFiles(base *volumes.Backup, nodeID string, now FoundFiles) string {
+	old, _ := base.Part(now.Data)
+	switch {
+	case now.Equals(base):
+		return ""
+	case now.IsMeasured && s.StateOf(base, nodeID, now.Data, now.Measurement).IsLost():
+		return now.Data.String() + " lacks much of what the backup has"
+	case !s.Writes(now.Data): // a playbook may have written newer files
+		return ""
+	case now.isInDirectoryOf(base, old):
+		return ""
+	case !now.IsMeasured:
+		return now.Data.String() + " could not be compared with the backup"
+	}
+	return now.Data.String() + " is not the one that was backed up, and is not known to have the same files"
+}
+
+// Equals reports whether the files are known to be those of their copy in base.
+func (now FoundFiles) Equals(base *volumes.Backup) bool {
+	old, _ := base.Part(now.Data)
+	return now.HasSameContents || isUnchanged(old.Measurement, now.Measurement)
+}
+
+// isInDirectoryOf needs the times, because two hosts from one image have file systems that look the same.
+func (now FoundFiles) isInDirectoryOf(base *volumes.Backup, old volumes.Part) bool {
+	if !now.HasFileSystemOf(old.Measurement) || now.Created.IsZero() || now.Created.After(base.Finished) {
+		return false
+	}
+	replacesItsFiles := old.Database == volumes.Redis
+	return replacesItsFiles || !now.DatabaseCreated.After(base.Finished) // the image may have had the directory
+}
+
+// hasSurvived reports whether a recovery has kept the files of a new part since base was made.
+func (s *Service) hasSurvived(base *volumes.Backup, nodeID string, p volumes.Part) bool {
+	return slices.ContainsFunc(s.restoresSince(nodeID, p.Data, base.Started, workload.Place.Contains), func(note workload.RestoredMount) bool {
+		return note.FoundOn != "" && p.HasFileSystemOf(volumes.Measurement{FileSystem: note.FoundOn}) && !p.Created.After(note.At)
+	})
+}
+
+// UnverifiedData returns what a service uses on a node that has only inherited its backup from another node, such as a host that
+// has joined again under its old name.
+func (x *Inventory) UnverifiedData(s *Service, it *Item) []workload.Data {
+	b := x.asSettled(s, it).Backup
+	if _, isHeld := s.Hold(); isHeld || b == nil || b.NodeID == it.NodeID || it.isOnShare || x.MovedFrom(s, it) != "" {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Wanted(it)), func(d workload.Data) bool {
+		return !slices.Contains(it.InUse, d) || s.shares[d] != nil || !s.NeedsEvidence(cmp.Or(it.Good, b), it.NodeID, d)
+	})
+}
