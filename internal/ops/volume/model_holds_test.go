@@ -48,6 +48,7 @@ func TestHoldRules(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, c := range map[string]holdCase{
 		"completes":           {common: sameVolume, exit: taskComplete, exitsBefore: true, hasState: true},
+		"exits after restore": {common: sameVolume, exit: taskComplete, hasState: true},
 		"pinned":              {common: sameVolume, exit: taskFailed, exitsBefore: true, hasState: true, isPinned: true},
 		"not pinned":          {common: webInside, exit: taskFailed, exitsBefore: true, hasState: true},
 		"forced":              {common: sameVolume, exit: taskFailed, exitsBefore: true, reader: "web", forces: true},
@@ -206,18 +207,20 @@ func (m *holdModel) checkTypedRestore(saved map[string]files) {
 	m.checkHold(err)
 }
 
-// checkHold takes the error of a restore. A hold may outlast it only to keep failing tasks from a node without their data.
+// checkHold takes the error of a restore. A hold may outlast it only to keep the tasks from a node without their data, if they
+// fail, or have begun to exit with 0.
 func (m *holdModel) checkHold(err error) {
 	m.Logf("restore: %v", err)
+	hasLocalData := m.hasState || m.common != sameShare
+	staysHeld := hasLocalData && !m.isPinned && (m.exit == taskFailed || !m.exitsBefore)
 	var want error
-	if m.exit == taskFailed {
+	if m.exit == taskFailed || staysHeld {
 		want = recovery.ErrServicesDown
 	}
 	if !errors.Is(err, want) {
 		m.Errorf("hold: with %s tasks, the restore returns %v, want %v", m.exit, err, want)
 	}
-	hasLocalData := m.hasState || m.common != sameShare
-	if m.exit == taskFailed && hasLocalData && !m.isPinned {
+	if staysHeld {
 		m.followWayOut(err)
 	}
 	m.checkReleased()
@@ -236,7 +239,7 @@ func (m *holdModel) followWayOut(err error) {
 		m.pinWorker()
 	}
 	err = recovery.Release(m.Context(), m.world, "worker", recovery.ReleaseOptions{Force: m.forces, Wait: time.Second})
-	if m.forces || !errors.Is(err, recovery.ErrServicesDown) { // the tasks still fail
+	if m.forces || m.exit != taskFailed || !errors.Is(err, recovery.ErrServicesDown) { // the tasks still fail
 		require.NoError(m, err)
 	}
 }

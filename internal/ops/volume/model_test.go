@@ -38,7 +38,8 @@ var (
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
-// each task has its own data, also on a host with another name and ID. A shareModel and a holdModel have rules of their own.
+// each task has its own data, also on a host with another name and ID. A shareModel, a holdModel and a foundModel have
+// rules of their own.
 func TestModel(t *testing.T) {
 	seeds := slices.Concat(modelSeeds, regressionSeeds)
 	if *seedCount > 0 {
@@ -52,6 +53,9 @@ func TestModel(t *testing.T) {
 	for _, seed := range seeds {
 		if *seedCount > 0 || slices.Contains(holdSeeds, seed) {
 			tests[fmt.Sprint(seed, "-holds")] = randomHoldCase(seed).run
+		}
+		if *seedCount > 0 {
+			tests[fmt.Sprint(seed, "-found")] = randomFoundCase(seed).run
 		}
 		tests[fmt.Sprint(seed)] = func(t *testing.T) {
 			t.Logf("to repeat: go test ./internal/ops/volume -run TestModel -seed %d -seeds 1 -v", seed)

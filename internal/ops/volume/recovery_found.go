@@ -121,7 +121,7 @@ func (r *recoveryRun) foundProblem(f foundData, reasons map[workload.Data]string
 		}
 	}
 	home, _ := homeOn(f.service, f.node.ID, f.backup.NodeID)
-	reason := fmt.Sprintf("The run has left %s on %s as it was, although that may not be its data: %s", listData(others), f.node.Name(), strings.Join(clauses, "; "))
+	reason := fmt.Sprintf("The run has left some of its mounts on %s as they were. Unless you have copied the files there, they may not be its data: %s", f.node.Name(), strings.Join(clauses, "; "))
 	remedy := replaceAdvice(r.inventory.RestoreOf(f.service, home, f.backup, others), f.node.Name()) + acceptAdvice(f.service.Name) + " Then repeat this command."
 	if err != nil {
 		reason += ": " + strings.ReplaceAll(err.Error(), "\n", "; ")

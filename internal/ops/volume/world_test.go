@@ -53,6 +53,8 @@ type world struct {
 	problems []recovery.Problem
 	// onStep, if set, is called while a node waits at a step.
 	onStep func(string)
+	// refuses, if set, selects the requests that no node answers.
+	refuses func(request []byte) bool
 	// exits has the services whose tasks do not keep running.
 	exits map[string]taskExit
 }
@@ -297,6 +299,9 @@ func (w *world) open() *swarm {
 	s.cache = health.RecordCache(w.host)
 	s.now = func() time.Time { return time.Now().Add(w.elapsed) }
 	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+		if w.refuses != nil && w.refuses(request) {
+			return nil, errors.New("the connection is lost")
+		}
 		return w.nodes[n.ID].Send(ctx, request, func(step string) {
 			w.writeBusyFiles(step)
 			if w.onStep != nil {

@@ -31,7 +31,7 @@ func (x *Inventory) RestoreRemedy(s *Service, it *Item) string {
 
 // HasNewerData reports whether the node of b runs, is not the node with this ID, and may have been written to since b. b may be nil.
 func (x *Inventory) HasNewerData(s *Service, b *volumes.Backup, nodeID string) bool {
-	if b == nil || b.NodeID == nodeID || !slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return n.ID == b.NodeID && n.Ready }) {
+	if b == nil || b.NodeID == nodeID || !x.isReady(b.NodeID) {
 		return false
 	}
 	hasRunSince := x.Model.HasStoppedSince(s.Name, b.NodeID, b.Started)

@@ -79,8 +79,11 @@ func (s *Service) hasSurvived(base *volumes.Backup, nodeID string, p volumes.Par
 // UnverifiedData returns what a service uses on a node that has only inherited its backup from another node, such as a host that
 // has joined again under its old name.
 func (x *Inventory) UnverifiedData(s *Service, it *Item) []workload.Data {
-	b := x.asSettled(s, it).Backup
-	if _, isHeld := s.Hold(); isHeld || b == nil || b.NodeID == it.NodeID || it.isOnShare || x.MovedFrom(s, it) != "" {
+	b := it.Backup
+	if b == nil || b.NodeID == it.NodeID || it.isOnShare {
+		return nil
+	}
+	if _, isHeld := s.Hold(); isHeld || x.asSettled(s, it).isSettled || x.MovedFrom(s, it) != "" { // these have their own findings
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.Wanted(it)), func(d workload.Data) bool {

@@ -215,7 +215,7 @@ func (x *Inventory) addRecorded(s *Service) {
 		if it == nil && x.isForeign(s, b) {
 			continue
 		}
-		if it == nil && slices.ContainsFunc(s.Items, func(it *Item) bool { return x.IsPredecessor(b, it.Home) }) {
+		if it == nil && !x.isReady(b.NodeID) && slices.ContainsFunc(s.Items, func(it *Item) bool { return x.follows(it.Home, b) }) {
 			continue // the host has newer backups under another node ID
 		}
 		if it == nil {
@@ -261,6 +261,10 @@ func (s *Service) itemWith(b *volumes.Backup) *Item {
 
 func hasNode(nodes []workload.Node, id string) bool {
 	return slices.ContainsFunc(nodes, func(n workload.Node) bool { return n.ID == id })
+}
+
+func (x *Inventory) isReady(nodeID string) bool {
+	return slices.ContainsFunc(x.nodes, func(n workload.Node) bool { return n.ID == nodeID && n.Ready })
 }
 
 // homeOf returns the node of a backup, which may have rejoined under another ID. It is Awaited if the
