@@ -105,27 +105,39 @@ func TestMySQLDumps(t *testing.T) {
 }
 
 // TestDumpAfterMigrations loads dumps into servers whose init script creates the schema of the first day.
+// DROP DATABASE cannot remove a directory with an exported file, or the mounts below MariaDB's data directory.
 func TestDumpAfterMigrations(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	const (
 		firstDay = "CREATE TABLE clients (id int PRIMARY KEY); CREATE TABLE purchases (client int, CONSTRAINT buyer FOREIGN KEY (client) REFERENCES clients (id));" +
-			"CREATE VIEW totals AS SELECT count(*) FROM purchases; CREATE DATABASE `dé``mo`; CREATE TABLE `dé``mo`.logins (name text); DO sleep(3)"
+			"CREATE VIEW totals AS SELECT count(*) FROM purchases; CREATE DATABASE `dé``mo`; CREATE TABLE `dé``mo`.logins (name text); DO sleep(3);" +
+			"CREATE DATABASE exports; CREATE TABLE exports.jobs (n int); CREATE VIEW exports.pending AS SELECT 1; SELECT 1 INTO OUTFILE '/var/lib/mysql/exports/first.txt';" +
+			"CREATE DATABASE IF NOT EXISTS `own-disk`; CREATE TABLE `own-disk`.drafts (n int); CREATE DATABASE SYS"
 		migrations = "DROP VIEW totals; ALTER TABLE purchases DROP FOREIGN KEY buyer; RENAME TABLE purchases TO orders;" +
-			"ALTER TABLE clients MODIFY id bigint; INSERT INTO clients VALUES (5000000000); DROP DATABASE \\`dé\\`\\`mo\\`"
-		contents = "SHOW DATABASES; SHOW FULL TABLES; SHOW CREATE TABLE clients; SHOW CREATE TABLE orders; SELECT id FROM clients"
+			"ALTER TABLE clients MODIFY id bigint; INSERT INTO clients VALUES (5000000000); DROP DATABASE \\`dé\\`\\`mo\\`;" +
+			"DROP VIEW exports.pending; RENAME TABLE exports.jobs TO exports.done; DROP TABLE \\`own-disk\\`.drafts;" +
+			"DROP DATABASE SYS; CREATE DATABASE Sys; CREATE TABLE Sys.settings (n int);" +
+			"CREATE PROCEDURE report() SELECT 1; CREATE FUNCTION total() RETURNS int DETERMINISTIC RETURN 1; CREATE USER clerk;" +
+			"GRANT EXECUTE ON PROCEDURE report TO clerk; GRANT EXECUTE ON FUNCTION total TO clerk"
+		contents = "SHOW DATABASES; SHOW FULL TABLES; SHOW CREATE TABLE clients; SHOW CREATE TABLE orders; SELECT id FROM clients; SHOW GRANTS FOR clerk;" +
+			"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema IN ('exports', 'own-disk') OR table_name = 'settings' ORDER BY 2"
+		mounts = "--mount src=nightly,dst=/var/lib/mysql/backup --mount src=weekly,dst=/var/lib/mysql/archive/weekly " +
+			"--mount src=own,dst=/var/lib/mysql/own@002ddisk --mount type=tmpfs,dst=/var/lib/mysql/lost+found "
+		nightly = "/var/lib/mysql/backup/nightly.BAK" // DROP DATABASE would delete it
 	)
 	r := newMySQLRig(t)
 	r.Write(r.Dir+"/init.sql", firstDay)
 
 	r.Succeed("m1", "docker config create init.sql init.sql")
 	const flags = "--env MYSQL_ROOT_PASSWORD=rootpass --config init.sql "
-	r.create("mariadb", flags+databaseImage, "")
-	r.create("mysql", flags+"--config source=server,target=/etc/my.cnf swarmdr/mysql:1", "")
+	r.create("mariadb", flags+mounts+databaseImage, "")
+	r.create("mysql", flags+"--config source=server,target=/etc/my.cnf swarmdr/mysql:1", "--secure-file-priv=/var/lib/mysql")
 	want := map[string]string{}
 	for _, name := range []string{"mariadb", "mysql"} {
 		r.sql(name, migrations)
 		want[name] = r.sql(name, contents)
 	}
+	r.AwaitInTask("mariadb", "echo rows >"+nightly)
 	r.Must("volume", "policy", "--exclude", "image:swarmdr/databases", "--exclude", "image:swarmdr/mysql", "--set", "*:pause.max=1ms")
 	if out := r.Must("volume", "backup"); strings.Count(out, "method dump") != len(want) {
 		t.Fatalf("want two dumps:\n%s", out)
@@ -136,6 +148,9 @@ func TestDumpAfterMigrations(t *testing.T) {
 		if got := r.sql(name, contents); got != want[name] {
 			t.Errorf("%s has\n%s\nwant\n%s", name, got, want[name])
 		}
+	}
+	if got, _ := r.InTask("mariadb", "", "cat "+nightly); got != "rows\n" {
+		t.Errorf("the file in the mount has %q", got)
 	}
 }
 

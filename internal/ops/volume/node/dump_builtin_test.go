@@ -42,3 +42,19 @@ pg_isready() { connect; }
 		}
 	}
 }
+
+func TestFailedDropEndsTheLoad(t *testing.T) {
+	const server = `sql() { case $1 in *foreign_key_checks*) echo "$ANSWER" >&2; return 1 ;; *) echo DROP ;; esac; }
+`
+	for answer, continues := range map[string]bool{
+		"ERROR 1010 (HY000) at line 1: Error dropping database (can't rmdir './shop', errno: 39)":    true,
+		"ERROR 1009 (HY000) at line 1: Error dropping database (can't delete './shop/t', errno: 13)": false,
+		"ERROR 2013 (HY000) at line 1: Lost connection to server during query":                       false,
+	} {
+		cmd := exec.Command("sh", "-c", mysqlLogin+server+mysqlDrop)
+		cmd.Env = []string{"ANSWER=" + answer}
+		if out, err := cmd.CombinedOutput(); (err == nil) != continues || strings.Contains(string(out), answer) == continues {
+			t.Errorf("after %q: %v: %s", answer, err, out)
+		}
+	}
+}

@@ -58,15 +58,54 @@ connect() {
 }
 `
 
+// mysqlDump names the databases if one differs from sys only by case, because --all-databases would skip it.
 const mysqlDump = `connect true || { echo "no server of this container answers on its socket. $answer" >&2; exit 1; }
-as_root "$(program mariadb-dump mysqldump)" --all-databases --single-transaction --routines --events --hex-blob --flush-privileges`
+names=$(sql --execute='SHOW DATABASES' </dev/null) || exit
+names=$(printf '%s\n' "$names" | grep -vx sys | grep -vixE 'information_schema|performance_schema')
+set -f -- --all-databases
+if printf '%s\n' "$names" | grep -ix sys >/dev/null; then
+	set -- --databases -- $names
+fi
+as_root "$(program mariadb-dump mysqldump)" --single-transaction --routines --events --hex-blob --flush-privileges "$@"`
+
+// mysqlDrop drops the databases from the image's init directory, because a dump replaces only the tables that it has.
+//
+// MariaDB lists each directory in $datadir as a database, and DROP DATABASE deletes files by their extension. So a
+// directory with a mount loses only the tables that are newer than the server's own. Any other directory that cannot
+// be removed, which is error 1010, loses all its tables. MySQL has dropped none of them when it reports that error.
+const mysqlDrop = `set -f
+top=$(cd -P "$datadir" 2>/dev/null && pwd) || top=${datadir%/}
+mounts=$(for path in $(cut -d ' ' -f 2 /proc/mounts); do
+	path=$(printf %b "$path")
+	printf '%s\n' "${path#"$top"/}"
+done | cut -d / -f 1 | grep -xE '[[:alnum:]_@]+' | tr '\n' ,)
+q=$(printf '\140')
+quoted() { echo "concat('$q', replace($1, '$q', '$q$q'), '$q')"; }
+has_mount() { echo "find_in_set(cast(/*M! convert( */ $1 /*M! USING filename) */ AS binary), '$mounts')"; }
+is_custom() {
+	echo "cast($1 AS binary) NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo') AND $1 NOT LIKE '#mysql50#%'"
+}
+drop() {
+	statements=$(sql --execute="$1" </dev/null) || exit
+	for statement in $statements; do
+		answer=$(sql --execute="SET SESSION foreign_key_checks = OFF; $statement" 2>&1 </dev/null) && continue
+		case $answer in *'ERROR 1010 ('*) ;; *) printf '%s\n' "$answer" >&2; exit 1 ;; esac
+	done
+}
+drop "SELECT concat('DROP DATABASE ', $(quoted schema_name)) FROM information_schema.schemata
+	WHERE $(is_custom schema_name) AND NOT $(has_mount schema_name)"
+initialized="SELECT min(create_time) FROM information_schema.tables WHERE table_schema = 'mysql' AND table_name = 'db'"
+drop "SELECT concat(if(table_type = 'VIEW', 'DROP VIEW ', 'DROP TABLE '), $(quoted table_schema), '.', $(quoted table_name))
+	FROM information_schema.tables
+	WHERE $(is_custom table_schema) AND (NOT $(has_mount table_schema) OR create_time >= ($initialized))"
+`
 
 // mysqlRestore waits for the final server: the one that initializes a volume has no network, and is not the first process.
-// The time in which a client imports the image's init directory does not count. The databases from that directory are dropped,
-// because a dump replaces only the tables that it has.
+// The time in which a client imports the image's init directory does not count.
 //
 // The global settings end with the task, which a restore replaces after the load. A session gets its limit for packets
-// when it connects. MariaDB's image has given its health check a new password, which the dump replaces. The last
+// when it connects. A dump drops each routine before it creates it, and automatic_sp_privileges would then revoke the grants
+// that are loaded already. MariaDB's image has given its health check a new password, which the dump replaces. The last
 // statements make the rows durable, because the task may be killed.
 const mysqlRestore = `is_final() {
 	case $process:$(option skip.networking) in /proc/1:* | *: | *:0 | *:[Oo][Ff][Ff] | *:[Ff]*) ;; *) return 1 ;; esac
@@ -77,14 +116,11 @@ until connect is_final; do
 	[ $((tries += 1)) -lt 600 ] || { echo "no server of this container answers on its socket. $answer" >&2; exit 1; }
 	sleep 1
 done
-datadir=$(sql --execute='SET GLOBAL max_allowed_packet = 1073741824, GLOBAL log_bin_trust_function_creators = ON; SELECT @@datadir' </dev/null) || exit
-drops=$(sql --execute="SELECT concat('DROP DATABASE ', q, replace(name, q, concat(q, q)), q, ';')
-	FROM (SELECT convert(schema_name USING utf8mb4) COLLATE utf8mb4_bin AS name, char(96 USING utf8mb4) COLLATE utf8mb4_bin AS q FROM information_schema.schemata) AS s
-	WHERE name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo') AND name NOT LIKE '#mysql50#%'" </dev/null) || exit
-check=$(sed -n 's/^password=//p' "$datadir/.my-healthcheck.cnf" 2>/dev/null | sed "s/[\\\\']/&&/g")
+datadir=$(sql --execute='SET GLOBAL max_allowed_packet = 1073741824, GLOBAL log_bin_trust_function_creators = ON,
+	GLOBAL automatic_sp_privileges = OFF; SELECT @@datadir' </dev/null) || exit
+` + mysqlDrop + `check=$(sed -n 's/^password=//p' "$datadir/.my-healthcheck.cnf" 2>/dev/null | sed "s/[\\\\']/&&/g")
 {
 	echo 'SET SESSION innodb_strict_mode = OFF /*!80013 , SESSION sql_require_primary_key = OFF */;'
-	printf '%s\n' 'SET SESSION foreign_key_checks = OFF;' "$drops"
 	cat
 	echo "SET SESSION sql_mode = '';"
 	[ -z "$check" ] || for host in 127.0.0.1 ::1 localhost; do
