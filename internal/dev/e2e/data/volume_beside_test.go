@@ -21,9 +21,12 @@ func TestRestoreBeside(t *testing.T) {
 	v.ImportImage("swarmdr/postgres:1")
 	v.Succeed("m1", "docker network create --driver overlay back")
 	const psql = "psql -h 127.0.0.1 -U postgres -Atq app "
+	_, load, _ := strings.Cut(v.Read(e2e.Root+"/docs/volumes.md"), workload.RestoreLabel+": >-\n")
+	load, _, _ = strings.Cut(load, "```")
+	load = strings.Join(strings.Fields(load), " ")
 	v.CreateWith("db", map[string]string{
 		workload.DumpLabel:    "pg_dump -U postgres --format=custom app",
-		workload.RestoreLabel: "until pg_isready -q -h 127.0.0.1; do sleep 0.2; done; pg_restore -U postgres --dbname=app",
+		workload.RestoreLabel: load,
 	}, fmt.Sprintf(e2e.PostgresTask, "db"))
 	v.CreateService("files", lab.TaskImage)
 	files := v.Fill(v.VolumeDir("m1", "files"))
@@ -48,6 +51,9 @@ func TestRestoreBeside(t *testing.T) {
 		t.Errorf("the database has %q, in the container %s in place of %s", got, now, container)
 	}
 	v.WantReleased("copy", "m1")
+	if out, code := v.InTask("copy", "", "pg_dump -U postgres --format=custom postgres | { "+load+"; }"); code != 0 {
+		t.Errorf("the manual's command does not load the database postgres:\n%s", out)
+	}
 
 	intoVolume := append([]string{"volume", "restore", "--into-volume", "old.files"}, kit...)
 	v.Must(append(intoVolume, "files")...)
