@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -113,6 +112,11 @@ type Repository struct {
 	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
 	// A process in the background gets a low priority for the processors and the disks.
 	Admit func(context.Context) (inBackground bool, release func(), err error)
+	// ExcludesPrune means that the caller deals with prunes, so that a read need not watch for one.
+	ExcludesPrune bool
+
+	// index has the IDs of the index files from before the reads, which therefore must not be concurrent.
+	index []string
 }
 
 func (r *Repository) String() string { return r.Backend.URL + "/" + r.Path }
@@ -141,33 +145,6 @@ func (r *Repository) runUnlocked(ctx context.Context, c call) error {
 		return r.run(ctx, c)
 	}
 	return err
-}
-
-var missingIndexFile = regexp.MustCompile(`Load\(<index/.*(does not exist|no such file)`)
-
-// runReading is for a call without a lock. It repeats the call if a prune has removed an index file after
-// restic listed it. restic needs the whole index before it writes anything.
-func (r *Repository) runReading(ctx context.Context, c call) error {
-	wasReplaced := false
-	watcher := &lineWriter{handle: func(line []byte) { wasReplaced = wasReplaced || missingIndexFile.Match(line) }}
-	c.errs = io.MultiWriter(watcher, cmp.Or(c.errs, io.Discard))
-	out := &usedWriter{Writer: cmp.Or(c.out, io.Discard)}
-	c.out = out
-	err := r.run(ctx, c)
-	if err != nil && wasReplaced && !out.isUsed {
-		return r.run(ctx, c)
-	}
-	return err
-}
-
-type usedWriter struct {
-	io.Writer
-	isUsed bool
-}
-
-func (w *usedWriter) Write(p []byte) (int, error) {
-	w.isUsed = true
-	return w.Writer.Write(p)
 }
 
 func (r *Repository) run(ctx context.Context, c call) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,6 +26,30 @@ var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "sys
 // empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
 // read access to the store. It may remove what dir has already.
 func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
+	hasBegun := false
+	return r.despitePrune(ctx, func(ctx context.Context, r *Repository) error {
+		if hasBegun && !r.Program.atLeast("0.17") { // later versions keep what is right, and replace links and special files
+			if err := removeContents(dir); err != nil {
+				return err
+			}
+		}
+		hasBegun = true
+		return r.restoreOnce(ctx, id, only, dir, verify)
+	})
+}
+
+// removeContents keeps dir itself, whose SELinux label the files inherit.
+func removeContents(dir string) error {
+	entries, _ := os.ReadDir(dir) // restic may not have created it
+	for _, e := range entries {
+		if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Repository) restoreOnce(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	failed := r.restorePaths(ctx, id, only, dir, verify)
 	if failed != nil && !verify {
 		return failed
@@ -41,7 +66,7 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 	return r.restoreApart(ctx, id, rounds, dir, verify)
 }
 
-// restorePaths is Restore, with the hard links that restic chooses.
+// restorePaths is restoreOnce, with the hard links that restic chooses.
 //
 // A file keeps the imposedAttributes that the snapshot lacks, although restic tries to remove them since 0.17.
 // Excluding them from the start would drop the labels and ACLs of the snapshots that have them.
@@ -112,7 +137,7 @@ func (r *Repository) restore(ctx context.Context, args []string, dir string, ver
 			message = nil
 		}
 	}}
-	err = r.runReading(ctx, call{args: args, errs: errs, reportsWritten: true})
+	err = r.run(ctx, call{args: args, errs: errs, reportsWritten: true})
 	switch {
 	case allAreHarmless, ctx.Err() != nil:
 		return isUnfinished, context.Cause(ctx)
@@ -135,7 +160,7 @@ func isTimeOfLink(line []byte, dir string) bool {
 // compare runs a dry run of a restore, which reads the existing files, and fails if that would write any data.
 func (r *Repository) compare(ctx context.Context, args []string) error {
 	areEqual := false
-	err := r.runReading(ctx, call{args: args, out: &lineWriter{handle: func(line []byte) {
+	err := r.run(ctx, call{args: args, out: &lineWriter{handle: func(line []byte) {
 		var m struct {
 			Type  string `json:"message_type"`
 			Bytes int64  `json:"bytes_restored"`

@@ -74,6 +74,7 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 	}
 	r := &repository{w.newRepository(path, password), store, exists}
 	r.CacheDir = statePath(w.Host, backupCache)
+	r.ExcludesPrune = true // by repositoryLock
 	r.Bucket, _ = store.(*s3.Store)
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
