@@ -83,6 +83,8 @@ type backupRun struct {
 	lastGood map[*volumes.Backup][]string
 	// advised has the names of the backups that printed commands restore, for the retention.
 	advised map[string]bool
+	// restoring is the result of usedByRestores, for the retention.
+	restoring map[string]string
 	// tasks is the last result of currentTasks. indexMutex guards it.
 	tasks     *workload.Model
 	tasksRead time.Time

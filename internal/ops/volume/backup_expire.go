@@ -53,6 +53,11 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	if err != nil {
 		return err
 	}
+	now, err := r.editor.Workloads(ctx) // a restore may have begun during the backups
+	if err != nil {
+		return fmt.Errorf("look for unfinished restores: %w", err)
+	}
+	r.restoring = usedByRestores(now.Services, all)
 	var expired []*volumes.Backup
 	byService := map[string][]*volumes.Backup{}
 	inTimeline := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !index.Includes(b) })
@@ -77,7 +82,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	report := func(count, timeline string) {
 		r.Progress(fmt.Sprintf("keeping %s beyond the retention, because timeline %s may belong to a swarm that still runs", count, timeline))
 	}
-	expired = slices.DeleteFunc(expired, r.isLeft)
+	expired = r.withoutRestoring(slices.DeleteFunc(expired, r.isLeft))
 	expired, lockErr := withoutLocked(ctx, withoutClaimed(expired, claims, report))
 	needed := imagesNeededBy(without(all, expired))
 	expired = slices.DeleteFunc(expired, needed.include) // the images of removed services
@@ -92,6 +97,41 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	isWholeSwarm := len(r.Services) == 0 && len(r.left) == 0
 	r.hasExpiredAll = isWholeSwarm && len(jobs) == planned && len(removed) == len(expired)
 	return errors.Join(failed, err, lockErr, imageLockErr, removeErr)
+}
+
+// usedByRestores returns the names of the backups that unfinished restores read, each with the held service. A hold names
+// one backup. A run copies each share only once, so the share may be in another backup of that run.
+func usedByRestores(services []workload.Service, all []*volumes.Backup) map[string]string {
+	used := map[string]string{}
+	for _, s := range services {
+		hold, _ := s.Hold()
+		for _, restoring := range hold.Restoring {
+			used[strings.TrimPrefix(restoring.Backup, sharesOnly)] = s.Name
+		}
+	}
+	byRun := map[string]string{}
+	for _, b := range all {
+		if service := used[b.Name()]; service != "" && b.Run != "" {
+			byRun[b.Run] = service
+		}
+	}
+	for _, b := range all {
+		if byRun[b.Run] != "" && slices.ContainsFunc(b.Parts, func(p volumes.Part) bool { return p.Shared }) {
+			used[b.Name()] = byRun[b.Run]
+		}
+	}
+	return used
+}
+
+func (r *backupRun) withoutRestoring(expired []*volumes.Backup) (unused []*volumes.Backup) {
+	for _, b := range expired {
+		if service := r.restoring[b.Name()]; service != "" {
+			r.Progress(fmt.Sprintf("keeping backup %s beyond the retention in %s, because the restore of %s has not finished", b.Name(), b.Store.URL(), service))
+		} else {
+			unused = append(unused, b)
+		}
+	}
+	return unused
 }
 
 // prune lets each node with a new backup do its daily prune, even if nothing has expired. A failure harms no backup.
@@ -261,9 +301,10 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())
 	if shrink, ok := errors.AsType[*snapshot.ShrinkError](err); ok {
-		// Locked, inherited and larger backups pile up without a change of the policy, and must not count as removed.
+		// Locked, inherited, larger and used backups pile up without a change of the policy, and must not count as removed.
 		counted := slices.DeleteFunc(slices.Clone(candidates), func(c snapshot.Candidate) bool {
-			return claims.IsInherited(byName[c.Name]) || (!c.Protected && !losses[byName[c.Name]].IsZero())
+			b := byName[c.Name]
+			return claims.IsInherited(b) || (!c.Protected && (!losses[b].IsZero() || r.restoring[b.Name()] != ""))
 		})
 		if _, err = planWithoutLocked(ctx, policy, counted, byName); errors.As(err, &shrink) {
 			return nil, fmt.Errorf("%w: %d of %d", ErrShrink, shrink.Remove, shrink.Keep+shrink.Remove)

@@ -59,7 +59,7 @@ func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
 		for _, step := range onNode {
 			for _, dl := range step.activeDownloads() {
 				if step.err == nil {
-					_, step.err = r.ask(ctx, step, dl, node.Fetch)
+					step.err = r.fetch(ctx, step, dl)
 				}
 			}
 		}
@@ -71,6 +71,24 @@ func (r *restorer) prefetch(ctx context.Context, steps []*Step) error {
 		}
 	}
 	return failed
+}
+
+// fetch notices if the retention has removed the backup, which no hold protects yet. A dump is read only after the old data
+// has been moved aside, so it must still exist.
+func (r *restorer) fetch(ctx context.Context, step *Step, dl *download) error {
+	b := dl.backup
+	_, err := r.ask(ctx, step, dl, node.Fetch)
+	if err == nil && !step.isDump() {
+		return nil
+	}
+	if err == nil {
+		b = dl.backup // it may be the copy in another store
+	}
+	if errors.Is(checkStored(ctx, b), volumes.ErrNotStored) {
+		return fmt.Errorf("backup %s was removed from %s after this restore began, and no data has been replaced. "+
+			"`swarmdr volume list` shows the remaining backups", b.Name(), b.Store.URL())
+	}
+	return err
 }
 
 func (r *restorer) discard(ctx context.Context, step *Step) {
