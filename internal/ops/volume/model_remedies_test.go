@@ -121,6 +121,8 @@ func (m *model) holds(sentence string, acceptsData bool) bool {
 		return true
 	case begins("If the registry " + innerRegistry), begins("If you back it up in another way"), begins("If it shrinks like this"):
 		return false
+	case begins("Only if that finds a loss"): // the backup then causes another finding
+		return false
 	case begins("If "), begins("Only if "):
 		m.Fatalf("the model does not know this condition: %s", sentence)
 	}

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -108,5 +110,20 @@ func TestBackupExpiresBeforeHold(t *testing.T) {
 				t.Error("the service is held")
 			}
 		})
+	}
+}
+
+func TestPlanWarnsOfAnExpiredBackup(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	w := newWorld(t, "n1")
+	w.deployApp()
+	printed := w.parseRestore("swarmdr volume restore app --keep-old --kit FILE --at " + workload.FormatAt(w.backups("app")[0].Finished)).At
+	later := printed.Truncate(time.Second).Add(time.Second)
+	for at, warns := range map[time.Time]bool{printed: false, later: false, later.Add(time.Millisecond): true} {
+		step := w.mustRestore("app", RestoreOptions{KeepOld: true, Source: Source{At: at}})
+		if strings.Contains(step.String(), "has expired") != warns {
+			t.Errorf("with --at %s: %s", at, step)
+		}
 	}
 }

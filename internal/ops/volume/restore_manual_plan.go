@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -189,8 +190,8 @@ func (r *manualRestore) warnOfFailures(steps []*Step) {
 
 // warnOfNewerData adds a warning to each step that restores older data than its operator may expect.
 func (r *manualRestore) warnOfNewerData(steps []*Step) {
-	// Only a printed command has a fraction of a second.
-	namesBackup := r.At.Nanosecond() != 0
+	// A printed time has milliseconds. A typed one has whole seconds, or is relative to now.
+	namesBackup := r.At.Nanosecond() != 0 && r.At.Equal(r.At.Truncate(time.Millisecond))
 	isNamed := func(b *volumes.Backup) bool { return workload.FormatAt(b.Finished) == workload.FormatAt(r.At) }
 	for _, step := range pending(steps) {
 		if r.isForeign() || step.isNested {

@@ -36,3 +36,53 @@ func TestCompletedTaskHasRun(t *testing.T) {
 		}
 	}
 }
+
+func TestExitEndsAHoldOnlyAfterEarlierOnes(t *testing.T) {
+	const afterRestore = "complete:2s complete:7s ready:1s"
+	for name, c := range map[string]struct {
+		before           string
+		isPinned, hasRun bool
+	}{
+		"server":               {before: "running:9h"},
+		"server after reboots": {before: "complete:9h complete:9h running:9h"},
+		"pinned server":        {before: "running:9h", isPinned: true, hasRun: true},
+		"periodic":             {before: "complete:3s ready:1h", hasRun: true},
+		"periodic, but failed": {before: "complete:3s failed:1h ready:1h", hasRun: true},
+		"loop":                 {before: "complete:7s complete:7s running:1s", hasRun: true},
+	} {
+		before := pinnedDatabase(t, c.before)
+		if !c.isPinned {
+			before.Services[0].Constraints = nil
+		}
+		guard := New(before).DataServices()[0].NewGuard()
+
+		s := pinnedDatabase(t, afterRestore)
+		s.Services = before.Services
+		s.Nodes[0].Labels = map[string]string{guard.NodeLabel: DataLabelValue}
+		guard.Apply(&s.Services[0])
+		m := New(s)
+		if short := m.Shortfalls(map[string]int{"db": 1}); (len(short) == 0) != c.hasRun {
+			t.Errorf("%s: got %+v", name, short)
+		}
+		if h := m.Held()[0]; strings.Contains(h.Remedy, "--constraint-add node.hostname==w1") == c.hasRun {
+			t.Errorf("%s: the remedy is %q", name, h.Remedy)
+		}
+	}
+}
+
+func TestFailingServiceOnTheOnlyNodeShouldBePinned(t *testing.T) {
+	for _, isPinned := range []bool{false, true} {
+		s := pinnedDatabase(t, crashLoop)
+		s.Nodes = s.Nodes[:1]
+		if !isPinned {
+			s.Services[0].Constraints = nil
+		}
+		guard := New(s).DataServices()[0].NewGuard()
+		s.Nodes[0].Labels = map[string]string{guard.NodeLabel: DataLabelValue}
+		guard.Apply(&s.Services[0])
+		f := New(s).Shortfalls(map[string]int{"db": 1})[0]
+		if !f.EndsHold || strings.Contains(f.Remedy, "Before another node joins") == isPinned {
+			t.Errorf("pinned %t: got %+v", isPinned, f)
+		}
+	}
+}

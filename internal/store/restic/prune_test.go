@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 )
 
@@ -104,5 +106,37 @@ func TestPruneDuringDump(t *testing.T) {
 				t.Errorf("without the packs: got %v after %d repetitions", err, repeats)
 			}
 		})
+	}
+}
+
+// slowReader stands for a database that builds an index before it reads the end of its dump.
+type slowReader struct{ got bytes.Buffer }
+
+func (r *slowReader) Write(p []byte) (int, error) {
+	if r.got.Len() == 0 {
+		time.Sleep(12 * time.Second)
+	}
+	return r.got.Write(p)
+}
+
+func TestStopTimeoutAppliesOnlyAfterAnInterruption(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	dump := func(ctx context.Context, text string, out io.Writer) error {
+		r := restic.Repository{Backend: restic.Backend{URL: t.TempDir()}, Path: "repo"}
+		r.Program.Path = script(t, text)
+		return r.Dump(ctx, "id", out)
+	}
+
+	var reader slowReader
+	if err := dump(t.Context(), "printf ro; sleep 1; printf ws", &reader); err != nil || reader.got.String() != "rows" {
+		t.Errorf("a slow reader got %q and %v", &reader.got, err)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	begin := time.Now()
+	if err := dump(ctx, "trap '' INT; sleep 30", io.Discard); err == nil || time.Since(begin) > 20*time.Second {
+		t.Errorf("a program that ignores the signal ends with %v after %s", err, time.Since(begin))
 	}
 }

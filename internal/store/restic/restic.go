@@ -221,8 +221,10 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 		cmd.Stdin = c.in
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = stopTimeout
+	cmd.Cancel = func() error {
+		cmd.WaitDelay = stopTimeout // if set earlier, it would also cut off a slow reader of the last bytes
+		return cmd.Process.Signal(os.Interrupt)
+	}
 	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
 	defer runtime.UnlockOSThread()
 	err := cmd.Start()

@@ -1,0 +1,147 @@
+package inventory
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+func newMeasuredFixture() *fixture {
+	f := newFixture()
+	f.backup.Parts[0].Measurement = volumes.Measurement{Files: 20, Size: 1e6, Modified: hour(0), FileSystem: "ext4"}
+	return f
+}
+
+func TestEvidenceForFoundFiles(t *testing.T) {
+	const other, lacking, unknown = "is not the one", "lacks much", "could not be compared"
+	for name, c := range map[string]struct {
+		change         func(*FoundFiles)
+		want, whenRead string
+	}{
+		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, "", ""},
+		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, "", ""},
+		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking, lacking},
+		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other, ""},
+		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other, ""},
+		"new directory":                   {func(*FoundFiles) {}, other, ""},
+		"new directory with a copy":       {func(now *FoundFiles) { now.Modified = hour(0) }, "", ""},
+		"new directory with equal bytes":  {func(now *FoundFiles) { now.HasSameContents = true }, "", ""},
+		"new directory, but not measured": {func(now *FoundFiles) { now.IsMeasured = false }, unknown, ""},
+	} {
+		for isReadOnly, want := range map[bool]string{false: c.want, true: c.whenRead} {
+			f := newMeasuredFixture()
+			f.db.Mounts[0].ReadOnly = isReadOnly
+			now := FoundFiles{Part: f.backup.Parts[0], IsMeasured: true}
+			now.Created = hour(2)
+			now.Modified = hour(2)
+			c.change(&now)
+			wantText(t, "reason for the "+name, f.inventory().Service("db").WhyOtherFiles(f.backup, "n1", now), want)
+		}
+	}
+}
+
+func TestDataOnAnotherFileSystem(t *testing.T) {
+	verify := func(fileSystem string) func(*fixture, *volumes.Part) {
+		return func(f *fixture, _ *volumes.Part) {
+			f.Policy.Runs.AddRestoredMount(workload.RestoredMount{Placed: workload.Placed{Service: "db", NodeID: "n1"}, Data: pg, At: hour(2), FoundOn: fileSystem})
+		}
+	}
+	for name, c := range map[string]struct {
+		change    func(*fixture, *volumes.Part)
+		isDoubted bool
+	}{
+		"changed":                  {func(*fixture, *volumes.Part) {}, true},
+		"unchanged":                {func(_ *fixture, p *volumes.Part) { p.Modified = hour(0) }, false},
+		"only read":                {func(f *fixture, _ *volumes.Part) { f.db.Mounts[0].ReadOnly = true }, false},
+		"verified":                 {verify("xfs"), false},
+		"verified on another disk": {verify("btrfs"), true},
+	} {
+		f := newMeasuredFixture()
+		p := f.backup.Parts[0]
+		p.FileSystem = "xfs"
+		p.Modified = hour(2)
+		c.change(f, &p)
+		if reason := f.inventory().Service("db").replaced(f.backup, "n1", p); (reason != "") != c.isDoubted {
+			t.Errorf("%s: got %q", name, reason)
+		}
+	}
+}
+
+func TestNewNodeIsUnverified(t *testing.T) {
+	rejoin := func(f *fixture) {
+		f.backup.Parts[0].Files = 20
+		f.Nodes[0].Ready = false
+		f.Nodes[1].Hostname = "w1"
+		f.runOn("n2")
+	}
+	runVerdictCases(t, map[string]verdictCase{
+		"joined again": {change: rejoin, state: NotKnown, reason: "w1 is a new node", isDue: true},
+		"backed up since": {state: Protected, change: func(f *fixture) {
+			rejoin(f)
+			f.backUp(f.Nodes[1], 2)
+		}},
+	})
+}
+
+func TestRenameIsNoGuessForOtherData(t *testing.T) {
+	media := workload.Data{Kind: workload.Volume, Source: "media"}
+	for name, c := range map[string]struct {
+		// hasBackedUp is what the service web has in its backup.
+		hasBackedUp           workload.Data
+		isReadOnly, isRenamed bool
+	}{
+		"its backup has the volume":   {hasBackedUp: media, isReadOnly: true},
+		"it writes without a backup":  {},
+		"it reads without a backup":   {isReadOnly: true, isRenamed: true},
+		"it has had the old one, too": {hasBackedUp: pg, isRenamed: true},
+	} {
+		f := newFixture()
+		f.db.Mounts[0].Source = media.Source
+		mount := f.db.Mounts[0]
+		mount.ReadOnly = c.isReadOnly
+		f.Services = append(f.Services, workload.Service{ID: "web", Name: "web", Mounts: []workload.Mount{mount}})
+		if c.hasBackedUp.Source != "" {
+			b := f.backUp(f.Nodes[0], 1)
+			b.Service = "web"
+			b.Parts[0].Data = c.hasBackedUp
+		}
+		if got := f.inventory().Service("db").AsMounted(f.backup).Covers(media); got != c.isRenamed {
+			t.Errorf("%s: the volume counts as renamed: %t", name, got)
+		}
+	}
+}
+
+func TestAdviceBacksUpTheOldNodeFirst(t *testing.T) {
+	const backup, restore = "`swarmdr volume backup db`, and then ", "`swarmdr volume restore db --from w1 "
+	for name, c := range map[string]struct {
+		change func(*fixture)
+		want   string
+	}{
+		"running":         {func(*fixture) {}, backup + restore + "--keep-old"},
+		"down":            {func(f *fixture) { f.Nodes[0].Ready = false }, restore + "--at"},
+		"backed up since": {func(f *fixture) { f.backup.Parts[0].Idle = true }, restore + "--at"},
+	} {
+		f := newFixture()
+		f.backup.Parts[0].UsedUntil = hour(1)
+		f.runOn("n2")
+		c.change(f)
+		if got := f.inventory().Assess()[0].RestoreRemedy; !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAdviceReplacesOnlyWhatIsInDoubt(t *testing.T) {
+	for database, want := range map[string]string{"": "db --mount /pg --at", "PostgreSQL": "db --at"} {
+		f := newFixture()
+		f.mount("more", nil)
+		f.backup.Parts[0].Database = database
+		f.backup.Parts = append(f.backup.Parts, volumes.Part{Data: workload.Data{Kind: workload.Volume, Source: "more"}, Target: "/more", Database: database})
+		b := f.backUp(f.Nodes[0], 2)
+		b.Parts = f.backup.Parts
+		b.AddDoubts("n1", volumes.Doubt{Kind: volumes.Replaced, Data: pg, Text: "it was created again"})
+		wantText(t, "remedy", f.inventory().Assess()[0].RestoreRemedy, want)
+	}
+}
