@@ -43,6 +43,9 @@ type foundRow struct {
 	written, readOnly foundOutcome
 }
 
+// inImage names the row whose bound directories are part of the cloud image, and so are equally old on both hosts.
+const inImage = "directory-in-image"
+
 // The mount points of the server. Both hosts have a clone of the same system disk.
 const (
 	systemDisk    = "system"
@@ -76,6 +79,7 @@ var (
 		{name: "accepted-config", old: writeConfig, found: writeConfig + editConfig, isAccepted: true, written: foundReported, readOnly: foundKept},
 		{name: "new-key", old: writeConfig + writeKey, found: writeConfig + writeKey, written: foundReported, readOnly: foundKept},
 		{name: "empty-database", old: writeDatabase, found: writeSchema, written: foundReported, readOnly: foundKept},
+		{name: inImage, old: writeDatabase, found: writeSchema, written: foundReported, readOnly: foundKept},
 		{name: "far-smaller-database", old: writeSchema + insertRows(3000), found: writeSchema, written: foundReported, readOnly: foundReported},
 		{name: "copy", old: writeConfig + writeDatabase, found: `cp -a "$OLD/." .`, written: foundKept, readOnly: foundKept},
 		{name: "surviving-disk", old: writeDatabase, found: insertRows(100), disk: survivingDisk, written: foundKept, readOnly: foundKept},
@@ -161,7 +165,7 @@ func newFoundRig(t *testing.T, cells []*foundCell) *foundRig {
 	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configs = v.BareConfigs()
 	r := &foundRig{VolumeRig: v, cells: cells, kit: v.Dir + "/kit.txt", disks: v.HostDir()}
-	r.Succeed("m1", "mkfs.ext4 -q cloud.img 64M")
+	r.Succeed("m1", "mkdir -p image/"+inImage+"_{"+inBind+","+inReadOnly+"} && mkfs.ext4 -q -d image cloud.img 64M")
 	nodetest.MountDisk(t, "ext4", filepath.Join(r.disks, survivingDisk))
 	r.mountNewDisks()
 	return r
