@@ -29,18 +29,20 @@ var (
 func firstProblem(screen string) string { return afterFirstProblem.Split(screen, 2)[0] }
 
 // firstRemedy returns the commands of a screen on a host, without the alternatives to a repair. It stops at
-// the advice for a loss, because only a row knows whether something is lost.
+// the advice for a loss unless the row chooses it, because only a row knows whether something is lost.
 func (s *everydaySwarm) firstRemedy(slot int, screen string) (commands []typed) {
 	remedy := remedyPattern.FindStringSubmatch(firstProblem(screen))
 	if remedy == nil {
 		return nil
 	}
+	sentences := sentencePattern.FindAllString(onOneLine(ownLinePattern.ReplaceAllString(remedy[1], "`$1`.")), -1)
+	chosen := slices.IndexFunc(sentences, func(sentence string) bool { return findIn(sentence, s.choice) != "" })
 	hasRepair := false
-	for _, sentence := range sentencePattern.FindAllString(onOneLine(ownLinePattern.ReplaceAllString(remedy[1], "`$1`.")), -1) {
+	for _, sentence := range sentences[max(chosen, 0):] {
 		if hasRepair && alternativePattern.MatchString(sentence) {
 			break
 		}
-		if findIn(sentence, `\b(is|are) lost\b|recover plan`) != "" {
+		if chosen < 0 && findIn(sentence, `\b(is|are) lost\b|recover plan`) != "" {
 			break
 		}
 		if strings.Contains(sentence, "not run `") {

@@ -1,6 +1,10 @@
 package systemd_test
 
-import "testing"
+import (
+	"regexp"
+	"testing"
+	"time"
+)
 
 var badUpdate = everydayRow{
 	name: "19 bad update", alarm: "shop_db",
@@ -52,4 +56,77 @@ var imageGone = everydayRow{
 	},
 	first: content{names: []string{"shop_db", "image", "backup", "swarmdr volume restore shop_db"}},
 	undo:  func(t *testing.T, s *everydaySwarm) { s.importImage(t, s.hosts[w1]) },
+}
+
+var pinChanged = everydayRow{
+	name: "24 pin changed", cause: changePin, alarm: "shop_db",
+	first:  content{names: []string{"shop_db", "m3", "newest backup", "swarmdr volume restore shop_db"}},
+	choice: "to keep it on m3",
+}
+
+var pointInTimePattern = regexp.MustCompile(`--at (\S+)`)
+
+// changePin moves the database on purpose. No backup has the order that each row adds at its start, until the agents
+// notice the move. So it also reads the earliest screen about that move.
+func changePin(t *testing.T, s *everydaySwarm) {
+	const oldPin = `"$(docker service inspect shop_db | grep -o 'node.hostname[^"]*' | head -1)"` // an earlier row may have changed it
+	s.importImage(t, s.hosts[m3])
+	begin := time.Now()
+	s.hosts[m1].follow(t, "docker node update --label-add db=true m3",
+		updateService+"--detach --constraint-rm "+oldPin+" --constraint-add node.hostname==m3 shop_db")
+	s.db = m3
+
+	screen := s.awaitRestoreAdvice(t)
+	at := pointInTimePattern.FindStringSubmatch(onOneLine(screen))
+	if at == nil {
+		content{names: []string{"swarmdr volume backup shop_db"}, before: "volume restore"}.check(t, "the earliest screen", screen)
+	} else if made, err := time.Parse(time.RFC3339, at[1]); err != nil || made.Before(begin) {
+		t.Errorf("the earliest screen restores the backup of %s, which lacks the last order", at[1])
+	}
+}
+
+// awaitRestoreAdvice returns the earliest screen of status that offers to restore the database.
+func (s *everydaySwarm) awaitRestoreAdvice(t *testing.T) (screen string) {
+	isOffered := within(noticeTime, time.Second, func() bool {
+		screen, _ = s.status(t, m1)
+		return findIn(screen, "swarmdr volume restore shop_db") != ""
+	})
+	t.Logf("the earliest screen:\n%s", screen)
+	if !isOffered {
+		t.Error("status offers no restore")
+	}
+	return screen
+}
+
+const noLoss = "no loss is known"
+
+var workerReinstalled = everydayRow{
+	name: "25 worker reinstalled", cause: reinstallWorker, alarm: "shop_db",
+	first: content{names: []string{"shop_db", "w1", "suspect", "swarmdr volume restore shop_db"}},
+	look: func(t *testing.T, s *everydaySwarm) {
+		content{never: []string{noLoss, "no usable backup"}}.check(t, "recover plan", s.tryDialogue(t, m1))
+	},
+	choice: "restore|recover plan", // the old disk is lost
+}
+
+// reinstallWorker also reads the screens before the worker's setup, because the first backup follows that at once.
+func reinstallWorker(t *testing.T, s *everydaySwarm) {
+	first := s.hosts[m1]
+	first.follow(t, "swarmdr agent run volumes")
+	s.switchOff(t, w1)
+	h := s.newHost(s.owner, w1)
+	s.hosts[w1] = h
+	s.boot(t, w1)
+	s.equip(t, h)
+	s.importImage(t, h)
+	h.must(t, "docker", "swarm", "join", "--token", first.must(t, "docker", "swarm", "join-token", "-q", "worker"), s.address(m1))
+	first.follow(t, "docker node update --label-add db=true "+h.nodeID(t))
+	h.await(t, "the empty database answers", inDB+"pg_isready -h 127.0.0.1")
+
+	content{names: []string{"shop_db", "new node", "swarmdr setup"}}.check(t, "status before the setup", s.statusThere(t, m1))
+	content{never: []string{noLoss}}.check(t, "recover plan before the setup", s.tryDialogue(t, m1))
+
+	s.setUp(t, h, " --volumes all")
+	screen := s.awaitRestoreAdvice(t)
+	content{names: []string{"new node|suspect", "swarmdr volume backup shop_db"}}.check(t, "the earliest screen", screen)
 }

@@ -77,6 +77,8 @@ type everydaySwarm struct {
 	owner        *testing.T
 	warningDelay time.Duration
 	mailbox      requestLog
+	// choice is that of the current row.
+	choice string
 }
 
 func startEverydaySwarm(t *testing.T, group everydayGroup) *everydaySwarm {

@@ -25,6 +25,8 @@ type everydayRow struct {
 	first content
 	// look, if set, checks further screens while the trouble lasts.
 	look func(*testing.T, *everydaySwarm)
+	// choice, if set, matches the sentence of a remedy at which the operator begins. Otherwise that is the first one.
+	choice string
 	// byHand is the part of the repair that no printed command can do.
 	byHand func(*testing.T, *everydaySwarm)
 	// undo, if set, ends the trouble if the product has shown no way out. Otherwise the next row gets a new swarm.
@@ -56,13 +58,13 @@ const (
 
 var everydayGroups = []everydayGroup{
 	{name: "maintenance", warningDelay: longDelay, rows: []everydayRow{
-		restarts, managerNotEnabled, workerNotEnabled, managerDiskFull, filesDeleted, stackRemoved, drainAndNewNode,
+		restarts, managerNotEnabled, workerNotEnabled, managerDiskFull, filesDeleted, stackRemoved, drainAndNewNode, workerReinstalled,
 	}},
 	{name: "engines", warningDelay: shortDelay, hasBoundData: true, rows: []everydayRow{
 		managerStopped, workerStopped, invalidDaemonJSON, lockedAfterReboot, portClosed, directoryMissing, imageGone, allManagersStopped,
 	}},
 	{name: "disks", warningDelay: shortDelay, rows: []everydayRow{
-		workerDiskFull, storeUnresolved, managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead,
+		workerDiskFull, storeUnresolved, managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead, pinChanged,
 	}},
 	{name: "services", warningDelay: shortDelay, rows: []everydayRow{
 		deployments, completedService, vpnDown, badUpdate, labelLost, nodeRenamed,
@@ -99,6 +101,7 @@ func TestEveryday(t *testing.T) {
 }
 
 func (row everydayRow) run(t *testing.T, s *everydaySwarm) {
+	s.choice = row.choice
 	s.addOrder(t)
 	want := s.readData(t)
 	begin := time.Now()
