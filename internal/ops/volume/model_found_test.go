@@ -24,13 +24,15 @@ type arrival string
 
 const (
 	// A new host has files in the mount /data.
-	placeholder  arrival = "placeholder"
-	sameFiles    arrival = "same files"
-	sameSize     arrival = "other files of the same size"
-	newerFiles   arrival = "newer files"
-	copiedFiles  arrival = "copy"
-	oldDirectory arrival = "old directory"
-	unreadable   arrival = "files that cannot be compared"
+	placeholder    arrival = "placeholder"
+	sameFiles      arrival = "same files"
+	sameSize       arrival = "other files of the same size"
+	newerFiles     arrival = "newer files"
+	copiedFiles    arrival = "copy"
+	oldDirectory   arrival = "old directory"
+	imageDirectory arrival = "other files in a directory of the image"
+	redisDirectory arrival = "old directory of Redis"
+	unreadable     arrival = "files that cannot be compared"
 
 	// A deployment changes the mount /data, and then the host is lost.
 	renamedAlone    arrival = "renamed"
@@ -44,7 +46,8 @@ const (
 )
 
 var arrivals = []arrival{
-	placeholder, sameFiles, sameSize, newerFiles, copiedFiles, oldDirectory, unreadable, renamedAlone, renamedTogether, joinedOther,
+	placeholder, sameFiles, sameSize, newerFiles, copiedFiles, oldDirectory, imageDirectory, redisDirectory, unreadable,
+	renamedAlone, renamedTogether, joinedOther,
 	pinnedElsewhere, reinstalled, rejoined,
 }
 
@@ -100,7 +103,7 @@ func (c foundCase) run(t *testing.T) {
 		m.isBind, m.isReadOnly = false, false // the nodes share one file system
 		m.checkNewNode()
 	default:
-		m.isBind = m.isBind || c.arrival == oldDirectory
+		m.isBind = m.isBind || slices.Contains([]arrival{oldDirectory, imageDirectory, redisDirectory}, c.arrival)
 		m.checkNewHost()
 	}
 }
@@ -160,7 +163,7 @@ func (m *foundModel) checkNewHost() {
 	m.want(data, want)
 	m.want(uploads, photos)
 
-	isOldData := slices.Contains([]arrival{sameFiles, copiedFiles, oldDirectory}, m.arrival)
+	isOldData := slices.Contains([]arrival{sameFiles, copiedFiles, oldDirectory, redisDirectory}, m.arrival)
 	mustReport := m.arrival == placeholder || (!isOldData && !m.isReadOnly)
 	if mustReport != (len(problems) > 0) {
 		m.Fatalf("evidence: got the problems %+v, want one: %t", problems, mustReport)
@@ -191,6 +194,13 @@ func (m *foundModel) prepareHost(disk string) files {
 	case oldDirectory:
 		require.NoError(m, os.Rename(disk, data))
 		m.write(data, files{"later": "row"})
+	case imageDirectory, redisDirectory:
+		require.NoError(m, os.Rename(disk, data))
+		m.empty(data)
+		m.write(data, rowsOf(2))
+		if m.arrival == redisDirectory {
+			m.write(data, files{"dump.rdb": "keys"})
+		}
 	default:
 		m.write(data, rowsOf(2))
 		m.write(data, files{"later": "setting"})

@@ -14,7 +14,7 @@ import (
 
 // FoundFiles is what a node has seen of the files that it had before a recovery.
 type FoundFiles struct {
-	// Created is when their directory was created. Unless IsMeasured is set, only that and FileSystem may be known.
+	// Created is since when their directory has had one of them. Unless IsMeasured is set, only that and FileSystem may be known.
 	volumes.Part
 	IsMeasured bool
 	// HasSameContents means that each file was compared with its copy.
@@ -66,7 +66,7 @@ func (now FoundFiles) isInDirectoryOf(base *volumes.Backup, old volumes.Part) bo
 		return false
 	}
 	replacesItsFiles := old.Database == volumes.Redis
-	return replacesItsFiles || !now.DatabaseCreated.After(base.Finished) // the image may have had the directory
+	return replacesItsFiles || !now.DatabaseCreated.After(base.Finished) // the image may have had the other files
 }
 
 // hasSurvived reports whether a recovery has kept the files of a new part since base was made.

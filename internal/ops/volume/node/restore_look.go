@@ -18,7 +18,7 @@ const lookTimeout = 10 * time.Second
 // Origin is the evidence of where the files of a mount on a node's own disk come from.
 type Origin struct {
 	workload.Data
-	// FileSystem is as in a volumes.Measurement. Created is when their directory was created, if that is known.
+	// FileSystem is as in a volumes.Measurement. Created is the result of inUseSince.
 	FileSystem string    `json:"file_system"`
 	Created    time.Time `json:"created,omitzero"`
 	// Digest is a volumes.Digest.Sum. It is set only if the files may be those of the backup.
@@ -38,9 +38,33 @@ func (rs *restorer) measureFound(targets []target) {
 	digests := rs.measureAll(targets)
 	for _, t := range targets {
 		if !t.isOnShare() {
-			rs.result.Origins = append(rs.result.Origins, Origin{t.Data, describeFileSystem(t.path), birthTime(t.path), digests[t.Data]})
+			rs.result.Origins = append(rs.result.Origins, Origin{t.Data, describeFileSystem(t.path), inUseSince(t.path), digests[t.Data]})
 		}
 	}
+}
+
+// maxAgedEntries limits the search for an old file.
+const maxAgedEntries = 5000
+
+// inUseSince returns since when a directory has had one of its present files, or the zero time if its file system does not tell. The
+// age of the directory is not enough, because it may come from the image of the host.
+func inUseSince(top string) time.Time {
+	var oldest time.Time
+	entries := 0
+	_ = filepath.WalkDir(top, func(file string, e fs.DirEntry, err error) error {
+		if entries++; err != nil || entries > maxAgedEntries {
+			return fs.SkipAll
+		}
+		if e.Name() == "dump.rdb" || e.Name() == "appendonlydir" { // Redis replaces all its files
+			oldest = time.Time{}
+			return fs.SkipAll
+		}
+		if created := birthTime(file); !e.IsDir() && !created.IsZero() && (oldest.IsZero() || created.Before(oldest)) {
+			oldest = created
+		}
+		return nil
+	})
+	return slices.MaxFunc([]time.Time{birthTime(top), oldest}, time.Time.Compare)
 }
 
 func (rs *restorer) measureAll(targets []target) map[workload.Data]string {
