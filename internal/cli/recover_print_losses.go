@@ -32,6 +32,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	add(l.Unplaced, describeHome, "The plan does not restore the data of %s. If such a host is lost, name a new one for it.")
 	add(l.Replaced, describeMoved, "The run stops %s, and keeps the present data beside the restored data.")
 	add(l.Moved, describeMoved, "Swarm runs %s without the earlier data. Only --keep-old restores it.")
+	add(l.MovedWithoutKit, describeMoved, "Swarm runs %s without the earlier data. To restore its backup, plan again with --keep-old and --kit FILE.")
 	add(l.MovedWithoutBackup, describeOrigin, "The data of %s. Swarm has started each of these services elsewhere without it, and this plan has no usable backup. Keep the old disks.")
 	if len(l.Unverified) > 0 {
 		lines = append(lines, "Possibly the data of "+b.list(l.Unverified)+", which Swarm has started on a host that has joined as a new node. "+

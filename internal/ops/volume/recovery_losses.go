@@ -23,8 +23,8 @@ type Losses struct {
 	// Unplaced data gets no host.
 	Unplaced workload.Fates
 	// These services run on another node without their data. The run restores only those in Replaced.
-	Replaced, Moved, MovedWithoutBackup workload.Fates
-	Shares                              ShareLosses
+	Replaced, Moved, MovedWithoutKit, MovedWithoutBackup workload.Fates
+	Shares                                               ShareLosses
 	// Unverified names the services that run on a new node, which may lack their data.
 	Unverified []string
 	// OtherFiles names the services whose present files may be incomplete or outdated.
@@ -102,9 +102,12 @@ func (l *Losses) addFate(f workload.Fate, forecasts []Forecast) {
 		l.Unplaced = append(l.Unplaced, f)
 	case workload.ReportMove:
 		isSameData := func(other workload.Fate) bool { return other.Service == f.Service && other.MovedFrom == f.MovedFrom }
-		if f.Backup != "" {
+		switch {
+		case f.Backup != "":
 			l.Moved = append(l.Moved, f)
-		} else if !slices.ContainsFunc(l.MovedWithoutBackup, isSameData) {
+		case f.HasBackup:
+			l.MovedWithoutKit = append(l.MovedWithoutKit, f)
+		case !slices.ContainsFunc(l.MovedWithoutBackup, isSameData):
 			l.MovedWithoutBackup = append(l.MovedWithoutBackup, f)
 		}
 	case workload.Keep:

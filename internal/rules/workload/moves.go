@@ -18,6 +18,9 @@ type Move struct {
 
 // DescribeMove returns a sentence about a moved service. It takes two host names.
 func DescribeMove(to, from string) string {
+	if to == from {
+		return fmt.Sprintf("%s has joined again as a new node, and Swarm has started the service there without its earlier data.", to)
+	}
 	return fmt.Sprintf("Swarm has started it on %s, without the data that it had on %s.", to, from)
 }
 
