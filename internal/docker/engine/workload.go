@@ -191,6 +191,7 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	if r := task.RestartPolicy; r != nil {
 		w.OneShot = r.Condition == swarm.RestartPolicyConditionNone || r.Condition == swarm.RestartPolicyConditionOnFailure
+		w.RestartDelay = *cmp.Or(r.Delay, new(time.Duration))
 	}
 	if r := mode.Replicated; r != nil && r.Replicas != nil {
 		w.Replicas = int(*r.Replicas)

@@ -68,8 +68,9 @@ func TestFoundRules(t *testing.T) {
 		tests[string(a)] = foundCase{arrival: a, isBind: true, keepsNodeID: true}.run
 	}
 	for _, a := range []arrival{placeholder, newerFiles} {
-		tests[string(a)+", read-only"] = foundCase{arrival: a, isReadOnly: true}.run
+		tests[string(a)+", read-only"] = foundCase{arrival: a, isBind: true, isReadOnly: true}.run
 	}
+	tests["other files in a read-only volume"] = foundCase{arrival: sameSize, isReadOnly: true}.run
 	tests["same files in a volume"] = foundCase{arrival: sameFiles}.run
 	concurrently(t, tests)
 }
@@ -164,7 +165,8 @@ func (m *foundModel) checkNewHost() {
 	m.want(uploads, photos)
 
 	isOldData := slices.Contains([]arrival{sameFiles, copiedFiles, oldDirectory, redisDirectory}, m.arrival)
-	mustReport := m.arrival == placeholder || (!isOldData && !m.isReadOnly)
+	mayBeProvisioned := m.isReadOnly && m.isBind
+	mustReport := m.arrival == placeholder || (!isOldData && !mayBeProvisioned)
 	if mustReport != (len(problems) > 0) {
 		m.Fatalf("evidence: got the problems %+v, want one: %t", problems, mustReport)
 	}

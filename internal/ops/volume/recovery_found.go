@@ -121,11 +121,12 @@ func (r *recoveryRun) foundProblem(f foundData, reasons map[workload.Data]string
 		}
 	}
 	home, _ := homeOn(f.service, f.node.ID, f.backup.NodeID)
-	reason := fmt.Sprintf("The run has left some of its mounts on %s as they were. Unless you have copied the files there, they may not be its data: %s", f.node.Name(), strings.Join(clauses, "; "))
-	remedy := replaceAdvice(r.inventory.RestoreOf(f.service, home, f.backup, others), f.node.Name()) + acceptAdvice(f.service.Name) + " Then repeat this command."
+	reason := fmt.Sprintf("The run has left some of its mounts on %s as they were. They may not have its data: %s", f.node.Name(), strings.Join(clauses, "; "))
+	remedy := "Look at these files first: if they have survived on a disk or you have copied them, they may be newer than the backup. " +
+		replaceAdvice(r.inventory.RestoreOf(f.service, home, f.backup, others), f.node.Name()) + acceptAdvice(f.service.Name) + " Then repeat this command."
 	if err != nil {
 		reason += ": " + strings.ReplaceAll(err.Error(), "\n", "; ")
-		remedy = "The present files may be newer than the backup, so first correct that error, and repeat this command. " + remedy
+		remedy = "If you can correct that error, repeat this command. " + remedy
 	}
 	return recovery.Problem{Service: f.service.Name, Reason: reason + ".", Remedy: remedy}
 }

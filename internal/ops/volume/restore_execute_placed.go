@@ -76,7 +76,8 @@ func (s *Step) canDoWithout(failed *Step, all []*Step) bool {
 			continue
 		}
 		supplies := func(other *Step) bool {
-			return other != failed && other.hasPlaced(failed.place(d), failed.Backup.CopyOf(d))
+			comesWithParent := failed.mount(d).owner == otherStep && other.hasPlacedAbove(failed.place(d))
+			return other != failed && (comesWithParent || other.hasPlaced(failed.place(d), failed.Backup.CopyOf(d)))
 		}
 		if failed.loads(d) || !slices.ContainsFunc(all, supplies) {
 			return false
@@ -87,6 +88,14 @@ func (s *Step) canDoWithout(failed *Step, all []*Step) bool {
 
 func (s *Step) hasPlaced(at workload.Place, atLeast volumes.DataCopy) bool {
 	return slices.ContainsFunc(s.copiesOf(s.dataWhere(isPlaced)), func(c volumes.DataCopy) bool { return s.place(c.Data).Is(at) && !atLeast.IsBetterThan(c) })
+}
+
+// hasPlacedAbove reports whether a place has come with the copy of a directory above it.
+func (s *Step) hasPlacedAbove(at workload.Place) bool {
+	isLeftOut := slices.ContainsFunc(s.downloads, func(dl *download) bool {
+		return slices.ContainsFunc(dl.request.Except, func(d workload.Data) bool { return s.place(d).Overlaps(at) })
+	})
+	return !isLeftOut && slices.ContainsFunc(s.places(s.dataWhere(isPlaced)...), func(above workload.Place) bool { return above.Contains(at) && !above.Is(at) })
 }
 
 // fillsPlace reports whether the restore of a backup on a node supplies all files of a place.

@@ -201,7 +201,7 @@ func (r *manualRestore) warnOfNewerData(steps []*Step) {
 			step.Warnings = append(step.Warnings, "This backup is older than the time after --at. If a screen has printed that time, its backup has expired since.")
 		}
 		if r.inventory.HasNewerData(step.service, step.Backup, step.node.ID) {
-			step.Warnings = append(step.Warnings, fmt.Sprintf("%s may have newer data than this backup. To restore that instead, run `swarmdr volume backup %s`, and then this command without --at.",
+			step.Warnings = append(step.Warnings, fmt.Sprintf("%s may have newer data than this backup. To get that data, restore the backup that `swarmdr volume backup %s` makes there, which needs its agent.",
 				step.Backup.Hostname, sanitize.ShellWord(step.Service)))
 		}
 	}

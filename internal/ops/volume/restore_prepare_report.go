@@ -13,7 +13,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -45,7 +44,7 @@ func (p *preparation) describeKept(ctx context.Context, step *Step, all []*Step)
 		}
 		facts := "It was not compared with the backup."
 		if isMeasured {
-			facts = fmt.Sprintf("It has %s, and the backup has %s.", describeAmount(now), describeAmount(stored))
+			facts = fmt.Sprintf("It has %s, and the backup has %s.", now.Describe(), stored.Describe())
 		}
 		remedy := "run " + p.commandFor(step, step.Backup, d).String()
 		if step.names != nil {
@@ -75,10 +74,6 @@ func (p *preparation) measure(ctx context.Context, step *Step, dl *download, sto
 		return volumes.Part{}, false
 	}
 	return *m.measured, true
-}
-
-func describeAmount(p volumes.Part) string {
-	return words.Count(p.Files, "file", "files") + " with " + units.Size(p.Size)
 }
 
 // describeSources names the data that a step restores from another backup than its own, and the files that other services lose.

@@ -33,7 +33,7 @@ func (p *preparation) checkService(step *Step) error {
 	case slices.ContainsFunc(b.Parts, renamed):
 		return fmt.Errorf("the name of a mount depends on its node, so the service would not find the data on %s: restore it by hand", step.Hostname)
 	case !slices.ContainsFunc(step.home.Data, isFilled):
-		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
+		return fmt.Errorf("backup %s has none of the service's current mounts: to get its files, use --target DIRECTORY in place of --keep-old", b.Name())
 	case step.isDump() && !s.Global && s.Replicas == 0:
 		return errors.New("a dump needs a task to load it: scale the service to 1")
 	case step.isDump() && step.home.Tasks != 1:

@@ -114,7 +114,7 @@ func (b DataBackup) moveRemedy(restore string) string {
 	case b.MoveRemedy == "":
 		return "If the data is missing, run " + restore
 	}
-	return fmt.Sprintf("%s. To keep it on %s instead, with the newest backup from %s, run %s", b.MoveRemedy, b.Hostname, b.MovedFrom, restore)
+	return fmt.Sprintf("%s. To keep it on %s instead, with the newest backup from %s, run %s. Until that restore, each backup exits with an error for the copy on %[2]s", b.MoveRemedy, b.Hostname, b.MovedFrom, restore)
 }
 
 // Advice returns the texts of its findings.

@@ -58,9 +58,9 @@ func (m *Model) hasCompleted(s *service, history []*Task) bool {
 func (s *service) completes() bool {
 	for _, history := range s.histories() {
 		completed := slices.DeleteFunc(slices.Clone(history), func(t *Task) bool { return t.State != "complete" })
-		short := slices.DeleteFunc(slices.Clone(completed), func(t *Task) bool { return t.Changed.Sub(t.Created) >= MaxProbation })
-		isWaiting := history[0].Desired == "ready"
-		if len(short) > 1 || (isWaiting && len(completed) > 0) {
+		short := slices.DeleteFunc(slices.Clone(completed), func(t *Task) bool { return t.Changed.Sub(t.Created) >= s.RestartDelay+MaxProbation })
+		waits := history[0].Desired == "ready" || s.RestartDelay >= MaxProbation
+		if len(short) > 1 || (waits && len(completed) > 0) {
 			return true
 		}
 	}

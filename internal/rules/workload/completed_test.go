@@ -41,16 +41,19 @@ func TestExitEndsAHoldOnlyAfterEarlierOnes(t *testing.T) {
 	const afterRestore = "complete:2s complete:7s ready:1s"
 	for name, c := range map[string]struct {
 		before           string
+		delay            time.Duration
 		isPinned, hasRun bool
 	}{
-		"server":               {before: "running:9h"},
-		"server after reboots": {before: "complete:9h complete:9h running:9h"},
-		"pinned server":        {before: "running:9h", isPinned: true, hasRun: true},
-		"periodic":             {before: "complete:3s ready:1h", hasRun: true},
-		"periodic, but failed": {before: "complete:3s failed:1h ready:1h", hasRun: true},
-		"loop":                 {before: "complete:7s complete:7s running:1s", hasRun: true},
+		"server":                {before: "running:9h"},
+		"server after reboots":  {before: "complete:9h complete:9h running:9h"},
+		"pinned server":         {before: "running:9h", isPinned: true, hasRun: true},
+		"periodic":              {before: "complete:3s ready:1h", hasRun: true},
+		"periodic, but failed":  {before: "complete:3s failed:1h ready:1h", hasRun: true},
+		"periodic, and running": {before: "complete:3s running:1h", delay: time.Hour, hasRun: true},
+		"loop":                  {before: "complete:7s complete:7s running:1s", hasRun: true},
 	} {
 		before := pinnedDatabase(t, c.before)
+		before.Services[0].RestartDelay = c.delay
 		if !c.isPinned {
 			before.Services[0].Constraints = nil
 		}

@@ -86,7 +86,9 @@ type Service struct {
 	// OneShot means that its restart condition is none or on-failure. Finished means that all its tasks have also
 	// completed, so that an update may run it again, as with a job. Only a Model sets Finished.
 	OneShot, Finished bool
-	Uses              HostUses
+	// RestartDelay is zero if the spec has none.
+	RestartDelay time.Duration `json:"-"`
+	Uses         HostUses
 	// HostPorts are the fixed ports that are published in host mode, such as "80/tcp".
 	HostPorts []string
 	// Updating means that the swarm is replacing the tasks, for an update or a rollback.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	gogotypes "github.com/gogo/protobuf/types"
 	"github.com/moby/swarmkit/v2/api"
@@ -67,6 +68,7 @@ func decodeService(s *api.Service) Service {
 	}
 	if r := spec.Task.Restart; r != nil {
 		w.OneShot = r.Condition != api.RestartOnAny
+		w.RestartDelay = time.Duration(r.Delay.GetSeconds()) * time.Second
 	}
 	if r := spec.GetReplicated(); r != nil {
 		w.Replicas = int(r.Replicas)

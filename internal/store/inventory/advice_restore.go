@@ -13,7 +13,8 @@ import (
 func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doubt) workload.RestoreCommand {
 	good := s.AsMounted(cmp.Or(it.Left, it.Good))
 	isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
-	if good != nil && !isHome && len(s.Homes) > 0 { // a restore in place would replace the data on another node
+	wouldReplaceOtherNode := !isHome && len(s.Homes) > 0
+	if good != nil && (wouldReplaceOtherNode || len(s.restorable(it.Home, good)) == 0) {
 		return workload.RestoreCommand{Service: s.Name, From: good.Hostname, At: good.Finished, Extracts: true}
 	}
 	return x.RestoreOf(s, it.Home, good, x.doubtedData(s, it, good, doubts))

@@ -239,7 +239,7 @@ func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) 
 		return ""
 	case isUnchanged(old.Measurement, p.Measurement): // as after a move of Docker's data root
 		return ""
-	case s.isOnlyRead(nodeID, p.Data): // it comes from elsewhere, such as a playbook
+	case s.isProvisioned(nodeID, p.Data):
 		return ""
 	case s.hasSurvived(base, nodeID, p):
 		return ""
@@ -249,10 +249,14 @@ func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) 
 	return fmt.Sprintf("%s was removed and created again", p.Data)
 }
 
-// isOnlyRead reports whether no service can write to data that this one mounts.
-func (s *Service) isOnlyRead(nodeID string, d workload.Data) bool {
-	isRead := s.MountOf(d).Source != "" && !s.Writes(d) && !s.IsIncluded()
-	return isRead && !s.inventory.Model.BelongsToOthers(s.Service, nodeID, d)
+// isProvisioned reports whether d is a path of the host that services only read, so that a playbook may have written newer files.
+// A plain volume is not, because Docker fills a new one from the image.
+func (s *Service) isProvisioned(nodeID string, d workload.Data) bool {
+	if s.MountOf(d).Source == "" || s.Writes(d) || s.IsIncluded() {
+		return false
+	}
+	model := s.inventory.Model
+	return model.PlaceOf(s.Name, nodeID, d).Path != "" && !model.BelongsToOthers(s.Service, nodeID, d)
 }
 
 // initializedAgain describes a database server whose directory is not the one of the last good copy, or returns "". The size

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -44,14 +45,14 @@ func (s *Service) WhyOtherFiles(base *volumes.Backup, nodeID string, now FoundFi
 		return ""
 	case now.IsMeasured && s.StateOf(base, nodeID, now.Data, now.Measurement).IsLost():
 		return now.Data.String() + " lacks much of what the backup has"
-	case !s.Writes(now.Data): // a playbook may have written newer files
+	case s.isProvisioned(nodeID, now.Data):
 		return ""
 	case now.isInDirectoryOf(base, old):
 		return ""
 	case !now.IsMeasured:
 		return now.Data.String() + " could not be compared with the backup"
 	}
-	return now.Data.String() + " is not the one that was backed up, and is not known to have the same files"
+	return fmt.Sprintf("%s has %s, and the backup has %s, but nothing shows that these are the old files", now.Data, now.Describe(), old.Describe())
 }
 
 // Equals reports whether the files are known to be those of their copy in base.

@@ -8,6 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
+var boundDirectory = map[string]string{"type": "none", "o": "bind", "device": "/srv/pg"}
+
 func newMeasuredFixture() *fixture {
 	f := newFixture()
 	f.backup.Parts[0].Measurement = volumes.Measurement{Files: 20, Size: 1e6, Modified: hour(0), FileSystem: "ext4"}
@@ -15,7 +17,7 @@ func newMeasuredFixture() *fixture {
 }
 
 func TestEvidenceForFoundFiles(t *testing.T) {
-	const other, lacking, unknown = "is not the one", "lacks much", "could not be compared"
+	const other, lacking, unknown = "nothing shows", "lacks much", "could not be compared"
 	for name, c := range map[string]struct {
 		change         func(*FoundFiles)
 		want, whenRead string
@@ -33,6 +35,7 @@ func TestEvidenceForFoundFiles(t *testing.T) {
 		for isReadOnly, want := range map[bool]string{false: c.want, true: c.whenRead} {
 			f := newMeasuredFixture()
 			f.db.Mounts[0].ReadOnly = isReadOnly
+			f.db.Mounts[0].Options = boundDirectory
 			now := FoundFiles{Part: f.backup.Parts[0], IsMeasured: true}
 			now.Created = hour(2)
 			now.Modified = hour(2)
@@ -52,9 +55,13 @@ func TestDataOnAnotherFileSystem(t *testing.T) {
 		change    func(*fixture, *volumes.Part)
 		isDoubted bool
 	}{
-		"changed":                  {func(*fixture, *volumes.Part) {}, true},
-		"unchanged":                {func(_ *fixture, p *volumes.Part) { p.Modified = hour(0) }, false},
-		"only read":                {func(f *fixture, _ *volumes.Part) { f.db.Mounts[0].ReadOnly = true }, false},
+		"changed":          {func(*fixture, *volumes.Part) {}, true},
+		"unchanged":        {func(_ *fixture, p *volumes.Part) { p.Modified = hour(0) }, false},
+		"read-only volume": {func(f *fixture, _ *volumes.Part) { f.db.Mounts[0].ReadOnly = true }, true},
+		"read-only path": {func(f *fixture, _ *volumes.Part) {
+			f.db.Mounts[0].ReadOnly = true
+			f.db.Mounts[0].Options = boundDirectory
+		}, false},
 		"verified":                 {verify("xfs"), false},
 		"verified on another disk": {verify("btrfs"), true},
 	} {
@@ -89,23 +96,23 @@ func TestRenameIsNoGuessForOtherData(t *testing.T) {
 	media := workload.Data{Kind: workload.Volume, Source: "media"}
 	for name, c := range map[string]struct {
 		// hasBackedUp is what the service web has in its backup.
-		hasBackedUp           workload.Data
-		isReadOnly, isRenamed bool
+		hasBackedUp workload.Data
+		files       int64
+		isRenamed   bool
 	}{
-		"its backup has the volume":   {hasBackedUp: media, isReadOnly: true},
-		"it writes without a backup":  {},
-		"it reads without a backup":   {isReadOnly: true, isRenamed: true},
-		"it has had the old one, too": {hasBackedUp: pg, isRenamed: true},
+		"its backup has the volume":   {hasBackedUp: media, files: 1},
+		"that copy is empty":          {hasBackedUp: media, isRenamed: true},
+		"it has no backup":            {isRenamed: true},
+		"it has had the old one, too": {hasBackedUp: pg, files: 1, isRenamed: true},
 	} {
 		f := newFixture()
 		f.db.Mounts[0].Source = media.Source
-		mount := f.db.Mounts[0]
-		mount.ReadOnly = c.isReadOnly
-		f.Services = append(f.Services, workload.Service{ID: "web", Name: "web", Mounts: []workload.Mount{mount}})
+		f.Services = append(f.Services, workload.Service{ID: "web", Name: "web", Mounts: f.db.Mounts})
 		if c.hasBackedUp.Source != "" {
 			b := f.backUp(f.Nodes[0], 1)
 			b.Service = "web"
 			b.Parts[0].Data = c.hasBackedUp
+			b.Parts[0].Files = c.files
 		}
 		if got := f.inventory().Service("db").AsMounted(f.backup).Covers(media); got != c.isRenamed {
 			t.Errorf("%s: the volume counts as renamed: %t", name, got)

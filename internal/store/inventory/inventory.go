@@ -234,6 +234,9 @@ func (x *Inventory) addRecorded(s *Service) {
 				it.add(p.Data)
 			}
 		}
+		if len(s.Homes) == 0 && len(it.Data) > 0 {
+			s.addExcluded(it, b)
+		}
 		if len(it.Data) > 0 && !slices.Contains(s.Items, it) {
 			s.Items = append(s.Items, it)
 		}
@@ -241,6 +244,15 @@ func (x *Inventory) addRecorded(s *Service) {
 	for _, it := range s.Items {
 		it.Good = x.LastGood(it.Backup)
 		it.Left = x.findLeft(s, it)
+	}
+}
+
+// addExcluded is for a service without tasks, whose data only its backups show. The exclusion may have ended.
+func (s *Service) addExcluded(it *Item, b *volumes.Backup) {
+	for _, d := range b.Excluded {
+		if s.MountOf(d).Source != "" && s.shares[d] == nil {
+			it.add(d)
+		}
 	}
 }
 

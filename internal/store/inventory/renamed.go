@@ -25,19 +25,12 @@ func (s *Service) SuccessorOf(b *volumes.Backup, p volumes.Part) (d workload.Dat
 	return d, false
 }
 
-// hasOtherOwner reports whether d is known to be other data than the old data in b, because it belongs to another service.
-func (s *Service) hasOtherOwner(b *volumes.Backup, old, d workload.Data) bool {
-	x := s.inventory
-	return s.HasCopyByOthers(b, d) || slices.ContainsFunc(x.Services, func(other *Service) bool {
-		hasSameHistory := slices.ContainsFunc(x.newest[other.Name], func(theirs *volumes.Backup) bool { return theirs.Covers(old) })
-		return other != s && other.Writes(d) && !hasSameHistory
-	})
-}
-
-// HasCopyByOthers reports whether another service has a good copy of d, from the node of b or from a share.
+// HasCopyByOthers reports whether another service has a good copy of files in d, from the node of b or from a share.
 func (s *Service) HasCopyByOthers(b *volumes.Backup, d workload.Data) bool {
 	isCopy := func(other *volumes.Backup) bool {
-		return (other.NodeID == b.NodeID || other.Hostname == b.Hostname || other.CopyOf(d).Shared) && other.HasGood(d)
+		c := other.CopyOf(d)
+		isSameData := other.NodeID == b.NodeID || other.Hostname == b.Hostname || c.Shared
+		return isSameData && c.Files > 0 && other.HasGood(d)
 	}
 	for name, backups := range s.inventory.newest {
 		if name != s.Name && slices.ContainsFunc(backups, isCopy) {
@@ -48,13 +41,13 @@ func (s *Service) HasCopyByOthers(b *volumes.Backup, d workload.Data) bool {
 }
 
 // AsMounted returns a backup whose parts have the names that the service now uses for them. That is a guess, so it is never
-// made for the data of another service. b may be nil.
+// made for data that another service has backed up. b may be nil.
 func (s *Service) AsMounted(b *volumes.Backup) *volumes.Backup {
 	if b == nil {
 		return nil
 	}
 	for i, p := range b.Parts {
-		if d, exists := s.SuccessorOf(b, p); exists && !s.hasOtherOwner(b, p.Data, d) {
+		if d, exists := s.SuccessorOf(b, p); exists && !s.HasCopyByOthers(b, d) {
 			renamed := *b
 			renamed.Parts = slices.Clone(b.Parts)
 			renamed.Parts[i].Data = d

@@ -423,3 +423,11 @@ func TestWorstNeedDecides(t *testing.T) {
 		}
 	}
 }
+
+func TestEndedExclusionOfAStoppedService(t *testing.T) {
+	runVerdictCases(t, map[string]verdictCase{"is missing": {state: Unprotected, reason: "volume more has no backup", isDue: true, change: func(f *fixture) {
+		f.mount("more", nil)
+		f.runOn()
+		f.backup.Excluded = []workload.Data{{Kind: workload.Volume, Source: "more"}}
+	}}})
+}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // The names of the databases whose files shrink in normal operation.
@@ -99,6 +101,11 @@ const UsualBlockSize = 4096
 // Padding estimates the bytes that the files need beyond their Size, because each takes whole blocks.
 func (m Measurement) Padding(blockSize int64) int64 {
 	return min(max(m.Allocated-m.Size, 0), m.Files*blockSize)
+}
+
+// Describe returns the number and the size of the files.
+func (m Measurement) Describe() string {
+	return words.Count(m.Files, "file", "files") + " with " + units.Size(m.Size)
 }
 
 // exFATTime matches the type and the birth time at the start of a FileSystem. exFAT shows the time of the mount there.
