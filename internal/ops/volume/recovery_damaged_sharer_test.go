@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 func incompressibleFile() files {
@@ -18,16 +19,26 @@ func incompressibleFile() files {
 	return files{"random": string(content)}
 }
 
-// Two services use one volume. The last good backup of app is in a damaged repository, and web has a newer one.
+// Two services use the same files. The last good backup of app is in a damaged repository, and web has a newer one.
 func TestRecoveryBesideDamagedBackup(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	w := newWorld(t, "n1", "n2")
+	t.Run("one volume", func(t *testing.T) {
+		testBesideDamagedBackup(newWorld(t, "n1", "n2"), volumeAt("uploads", "/uploads"), volumeAt("uploads", "/uploads"))
+	})
+	t.Run("nested paths", func(t *testing.T) {
+		w := newWorld(t, "n1", "n2")
+		testBesideDamagedBackup(w, bindAt(w.nodes["n1"].Binds+"/srv/uploads", "/uploads"), bindAt(w.nodes["n1"].Binds+"/srv", "/srv"))
+	})
+}
+
+func testBesideDamagedBackup(w *world, ofApp, ofWeb workload.Mount) {
+	t := w.T
 	uploads := incompressibleFile()
 	state := w.nodes["n1"].VolumeDir("state")
-	w.deploy("app", labels("=true"), volumeAt("uploads", "/uploads"), volumeAt("state", "/state"))
-	w.deploy("web", labels("=true"), volumeAt("uploads", "/uploads"))
-	w.write(w.nodes["n1"].VolumeDir("uploads"), uploads)
+	w.deploy("app", labels("=true"), ofApp, volumeAt("state", "/state"))
+	w.deploy("web", labels("=true"), ofWeb)
+	w.write(w.pathOf(place{"n1", dataOf(ofApp, 1)}), uploads)
 	w.write(state, incompressibleFile())
 	w.backUp("")
 
@@ -49,7 +60,7 @@ func TestRecoveryBesideDamagedBackup(t *testing.T) {
 	if tasks := w.running("web"); len(tasks) != 1 || tasks[0].NodeID != "a" {
 		t.Errorf("web runs the tasks %+v, want one on node a", tasks)
 	}
-	if got := w.filesAt(place{"a", dataOf(w.spec("web").Mounts[0], 1)}); !maps.Equal(got, uploads) {
+	if got := w.filesAt(place{"a", dataOf(ofApp, 1)}); !maps.Equal(got, uploads) {
 		t.Errorf("web has %d files, which differ from its backup", len(got))
 	}
 	if len(w.running("app")) > 0 {

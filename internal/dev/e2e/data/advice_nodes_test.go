@@ -38,6 +38,10 @@ func TestAdviceOnTwoNodes(t *testing.T) {
 	})
 	r.subtest("moved", func(r *adviceRig) {
 		r.Succeed("m1", "docker service update --constraint-add node.hostname==m1 moved")
+		r.Write(r.VolumeDir("w1", "moved")+"/later", "no backup has this file yet")
+		r.files["moved"] = r.ListFiles(r.VolumeDir("w1", "moved"))
+		r.readStatus()
+		r.runPrinted(printedCommand(r.VolumeRig, r.finding(quorum.CodeDataSuspect, "moved").Text, backUp), "moved", 1) // the copy on m1 is suspect
 		r.follow(advice{name: "moved", code: quorum.CodeDataSuspect, follow: []string{"swarmdr volume restore --at --from --keep-old --kit", backUp}, check: func(r *adviceRig, name string) {
 			r.WantFiles(r.VolumeDir("m1", name), r.files[name])
 			r.WantReleased(name, "m1")
