@@ -23,7 +23,13 @@ func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doub
 // RestoreRemedy returns the commands that end the doubts about an item.
 func (x *Inventory) RestoreRemedy(s *Service, it *Item) string {
 	restore := x.RestoreOfDoubted(s, it, s.DoubtsAfter(it))
-	if restore.Extracts || !x.HasNewerData(s, cmp.Or(it.Left, it.Good), it.NodeID) {
+	heir, hasHeir := x.heirOfLeftData(s, it)
+	switch {
+	case restore.Extracts:
+		return restore.String()
+	case hasHeir:
+		restore.From = heir.Name()
+	case !x.HasNewerData(s, cmp.Or(it.Left, it.Good), it.NodeID):
 		return restore.String()
 	}
 	restore.At = time.Time{} // the backup does not exist yet, and later ones of that unused data are the same

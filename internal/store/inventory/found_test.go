@@ -129,6 +129,11 @@ func TestAdviceBacksUpTheOldNodeFirst(t *testing.T) {
 		"running":         {func(*fixture) {}, backup + restore + "--keep-old"},
 		"down":            {func(f *fixture) { f.Nodes[0].Ready = false }, restore + "--at"},
 		"backed up since": {func(f *fixture) { f.backup.Parts[0].Idle = true }, restore + "--at"},
+		"replaced": {func(f *fixture) {
+			f.Nodes[0].Ready = false
+			f.Nodes = append(f.Nodes, workload.Node{ID: "n9", Hostname: "w9", Ready: true})
+			f.Policy.Runs.NoteRestored("db", "n9", hour(2))
+		}, backup + "`swarmdr volume restore db --from w9 --keep-old"},
 	} {
 		f := newFixture()
 		f.backup.Parts[0].UsedUntil = hour(1)

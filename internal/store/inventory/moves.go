@@ -23,8 +23,34 @@ func (x *Inventory) addMove(c *Coverage, s *Service, it *Item) {
 		from = x.moveWithoutBackup(s, it).From
 		c.MovedWithoutBackup = from.ID != ""
 	}
+	if heir, exists := x.heirOfLeftData(s, it); exists {
+		from = heir
+	}
 	c.MovedFrom = from.Name()
 	c.MoveRemedy = x.Model.ReturnRemedy(s.Name, from.ID)
+}
+
+// heirOfLeftData returns the running node on which the data that an item lacks was restored last, as by a recovery. The service
+// may have written there and moved on before the next backup.
+func (x *Inventory) heirOfLeftData(s *Service, it *Item) (heir workload.Node, exists bool) {
+	b := it.Left
+	if b == nil && showsMove(it.Backup) {
+		b = it.Good
+	}
+	if b == nil {
+		return heir, false
+	}
+
+	since := b.Finished
+	for _, n := range x.nodes {
+		isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == n.ID })
+		restored := x.Model.Policy().Runs.RestoredAt(s.Name, n.ID)
+		if n.Ready && !isHome && restored.After(since) {
+			heir, since = n, restored
+		}
+	}
+	hasGoneBack := x.Model.HasStoppedSince(s.Name, b.NodeID, since) && x.isReady(b.NodeID)
+	return heir, heir.ID != "" && !hasGoneBack
 }
 
 // moveWithoutBackup returns the zero Move unless a service without any good backup has got a new volume on the node of an
