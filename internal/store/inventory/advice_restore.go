@@ -12,12 +12,15 @@ import (
 // RestoreOfDoubted returns the command that replaces the mounts of an item that have these doubts, and the rest of their databases.
 func (x *Inventory) RestoreOfDoubted(s *Service, it *Item, doubts []volumes.Doubt) workload.RestoreCommand {
 	good := s.AsMounted(cmp.Or(it.Left, it.Good))
-	isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == it.NodeID })
-	wouldReplaceOtherNode := !isHome && len(s.Homes) > 0
+	wouldReplaceOtherNode := !s.isHome(it.NodeID) && len(s.Homes) > 0
 	if good != nil && (wouldReplaceOtherNode || len(s.restorable(it.Home, good)) == 0) {
 		return workload.RestoreCommand{Service: s.Name, From: good.Hostname, At: good.Finished, Extracts: true}
 	}
 	return x.RestoreOf(s, it.Home, good, x.doubtedData(s, it, good, doubts))
+}
+
+func (s *Service) isHome(nodeID string) bool {
+	return slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == nodeID })
 }
 
 // RestoreRemedy returns the commands that end the doubts about an item.
@@ -25,6 +28,9 @@ func (x *Inventory) RestoreRemedy(s *Service, it *Item) string {
 	restore := x.RestoreOfDoubted(s, it, s.DoubtsAfter(it))
 	heir, hasHeir := x.heirOfLeftData(s, it)
 	switch {
+	case restore.Extracts && s.isHome(it.NodeID): // its backup has none of its mounts, so no restore ends the doubt
+		return restore.String() + ", copy the files that the service needs from there into " + ListData(it.InUse) +
+			", run " + command("swarmdr volume backup", s.Name, "--accept")
 	case restore.Extracts:
 		return restore.String()
 	case hasHeir:

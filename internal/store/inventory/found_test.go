@@ -120,6 +120,25 @@ func TestRenameIsNoGuessForOtherData(t *testing.T) {
 	}
 }
 
+func TestAdviceForAVolumeOfAnotherService(t *testing.T) {
+	f := newFixture()
+	f.db.Mounts[0].Source = "media"
+	f.Services = append(f.Services, workload.Service{ID: "web", Name: "web", Mounts: f.db.Mounts})
+	media := volumes.Part{Data: workload.Data{Kind: workload.Volume, Source: "media"}, Target: f.backup.Parts[0].Target}
+	media.Files = 1
+	own := f.backUp(f.Nodes[0], 2)
+	own.Parts = []volumes.Part{media}
+	own.AddDoubts("n1", volumes.Doubt{Kind: volumes.Replaced, Data: media.Data, Text: "it has another volume"})
+	other := f.backUp(f.Nodes[0], 2)
+	other.Service = "web"
+	other.Parts = own.Parts
+
+	remedy := f.inventory().Assess()[0].RestoreRemedy
+	for _, want := range []string{"--target", "into volume media", "`swarmdr volume backup db --accept`"} {
+		wantText(t, "remedy", remedy, want)
+	}
+}
+
 func TestAdviceBacksUpTheOldNodeFirst(t *testing.T) {
 	const backup, restore = "`swarmdr volume backup db`, and then ", "`swarmdr volume restore db --from w1 "
 	for name, c := range map[string]struct {

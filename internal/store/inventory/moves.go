@@ -43,9 +43,8 @@ func (x *Inventory) heirOfLeftData(s *Service, it *Item) (heir workload.Node, ex
 
 	since := b.Finished
 	for _, n := range x.nodes {
-		isHome := slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == n.ID })
 		restored := x.Model.Policy().Runs.RestoredAt(s.Name, n.ID)
-		if n.Ready && !isHome && restored.After(since) {
+		if n.Ready && !s.isHome(n.ID) && restored.After(since) {
 			heir, since = n, restored
 		}
 	}
