@@ -50,7 +50,7 @@ func (p Part) ReadDigest(ctx context.Context, r *restic.Repository) (string, err
 		return "", nil
 	}
 	stream, sink := io.Pipe()
-	defer stream.Close()
+	defer stream.CloseWithError(io.ErrClosedPipe)
 	go func() { sink.CloseWithError(r.Read(ctx, p.Snapshot, p.Path, sink)) }()
 
 	d := Digest{}
