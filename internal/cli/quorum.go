@@ -190,9 +190,7 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 // readRecords is agent.ReadRecords. If no agent runs on this host, a check asks the other agents.
 func readRecords(ctx context.Context, h *host.Host, timeout time.Duration) health.Records {
 	records := agent.ReadRecords(ctx, h.Config, timeout)
-	if !records.HasAgent() {
-		records.AskAgents = func(ctx context.Context) map[string]health.Local { return backup.AskAgents(ctx, h) }
-	}
+	records.AskAgents = func(ctx context.Context) map[string]health.Local { return backup.AskAgents(ctx, h) }
 	return records
 }
 

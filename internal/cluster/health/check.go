@@ -80,7 +80,8 @@ type Options struct {
 	// Reported are recent replies of other agents. Agents queries the rest.
 	Reported []Member
 	Agents   Agents
-	// AskAgents returns the replies of the managers' agents by node ID, without the agents that fail.
+	// AskAgents returns the replies of the managers' agents by node ID, without the agents that fail. If there are
+	// Reported replies, it only renews those of the managers that have become unreachable.
 	AskAgents func(ctx context.Context) map[string]Local
 	// Callers is Local.Callers.
 	Callers map[string]string
@@ -159,6 +160,7 @@ func check(ctx context.Context, o Options) (Result, error) {
 		defer cancel()
 		f.awaitAPI(waiting, api)
 	}
+	f.renewReplies(ctx, &o)
 	f.checkJoins(ctx, &o)
 	return f.result(o), nil
 }

@@ -34,7 +34,7 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	if o.Lease != nil && f.source == "api" {
 		wg.Go(func() { f.lease = o.Lease(ctx) })
 	}
-	if o.AskAgents != nil {
+	if o.AskAgents != nil && len(o.Reported) == 0 {
 		wg.Go(func() { f.peerReplies = o.AskAgents(ctx) })
 	}
 	if o.Ages != nil {
@@ -72,6 +72,27 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 			a.closed = append(a.closed, dataPort)
 		}
 		f.replies[voterKey{v.ID, v.Addr}] = a
+	}
+}
+
+// renewReplies asks again about each manager that has become unreachable since its reported reply. Without a new reply, a
+// running host would count as silent until the agent's next check.
+func (f *survey) renewReplies(ctx context.Context, o *Options) {
+	if o.AskAgents == nil {
+		return
+	}
+	ask := sync.OnceValue(func() map[string]Local { return o.AskAgents(ctx) })
+	for _, v := range f.view.Voters {
+		key := voterKey{v.ID, v.Addr}
+		known := f.replies[key]
+		f.applyProbe(&v, known.port)
+		if v.Reach != quorum.Unreachable || !known.agent.wasReachable {
+			continue
+		}
+		if local, hasAnswered := ask()[v.ID]; hasAnswered {
+			known.agent = agentReply{queried: true, local: local, skew: known.agent.skew}
+			f.replies[key] = known
+		}
 	}
 }
 

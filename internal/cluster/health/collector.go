@@ -40,7 +40,7 @@ type Records struct {
 	// DrillAge is used if Agent is zero.
 	DrillAge quorum.Age
 	// AskAgents, if set, returns the replies of the other managers' agents by node ID. It supplies
-	// their links and autopilot findings if Agent is zero.
+	// their links and autopilot findings if Agent is zero, and otherwise renews an outdated reply.
 	AskAgents func(ctx context.Context) map[string]Local
 	// CheckNodes is required for Gather and Refresh.
 	CheckNodes NodeChecker

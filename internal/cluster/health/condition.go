@@ -13,28 +13,34 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
-// pingTimeout fits into a check after statusTimeout.
-const pingTimeout = 300 * time.Millisecond
+const (
+	// pingDelay saves the ping if the status comes promptly. pingTimeout includes it, and fits into a check.
+	pingDelay   = 100 * time.Millisecond
+	pingTimeout = 1200 * time.Millisecond
+)
 
-// judgeDockerd takes the result of a request for the status. ping may be nil.
-func judgeDockerd(ctx context.Context, st engine.Status, err error, ping func(context.Context) error) reach.Dockerd {
-	if err == nil {
-		return dockerdIn(st.State)
-	}
-	if errors.Is(err, engine.ErrUnavailable) {
-		return reach.DockerdDown
-	}
-
-	// The status times out both without a leader and if dockerd hangs.
-	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+// askDockerd requests the status, and judges it. ping may be nil.
+func askDockerd(ctx context.Context, status func(context.Context) (engine.Status, error), ping func(context.Context) error) (engine.Status, reach.Dockerd, error) {
+	// The status times out both without a leader and if dockerd hangs. A busy host needs more time for a ping than is left then.
+	pinging, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	if ping != nil && ping(ctx) == nil {
-		return reach.DockerdUp
+	answers := make(chan bool, 1)
+	go func() { answers <- ping != nil && await.Sleep(pinging, pingDelay) == nil && ping(pinging) == nil }()
+
+	st, err := status(ctx)
+	switch {
+	case err == nil:
+		return st, dockerdIn(st.State), nil
+	case errors.Is(err, engine.ErrUnavailable):
+		return st, reach.DockerdDown, err
+	case <-answers:
+		return st, reach.DockerdUp, err
 	}
-	return ""
+	return st, "", err
 }
 
 func dockerdIn(state engine.NodeState) reach.Dockerd {

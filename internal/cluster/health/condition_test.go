@@ -44,6 +44,7 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 		reply     health.Local
 		want      reach.State
 	}{
+		"firewall since":         {"reachable", health.Local{Condition: up, NodeID: "n2"}, reach.Blocked},
 		"switched off since":     {"reachable", health.Local{Condition: up}, reach.Silent},
 		"disk failed before":     {"reachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdUp, DiskError: "input/output error"}}, reach.DiskFailed},
 		"firewall":               {"unreachable", health.Local{Condition: up}, reach.Blocked},
@@ -56,6 +57,8 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 		result := check(t, health.Options{
 			Engine:   api{view: quorum.View{Voters: voters, LeaderKnown: true}},
 			Reported: []health.Member{{NodeID: "n2", Reach: c.reachThen, Local: &c.reply}},
+			// Only a reply with a node ID is given again.
+			AskAgents: func(context.Context) map[string]health.Local { return map[string]health.Local{c.reply.NodeID: c.reply} },
 		})
 		if got := (&health.Report{Quorum: result.Quorum}).Diagnose().Node("n2").State(); got != c.want {
 			t.Errorf("%s: the state is %d, want %d", name, got, c.want)

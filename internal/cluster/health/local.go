@@ -22,7 +22,7 @@ type LocalOptions struct {
 	// StateDir holds swarmdr's records of holds, outages and escrows.
 	StateDir string
 	Status   func(ctx context.Context) (engine.Status, error)
-	// Ping is asked if Status times out, as it does without a leader.
+	// Ping decides if Status times out, as it does without a leader.
 	Ping func(ctx context.Context) error
 	// Key returns the unlock key, or the zero key if none is configured. It is called rarely,
 	// and its errors appear in reports.
@@ -78,10 +78,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	var stErr, fsyncErr error
 	var wg sync.WaitGroup
 	if l.o.Status != nil {
-		wg.Go(func() {
-			st, stErr = l.o.Status(ctx)
-			local.Dockerd = judgeDockerd(ctx, st, stErr, l.o.Ping)
-		})
+		wg.Go(func() { st, local.Dockerd, stErr = askDockerd(ctx, l.o.Status, l.o.Ping) })
 	}
 	wg.Go(func() { local.FsyncMin, local.Fsync, fsyncErr = l.fsync.run(ctx, filepath.Dir(l.o.Dir), l.o.Dir) })
 	wg.Go(func() { l.checkKey(ctx, local) })

@@ -25,10 +25,10 @@ func InspectNode(ctx context.Context, h *host.Host) (*cause.NodeHealth, error) {
 		return &cause.NodeHealth{}, nil
 	}
 
-	st, stErr := c.monitor.Status(ctx)
+	st, state, _ := askDockerd(ctx, c.monitor.Status, c.client.Ping) // the state describes the error
 	dir := c.ownDir(st, h.EngineSettings(ctx))
 	n := &cause.NodeHealth{Condition: readDisk(dir)}
-	n.Dockerd = judgeDockerd(ctx, st, stErr, c.client.Ping)
+	n.Dockerd = state
 	if hasRaftDir(dir) {
 		return n, nil
 	}
