@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -32,6 +33,23 @@ func TestInspectDockerd(t *testing.T) {
 		}))
 		if local.Dockerd != c.want || local.DiskError != "" {
 			t.Errorf("%s: got %+v, want %q", name, local.Condition, c.want)
+		}
+	}
+}
+
+func TestSlowStatusIsNoRestart(t *testing.T) {
+	var status error
+	inspector := health.NewInspector(health.LocalOptions{
+		Dir:    fixture.Copy(t, fixture.Plain).Dir,
+		Status: func(context.Context) (engine.Status, error) { return engine.Status{State: engine.StateActive}, status },
+		Ping:   func(context.Context) error { return nil },
+	})
+	for _, outage := range []error{context.DeadlineExceeded, engine.ErrUnavailable} {
+		status = outage
+		inspect(t, inspector)
+		status = nil
+		if since := inspect(t, inspector).UpSince; since.IsZero() == errors.Is(outage, engine.ErrUnavailable) {
+			t.Errorf("after %q, dockerd is up since %v", outage, since)
 		}
 	}
 }

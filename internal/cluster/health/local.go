@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -84,7 +85,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	wg.Go(func() { l.checkKey(ctx, local) })
 	wg.Wait()
 	local.setStatus(st, stErr, l.o.Status != nil)
-	local.UpSince = l.upSince(local.State == string(engine.StateActive) && !local.plannedOutage())
+	local.UpSince = l.upSince(local)
 	local.addError(fsyncErr)
 	local.FsyncSlowFor = l.fsync.slowFor(quorum.IsFsyncSlow(local.FsyncMin, local.Fsync), time.Now())
 	local.SignerUnlisted = l.o.SignerUnlisted != nil && l.o.SignerUnlisted()
@@ -93,11 +94,14 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 }
 
 // upSince returns zero if dockerd has run since the first inspection.
-func (l *Inspector) upSince(active bool) time.Time {
+func (l *Inspector) upSince(local *Local) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case !active:
+	case local.plannedOutage():
+		l.down = true
+	case local.State == "" && local.Dockerd == reach.DockerdUp: // without a leader, the status is sometimes slow
+	case local.State != string(engine.StateActive):
 		l.down = true
 	case l.down:
 		l.down = false
