@@ -156,6 +156,40 @@ schedules:
 	}
 }
 
+func TestUnloadedConfig(t *testing.T) {
+	const loaded, reload, restart = "retention: {last: 2}\n", "systemctl reload swarmdr", "systemctl restart swarmdr"
+	t.Setenv("NOTIFY_SOCKET", "@unit")
+	r := newRig(t)
+	r.writeConfig(loaded)
+	var err error
+	r.cfg, err = config.Load(r.options.ConfigFile)
+	require.NoError(t, err)
+	a := r.agent()
+
+	for text, want := range map[string]string{
+		loaded: "",
+		"# Two are enough.\nretention:\n  last: 2\nrecipients: []": "",
+		"retention: {within: 30d}":                                 "retention.last retention.within: " + reload,
+		loaded + "agent: {listen: ':1'}":                           "agent.listen: " + restart,
+		loaded + "stores: [file:///mnt/backup]":                    "stores: swarmdr setup",
+		"retention: {last: ":                                       ": " + reload,
+	} {
+		r.writeConfig(text)
+		got := ""
+		if u := a.findUnloaded(); u != nil {
+			got = strings.Join(u.Fields, " ") + ": " + u.Command
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+
+	require.WriteFile(t, r.options.ConfigFile, "")
+	if advice := a.findUnloaded().Findings("m1")[0].Text; strings.Contains(advice, "systemctl") {
+		t.Errorf("an emptied file is to be applied: %s", advice)
+	}
+}
+
 // Two agents on one host cannot share a socket.
 func TestInUse(t *testing.T) {
 	r := newRig(t)

@@ -62,7 +62,9 @@ func (a *Agent) Report(context.Context) (health.Report, error) {
 	if r == nil {
 		return health.Report{}, errors.New("the agent has just started")
 	}
-	return *r, nil
+	now := *r
+	now.Local.Unloaded = a.findUnloaded() // the operator may have just saved the file
+	return now, nil
 }
 
 // Backup implements rpc.Backend with `swarmdr backup`, which checks the services and confirms the

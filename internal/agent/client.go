@@ -59,6 +59,21 @@ func KnownDrills(ctx context.Context, cfg config.Config) *health.Drill {
 	return recentReport(ctx, cfg.Agent.Socket, ReportTimeout).Drill
 }
 
+// FindUnloaded returns nil unless this host's agent has started with the file at path, and runs with other settings.
+func FindUnloaded(ctx context.Context, cfg config.Config, path string) *health.UnloadedConfig {
+	const timeout = 2 * time.Second
+	u := recentReport(ctx, cfg.Agent.Socket, timeout).Local.Unloaded
+	if u == nil {
+		return nil
+	}
+	loaded, _ := os.Stat(u.File) // a missing file is not the same
+	named, _ := os.Stat(path)
+	if !os.SameFile(loaded, named) {
+		return nil
+	}
+	return u
+}
+
 func requestReport(ctx context.Context, path string) (health.Report, error) {
 	socket := rpc.OpenSocket(path)
 	defer socket.Close()

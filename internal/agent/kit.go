@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -57,8 +56,8 @@ func updateKit(ctx context.Context, h *host.Host) (Observed, error) {
 }
 
 // InspectKit adds the state of the recovery kit, and its last drill, as the stores have them now.
-// It changes nothing if no store answers soon. The returned host already trusts the signers that its next backup will learn.
-func InspectKit(ctx context.Context, h *host.Host, r *health.Records) *host.Host {
+// It changes nothing if no store answers soon.
+func InspectKit(ctx context.Context, h *host.Host, r *health.Records) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	state, err := await.OrAbandon(ctx, func(ctx context.Context) (*kitsync.State, error) { return kitsync.Inspect(ctx, h, kitsync.Options{}) })
@@ -66,17 +65,10 @@ func InspectKit(ctx context.Context, h *host.Host, r *health.Records) *host.Host
 		slog.Info("cannot inspect the recovery kit", "err", err)
 	}
 	if state == nil || state.Read == 0 {
-		return h
+		return
 	}
 	seen := observeKit(h, state)
 	r.Kit, r.Drill = seen.Kit, health.LastDrill(r.Drill, seen.Drill)
-
-	cfg := h.Config
-	if len(state.Signers) == 0 || len(cfg.TrustedSigners) == 0 { // an empty list trusts all
-		return h
-	}
-	cfg.TrustedSigners = slices.Concat(cfg.TrustedSigners, state.Signers)
-	return h.WithConfig(cfg)
 }
 
 // observeKit leaves out the records of the drills, which grow without limit.

@@ -2,8 +2,15 @@ package agent
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 func (w *watcher) reload(ctx context.Context) {
@@ -39,24 +46,46 @@ func (a *Agent) reloadConfig(ctx context.Context) error {
 	return nil
 }
 
-// needRestart returns the changed fields that a running agent cannot apply.
+// restartFields are those that a running agent cannot apply.
+var restartFields = []string{"host", "swarm_dir", "state_dir", "agent.listen", "agent.socket", "agent.http", "agent.debug"}
+
+// needRestart returns the changed restartFields.
 func needRestart(before, after *config.Config) []string {
-	var fields []string
-	for _, one := range []struct {
-		field   string
-		changed bool
-	}{
-		{"host", before.Host != after.Host},
-		{"swarm_dir", before.SwarmDir != after.SwarmDir},
-		{"state_dir", before.StateDir != after.StateDir},
-		{"agent.listen", before.Agent.Listen != after.Agent.Listen},
-		{"agent.socket", before.Agent.Socket != after.Agent.Socket},
-		{"agent.http", before.Agent.HTTP != after.Agent.HTTP},
-		{"agent.debug", before.Agent.Debug != after.Agent.Debug},
-	} {
-		if one.changed {
-			fields = append(fields, one.field)
-		}
+	return slices.DeleteFunc(config.ChangedFields(*before, *after), func(field string) bool { return !slices.Contains(restartFields, field) })
+}
+
+// findUnloaded compares the configuration file with the settings in effect, and returns nil if they agree. The agent never
+// loads the file unasked, because it may be half edited.
+func (a *Agent) findUnloaded() *health.UnloadedConfig {
+	path, err := filepath.Abs(a.host().Options().ConfigPath())
+	if err != nil || !textfile.IsRegular(path) { // a pipe cannot be read again
+		return nil
 	}
-	return fields
+	hasUnit := os.Getenv("NOTIFY_SOCKET") != ""
+	u := &health.UnloadedConfig{File: path, Command: "systemctl reload swarmdr"}
+	if !hasUnit {
+		u.Command = fmt.Sprint("kill -HUP ", os.Getpid())
+	}
+	saved, err := config.Load(path)
+	if err != nil {
+		return u
+	}
+	if saved.IsDefault() && !a.config().IsDefault() { // to apply an emptied file would end all backups
+		return u
+	}
+
+	fixed := needRestart(&a.initial, &saved)
+	reloadable := slices.DeleteFunc(config.ChangedFields(*a.config(), saved), func(field string) bool { return slices.Contains(restartFields, field) })
+	u.Fields = slices.Concat(reloadable, fixed)
+	switch {
+	case len(u.Fields) == 0:
+		return nil
+	case hasUnit && setup.NeedsOtherSandbox(a.initial, saved): // after a reload, the agent could not write there
+		u.Command = "swarmdr setup"
+	case len(fixed) > 0 && hasUnit:
+		u.Command = "systemctl restart swarmdr"
+	case len(fixed) > 0:
+		u.Command = ""
+	}
+	return u
 }

@@ -26,6 +26,7 @@ func (w *watcher) report() *health.Report {
 	r.DemotedBy = w.a.sentry.current().DemotedBy
 	r.Partition = w.a.sentry.current().Partition
 	r.Local.Returned = w.a.returned.findings()
+	r.Local.Unloaded = w.a.findUnloaded()
 	r.Autopilot = w.a.pilot.Status()
 	r.Local.Drill, r.Local.Causes = w.a.lastDrill(), w.a.causes.last().Causes
 	if !errors.Is(w.failure, errDemoted) {

@@ -27,7 +27,7 @@ func (a *Agent) Settings(caller string) (*rpc.Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	signers, err := a.host().TrustedSigners()
+	signers, err := a.host().SavedSigners()
 	if err != nil {
 		return nil, err
 	}

@@ -183,6 +183,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 		local.UnitDisabled = r.Local.UnitDisabled
 		local.Undelivered = r.Local.Undelivered
 		local.PageError = r.Local.PageError
+		local.Unloaded = r.Local.Unloaded
 		local.Autopilot = r.Autopilot.QuorumFindings()
 		local.Alerts = w.a.notifier.alerts()
 		local.Succeeded = map[string]time.Time{}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -25,14 +27,14 @@ type configOptions struct {
 }
 
 // command completes a command that takes the configuration file as its argument.
-func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(*terminal.Streams, *configOptions) error) *cobra.Command {
+func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(context.Context, *terminal.Streams, *configOptions) error) *cobra.Command {
 	c.Args = cobra.MaximumNArgs(1)
 	c.PreRunE = func(*cobra.Command, []string) error { return o.outputOptions.Validate() }
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			o.ConfigFile = args[0]
 		}
-		return untilSignal(c.Context(), func() error { return run(s, o) })
+		return untilSignal(c.Context(), func() error { return run(c.Context(), s, o) })
 	}
 	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
@@ -69,7 +71,8 @@ func newConfigCheckCommand(s *terminal.Streams) *cobra.Command {
 for unknown fields, and checks cron lines and time zones, the commands of schedules,
 stores, public keys, retention and notification URLs. It also reads unlock_key_file,
 drill.identity_file and notify.urls_file, and looks for the age plugins that the
-keys need. It runs no command and contacts no host.
+keys need. It runs no command and contacts no other host. It warns while this host's
+agent runs with other settings than the file has.
 
 If the file is valid, it warns of each setting that has no effect or an ambiguous
 meaning, and suggests what to write instead. Warnings do not change the exit code.
@@ -87,19 +90,24 @@ type checkedConfig struct {
 	Good     bool             `json:"good"` // it may have warnings
 	Problems []config.Problem `json:"problems"`
 	Warnings []config.Problem `json:"warnings"`
+
+	// ofSettings counts the warnings about single settings, which come first.
+	ofSettings int
 }
 
-func runConfigCheck(s *terminal.Streams, o *configOptions) error {
+func runConfigCheck(ctx context.Context, s *terminal.Streams, o *configOptions) error {
 	text, err := readConfig(o.ConfigPath())
 	if err != nil {
 		return err
 	}
-	_, err = config.Parse(o.ConfigPath(), text, append(configChecks(), configcheck.Resources(s.Err)...)...)
+	cfg, err := config.Parse(o.ConfigPath(), text, append(configChecks(), configcheck.Resources(s.Err)...)...)
 	answer := checkedConfig{File: o.ConfigPath(), Good: err == nil, Problems: []config.Problem{}, Warnings: []config.Problem{}}
 	if found, ok := errors.AsType[*config.Error](err); ok {
 		answer.Problems = found.Problems
 	} else {
 		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.HostWarnings, setup.UnitWarnings)...)
+		answer.ofSettings = len(answer.Warnings)
+		answer.addFileWarnings(ctx, cfg)
 	}
 	if err := answer.print(s, o.json()); err != nil {
 		return err
@@ -110,15 +118,32 @@ func runConfigCheck(s *terminal.Streams, o *configOptions) error {
 	return nil
 }
 
+// addFileWarnings adds the warnings that no comment turns off.
+func (a *checkedConfig) addFileWarnings(ctx context.Context, cfg config.Config) {
+	warn := func(text string) { a.Warnings = append(a.Warnings, config.Problem{File: a.File, Text: text}) }
+	switch u := agent.FindUnloaded(ctx, cfg, a.File); {
+	case cfg.IsDefault() && u != nil:
+		warn("The file sets nothing. The agent still runs with the settings in " + filepath.Join(cfg.StateDir, agent.ConfigCopy) + ", so copy them from there.")
+	case cfg.IsDefault():
+		warn("The file sets nothing, so swarmdr is not set up. Run `swarmdr setup`.")
+	case u != nil && len(u.Fields) > 0:
+		warn(u.Warning())
+	}
+}
+
 func (a *checkedConfig) print(s *terminal.Streams, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, a)
 	}
 	printConfigProblems(s.Out, a.Problems, config.Problem.String)
 	printConfigProblems(s.Out, a.Warnings, config.Problem.Warning)
-	if len(a.Warnings) > 0 {
-		fmt.Fprintf(s.Out, "%s: valid, with %s. To keep a setting as it is, end its line with %q.\n", sanitize.Text(a.File), words.Count(len(a.Warnings), "warning", "warnings"), config.Intended)
-	} else if a.Good {
+	count := words.Count(len(a.Warnings), "warning", "warnings")
+	switch {
+	case a.ofSettings > 0:
+		fmt.Fprintf(s.Out, "%s: valid, with %s. To keep a setting as it is, end its line with %q.\n", sanitize.Text(a.File), count, config.Intended)
+	case len(a.Warnings) > 0:
+		fmt.Fprintf(s.Out, "%s: valid, with %s.\n", sanitize.Text(a.File), count)
+	case a.Good:
 		fmt.Fprintf(s.Out, "%s: good\n", sanitize.Text(a.File))
 	}
 	return nil

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,7 +40,7 @@ type shownConfig struct {
 	Warnings []config.Problem `json:"warnings"`
 }
 
-func runConfigShow(s *terminal.Streams, o *configOptions) error {
+func runConfigShow(_ context.Context, s *terminal.Streams, o *configOptions) error {
 	shown := shownConfig{File: o.ConfigPath()}
 	text, err := readConfig(shown.File)
 	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) {

@@ -36,8 +36,8 @@ configuration, plus this host's own. At least one signer is required.
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return []string{"json", "xml", "txt"}, cobra.ShellCompDirectiveFilterFileExt
 		},
-		RunE: o.hostRun(s, o.outputOptions.Validate, func(_ context.Context, h *host.Host, args []string) error {
-			return o.run(s, h, args)
+		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, args []string) error {
+			return o.run(ctx, s, h, args)
 		}),
 	}
 	o.hostOptions.AddFlags(c, configOnly)
@@ -64,12 +64,12 @@ type verifiedReport struct {
 	Report   *drill.Report `json:"report,omitempty"`
 }
 
-func (o *drillVerifyOptions) run(s *terminal.Streams, h *host.Host, args []string) error {
+func (o *drillVerifyOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, args []string) error {
 	file := drill.LastPath(h.Config.StateDir)
 	if len(args) > 0 {
 		file = args[0]
 	}
-	opened, err := drill.OpenFile(h, file, o.signers)
+	opened, err := drill.OpenFile(ctx, h, file, o.signers)
 	if err != nil {
 		return err
 	}

@@ -10,10 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -44,7 +43,8 @@ The last step compares the services with those that ran before. For each service
 does not run, it prints the reason and the remedy. Run the command again to recheck.
 
 With --kit, the run ends with "swarmdr setup" on this host, and then on each host that
-it reaches through ssh. A worker gets the credentials that the old one had. With
+it reaches through ssh. A worker gets the credentials that the old one had, and a manager
+of a swarm without agents gets the jobs and the recipient of its cron file. With
 --no-setup, no backups resume, but the services still start and write to their shares.
 Before a rehearsal, read "swarmdr runbook rehearsal".
 ` + exitHelp + `  8    the managers are back, but services need attention
@@ -76,8 +76,8 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			s.Notice(sanitize.Text(text))
 		}
 		var setupErr error
-		run.SetUpHere = func(ctx context.Context, p *recovery.Plan, node *volumes.NodeSettings) error {
-			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), p, node)
+		run.SetUpHere = func(ctx context.Context, p *recovery.Plan, handover *setup.Handover) error {
+			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), p, handover)
 			return setupErr
 		}
 		run.Args = o.journalArgs(s)
@@ -99,8 +99,10 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		if suggestsSetup && t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && len(t.Config().Recipients) == 0 {
 			fmt.Fprint(s.Err, s.ErrScreen.Field("To do", terminal.LabelWidth, terminal.Plain, "No backups run yet. On this host, and then on each other manager, run `swarmdr setup`."))
 		}
-		if names := hostsWithoutSetup(&j.Plan); suggestsSetup && t.Kit() != nil && setupErr == nil && len(names) > 0 {
-			fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, "To resume the backups of "+words.List(names)+", log in there and run `swarmdr setup`."))
+		if suggestsSetup && setupErr == nil && (t.Kit() != nil || t.UsesCron()) {
+			for _, task := range setupTasks(&j.Plan, t.UsesCron()) {
+				fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, task))
+			}
 		}
 		return cmp.Or(setupErr, err)
 	})

@@ -3,14 +3,16 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -39,11 +41,11 @@ func onStderr(s *terminal.Streams) *terminal.Streams {
 }
 
 // setUpAfterRecovery runs `swarmdr setup --kit`. Without systemd it leaves the agent to the operator.
-func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, p *recovery.Plan, node *volumes.NodeSettings) error {
+func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit, p *recovery.Plan, handover *setup.Handover) error {
 	if o.json() { // stdout has the journal
 		s = onStderr(s)
 	}
-	so := &setupOptions{hostOptions: o.hostOptions, isStep: true, setup: setup.Options{Kit: k, Node: node, NoAgent: !setup.CanRunAgent()}}
+	so := &setupOptions{hostOptions: o.hostOptions, isStep: true, handover: handover, setup: setup.Options{Kit: k, NoAgent: !setup.CanRunAgent()}}
 	so.hasNextSteps = !so.setup.NoAgent && !slices.ContainsFunc(o.Named, func(m string) bool { return !strings.Contains(m, "=ssh://") }) && len(o.Named) > 0
 	if isOnlyManagerByChoice(p) {
 		so.setup.Answers.SingleManager = new(true)
@@ -58,20 +60,27 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 		so.KeyCommand = o.KeyCommand
 	}
 	if err := runSetup(ctx, s, so); err != nil {
-		command := "swarmdr setup --kit " + shellQuote(k.Path)
-		for _, file := range o.Files {
-			command += " --identity " + shellQuote(file)
-		}
-		next := "correct the cause, and run `" + command + "`"
-		if o.lacksKeySource(k) {
-			next = "run `" + command + "` with --unlock-key-file or --unlock-key-command"
-		}
-		return hinted{
-			fmt.Errorf("the swarm is recovered, but this manager makes no backups yet: %v", err),
-			next + "; then repeat this command, or run `swarmdr setup` on each other manager",
-		}
+		usesCron := handover != nil && handover.Cron != nil
+		return hinted{fmt.Errorf("the swarm is recovered, but this manager makes no backups yet: %v", err), o.setupHint(k, usesCron)}
 	}
 	return nil
+}
+
+func (o *recoverOptions) setupHint(k *host.Kit, usesCron bool) string {
+	const others = "; then repeat this command, or run `swarmdr setup` on each other manager"
+	command := "swarmdr setup --kit " + shellQuote(k.Path)
+	for _, file := range o.Files {
+		command += " --identity " + shellQuote(file)
+	}
+	switch {
+	case usesCron && o.lacksKeySource(k): // that command would start an agent
+		return "repeat this command with --unlock-key-file or --unlock-key-command"
+	case usesCron:
+		return "correct the cause, and repeat this command"
+	case o.lacksKeySource(k):
+		return "run `" + command + "` with --unlock-key-file or --unlock-key-command" + others
+	}
+	return "correct the cause, and run `" + command + "`" + others
 }
 
 // isOnlyManagerByChoice reports whether the operator has put all old managers on this host.
@@ -82,13 +91,22 @@ func isOnlyManagerByChoice(p *recovery.Plan) bool {
 	return len(e.Peers) > 0 && len(e.Managers) == 0 && !promotes && !slices.ContainsFunc(e.Peers, isLeft)
 }
 
-// hostsWithoutSetup returns the new hosts that the run could not log in to.
-func hostsWithoutSetup(p *recovery.Plan) (names []string) {
+// setupTasks returns what to do on the new hosts that the run has not set up.
+func setupTasks(p *recovery.Plan, usesCron bool) (tasks []string) {
+	hosts := map[string][]string{}
 	for _, h := range p.Mapping {
 		isSetUp := slices.ContainsFunc(p.Steps, func(s recovery.Step) bool { return s.Kind == recovery.StepSetUp && s.Target == h.Option })
-		if !isSetUp && !h.IsHere() && !h.Member && h.Shares == nil {
-			names = append(names, h.String())
+		if isSetUp || h.IsHere() || h.Member || h.Shares != nil {
+			continue
 		}
+		command := "swarmdr setup"
+		if usesCron && !h.Worker {
+			command = health.CronSetup
+		}
+		hosts[command] = append(hosts[command], h.String())
 	}
-	return names
+	for _, command := range slices.Sorted(maps.Keys(hosts)) {
+		tasks = append(tasks, "To resume the backups of "+words.List(hosts[command])+", log in there and run `"+command+"`.")
+	}
+	return tasks
 }

@@ -33,6 +33,8 @@ type setupOptions struct {
 	setup        setup.Options
 	notifyFile   string
 	nodeSettings string
+	// handover is set by a recovery, directly or through nodeSettings.
+	handover *setup.Handover
 	// hasNextSteps means that a recovery goes on to set up the other hosts.
 	hasNextSteps bool
 	// isStep is as in setupPrinter.
@@ -144,13 +146,16 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	if err := o.readAnswers(); err != nil {
 		return err
 	}
-	if o.nodeSettings != "" && json.NewDecoder(s.In).Decode(&o.setup.Node) != nil { // the error may quote a secret
+	if o.nodeSettings != "" && json.NewDecoder(s.In).Decode(&o.handover) != nil { // the error may quote a secret
 		return usagef("the settings of the node are not understood: install the same version of swarmdr on both hosts")
+	}
+	if o.handover != nil {
+		o.setup.Node = &o.handover.NodeSettings
+		o.setup.Cron = o.handover.Cron
 	}
 	p := setupPrinter{s, o.json(), o.isStep}
 	o.setup.Progress = p.progress()
 	o.setup.Warn = p.warn
-	o.setup.NeedsAgent = o.isStep || o.nodeSettings != ""
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}
 	o.setup.WarningChecks = []config.Check{configcheck.HostWarnings}
 	if o.kitFile != "" && o.setup.Kit == nil {

@@ -171,19 +171,11 @@ func backupTasks(r *setup.Result) (tasks []string) {
 
 // cronTasks returns what is left to do until cron runs the jobs on all managers.
 func cronTasks(c *setup.Cron) (tasks []string) {
-	if c.Program != "" {
-		tasks = append(tasks, "Put the program where cron finds it: `install "+shellQuote(c.Program)+" /usr/local/bin/swarmdr`.")
-	}
-	if c.LacksDaemon {
-		tasks = append(tasks, "This host has no cron. Install and start it, unless you will run the agent.")
-	}
 	if c.File != "" {
 		tasks = append(tasks, "Keep `swarmdr agent` running, or let cron run the jobs: `install -D -m 644 "+shellQuote(c.File)+" "+host.CronFile+"`.")
 	}
-	switch {
-	case c.LacksMailer:
-		tasks = append(tasks, "Without an agent, only cron's mail reports a problem, and this host cannot send it. Install a sendmail, such as msmtp-mta, and set MAILTO in "+host.CronFile+".")
-	case c.File != "":
+	tasks = append(tasks, c.Lacks...)
+	if c.File != "" && c.HasMailer {
 		tasks = append(tasks, "Without an agent, only cron's mail reports a problem. Unless you read root's mail, set MAILTO in "+host.CronFile+".")
 	}
 	if len(c.NotSetUp) > 0 {

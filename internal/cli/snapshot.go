@@ -42,7 +42,7 @@ func (o *snapshotOptions) AddFlags(c *cobra.Command) {
 // catalogRun returns the RunE of a command that works on the catalog of the first store.
 func (o *snapshotOptions) catalogRun(s *terminal.Streams, run func(ctx context.Context, cat *catalog.Catalog, args []string) error) func(*cobra.Command, []string) error {
 	return o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, args []string) error {
-		cat, err := catalog.Open(h)
+		cat, err := catalog.Open(ctx, h)
 		if err != nil {
 			return err
 		}

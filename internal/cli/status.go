@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,7 @@ import (
 type statusOptions struct {
 	hostOptions
 	outputOptions
+	repeatAfter time.Duration
 }
 
 func newStatusCommand(s *terminal.Streams) *cobra.Command {
@@ -52,8 +54,9 @@ key is known to be off the managers: stored for the kit, or confirmed with
 
 It names the services that are not running, have moved or can move without their
 data, or are pinned to a node ID. They do not change the exit code, but a service that
-is held, or that has backed-up data and no task, is a warning. If the swarm does not list
-its tasks within 5 s, the services are shown as not known, which is a warning too.
+is held is a warning, and so is one with backed-up data whose tasks fail or do not run. If the
+swarm does not list its tasks within 5 s, the services are shown as not known, which is a
+warning too.
 
 It shows which services would return after the loss of all hosts, and the age of their
 data. It warns of data or an image without a backup, of a backup that has failed, is too
@@ -69,6 +72,10 @@ On a host that was replaced while it was lost, it shows only that, the data on i
 and how to retire the host or take it back.
 
 It repeats the warnings of "swarmdr config check". They do not change the exit code.
+An agent that has not loaded its changed configuration file is a warning.
+
+cron mails the screen if the exit code is not 0. With --repeat-after, a standing warning
+has the exit code 1 once in that time. A new warning, and anything worse, counts at once.
 
 Exit codes, the same as for quorum:
   0    nothing is wrong
@@ -85,6 +92,7 @@ Exit codes, the same as for quorum:
 	}
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	o.outputOptions.AddFlags(c)
+	durationVar(c.Flags(), &o.repeatAfter, "repeat-after", 0, "for cron: exit with 0 if this flag has reported the same warnings within that time")
 	return c
 }
 
@@ -103,7 +111,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	}
 	partition := record.SearchPartition(ctx, h, health.RefreshTimeout)
 	records := readRecords(ctx, h, health.RefreshTimeout)
-	h = agent.InspectKit(ctx, h, &records)
+	agent.InspectKit(ctx, h, &records)
 	agent.InspectSchedules(h, &records)
 	r, err := health.Refresh(ctx, h, records)
 	hasStoppedAgent := record.NodeID != "" && !records.HasAgent()
@@ -117,7 +125,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	hasNoLog := err != nil || r.Local.Index == 0 // a demoted manager may still know the voters
 	if hasNoLog {
 		if n, _ := health.InspectNode(ctx, h); n != nil && n.IsWorker { // Refresh has met the same error
-			return o.printWorker(ctx, s, h, n)
+			return o.printWorker(ctx, s, h, n, records.Agent.Local.Unloaded)
 		}
 	}
 	if err != nil {
@@ -144,7 +152,8 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	} else {
 		_, err = fmt.Fprint(s.Out, summary.Text(s.Screen))
 	}
-	if err == nil && summary.Status != quorum.StatusOK {
+	isRepetition := o.repeatAfter > 0 && summary.IsRepetition(h.Config.StateDir, o.repeatAfter)
+	if err == nil && summary.Status != quorum.StatusOK && !isRepetition {
 		return exitStatus{int(summary.Status)}
 	}
 	return err

@@ -19,7 +19,7 @@ import (
 
 // printWorker exits with code 3 unless the host is set up as a worker: the check of a demoted manager
 // must not pass.
-func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host, n *cause.NodeHealth) error {
+func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host, n *cause.NodeHealth, unloaded *health.UnloadedConfig) error {
 	hostname, _ := os.Hostname() // empty after an error
 	w := struct {
 		Status      quorum.Status    `json:"status"`
@@ -28,7 +28,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 		ResticError string           `json:"restic_error,omitempty"`
 		Problems    []quorum.Finding `json:"problems,omitempty"`
 		Causes      []cause.Cause    `json:"causes,omitempty"`
-	}{Role: "worker", Problems: slices.Concat(quorum.FindLowDisk(hostname, n.Condition), health.FindKeyOnWorker(h)), Causes: n.Causes}
+	}{Role: "worker", Problems: slices.Concat(quorum.FindLowDisk(hostname, n.Condition), health.FindKeyOnWorker(h), unloaded.Findings(hostname)), Causes: n.Causes}
 	program, err := restic.Find(ctx, h.Config.Volumes.Restic)
 	w.Restic = program.Version
 	text := "version " + w.Restic

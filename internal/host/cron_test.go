@@ -11,11 +11,11 @@ import (
 
 func TestParseCronFile(t *testing.T) {
 	shipped := []CronJob{
-		{"7,22,37,52 * * * *", "backup --mode hot --lock-wait 10m --quiet"},
-		{"25 */6 * * *", "volume backup"},
-		{"10 5 * * *", "snapshot verify --all --sample 10% --mark"},
-		{"10 6 * * *", "snapshot expire --delete"},
-		{"55 * * * *", "status"},
+		{Times: "7,22,37,52 * * * *", Command: "backup --mode hot --lock-wait 10m --quiet"},
+		{Times: "25 */6 * * *", Command: "volume backup"},
+		{Times: "10 5 * * *", Command: "snapshot verify --all --sample 10% --mark"},
+		{Times: "10 6 * * *", Command: "snapshot expire --delete"},
+		{Times: "55 * * * *", Command: "status --repeat-after 24h"},
 	}
 	for name, c := range map[string]struct {
 		text string
@@ -27,7 +27,7 @@ func TestParseCronFile(t *testing.T) {
 		"another configuration": {strings.Replace(schedules.Cron, "=/etc/swarmdr/", "=/srv/", 1), nil},
 		"typed": {
 			"SWARMDR_CONFIG = '/etc/swarmdr//config.yaml'\n @daily\troot\tnice /opt/swarmdr/swarmdr  volume  backup>/dev/null\n0 * * * mon root chronic swarmdr status # mail\n",
-			[]CronJob{{"@daily", "volume backup"}, {"0 * * * mon", "status"}},
+			[]CronJob{{Times: "@daily", Command: "volume backup"}, {Times: "0 * * * mon", Command: "status"}},
 		},
 	} {
 		if got := parseCronFile(c.text, config.DefaultPath); !slices.Equal(got, c.want) {

@@ -62,6 +62,7 @@ type Host struct {
 
 	options   Options
 	engine    *sharedEngine
+	signers   *storedSigners
 	cachedKey *unlock.Key // see cacheUnlockKey
 	fixedKey  *unlock.Key // see WithUnlockKey
 	kit       *Kit        // see WithKit
@@ -89,7 +90,7 @@ func Open(o Options) (*Host, error) {
 // New returns a Host for a configuration that has been read already.
 func New(cfg config.Config, o Options) *Host {
 	o.DockerHost = cmp.Or(o.DockerHost, os.Getenv("DOCKER_HOST"), cfg.Host)
-	return &Host{Config: cfg, options: o, engine: &sharedEngine{}}
+	return &Host{Config: cfg, options: o, engine: &sharedEngine{}, signers: &storedSigners{}}
 }
 
 // WithConfig returns the same host under another configuration. It keeps the docker host, and shares
@@ -97,6 +98,7 @@ func New(cfg config.Config, o Options) *Host {
 func (h *Host) WithConfig(cfg config.Config) *Host {
 	other := *h
 	other.Config = cfg
+	other.signers = &storedSigners{}
 	return &other
 }
 

@@ -288,6 +288,19 @@ func (k *Kit) readSettings() {
 	}
 }
 
+// CrontabOf returns the jobs in the newest settings of the manager with this host name, or nil if it has stored none.
+func (k *Kit) CrontabOf(hostname string) *kit.Crontab {
+	if k.Settings == nil {
+		return nil
+	}
+	for _, r := range k.Ledger.Find(kit.SettingsOf) {
+		if s, err := r.OpenSettings(k.Identities); err == nil && s.Hostname == hostname {
+			return s.Cron
+		}
+	}
+	return nil
+}
+
 func without(stores, others []config.Store) []config.Store {
 	return slices.DeleteFunc(slices.Clone(stores), func(c config.Store) bool { return slices.ContainsFunc(others, c.SameAs) })
 }

@@ -19,10 +19,10 @@ import (
 // VerifierFile is the file with the public half of this host's signing key.
 func (h *Host) VerifierFile() string { return filepath.Join(h.Config.StateDir, "signing.pub") }
 
-// TrustedSigners returns the configured signers, the signers that the agent has learned, and this
-// host's signer, except any that the kit has revoked. If no signer is configured, it returns none, and
-// signatures are not checked. A host with a kit uses the kit's trusted signers.
-func (h *Host) TrustedSigners() ([]string, error) {
+// SavedSigners returns the configured signers, the signers that this host has learned, and its own signer, except any
+// that the kit has revoked. If no signer is configured, it returns none, and signatures are not checked. A host with a kit
+// uses the kit's trusted signers. To judge a record, use TrustedSigners.
+func (h *Host) SavedSigners() ([]string, error) {
 	if len(h.Config.TrustedSigners) == 0 || h.Kit() != nil {
 		return slices.Clone(h.Config.TrustedSigners), nil
 	}
@@ -72,7 +72,7 @@ func (h *Host) revokedFile() string { return filepath.Join(h.Config.StateDir, "r
 // RevokedSigners returns all signers that were passed to Revoke.
 func (h *Host) RevokedSigners() ([]string, error) { return readSigners(h.revokedFile()) }
 
-// Revoke permanently excludes these signers from TrustedSigners.
+// Revoke permanently excludes these signers from the trusted ones.
 func (h *Host) Revoke(signers []string) error {
 	before, err := readSigners(h.revokedFile())
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, signers))))

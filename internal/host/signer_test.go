@@ -18,7 +18,7 @@ func wantPair(t *testing.T, cfg config.Config, private string) {
 	verifier, err := snapshot.VerifierOf(private)
 	require.NoError(t, err)
 	cfg.TrustedSigners = []string{"another"}
-	trusted, err := New(cfg, Options{}).TrustedSigners()
+	trusted, err := New(cfg, Options{}).SavedSigners()
 	if err != nil || len(trusted) != 2 || trusted[0] != verifier {
 		t.Errorf("trusted are %q, %v; the key belongs to %q", trusted, err, verifier)
 	}

@@ -51,7 +51,7 @@ func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptio
 	if k := h.Kit(); k != nil {
 		o.Cluster = cmp.Or(o.Cluster, k.Cluster)
 	}
-	o.Trusted, err = h.TrustedSigners()
+	o.Trusted, err = h.TrustedSigners(ctx)
 	return o, err
 }
 
@@ -90,7 +90,7 @@ type OpenedSnapshot struct {
 // OpenSnapshot fetches a snapshot from the first store or, with r.Shipped, from the store that reaches
 // furthest. Close it when done.
 func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
-	reader, err := h.reader(r)
+	reader, err := h.reader(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 	if s.Manifest.Timeline != nil {
 		return true
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return true
 	}
@@ -114,7 +114,7 @@ func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 // HistoryReader returns a reader of a store that is up to date, and the ID of the cluster that r
 // selects.
 func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, cluster string, err error) {
-	if reader, err = h.reader(r); err != nil {
+	if reader, err = h.reader(ctx, r); err != nil {
 		return nil, "", err
 	}
 	c, err := h.historyStore(ctx, r.Latest)
@@ -130,7 +130,7 @@ func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.R
 	return reader, found.Name.Cluster(), err
 }
 
-func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
+func (h *Host) reader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, err error) {
 	reader = &pitr.Reader{Key: h.KeyChooser(r.Key), AnySigner: r.AnySigner, ScratchDir: os.TempDir()}
 	if reader.Identities, err = h.Identities(r.Identities); err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
 	if reader.Identities == nil {
 		return nil, KeyError{ErrNoIdentity}
 	}
-	reader.Trusted, err = h.TrustedSigners()
+	reader.Trusted, err = h.TrustedSigners(ctx)
 	return reader, err
 }
 

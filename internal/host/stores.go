@@ -103,6 +103,7 @@ func followLinks(c config.Store) config.Store {
 func (h *Host) WithStores(urls ...string) *Host {
 	other := *h
 	other.options.Stores = urls
+	other.signers = &storedSigners{}
 	isNew := func(url string) bool {
 		_, found := h.configured(url)
 		return !found

@@ -172,7 +172,11 @@ func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err err
 		return newest, err
 	}
 	// The backups of the swarm are in the configured stores, even if a flag selects other stores.
-	stores, trusted, err := openStores(c.host.WithStores())
+	stores, err := c.host.WithStores().Stores()
+	if err != nil {
+		return newest, err
+	}
+	trusted, err := c.host.SavedSigners() // a check has no time to find the others, and this manager has backups too
 	if err != nil {
 		return newest, err
 	}

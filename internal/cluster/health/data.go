@@ -117,16 +117,20 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 			}
 		})
 	}
-	var newest []*volumes.Backup
+	var stores []storeContents
 	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
 	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
-		if newest, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
+		if stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
 			d.Error = err.Error()
 			d.MountBlocked = errors.Is(err, mounts.ErrBlocked)
 		}
 	}
 	asking.Wait()
+	var newest []*volumes.Backup
+	for _, store := range stores {
+		newest = append(newest, store.newest...)
+	}
 	var others []DataBackup
 	inv := inventory.New(model, newest)
 	for _, c := range inv.Assess() {
@@ -147,6 +151,9 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	if check != nil {
 		a := &assessment{d, inv, model.Policy(), nodes}
 		a.run()
+		if len(stores) > 1 {
+			a.findStoreGaps(h.Config, stores)
+		}
 		a.findRemoved(newest)
 	}
 	return d
@@ -161,8 +168,8 @@ func RecordCache(h *host.Host) volumes.Cache {
 }
 
 // newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
-func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, read time.Time, listings volumes.Cache) ([]*volumes.Backup, error) {
-	stores, trusted, err := openStores(h)
+func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model, read time.Time, listings volumes.Cache) ([]storeContents, error) {
+	stores, trusted, err := openStores(ctx, h)
 	switch {
 	case err != nil:
 		return nil, err
@@ -171,11 +178,11 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 	case cluster == "":
 		return nil, errors.New("the cluster ID is not known")
 	}
-	found, err := queryStores(stores, func(s snapshot.Store) ([]*volumes.Backup, error) {
+	return queryStores(stores, func(s snapshot.Store) (storeContents, error) {
 		listed := listings.Listings(ctx, s, cluster, model)
 		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
-			return nil, err
+			return storeContents{}, err
 		}
 		index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, read)
 		newest, err := index.Newest(ctx, "", time.Time{})
@@ -185,9 +192,8 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		if err == nil {
 			listed.Save(newest)
 		}
-		return newest, err
+		return storeContents{s.URL(), newest}, err
 	})
-	return slices.Concat(found...), err
 }
 
 // All returns Services, or nil if d is nil.

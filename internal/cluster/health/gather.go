@@ -71,6 +71,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	r.Version = now.Version
 	r.Local = now.Local
 	r.Local.Returned = records.Agent.Local.Returned
+	r.Local.Unloaded = records.Agent.Local.Unloaded
 	r.Replaced = nil // the caller decides that again
 	r.Quorum = now.Quorum
 	r.setSnapshotsError(err)

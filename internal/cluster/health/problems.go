@@ -80,7 +80,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	}
 	var first quorum.Findings
 	for _, l := range r.locals() {
-		first = append(first, l.Causes...)
+		first = slices.Concat(first, l.Causes, l.Unloaded.Findings(l.Hostname))
 		for _, f := range l.Returned {
 			add(f.Status, f.Code, f.Subject, "%s", f.Text)
 		}

@@ -185,6 +185,8 @@ type Local struct {
 	SignerUnlisted bool `json:"signer_unlisted,omitempty"`
 	// UnitDisabled means that systemd runs the agent, and will not start it after a reboot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
+	// Unloaded is set while the agent runs with other settings than its file has.
+	Unloaded *UnloadedConfig `json:"unloaded_config,omitempty"`
 	// Undelivered lists the destinations that the agent's notifications do not reach, and why.
 	Undelivered []string `json:"undelivered,omitempty"`
 	// PageError is why the agent cannot listen on agent.http.

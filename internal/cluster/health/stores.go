@@ -28,7 +28,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	if r.Local.ClusterID == "" {
 		return nil
 	}
-	stores, trusted, err := openStores(h)
+	stores, trusted, err := openStores(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -63,11 +63,11 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	return errors.Join(failed, err)
 }
 
-func openStores(h *host.Host) (stores []snapshot.Store, trusted []string, err error) {
+func openStores(ctx context.Context, h *host.Host) (stores []snapshot.Store, trusted []string, err error) {
 	if stores, err = h.Stores(); err != nil {
 		return nil, nil, err
 	}
-	trusted, err = h.TrustedSigners()
+	trusted, err = h.TrustedSigners(ctx)
 	return stores, trusted, err
 }
 

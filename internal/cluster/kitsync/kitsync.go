@@ -209,26 +209,13 @@ func (m *manager) repeatRevocations() error {
 	return nil
 }
 
-// anchoredSigners returns the signers that the kit itself has endorsed, if this manager must rely on them: without agents, the
-// managers cannot exchange their signers.
-func (m *manager) anchoredSigners() (signers []string) {
-	hasAgent := m.host.HasRunAgent() && !m.host.UsesCron()
-	if hasAgent || !m.host.Config.TrustManagers {
+// learnSigners saves the signers that the kit itself has endorsed, because managers without agents cannot exchange theirs.
+func (m *manager) learnSigners() error {
+	if hasAgent := m.host.HasRunAgent() && !m.host.UsesCron(); hasAgent {
 		return nil
 	}
-	trusted := m.all.Trusted()
-	for _, r := range m.all.Find(kit.Endorsement) {
-		isOther := r.Subject != m.own && slices.Contains(trusted, r.Subject)
-		if isOther && r.Signer == m.config.Anchor {
-			signers = append(signers, r.Subject)
-		}
-	}
-	return signers
-}
-
-func (m *manager) learnSigners() error {
-	for _, signer := range m.anchoredSigners() {
-		if slices.Contains(m.host.Config.TrustedSigners, signer) {
+	for _, signer := range m.all.Anchored() {
+		if signer == m.own || slices.Contains(m.host.Config.TrustedSigners, signer) {
 			continue
 		}
 		if _, err := m.host.LearnSigner(signer); err != nil {
@@ -245,8 +232,8 @@ func (m *manager) endorse(author kit.Author) error {
 	if slices.Contains(revoked, m.own) || (m.Anchor == "" && !slices.Contains(trusted, m.own)) {
 		return nil
 	}
-	signers, err := m.host.TrustedSigners()
-	learned, learnedErr := m.host.LearnedSigners() // TrustedSigners omits them if trusted_signers is unset
+	signers, err := m.host.SavedSigners()
+	learned, learnedErr := m.host.LearnedSigners() // SavedSigners omits them if trusted_signers is unset
 	if err := errors.Join(err, learnedErr); err != nil {
 		return err
 	}
@@ -299,7 +286,7 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 	if i := slices.IndexFunc(m.all.Records, func(r *kit.Record) bool { return r.Kind == kit.SettingsOf && r.Signer == m.own }); i >= 0 {
 		last = m.all.Records[i]
 	}
-	s := kit.Settings{Managers: m.managers(ctx), SingleManager: m.host.IsSingleManager()}
+	s := kit.Settings{Managers: m.managers(ctx), SingleManager: m.host.IsSingleManager(), Cron: m.host.Crontab()}
 	if s.Managers == nil && last != nil {
 		return last, nil
 	}

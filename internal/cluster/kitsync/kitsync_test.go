@@ -130,3 +130,32 @@ func TestSeparateUnlockKeyIsNotStored(t *testing.T) {
 		t.Errorf("the key is stored: %+v", s)
 	}
 }
+
+func TestManagerWithoutAgentTrustsANewerOne(t *testing.T) {
+	r := newRig(t)
+	h, own := r.manager()
+	r.sync(h, true)
+	newer, signer := r.manager()
+	_, stranger := r.manager()
+	r.sync(newer, true)
+	r.sync(newer, false, stranger) // only the kit's own endorsements count
+
+	cfg := h.Config
+	cfg.TrustedSigners = []string{own}
+	cfg.TrustManagers = true
+	cfg.Agent.Socket = filepath.Join(t.TempDir(), "none")
+	_, err := h.RememberCluster(t.Context(), r.kit.Cluster)
+	require.NoError(t, err)
+	trusted, err := h.WithConfig(cfg).TrustedSigners(t.Context())
+	if err != nil || !slices.Contains(trusted, signer) || slices.Contains(trusted, stranger) {
+		t.Errorf("got %q, %v", trusted, err)
+	}
+
+	require.NoError(t, h.Revoke([]string{signer}))
+	if trusted, _ := h.WithConfig(cfg).TrustedSigners(t.Context()); slices.Contains(trusted, signer) {
+		t.Error("a revoked signer is trusted")
+	}
+	if h.WithConfig(cfg).WithStores("file:///dev/null/store").CheckSigners(t.Context()) == nil {
+		t.Error("the signers count as known although no store has answered")
+	}
+}

@@ -32,8 +32,6 @@ type State struct {
 	Unchecked bool
 	// OtherRecipients means that the kit decrypts for none of the configured recipients.
 	OtherRecipients bool
-	// Signers are the other managers that Sync makes this one trust.
-	Signers []string
 	// Drills are the records of drills that the anchor has signed, the newest first.
 	Drills []*kit.Record
 }
@@ -59,7 +57,6 @@ func (m *manager) state() *State {
 	return &State{
 		OtherRecipients: ofKit != nil && !slices.ContainsFunc(m.recipients.Names(), func(name string) bool { return slices.Contains(ofKit, name) }),
 		Read:            len(stores),
-		Signers:         m.anchoredSigners(),
 		Trusted:         inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
 		Endorsed:        slices.Contains(m.all.Trusted(), m.own),
 		Revoked:         slices.Contains(m.all.Revoked(), m.own),

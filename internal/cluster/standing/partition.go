@@ -65,7 +65,7 @@ func ReadCommits(ctx context.Context, h *host.Host, cluster string) ([]replaceme
 }
 
 func readCommits(ctx context.Context, h *host.Host, c config.Store, cluster string) (all []replacement.Commit, err error) {
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (h *host) startAgent() {
 	a.Shipper = ship.New(ship.Options{
 		Dir: h.dir(), StateDir: h.stateDir(), SpoolDir: filepath.Join(h.stateDir(), "spool"), SpoolMax: 1 << 20, Every: time.Second,
 		Stores: []ship.Store{{Store: store}}, Recipients: h.recipients, Signer: h.signer, Log: log,
-		Trusted: func() ([]string, error) { return nil, nil },
+		Trusted: func(context.Context) ([]string, error) { return nil, nil },
 		Key:     func(context.Context) (unlock.Key, error) { return h.unlockKey(), nil },
 		Touch:   func(context.Context) error { h.swarm.touch.Store(true); return nil },
 		Leader:  h.askLeader, Peers: h.askPeers, Watch: h.watch,

@@ -176,7 +176,7 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 	if r.BackupOptions, err = r.snapshotOptions(ctx, o); err != nil {
 		return nil, err
 	}
-	if r.trusted, err = h.TrustedSigners(); err != nil {
+	if r.trusted, err = h.TrustedSigners(ctx); err != nil {
 		return nil, err
 	}
 	if r.outage, err = h.Outage(); err != nil {

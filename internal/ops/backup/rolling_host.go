@@ -57,7 +57,7 @@ func newestSnapshot(ctx context.Context, h *host.Host, prefix string, mode snaps
 	if err != nil {
 		return time.Time{}, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -75,7 +75,7 @@ func newestAfter(history *delta.History, recovery string) (newest *delta.Timelin
 // acceptEverywhere accepts the timeline that choose returns for each store. It skips a store for which that is nil.
 // It returns the first snapshot that it has marked.
 func acceptEverywhere(ctx context.Context, h *host.Host, cluster string, p Protection, choose func(*delta.History) *delta.Timeline) (first snapshot.Name, failed error) {
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return "", err
 	}

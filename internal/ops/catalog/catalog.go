@@ -26,12 +26,12 @@ type Catalog struct {
 }
 
 // Open returns the catalog of h.
-func Open(h *host.Host) (*Catalog, error) {
+func Open(ctx context.Context, h *host.Host) (*Catalog, error) {
 	store, err := h.Store()
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	return &Catalog{store: store, host: h, trusted: trusted}, err
 }
 

@@ -20,7 +20,7 @@ func TestProtectMarksEveryStoreThatHasTheSnapshot(t *testing.T) {
 	wantProtected := func(want bool) {
 		t.Helper()
 		for _, url := range []string{first, second} {
-			c, err := Open(h.WithStores(url))
+			c, err := Open(ctx, h.WithStores(url))
 			require.NoError(t, err)
 			d, err := c.Describe(ctx, ref, host.Latest{})
 			if err != nil || (d.Protected != nil) != want {
@@ -28,7 +28,7 @@ func TestProtectMarksEveryStoreThatHasTheSnapshot(t *testing.T) {
 			}
 		}
 	}
-	c, err := Open(h)
+	c, err := Open(t.Context(), h)
 	require.NoError(t, err)
 	_, err = c.Copy(ctx, nil, host.Latest{}, []string{second})
 	require.NoError(t, err)

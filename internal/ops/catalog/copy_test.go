@@ -53,7 +53,7 @@ func TestCopyDuringPrune(t *testing.T) {
 					base = w.Backup()
 				}
 			})
-			c, err := Open(host.New(config.Config{StateDir: t.TempDir()}, host.Options{Stores: []string{w.Store.URL()}}))
+			c, err := Open(t.Context(), host.New(config.Config{StateDir: t.TempDir()}, host.Options{Stores: []string{w.Store.URL()}}))
 			require.NoError(t, err)
 			hasBegun := false
 			c.store = prunedStore{c.store, func(object string) {

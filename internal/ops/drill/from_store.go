@@ -127,7 +127,7 @@ func prepare(ctx context.Context, h *host.Host, ref host.SnapshotRef, o *Options
 	}
 	h.Announce(stores[0])
 	r.Store, ref.Latest = stores[0].Store, stores[0].Latest
-	if r.Trusted, err = h.TrustedSigners(); err != nil {
+	if r.Trusted, err = h.TrustedSigners(ctx); err != nil {
 		return "", err
 	}
 	o.Store, r.Key = r.Store.URL(), h.KeyChooser(ref.Key)

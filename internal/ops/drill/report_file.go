@@ -2,6 +2,7 @@ package drill
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,8 +66,8 @@ func writeReport(file string, r *Report, key string) error {
 
 // OpenFile reads a report and checks its signature. It trusts the verifiers in signerFiles or,
 // without any, this host and the trusted signers of its configuration.
-func OpenFile(h *host.Host, file string, signerFiles []string) (*Opened, error) {
-	trusted, err := readSigners(h, signerFiles)
+func OpenFile(ctx context.Context, h *host.Host, file string, signerFiles []string) (*Opened, error) {
+	trusted, err := readSigners(ctx, h, signerFiles)
 	if err != nil {
 		return nil, err
 	}
@@ -82,11 +83,11 @@ func OpenFile(h *host.Host, file string, signerFiles []string) (*Opened, error) 
 }
 
 // readSigners returns at least one signer, or an error.
-func readSigners(h *host.Host, named []string) ([]string, error) {
+func readSigners(ctx context.Context, h *host.Host, named []string) ([]string, error) {
 	files := named
 	trusted := []string{}
 	if len(files) == 0 {
-		configured, err := h.TrustedSigners()
+		configured, err := h.TrustedSigners(ctx)
 		if err != nil {
 			return nil, err
 		}

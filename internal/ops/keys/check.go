@@ -143,7 +143,7 @@ func loadManifest(ctx context.Context, h *host.Host, ref host.SnapshotRef) (*sna
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -44,13 +44,14 @@ type portCheck struct {
 	// agentPort is empty if the hosts get no agents.
 	agentPort   string
 	hasServices bool
+	usesCron    bool
 }
 
 // checkPorts adds to the checks, and returns them with those of the managers that keep working.
 func (t *Target) checkPorts(ctx context.Context, p *recovery.Plan, checks []*hostCheck) []*hostCheck {
-	pc := portCheck{hasServices: p.Services != nil}
+	pc := portCheck{hasServices: p.Services != nil, usesCron: t.UsesCron()}
 	for _, c := range checks {
-		if c.getsSetUp {
+		if c.getsSetUp && (c.Worker || !pc.usesCron) {
 			_, pc.agentPort, _ = net.SplitHostPort(t.host.Config.Agent.Listen)
 		}
 		if c.IsHere() || (c.dockerd.Error == "" && c.reachedAt() != "") {
@@ -270,7 +271,7 @@ func (pc portCheck) needs(from, to *peer, e probe.Endpoint) bool {
 		return !from.Worker || (from.joins && to.leads)
 	case e.Port == pc.agentPort: // a new manager gets its settings from the agent of any other
 		hasOther := slices.ContainsFunc(pc.peers, func(h *peer) bool { return h != to && !h.joins && !h.Worker })
-		return from.getsSetUp && to.IsHere() && !hasOther
+		return from.getsSetUp && to.IsHere() && !hasOther && !pc.usesCron
 	}
 	return pc.hasServices && (from.isNew() || to.isNew())
 }

@@ -38,7 +38,7 @@ func warnOfNewer(ctx context.Context, h *host.Host, p *recovery.Plan) {
 
 // newerIn returns "" if no snapshot in the store is ahead of the log.
 func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Contents) (string, error) {
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -19,7 +19,7 @@ func (t *Target) suggestOwnSnapshot(ctx context.Context, e *recovery.Evidence, r
 	}
 	was := e.Snapshot.OtherHost
 	end := e.Contents.Index
-	trusted, err := t.host.TrustedSigners()
+	trusted, err := t.host.TrustedSigners(ctx)
 	if err != nil {
 		return ""
 	}

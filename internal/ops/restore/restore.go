@@ -17,9 +17,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -193,8 +193,8 @@ type RunOptions struct {
 	Wait time.Duration
 	// Progress receives a line for each step. It must not be nil, and may be called concurrently.
 	Progress func(text string)
-	// SetUpHere sets up this host from the kit. The settings of its old node may be nil.
-	SetUpHere func(context.Context, *recovery.Plan, *volumes.NodeSettings) error
+	// SetUpHere sets up this host from the kit. The handover may be nil.
+	SetUpHere func(context.Context, *recovery.Plan, *setup.Handover) error
 	// Args is recovery.RunOptions.Args.
 	Args func(resumed *recovery.Journal) ([]string, error)
 	// Begun is when the command began.

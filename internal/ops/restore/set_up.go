@@ -18,7 +18,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// selectSetUp returns recovery.PlanOptions.SetUp. Other hosts need a login, and an agent on this host.
+// selectSetUp returns recovery.PlanOptions.SetUp. Other hosts need a login, and an agent or the kit on this host.
 func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 	hasKit := t.Kit() != nil
 	hasAgent := (setup.CanRunAgent() && hasKit) || exists(t.host.Config.Agent.Socket)
@@ -31,7 +31,13 @@ func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 		if h.IsHere() {
 			return hasKit && !keepsOtherKit
 		}
-		return !h.Member && hasAgent && isSSH(t.urlOf(h))
+		if h.Member || !isSSH(t.urlOf(h)) {
+			return false
+		}
+		if t.UsesCron() { // only the kit can make a new manager trusted, and a worker needs nothing from an agent
+			return h.Worker || (hasKit && !keepsOtherKit)
+		}
+		return hasAgent
 	}
 }
 
@@ -43,14 +49,17 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 	} else if err != nil {
 		return err
 	}
+	handover, err := t.handoverFor(&j.Plan, h, settings)
 	switch {
+	case err != nil:
+		return err
 	case h.IsHere():
-		return run.SetUpHere(ctx, &j.Plan, settings)
+		return run.SetUpHere(ctx, &j.Plan, handover)
 	case h.Worker && settings == nil:
 		run.Progress(fmt.Sprintf("%s had no backups of data, so its host is not set up. If %s should make backups, run `swarmdr setup --store URL` there.", h.Name, h))
 		return nil
 	}
-	input, err := json.Marshal(settings)
+	input, err := json.Marshal(handover)
 	if err != nil {
 		return err
 	}
@@ -65,6 +74,8 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 		return nil
 	case err != nil && h.Worker && !o.ShareCredentials:
 		return fmt.Errorf("%w. %s", err, credentialsAdvice(h))
+	case err == nil && handover != nil && handover.Cron != nil:
+		return setup.Endorse(ctx, t.ownOptions(), t.Kit(), result.Signer)
 	}
 	return err
 }

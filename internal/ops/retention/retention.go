@@ -56,7 +56,7 @@ func Expire(ctx context.Context, h *host.Host, o Options) (results []*Result, er
 	if _, err := snapshot.NewPlan(x.policy(), nil, time.Now()); err != nil {
 		return nil, err
 	}
-	if x.trusted, err = h.TrustedSigners(); err != nil {
+	if x.trusted, err = h.TrustedSigners(ctx); err != nil {
 		return nil, err
 	}
 	for _, c := range h.StoreConfigs() {

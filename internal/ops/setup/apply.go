@@ -258,8 +258,12 @@ func (r *run) finish(context.Context) error {
 	case !cfg.UnlockAtStart:
 		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Use --unlock-at-start to unlock it automatically")
 	}
+	if r.result.Cron != nil && r.Answers.NotifyURLs != nil {
+		r.warnf("only an agent sends to the notification URLs, and none runs on %s. With cron, its mail is the only notification", r.node.Hostname)
+	}
 	r.result.Recipients = cfg.Recipients
 	r.result.ConfigPath = r.manager.ConfigPath
+	r.result.Signer = r.manager.OwnSigner
 	r.result.NoAgent = r.NoAgent
 	r.result.Notifies = cfg.Notify.IsSet()
 	r.result.HasKit = cfg.Kit.Anchor != ""

@@ -185,6 +185,7 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.warnf("the recovery kit belongs to the previous swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`")
 	case state == nil:
 		r.warnf("this manager has no recovery kit. Run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
+	case !state.Trusted && r.Cron != nil: // the recovery endorses the signer next
 	case !state.Trusted:
 		r.warnf("the recovery kit does not trust this manager's backups. Run `swarmdr setup --kit FILE` on this manager")
 	case !r.manager.UnlockKey.IsZero() && !state.HasKey:
@@ -198,7 +199,7 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	}
 	if state != nil && state.Outdated {
-		needsKit := r.NoAgent && !hasAgentSocket(h)
+		needsKit := r.NoAgent && !h.HasAgentSocket()
 		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", SetupOfOthers(r.Answers.Credentials != nil, needsKit))
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)

@@ -169,7 +169,7 @@ func TestRevokedManagerGetsANewSigner(t *testing.T) {
 	wantError(t, m.revoke(path, keys.RevokeOptions{Revoke: []string{old}}), keys.ErrDependents)
 	require.NoError(t, m.revoke(path, keys.RevokeOptions{Revoke: []string{old}, Keep: []string{all[1].signer()}}))
 	all[1].kitState()
-	if trusted, err := all[1].host().TrustedSigners(); err != nil || slices.Contains(trusted, old) {
+	if trusted, err := all[1].host().SavedSigners(); err != nil || slices.Contains(trusted, old) {
 		t.Errorf("m2 trusts %q: %v", trusted, err)
 	}
 	m.mustSetUp(Options{})

@@ -33,7 +33,7 @@ func TestKitRestoresALostManager(t *testing.T) {
 
 	m := all[2]
 	m.mustSetUp(Options{Kit: m.openKit(path)})
-	trusted, err := m.host().TrustedSigners()
+	trusted, err := m.host().SavedSigners()
 	require.NoError(t, err)
 	k := m.openKit(path)
 	for _, other := range all {

@@ -82,6 +82,9 @@ func (r *run) findSettings(ctx context.Context) error {
 	case !r.manager.IsNew():
 		r.adoptKit(ctx)
 		return nil
+	case r.Cron != nil && r.Cron.Settings != nil:
+		r.manager.Shared = r.Cron.Settings
+		return nil
 	}
 	failed := r.fetchSettings(ctx)
 	if r.manager.Shared != nil {
@@ -177,8 +180,8 @@ func (r *run) makePlan(ctx context.Context) (err error) {
 	if err != nil {
 		return host.UsageError{Err: err}
 	}
-	if r.NoAgent && !r.manager.IsWorker && !hasAgentSocket(r.host) {
-		r.plan.Files = append(r.plan.Files, cronFile(r.manager.ConfigPath))
+	if r.NoAgent && !r.manager.IsWorker && !r.host.HasAgentSocket() {
+		r.plan.Files = append(r.plan.Files, r.cronFiles()...)
 	}
 	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
 		return host.Usagef("the drill schedule needs an identity on this manager. Set drill.identity_file in %s first", r.manager.ConfigPath)

@@ -21,6 +21,8 @@ type Result struct {
 	// Workers are the host names of the workers that still need WorkerSetup.
 	Workers     []string            `json:"workers_without_agent,omitempty"`
 	WorkerSetup *config.WorkerSetup `json:"worker_setup,omitempty"`
+	// Signer is the public key of this manager's signatures.
+	Signer string `json:"signer,omitempty"`
 	// Kit is the file of the recovery kit, if this run made one.
 	Kit string `json:"kit,omitempty"`
 	// NeedsUnlockKey means that a recovery needs a copy of the unlock key, which the stores lack.

@@ -52,14 +52,14 @@ type Options struct {
 	// Node, if set, has the settings of the node that this host replaces. Its own configuration takes precedence,
 	// but its bind paths are extended, unless they are an empty list.
 	Node *volumes.NodeSettings
+	// Cron, if set, makes a manager without an agent use cron, as its predecessor did.
+	Cron *CronHandover
 	// ManagerFlags are the given flags that a worker refuses.
 	ManagerFlags []string
 	// SettingsWait is how long to wait for the agent of the first manager.
 	SettingsWait time.Duration
 	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
 	NoAgent, DryRun bool
-	// NeedsAgent starts the agent even on a manager that uses cron. The new hosts of a recovery get their settings from it.
-	NeedsAgent bool
 	// Progress receives each finished step. An empty label continues the previous step.
 	Progress func(label, text string)
 	// Warn receives each of Result.Warnings as it arises.
@@ -158,7 +158,10 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	at.Stores = nil
 	at.Bucket = config.Store{}
 	r.host = host.New(cfg, at)
-	if !o.NeedsAgent && !m.IsNew() && keepsCron(r.host) {
+	if r.host.HasAgentSocket() {
+		r.Cron = nil
+	}
+	if keepsCron := !m.IsNew() && r.host.Crontab() != nil; keepsCron || r.Cron != nil {
 		r.NoAgent = true
 	}
 	if r.host.DockerHost() != cfg.Host {
@@ -177,7 +180,7 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 			return nil, err
 		}
 	}
-	m.Signers, err = r.host.TrustedSigners()
+	m.Signers, err = r.host.SavedSigners()
 	return r, err
 }
 

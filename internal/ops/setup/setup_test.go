@@ -369,7 +369,7 @@ func TestSignersOfConcurrentSetups(t *testing.T) {
 		return nil
 	}
 	result := all[2].mustSetUp(Options{})
-	trusted, err := all[2].host().TrustedSigners()
+	trusted, err := all[2].host().SavedSigners()
 	require.NoError(t, err)
 	if !slices.Contains(trusted, all[1].signer()) || !slices.Contains(all[1].learned, all[2].signer()) || len(result.WithoutAgent) > 0 {
 		t.Errorf("m3 trusts %q, m2 has learned %q, and %q have no agent", trusted, all[1].learned, result.WithoutAgent)

@@ -111,6 +111,11 @@ func writableDirs(cfg config.Config) []string {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" || isBelow(dir, "/var/lib/swarmdr") })
 }
 
+// NeedsOtherSandbox reports whether an agent that was set up for one configuration may be unable to write where another one says.
+func NeedsOtherSandbox(before, after config.Config) bool {
+	return slices.ContainsFunc(writableDirs(after), func(dir string) bool { return !slices.Contains(writableDirs(before), dir) })
+}
+
 func dropIn(cfg config.Config, configPath string, table mounts.Table) string {
 	var b strings.Builder
 	line := func(key, value string) {

@@ -52,7 +52,7 @@ func (s *session) startAudit(u *uploader) {
 	before := a.trusted
 	s.start(connectTimeout, func(ctx context.Context) func() {
 		var history *delta.History
-		trusted, err := s.Trusted()
+		trusted, err := s.Trusted(ctx)
 		if cache == nil || !slices.Equal(trusted, before) {
 			cache = map[snapshot.Name]*snapshot.Manifest{}
 		}

@@ -70,7 +70,9 @@ func TestAuditReportsUntrustedSigner(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		_, other, err := snapshot.GenerateSigner("other")
 		require.NoError(t, err)
-		s := r.start(unwatched, func(o *ship.Options) { o.Trusted = func() ([]string, error) { return []string{other}, nil } })
+		s := r.start(unwatched, func(o *ship.Options) {
+			o.Trusted = func(context.Context) ([]string, error) { return []string{other}, nil }
+		})
 		time.Sleep(afterAudit)
 		if !s.first().Unverified {
 			t.Errorf("the status is %+v", s.first())

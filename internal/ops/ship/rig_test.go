@@ -59,7 +59,7 @@ func newRig(t *testing.T, o swarmgen.Options) *rig {
 	r.options = ship.Options{
 		Dir: r.swarm.Dir, StateDir: t.TempDir(), Every: 20 * time.Millisecond, SpoolDir: t.TempDir(), SpoolMax: 1 << 30,
 		Log:     slog.New(slog.NewTextHandler(t.Output(), nil)),
-		Trusted: func() ([]string, error) { return nil, nil },
+		Trusted: func(context.Context) ([]string, error) { return nil, nil },
 		Key:     func(context.Context) (unlock.Key, error) { return *r.key.Load(), nil },
 		Leader:  func(context.Context) (string, error) { return node, nil },
 	}

@@ -83,7 +83,7 @@ func (s *session) open(ctx context.Context) error {
 			store: store, spool: spool, gap: s.status.Load().times[i].waiting, audit: audit{next: time.Now().Add(auditInterval)},
 		})
 	}
-	return s.openSnapshots()
+	return s.openSnapshots(ctx)
 }
 
 func (s *session) loop(stop context.Context, changed <-chan struct{}) error {

@@ -42,7 +42,7 @@ type Options struct {
 	Recipients *snapshot.Recipients
 	Signer     string
 	// Trusted returns the verifiers of the other managers. An empty list disables signature checks.
-	Trusted func() ([]string, error)
+	Trusted func(context.Context) ([]string, error)
 	// SpoolDir keeps at most SpoolMax bytes of deltas for stores that are unavailable.
 	SpoolDir string
 	SpoolMax int64

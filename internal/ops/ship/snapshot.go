@@ -46,7 +46,7 @@ type snapshots struct {
 func (s *session) trustFile() string { return filepath.Join(s.StateDir, "shipping-trust") }
 
 // openSnapshots keeps track of the unlock key and the CA, which may change while no shipper runs.
-func (s *session) openSnapshots() error {
+func (s *session) openSnapshots(ctx context.Context) error {
 	trust, err := textfile.Read(s.trustFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		trust = []byte(s.keys.trust)
@@ -54,7 +54,7 @@ func (s *session) openSnapshots() error {
 	}
 	readers, _ := textfile.Read(s.readersFile()) // without the file, noteTrust assumes no change
 	s.snapshots = snapshots{at: time.Now(), trust: string(trust), readers: string(readers), wanted: string(readers)}
-	if trusted, err := s.Trusted(); err == nil { // otherwise each request reports the error
+	if trusted, err := s.Trusted(ctx); err == nil { // otherwise each request reports the error
 		s.noteTrust(trusted)
 	}
 	return err

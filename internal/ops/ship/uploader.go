@@ -117,7 +117,7 @@ func (s *session) findHead(u *uploader) {
 	var own delta.OwnLog
 	var head delta.Head
 	s.request(u, connectTimeout, func(ctx context.Context) error {
-		trusted, err := s.Trusted()
+		trusted, err := s.Trusted(ctx)
 		if err != nil {
 			return err
 		}

@@ -94,7 +94,7 @@ type verifier struct {
 
 func newVerifier(ctx context.Context, h *host.Host, o Options) (v *verifier, err error) {
 	v = &verifier{Options: o, host: h}
-	if v.trusted, err = h.TrustedSigners(); err != nil {
+	if v.trusted, err = h.TrustedSigners(ctx); err != nil {
 		return nil, err
 	}
 	if v.ids, err = h.Identities(o.Identities); err != nil {

@@ -39,7 +39,7 @@ func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func readIndexWithKitSigners(ctx context.Context, h *host.Host, cluster, anchor 
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return nil, err
 	}

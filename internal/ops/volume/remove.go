@@ -160,6 +160,9 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	if _, err := s.index.Everything(ctx, ""); err != nil {
 		return nil, err
 	}
+	if err := s.host.CheckSigners(ctx); err != nil {
+		return nil, err
+	}
 	records := s.index.Unreadable()
 	var names []string
 	var toRemove []*volumes.Backup

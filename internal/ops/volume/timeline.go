@@ -22,7 +22,7 @@ func readHistory(ctx context.Context, h *host.Host, cluster string, period time.
 	if err != nil {
 		return &delta.History{}, err
 	}
-	trusted, err := h.TrustedSigners()
+	trusted, err := h.TrustedSigners(ctx)
 	if err != nil {
 		return &delta.History{}, err
 	}

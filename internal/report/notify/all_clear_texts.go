@@ -67,6 +67,7 @@ var clearForManager = map[string]string{
 	quorum.CodeAgent:         "the agent on %s is reachable again",
 	quorum.CodeNotSetUp:      "an agent runs on %s",
 	quorum.CodeDisabled:      "the agent of %s is no longer disabled",
+	quorum.CodeUnloaded:      "the agent on %s no longer differs from its configuration file",
 	quorum.CodePage:          "the status page of %s no longer fails to start",
 	quorum.CodeNotify:        "%s reports no undelivered notifications any more",
 	quorum.CodeNoKit:         "%s no longer lacks the swarm's recovery kit",

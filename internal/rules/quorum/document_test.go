@@ -163,6 +163,7 @@ func codeSections() []codeSection {
 			{CodeUnfinished, warning, "A recovery or its rollback has stopped before its end, and is not running now."},
 			{CodeKeyOnWorker, warning, "A demoted manager still has the unlock key. Its own agent reports that, unless it has the autopilot configured, as a spare does."},
 			{CodeAgentDown, warning, "This manager has schedules, but its agent is unreachable. Only in `swarmdr status`."},
+			{CodeUnloaded, warning, "An agent runs with other settings than its configuration file has. The text has the command that applies them."},
 			{CodeStore, warning, "A store, or the backups of volumes in it, cannot be read."},
 			{CodeSpooled, warning, "Snapshots are waiting in the local spool, because an upload has failed or has taken over 10 minutes."},
 			{CodeSnapshotBad, warning, "A manager's newest snapshot failed verification."},
@@ -179,7 +180,7 @@ func codeSections() []codeSection {
 			{CodeAnonymous, mild, "A task has files in an anonymous volume, or a database in its container. A warning if there is a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
-			{CodeDataNode, warning, "A node with service data cannot be checked, one of its mounts does not answer, or the services cannot be listed."},
+			{CodeDataNode, mild, "A node with service data cannot be checked, one of its mounts does not answer, a store lacks its newest backups, or the services cannot be listed. Advice if that store is on this manager's own disk."},
 			{CodeRestic, warning, "restic is missing or unusable on a node with service data."},
 		}},
 	}

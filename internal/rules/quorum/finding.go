@@ -106,6 +106,7 @@ const (
 	CodeUnfinished    = "recovery-unfinished"
 	CodeKeyOnWorker   = "unlock-key-on-worker"
 	CodeAgentDown     = "agent-down"
+	CodeUnloaded      = "config-not-loaded"
 	CodeStore         = "store-error"
 	CodeSpooled       = "spooled"
 	CodeSnapshotBad   = "snapshot-bad"

@@ -83,6 +83,7 @@ var traits = map[string]Traits{
 	CodeHostReplaced:    {Runbook: "old-hosts-back", IsCause: true},
 	CodeUnfinished:      {IsCause: true},
 	CodeAgentDown:       {Runbook: "agent-down"},
+	CodeUnloaded:        {GroupTitle: "the agent has not loaded its configuration file on"},
 	CodeStore:           {Runbook: "backup-failing", RisksRecovery: true},
 	CodeSpooled:         {Runbook: "backup-failing"},
 	CodeSnapshotBad:     {Runbook: "snapshot-bad"},

@@ -155,6 +155,17 @@ func (l *Ledger) Trusted() []string {
 	return trusted
 }
 
+// Anchored returns the trusted signers that the anchor itself has endorsed.
+func (l *Ledger) Anchored() (signers []string) {
+	trusted := l.Trusted()
+	for _, r := range l.Records {
+		if r.Kind == Endorsement && r.Signer == l.Anchor && slices.Contains(trusted, r.Subject) {
+			signers = append(signers, r.Subject)
+		}
+	}
+	return signers
+}
+
 // Find returns the records of a kind that a trusted signer has signed, the newest first.
 func (l *Ledger) Find(kind Kind) []*Record {
 	trusted := l.Trusted()

@@ -61,6 +61,24 @@ type Settings struct {
 	Managers     []Manager         `json:"managers"`
 	// SingleManager is true if the swarm is intended to have one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
+	// Cron is set if cron, and no agent, runs the jobs of that manager. Releases up to 8909fc07 leave it out.
+	Cron *Crontab `json:"cron,omitempty"`
+}
+
+// Crontab is what a new host needs of a cron file.
+type Crontab struct {
+	// MailTo is empty if cron is told to send no mail.
+	MailTo   string    `json:"mail_to"`
+	MailFrom string    `json:"mail_from,omitempty"`
+	Jobs     []CronJob `json:"jobs"`
+}
+
+// CronJob is a line of a cron file that runs swarmdr.
+type CronJob struct {
+	// Times is the cron expression, in the host's time zone.
+	Times string `json:"times"`
+	// Command has the arguments of swarmdr, such as "backup --mode hot".
+	Command string `json:"command"`
 }
 
 // Manager is a manager of the swarm. Addr is HOST:PORT.

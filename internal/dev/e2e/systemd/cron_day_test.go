@@ -48,9 +48,11 @@ func TestCronWithoutAgents(t *testing.T) {
 	c.backUpCold(t)
 	c.breakStore(t)
 	c.stopCron(t)
+	c.replaceManager(t)
 
 	c.write(t)
 	wantNoMail(t, c.runJobs(t, c.hosts[:3], hotJob, volumesJob))
+	c.keepWarning(t)
 	c.stopManagers(t)
 	c.loseAll(t)
 }
@@ -64,8 +66,8 @@ func startCronRig(t *testing.T) *cronRig {
 	c.rows = [4]map[string]string{{"logs": ""}, {"logs": "", "notes": ""}, {"logs": ""}, {"uploads": ""}}
 	for _, h := range r.hosts {
 		c.installPrograms(t, h)
-		require.WriteFile(t, h.path("/usr/sbin/sendmail"), "#!/bin/sh\nsed -z 's/=\\n//g' >>/root/mail\n") // it joins the lines of quoted-printable text
-		h.follow(t, "chmod +x /usr/sbin/sendmail && touch mail && systemctl start cron", "tar -C /usr/bin -c busybox | docker import - 127.0.0.1/busybox")
+		h.installMailer(t)
+		h.follow(t, "tar -C /usr/bin -c busybox | docker import - 127.0.0.1/busybox")
 	}
 	c.deploy(t, "logs", "--mode global --constraint node.role==manager")
 	c.deploy(t, "notes", "--constraint node.hostname==m2")
@@ -73,6 +75,13 @@ func startCronRig(t *testing.T) *cronRig {
 	c.write(t)
 	return c
 }
+
+func (h agentHost) installMailer(t *testing.T) {
+	require.WriteFile(t, h.path("/usr/sbin/sendmail"), "#!/bin/sh\nsed -z 's/=\\n//g' >>/root/mail\n") // it joins the lines of quoted-printable text
+	h.follow(t, "chmod +x /usr/sbin/sendmail && touch mail && systemctl start cron")
+}
+
+func mailAddress(hostname string) string { return "ops+" + hostname + "@example.com" }
 
 func (c *cronRig) deploy(t *testing.T, name, placement string) {
 	c.hosts[0].follow(t, fmt.Sprintf("docker service create --quiet --no-resolve-image --network host --stop-signal KILL "+
@@ -109,7 +118,7 @@ func (c *cronRig) setUpManagers(t *testing.T) {
 			wantContains(t, oneLine(h.follow(t, "! swarmdr status")), "either an agent or the cron file", again)
 			wantContains(t, oneLine(h.follow(t, again)), lines[1])
 		}
-		h.follow(t, lines[1])
+		h.follow(t, lines[1], "sed -i 's/^MAILTO=.*/MAILTO="+mailAddress(c.name(i))+"/' "+cronFile)
 		h.setCronTimes(t, "")
 		h.follow(t, "systemctl start cron")
 		if i == 0 {
@@ -259,6 +268,56 @@ func (c *cronRig) stopCron(t *testing.T) {
 	first.collectMail(t)
 }
 
+// replaceManager gives m3 a new host that has no mailer yet.
+func (c *cronRig) replaceManager(t *testing.T) {
+	first := c.hosts[0]
+	c.destroy(t, 2)
+	c.installPrograms(t, c.hosts[2])
+	require.WriteFile(t, first.path(kitPath), c.kit)
+	flags := " --kit " + kitPath + " --manager m3=ssh://root@10.0.0.3"
+	first.await(t, "m3 is missed", "swarmdr recover plan"+flags)
+	screen := c.recover(t, flags)
+	first.follow(t, "rm "+kitPath)
+	c.wantCron(t, screen, 2)
+	first.follow(t, "! systemctl cat swarmdr")
+
+	h := c.hosts[2]
+	h.setCronTimes(t, "")
+	h.installMailer(t)
+	h.follow(t, regexp.MustCompile("systemctl restart cron[^`]*").FindString(screen))
+	wantContains(t, h.collectMail(t), "Subject: test")
+
+	// m2 has made no backup since, which would have shown it the new signer.
+	h.follow(t, "swarmdr volume backup")
+	if screen := c.hosts[1].follow(t, "swarmdr volume remove --unreadable", "swarmdr volume list", "swarmdr snapshot list"); findIn(screen, "trusted") != "" {
+		t.Errorf("m2 does not trust m3:\n%s", screen)
+	}
+}
+
+func (c *cronRig) recover(t *testing.T, flags string) (screen string) {
+	token := regexp.MustCompile(`--confirm \w+`).FindString(c.hosts[0].follow(t, "swarmdr recover plan"+flags))
+	return oneLine(c.hosts[0].follow(t, "swarmdr recover run "+token+flags+" 2>&1"))
+}
+
+// wantCron takes the screen of the recovery that has set up a host without a mailer.
+func (c *cronRig) wantCron(t *testing.T, screen string, slot int) {
+	address := mailAddress(c.name(slot))
+	wantContains(t, screen, c.name(slot)+" cannot send cron's mail, so "+address+" is not notified")
+	c.hosts[slot].follow(t, "grep -x MAILTO="+address+" "+cronFile, "! systemctl cat swarmdr", "swarmdr backup --mode hot --quiet 2>&1 | wc -l | grep -x 0")
+}
+
+// keepWarning leaves a warning on m2, beside which the next problem must be mailed too.
+func (c *cronRig) keepWarning(t *testing.T) {
+	c.hosts[1].follow(t, "systemctl disable docker.socket docker.service")
+	mails := 0
+	for range 3 {
+		mails += strings.Count(c.runJobs(t, c.hosts[1:2], statusJob)[0], "Subject:")
+	}
+	if mails != 1 {
+		t.Errorf("three runs have sent %d mails about one warning", mails)
+	}
+}
+
 func (c *cronRig) stopManagers(t *testing.T) {
 	c.hosts[0].follow(t, "systemctl stop cron docker.socket docker")
 	for _, mail := range c.runJobs(t, c.hosts[1:3], statusJob) {
@@ -276,8 +335,10 @@ func (c *cronRig) loseAll(t *testing.T) {
 	first := c.hosts[0]
 	require.WriteFile(t, first.path(kitPath), c.kit)
 	flags := " --kit " + kitPath + " --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3 --worker w1=ssh://root@10.0.0.4"
-	token := regexp.MustCompile(`--confirm \w+`).FindString(first.follow(t, "swarmdr recover plan"+flags))
-	first.follow(t, "swarmdr recover run "+token+flags)
+	screen := c.recover(t, flags)
+	for slot := range 3 {
+		c.wantCron(t, screen, slot)
+	}
 	for i, volumes := range c.rows {
 		for name, want := range volumes {
 			got := c.hosts[i].must(t, "sh", "-c", "docker exec $(docker ps -q --filter name="+name+") /busybox cat /data/rows")

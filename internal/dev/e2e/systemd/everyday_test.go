@@ -67,7 +67,7 @@ var everydayGroups = []everydayGroup{
 		workerDiskFull, storeUnresolved, managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead, pinChanged,
 	}},
 	{name: "services", warningDelay: shortDelay, rows: []everydayRow{
-		deployments, completedService, vpnDown, badUpdate, labelLost, nodeRenamed,
+		deployments, completedService, vpnDown, badUpdate, labelLost, nodeRenamed, configEdited,
 	}},
 }
 

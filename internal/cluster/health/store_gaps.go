@@ -1,0 +1,91 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+)
+
+// Each node writes its data only to the stores in its own configuration. Hosts may know one store under different URLs, so the
+// records decide whether a store gets the data of a node.
+
+// recordTime is how long a run may take to write a record to all stores.
+const recordTime = time.Minute
+
+// storeContents has the newest backups in a store that could be read.
+type storeContents struct {
+	url    string
+	newest []*volumes.Backup
+}
+
+// findStoreGaps reports each node whose newest backups are missing from a store. The finding is advice if no other host may
+// be able to reach that store.
+func (a *assessment) findStoreGaps(cfg config.Config, stores []storeContents) {
+	for _, n := range a.inventory.Model.Nodes() {
+		if !n.Ready || a.has(quorum.CodeDataNode, n.Name()) {
+			continue
+		}
+		for _, store := range stores {
+			lacking := a.lackingIn(store, stores, n.ID)
+			if len(lacking) == 0 {
+				continue
+			}
+			status := quorum.StatusWarning
+			if store.isOwnDisk() {
+				status = quorum.StatusOK
+			}
+			a.Findings.Add(status, quorum.CodeDataNode, n.Name(), "the store %s lacks the newest data backups of %s on %s, and a node writes only to its own stores. %s",
+				store.url, listServices(lacking), n.Name(), a.storeRemedy(cfg, n))
+			break // the remedy covers all stores
+		}
+	}
+}
+
+// lackingIn returns the services whose newest backup on a node is only in other stores.
+func (a *assessment) lackingIn(store storeContents, all []storeContents, nodeID string) (services []string) {
+	for _, data := range a.Services {
+		if data.NodeID != nodeID || !data.Requested || data.Unchanged || data.OnShare {
+			continue
+		}
+		own := store.newestOf(data.Service, nodeID)
+		isAhead := func(other storeContents) bool {
+			b := other.newestOf(data.Service, nodeID)
+			if b == nil || own == nil {
+				return b != nil
+			}
+			return b.Started.After(own.Started) && a.At.Sub(b.Finished) > recordTime
+		}
+		if slices.ContainsFunc(all, isAhead) {
+			services = append(services, data.Service)
+		}
+	}
+	return services
+}
+
+func (s storeContents) newestOf(service, nodeID string) (newest *volumes.Backup) {
+	for _, b := range s.newest {
+		if b.Service == service && b.NodeID == nodeID && (newest == nil || b.Started.After(newest.Started)) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+func (s storeContents) isOwnDisk() bool {
+	dir, isDirectory := strings.CutPrefix(s.url, "file://")
+	return isDirectory && !mounts.Read().Of(dir).MayBlock()
+}
+
+func (a *assessment) storeRemedy(cfg config.Config, n workload.Node) string {
+	if n.Manager {
+		return "Add that store on " + n.Name() + " unless it has it already, and run `swarmdr volume backup` on " + n.Name()
+	}
+	setup := cfg.WorkerSetup(a.policy.Volumes == workload.AllData)
+	return "If " + n.Name() + " lacks that store, " + setup.Advice(n.Name()) + ". Then run `swarmdr volume backup` on a manager"
+}
