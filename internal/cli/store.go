@@ -3,10 +3,12 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -59,7 +61,7 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSO
 		return err
 	}
 	reports := []storeReport{}
-	bad := false
+	bad, isDenied := false, false
 	for _, store := range stores {
 		answers := store.(snapshot.Checker).Check(ctx)
 		if err := ctx.Err(); err != nil {
@@ -67,9 +69,14 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSO
 		}
 		reports = append(reports, storeReport{store.URL(), !answers.Failed(), answers})
 		bad = bad || answers.Failed()
+		isDenied = isDenied || slices.ContainsFunc(answers, s3.IsDenied)
 	}
 	if err := printStoreReports(s, reports, asJSON); err != nil {
 		return err
+	}
+	if isDenied {
+		h.Noticef("hint: this check is for the keys of a manager. Keys that only read, or that are limited to a worker's prefix, " +
+			"fail it and need no more permissions. Test those with `swarmdr snapshot verify latest`, or with `swarmdr volume backup` on a manager")
 	}
 	if bad {
 		return exitStatus{exitStore}

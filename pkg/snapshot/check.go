@@ -160,7 +160,9 @@ func (p *probe) remove() {
 		p.r.OK("delete", "the object was deleted")
 	case err == nil:
 		p.r.Fail("delete", "the object still exists", "do not trust this store")
+	case errors.Is(err, ErrLocked):
+		p.r.WarnHandled("delete", fmt.Sprintf("%s stays: %v", p.name, err), "the store locks new objects, so old snapshots are removed after their locks end")
 	default:
-		p.r.Warn("delete", fmt.Sprintf("%s stays: %v", p.name, err), "allow swarmdr to delete objects, or let the store's lifecycle rules expire snapshots")
+		p.r.Warn("delete", fmt.Sprintf("%s stays: %v", p.name, err), "allow this host to delete objects, or expire the snapshots on a host that may")
 	}
 }

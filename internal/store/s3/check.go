@@ -20,7 +20,7 @@ const (
 )
 
 // Check implements snapshot.Checker. With LockMode set, it locks an object for three seconds and waits
-// until the lock expires. To clean up a versioned bucket, it needs permission to delete versions. It
+// until the lock expires. In a versioned bucket, old versions of its test objects may stay. It
 // always probes the server, and caches the result.
 func (s *Store) Check(ctx context.Context) snapshot.Report {
 	c := &check{s: s, unlocked: s.withoutLocks(), ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
@@ -89,8 +89,10 @@ func (c *check) versioning() bool {
 	switch {
 	case status(err) == http.StatusNotImplemented:
 		c.r.OK("versioning", "not supported by the server")
+	case status(err) == http.StatusForbidden:
+		c.r.OK("versioning", "not checked, because the keys lack GetBucketVersioning, which backups do not need")
 	case err != nil:
-		c.r.Warn("versioning", plain(err).Error(), "allow GetBucketVersioning")
+		c.r.Warn("versioning", plain(err).Error(), "look up in the server's console whether the bucket keeps versions")
 	case v.Status == "":
 		c.r.OK("versioning", "off")
 	default:

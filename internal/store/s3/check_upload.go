@@ -130,13 +130,13 @@ func (c *check) removeVersion(name, version string) error {
 	return c.s.core.RemoveObject(c.ctx, c.s.o.Bucket, c.key(name), minio.RemoveObjectOptions{VersionID: version})
 }
 
-// clean removes all versions of the test objects, even if ctx is done.
+// clean removes the test objects, even if ctx is done.
 func (c *check) clean() {
 	if !c.wrote {
 		return
 	}
 	_ = c.s.removeAll(c.ctx, c.s.root()+probePrefix, StaleAfter) // left by hosts that may not delete
 	if left := c.s.removeAll(c.ctx, c.key(""), 0); left != nil {
-		c.r.Warn("clean up", fmt.Sprintf("objects or versions below %s were not removed: %v", c.name, plain(left)), "allow ListBucketVersions and DeleteObjectVersion, or remove them")
+		c.r.WarnHandled("clean up", fmt.Sprintf("the test objects below %s stay: %v", c.name, plain(left)), "they have a few bytes, and backups ignore them")
 	}
 }

@@ -110,18 +110,22 @@ func (u *upload) putAsOnePart() error {
 	return err
 }
 
+// DeniesDeletion reports whether the keys lack the permission to delete below a prefix. It deletes a name that does not
+// exist, so it leaves at most a delete marker.
+func (s *Store) DeniesDeletion(ctx context.Context, prefix string) bool {
+	key := s.root() + prefix + probePrefix + rand.Text()
+	return code(s.core.RemoveObject(ctx, s.o.Bucket, key, minio.RemoveObjectOptions{})) == "AccessDenied"
+}
+
 // removeAll removes the objects whose key begins with prefix, with their versions if it
 // can, even if ctx is done. With a minAge it keeps younger ones.
 func (s *Store) removeAll(ctx context.Context, prefix string, minAge time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
 	o := minio.ListObjectsOptions{Prefix: prefix, Recursive: true, WithVersions: true}
-	versionsErr := s.removeListed(ctx, o, minAge)
+	_ = s.removeListed(ctx, o, minAge) // keys should not have this permission
 	o.WithVersions = false
-	if err := s.removeListed(ctx, o, minAge); err != nil || maybeUnsupported(versionsErr) {
-		return err
-	}
-	return versionsErr
+	return s.removeListed(ctx, o, minAge)
 }
 
 func (s *Store) removeListed(ctx context.Context, o minio.ListObjectsOptions, minAge time.Duration) (failed error) {

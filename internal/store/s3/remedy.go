@@ -4,7 +4,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
+
+const allowKeys = "check the keys, and allow them "
+
+// IsDenied reports whether a test of Check has failed for lack of a permission.
+func IsDenied(a snapshot.Answer) bool { return strings.HasPrefix(a.Do, allowKeys) }
 
 // remedy returns the remedy for an error during Check. action is the permission that the request
 // needs.
@@ -32,7 +40,7 @@ func (s *Store) remedy(err error, action string) string {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "the server does not use TLS, so write http://"
 	case status(err) == http.StatusForbidden:
-		return "check the keys, and allow them " + action
+		return allowKeys + action
 	case status(err) == http.StatusInsufficientStorage:
 		return "free disk space on the server"
 	case maybeUnsupported(err) && (s.o.SSE != "" || s.o.StorageClass != ""):
