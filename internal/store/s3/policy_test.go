@@ -2,93 +2,113 @@ package s3_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// The policies in docs/backups.md, in the same order.
-const (
-	agentPolicy = iota
-	expirePolicy
-	readPolicy
-	policies
-)
+const docs = "../../../docs"
 
-// policiesOf returns the document's policies for a test bucket. The document shows the first policy in
-// full. For the others it shows only the action lists that differ, which come last.
-func policiesOf(t *testing.T, bucket string) []string {
-	t.Helper()
-	text, err := os.ReadFile("../../../docs/backups.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	actions := regexp.MustCompile(`(?s)"Action": \[.*?\]`)
-	var found []string
-	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
-		policy := strings.ReplaceAll(block[1], "swarm-backups", bucket)
-		if len(found) > 0 {
-			own, first := actions.FindAllString(policy, -1), actions.FindAllString(found[0], -1)
-			policy = found[0]
-			for i, list := range own {
-				policy = strings.Replace(policy, first[len(first)-len(own)+i], list, 1)
-			}
-		}
-		if !json.Valid([]byte(policy)) {
-			t.Fatalf("no policy: %s", policy)
-		}
-		found = append(found, policy)
-	}
-	if len(found) != policies {
-		t.Fatalf("%d policies in the document", len(found))
-	}
-	return found
-}
-
-// restricted opens a store with credentials that have only this policy.
+// restricted opens a store as a user who has only this policy.
 func restricted(t *testing.T, server *s3test.Server, bucket, policy string) *s3.Store {
 	t.Helper()
-	session, err := credentials.NewSTSAssumeRole(server.Endpoint, credentials.STSAssumeRoleOptions{
-		AccessKey: server.AccessKey, SecretKey: server.SecretKey, Policy: policy, DurationSeconds: 3600,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, err := session.GetWithContext(server.Client(t).CredContext())
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "credentials")
-	text := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\naws_session_token = %s\n", v.AccessKeyID, v.SecretAccessKey, v.SessionToken)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	o := server.Options(bucket)
-	o.Prefix, o.CredentialsFile, o.LockMode, o.LockFor = "prod", file, "governance", time.Hour
+	o.Prefix, o.CredentialsFile, o.LockMode, o.LockFor = "prod", server.User(t, policy), "governance", time.Hour
 	return s3test.Open(t, o)
+}
+
+// TestPoliciesKeepVersions checks the promise that a deletion can be undone.
+func TestPoliciesKeepVersions(t *testing.T) {
+	server := s3test.MinIO(t)
+	bucket := server.VersionedBucket(t)
+	all := s3test.ReadPolicies(t, docs, bucket)
+	const key = "prod/volume-data/CLUSTER/w1/pack"
+	for name, policy := range map[string]string{"default": all.Default, "expire": all.Expire, "manager with data": all.ManagerWithData, "worker": all.Worker} {
+		object, err := server.Client(t).Client.PutObject(t.Context(), bucket, key, strings.NewReader("x"), 1, minio.PutObjectOptions{})
+		require.NoError(t, err)
+		keys := credentials.NewFileAWSCredentials(server.User(t, policy), "default")
+		user, err := minio.New(strings.TrimPrefix(server.Endpoint, "http://"), &minio.Options{Creds: keys})
+		require.NoError(t, err)
+		require.NoError(t, user.RemoveObject(t.Context(), bucket, key, minio.RemoveObjectOptions{}))
+		if user.RemoveObject(t.Context(), bucket, key, minio.RemoveObjectOptions{VersionID: object.VersionID}) == nil {
+			t.Errorf("the policy %q can delete a version", name)
+		}
+	}
+}
+
+// TestPoliciesPassTheCheck allows only the warnings that are true of keys that may not delete.
+func TestPoliciesPassTheCheck(t *testing.T) {
+	server := s3test.MinIO(t)
+	for kind, bucket := range map[string]string{"plain": server.Bucket(t), "versioned": server.VersionedBucket(t), "locked": server.LockBucket(t)} {
+		all, o := s3test.ReadPolicies(t, docs, bucket), server.Options(bucket)
+		o.Prefix = "prod"
+		if kind == "locked" {
+			all.Default, o.LockMode, o.LockFor = all.DefaultWithLock, "governance", time.Hour
+		}
+		for name, c := range map[string]struct {
+			policy   string
+			warnings []string
+		}{
+			"default":           {all.Default, nil},
+			"expire":            {all.Expire, nil},
+			"manager":           {all.Manager, []string{"delete", "clean up"}},
+			"manager with data": {all.ManagerWithData, []string{"delete", "clean up"}},
+		} {
+			t.Run(kind+"/"+name, func(t *testing.T) {
+				o.CredentialsFile = server.User(t, c.policy)
+				wantHarmless(t, s3test.Open(t, o).Check(t.Context()), c.warnings...)
+			})
+		}
+	}
+}
+
+func TestCheckWithDefaultRetention(t *testing.T) {
+	server := s3test.MinIO(t)
+	o := server.Options(server.LockBucket(t))
+	mode, validity, unit := minio.Governance, uint(1), minio.Days
+	require.NoError(t, server.Client(t).SetObjectLockConfig(t.Context(), o.Bucket, &mode, &validity, &unit))
+	o.Prefix, o.CredentialsFile = "prod", server.User(t, s3test.ReadPolicies(t, docs, o.Bucket).DefaultWithLock)
+	r := s3test.Open(t, o).Check(t.Context())
+	wantHarmless(t, r, "delete")
+	if slices.ContainsFunc(r, func(a snapshot.Answer) bool { return a.Do != "" && a.Workaround == "" }) {
+		t.Errorf("the check asks for an action: %+v", r)
+	}
+}
+
+func wantHarmless(t *testing.T, r snapshot.Report, warnings ...string) {
+	t.Helper()
+	var got []string
+	for _, a := range r {
+		if a.Verdict == snapshot.CheckFail || strings.Contains(a.Do, "DeleteObjectVersion") || strings.Contains(a.Do, "lifecycle") {
+			t.Errorf("%+v", a)
+		}
+		if a.Verdict == snapshot.CheckWarn {
+			got = append(got, a.Name)
+		}
+	}
+	if !slices.Equal(got, warnings) {
+		t.Errorf("got the warnings %q, want %q", got, warnings)
+	}
 }
 
 // TestPolicies checks that each policy allows what it is for, and nothing else.
 func TestPolicies(t *testing.T) {
 	server := s3test.MinIO(t)
 	bucket := server.LockBucket(t)
-	all := policiesOf(t, bucket)
-	agent := restricted(t, server, bucket, all[agentPolicy])
-	expire := restricted(t, server, bucket, all[expirePolicy])
-	reader := restricted(t, server, bucket, all[readPolicy])
+	all := s3test.ReadPolicies(t, docs, bucket)
+	agent := restricted(t, server, bucket, all.Manager)
+	expire := restricted(t, server, bucket, all.Expire)
+	reader := restricted(t, server, bucket, all.Reader)
 
 	if err := agent.Ready(t.Context()); err != nil {
 		t.Errorf("agent, ready: %v", err)
@@ -116,7 +136,7 @@ func TestPolicies(t *testing.T) {
 	if err := reader.Delete(t.Context(), "a.json"); err == nil {
 		t.Error("the reader removed")
 	}
-	if err := putNamed(t, restricted(t, server, server.Bucket(t), all[agentPolicy]), "a.json", small); err == nil {
+	if err := putNamed(t, restricted(t, server, server.Bucket(t), all.Manager), "a.json", small); err == nil {
 		t.Error("the agent wrote to another bucket")
 	}
 	wantNames(t, reader, "a.json", "a.tar.age")
@@ -134,11 +154,11 @@ func TestExpirePolicy(t *testing.T) {
 	if err := putNamed(t, s3test.Open(t, o), "a.json", []byte("manifest")); err != nil {
 		t.Fatal(err)
 	}
-	all := policiesOf(t, bucket)
-	if err := restricted(t, server, bucket, all[agentPolicy]).Delete(t.Context(), "a.json"); err == nil {
+	all := s3test.ReadPolicies(t, docs, bucket)
+	if err := restricted(t, server, bucket, all.Manager).Delete(t.Context(), "a.json"); err == nil {
 		t.Error("the agent removed it")
 	}
-	expire := restricted(t, server, bucket, all[expirePolicy])
+	expire := restricted(t, server, bucket, all.Expire)
 	wantNames(t, expire, "a.json")
 	if err := expire.Delete(t.Context(), "a.json"); err != nil {
 		t.Error(err)

@@ -23,7 +23,6 @@ func TestBackupsDocument(t *testing.T) {
 		"s3://swarm-backups/prod", b.URL, "https://s3.example.com", b.Configured("endpoint"),
 		"/etc/swarmdr/s3-credentials", b.Configured("credentials_file"), "swarmdr/m1+VERIFIER", verifier,
 		"/mnt/backup", filepath.Join(b.Dir, "mnt"), "age1...", b.Recipient,
-		"file unlock.key", "file "+b.Lab.UnlockKeyFile(),
 	)
 	example := e2e.Blocks(e2e.Document(t, "docs/backups.md"), "yaml")
 	if len(example) != 1 {
@@ -32,6 +31,9 @@ func TestBackupsDocument(t *testing.T) {
 	config, err := os.ReadFile(b.Node("m1").ConfigFile())
 	b.Check(err)
 	b.Write(b.Config, string(config)+own.Replace(example[0]))
+	if code := shellOutside(b, "swarmdr kit create -i identity.txt --out swarmdr-kit.txt"); code != 0 {
+		t.Fatalf("kit create: exit %d", code)
+	}
 	for _, c := range e2e.ClaimedBy(t, "TestBackupsDocument") {
 		if code := shellOutside(b, own.Replace(c.Line)); code != 0 {
 			t.Errorf("%s: exit %d", c.Line, code)
