@@ -31,6 +31,9 @@ func HostPrefix(cluster, hostname string) string {
 	return dataPrefix + cluster + "/" + regexp.MustCompile(`^\.|[^A-Za-z0-9._-]`).ReplaceAllString(hostname, "_") + "/"
 }
 
+// ClusterIndexPrefix returns where the managers keep the records of a swarm's backups.
+func ClusterIndexPrefix(cluster string) string { return indexPrefix + cluster + "/" }
+
 // RepositoryPath returns where a host keeps its first repository with this password. A host that has
 // lost its password begins another repository.
 func RepositoryPath(cluster, hostname, password string) string {
