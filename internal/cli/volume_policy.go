@@ -38,6 +38,7 @@ A change lists what it stops protecting. A rule that matches nothing gets a warn
 --set stands for a label that you cannot keep on the service: db:pause.max=30s is the label
 swarmdr.backup.pause.max=30s on the service db. *:pause.max=10s applies to all services.
 db:check=COMMAND and db:drill=false stand for swarmdr.drill.check and swarmdr.drill.
+web:exclude=/cache,*.tmp replaces the rules files: for the service web.
 ` + exitHelp,
 		Example: `  swarmdr volume policy --exclude stack:monitoring --exclude 'files:*.log'
   swarmdr volume policy`,
@@ -78,8 +79,20 @@ func describePolicy(screen terminal.Screen, p volume.PolicyResult) string {
 			b.WriteString(screen.Field([]string{"exclude", "include", "share", "set"}[i], setupIndent, terminal.Plain, rule))
 		}
 	}
+	for _, rule := range p.Set {
+		if patterns := p.ReplacedFiles(rule); len(patterns) > 0 {
+			b.WriteString(screen.Field("note", setupIndent, terminal.Plain, describeReplacedFiles(rule, patterns)))
+		}
+	}
 	for _, text := range p.Stops {
 		b.WriteString(screen.Field("stopped", setupIndent, terminal.Warning, "this change ends the backups of "+text))
 	}
 	return b.String()
+}
+
+func describeReplacedFiles(rule string, patterns []string) string {
+	service, _, _ := strings.Cut(rule, ":")
+	both := rule + "," + strings.Join(patterns, ",")
+	return fmt.Sprintf("%s:exclude replaces files:%s for that service. To leave out those files too, run `swarmdr volume policy --set %s`",
+		service, strings.Join(patterns, " and files:"), shellQuote(both))
 }

@@ -278,6 +278,17 @@ func (p Policy) settings(service string) map[string]string {
 	return labels
 }
 
+// ReplacedFiles returns the patterns of the rules files: that a service loses by a rule of Set.
+func (p Policy) ReplacedFiles(rule string) []string {
+	key, value, _ := strings.Cut(rule, "=")
+	if _, name, _ := strings.Cut(key, ":"); labelOf(name) != ExcludeLabel {
+		return nil
+	}
+	var own BackupPolicy
+	_ = own.set(ExcludeLabel, value) // AddSetting has checked it
+	return slices.DeleteFunc(p.excluded("files"), func(pattern string) bool { return slices.Contains(own.ExcludeFiles, pattern) })
+}
+
 // ShortPause returns the limit of a pause for the services that have none of their own.
 func (p Policy) ShortPause() time.Duration {
 	var all BackupPolicy
