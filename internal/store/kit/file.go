@@ -34,10 +34,11 @@ const explanation = `swarmdr recovery kit for the Docker Swarm %s
 Keep it off the swarm, in two places. Whoever has it and can read the
 store can read all secrets of the swarm.
 
-If all managers are lost, install Docker and swarmdr on new hosts.
-On one of them, run this command, and then the one that it prints:
-  swarmdr recover plan --kit THIS-FILE --manager NAME=ssh://root@HOST
-Give one --manager for each other host. Then run "swarmdr setup" there.
+If all managers are lost, install Docker, swarmdr and restic on a new
+host for each lost manager and worker. On one that can reach the
+others with ssh, run:
+  swarmdr recover plan --kit THIS-FILE
+It asks for the hosts, shows its plan, and runs it if you agree.
 To test this file: swarmdr drill --kit THIS-FILE
 `
 
