@@ -53,9 +53,10 @@ has data, with its secrets and configs. The other services of its stack run too.
 passes if its dump loads, its health check passes, it keeps running for 10 s, and the
 command in its label swarmdr.drill.check succeeds. The tasks reach only each other, and
 their mounts lead into scratch space. A service that needs the Docker socket, a system
-path, a remote volume or added privileges is reported as not tested. Images come from the
-backups or from this host's Docker. The tasks get a third of the available memory, and
-their files get another third, or four fifths of the free space in --scratch.
+path, a remote volume or other security settings is reported as not tested. A service with
+cap_add starts without those capabilities, and is not tested if it then fails. Images come
+from the backups or from this host's Docker. The tasks get a third of the available memory,
+and their files get another third, or four fifths of the free space in --scratch.
 
 With --volumes, the drill also restores the backups of data and images, and verifies every
 file. It fails if a requested backup is missing, or if the swarm has data and no backup at

@@ -46,8 +46,8 @@ up their own data. Afterwards, the retention policy removes old backups.
 
 The files are uploaded live, and the service is paused only to copy what has changed
 meanwhile: for at most 5 s if it has a database, and otherwise for 1 s under the policy
-for all data. PostgreSQL, MySQL and MariaDB have another method if that does not fit.
-For any other database, the backup fails. These labels override that:
+for all data. PostgreSQL, MySQL, MariaDB and SQLite have another method if that does not
+fit. For any other database, the backup fails. These labels override that:
 
   swarmdr.backup               true or false
   swarmdr.backup.mounts        the mounts to back up, separated by commas (default: all)
