@@ -40,7 +40,8 @@ type Store struct {
 	StorageClass string `yaml:"storage_class" example:"STANDARD_IA"`
 	// LockMode is governance or compliance; new objects are locked for LockFor.
 	LockMode string `yaml:"lock_mode" example:"compliance"`
-	// LockFor is how long new objects cannot be removed.
+	// LockFor is how long new objects cannot be removed. It does not lock the data of
+	// volumes, which only the bucket's versioning protects.
 	LockFor Duration `yaml:"lock_for" example:"30d"`
 	// UploadLimit is a size per second; 0 means no limit.
 	UploadLimit Size `yaml:"upload_limit" example:"10MiB"`

@@ -11,7 +11,7 @@ import (
 // labels of the services request them.
 type Volumes struct {
 	// BindPaths are the directories of this host below which bind mounts may be backed up and
-	// restored. If it is empty, only named volumes are backed up.
+	// restored. If it is empty and task_binds is off, only named volumes are backed up.
 	BindPaths []string `yaml:"bind_paths" example:"[/srv]"`
 	// TaskBinds also allows the paths that containers on this host mount, so that a new
 	// service needs no entry in bind_paths. It never allows system paths or shares that the policy omits.
