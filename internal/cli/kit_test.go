@@ -271,3 +271,20 @@ func TestUnlockKeyByHand(t *testing.T) {
 		t.Errorf("another key, or the error %v", err)
 	}
 }
+
+// TestVerifierByHand runs the commands that docs/restore-by-hand.md has for a lost signing.pub.
+func TestVerifierByHand(t *testing.T) {
+	text, err := os.ReadFile("../../docs/restore-by-hand.md")
+	require.NoError(t, err)
+	script := regexp.MustCompile("(?s)\n## The verifier from a recovery kit\n.*?```bash\n(.*?)```").FindSubmatch(text)[1]
+	r := newKitRig(t)
+	names, err := snapshot.List(t.Context(), r.store, "")
+	require.NoError(t, err)
+	cluster, _, _ := strings.Cut(string(names[0]), "/")
+	own := strings.NewReplacer("/mnt/backup", r.dir+"/store", "CLUSTER", cluster)
+	cmd := exec.Command("bash", "-euo", "pipefail", "-c", own.Replace(string(script))+`grep -F "\"signer\": \"$(cat "$verifier")\"" "$signed"`)
+	cmd.Env = append(os.Environ(), "snapshot="+r.dir+"/store/"+string(names[0]), "verifier="+r.dir+"/found.pub")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
