@@ -68,7 +68,8 @@ stores:
   #   # lock_mode is governance or compliance; new objects are locked for
   #   # lock_for.
   #   lock_mode: compliance
-  #   # lock_for is how long new objects cannot be removed.
+  #   # lock_for is how long new objects cannot be removed. It does not lock the
+  #   # data of volumes, which only the bucket's versioning protects.
   #   lock_for: 30d
   #   # upload_limit is a size per second; 0 means no limit.
   #   upload_limit: 10MiB
@@ -120,7 +121,8 @@ shipping:
 # volumes configures the backups of the services' data.
 volumes:
   # bind_paths are the directories of this host below which bind mounts may be
-  # backed up and restored. If it is empty, only named volumes are backed up.
+  # backed up and restored. If it is empty and task_binds is off, only named
+  # volumes are backed up.
   # bind_paths: [/srv]
   # task_binds also allows the paths that containers on this host mount, so
   # that a new service needs no entry in bind_paths. It never allows system
