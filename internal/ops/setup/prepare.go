@@ -254,6 +254,7 @@ func (r *run) tryStores(ctx context.Context) error {
 			err = r.tryStore(ctx, store)
 		}
 		if err == nil && !r.DryRun { // restic may have changed, even if no file does
+			r.checkDeletion(ctx, store)
 			err = r.tryRestic(ctx, store)
 		}
 		if err != nil {
