@@ -70,6 +70,8 @@ type Agent struct {
 	followErr errorLatch
 	newest    atomic.Pointer[health.Report]
 	remotes   atomic.Pointer[[]recovery.Remote]
+	// isReloading is set from the signal until the result of a reload.
+	isReloading atomic.Bool
 	// failedSlots has the names of the schedules whose last slot on this manager has failed.
 	failedSlots sync.Map
 }

@@ -22,7 +22,7 @@ import (
 // never see a change that the agent has not accepted.
 func (a *Agent) loadConfig(ctx context.Context, o host.Options) (config.Config, error) {
 	text, err := textfile.Read(o.ConfigPath())
-	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) {
+	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) && a.configCopy == "" {
 		return config.Default(), nil
 	}
 	if err != nil {
@@ -35,6 +35,9 @@ func (a *Agent) loadConfig(ctx context.Context, o host.Options) (config.Config, 
 	cfg, err := config.Parse(o.ConfigPath(), text, append(configcheck.Values(), checkRuns)...)
 	if err != nil {
 		return cfg, host.UsageError{Err: err}
+	}
+	if a.isEmptied(&cfg) {
+		return cfg, host.Usagef("%s sets nothing", o.ConfigPath())
 	}
 	if childErr != nil {
 		return cfg, fmt.Errorf("check the commands of the schedules: %w", childErr)

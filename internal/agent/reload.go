@@ -15,11 +15,13 @@ import (
 
 func (w *watcher) reload(ctx context.Context) {
 	w.sd.reloading()
+	w.a.isReloading.Store(true)
 	status := w.result.Quorum.Sentence
 	if err := w.a.reloadConfig(ctx); err != nil {
 		w.a.log.Error("the new configuration was rejected, so the old one stays in effect", "err", err)
 		status = "the new configuration was rejected, so the old one stays in effect: " + err.Error()
 	}
+	w.a.isReloading.Store(false)
 	w.publish()
 	w.sd.alive(status)
 }
@@ -54,11 +56,21 @@ func needRestart(before, after *config.Config) []string {
 	return slices.DeleteFunc(config.ChangedFields(*before, *after), func(field string) bool { return !slices.Contains(restartFields, field) })
 }
 
+// isEmptied reports whether a new configuration would end all backups.
+func (a *Agent) isEmptied(c *config.Config) bool {
+	return a.host() != nil && c.IsDefault() && !a.config().IsDefault()
+}
+
 // findUnloaded compares the configuration file with the settings in effect, and returns nil if they agree. The agent never
 // loads the file unasked, because it may be half edited.
 func (a *Agent) findUnloaded() *health.UnloadedConfig {
-	path, err := filepath.Abs(a.host().Options().ConfigPath())
-	if err != nil || !textfile.IsRegular(path) { // a pipe cannot be read again
+	if len(a.reload) > 0 || a.isReloading.Load() { // `systemctl reload` does not wait
+		return nil
+	}
+	path, _ := filepath.Abs(a.host().Options().ConfigPath()) // the agent has read it
+	_, err := os.Stat(path)
+	isGone := err != nil && a.configCopy != ""
+	if !isGone && !textfile.IsRegular(path) { // a pipe cannot be read again
 		return nil
 	}
 	hasUnit := os.Getenv("NOTIFY_SOCKET") != ""
@@ -70,7 +82,7 @@ func (a *Agent) findUnloaded() *health.UnloadedConfig {
 	if err != nil {
 		return u
 	}
-	if saved.IsDefault() && !a.config().IsDefault() { // to apply an emptied file would end all backups
+	if a.isEmptied(&saved) {
 		return u
 	}
 

@@ -125,7 +125,7 @@ func (a *checkedConfig) addFileWarnings(ctx context.Context, cfg config.Config) 
 	case cfg.IsDefault() && u != nil:
 		warn("The file sets nothing. The agent still runs with the settings in " + filepath.Join(cfg.StateDir, agent.ConfigCopy) + ", so copy them from there.")
 	case cfg.IsDefault():
-		warn("The file sets nothing, so swarmdr is not set up. Run `swarmdr setup`.")
+		warn("The file sets nothing, so a host that uses it is not set up. `swarmdr setup` writes the settings.")
 	case u != nil && len(u.Fields) > 0:
 		warn(u.Warning())
 	}

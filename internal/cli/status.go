@@ -96,6 +96,13 @@ Exit codes, the same as for quorum:
 	return c
 }
 
+func (o *statusOptions) Validate() error {
+	if o.repeatAfter < 0 {
+		return usagef("--repeat-after must not be negative")
+	}
+	return o.outputOptions.Validate()
+}
+
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
 	record := standing.Read(h.Config.StateDir)
 	if record.Verdict != nil {

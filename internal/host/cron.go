@@ -35,19 +35,42 @@ func (h *Host) UsesCron() bool { return h.CronJobs() != nil }
 
 // Crontab returns nil unless the host uses cron, and runs no agent beside it.
 func (h *Host) Crontab() *kit.Crontab {
-	jobs := h.CronJobs()
-	if jobs == nil || h.HasAgentSocket() {
+	if !h.UsesCron() || h.HasAgentSocket() {
 		return nil
 	}
 	text, _ := os.ReadFile(CronFile) // CronJobs has read it
-	return &kit.Crontab{MailTo: cronVariable(string(text), "MAILTO", "root"), MailFrom: cronVariable(string(text), "MAILFROM", ""), Jobs: jobs}
+	return new(ParseCrontab(string(text)))
 }
 
-func cronVariable(text, name, fallback string) string {
-	if m := regexp.MustCompile(`(?m)^[ \t]*` + name + `[ \t]*=[ \t]*["']?(.*?)["']?[ \t]*$`).FindStringSubmatch(text); m != nil {
-		return m[1]
+var anyJob = regexp.MustCompile(`^[0-9*@]`)
+
+// plainJob matches the lines that have one of the two forms in the shipped file, and no quotes or variables.
+var plainJob = regexp.MustCompile(`^[\w\s@*/,-]+\sroot\s+(out=\$\()?swarmdr (\\%|[\w\s@/.,:=+-])+( 2>&1\) \|\| echo "\$out")?$`)
+
+// ParseCrontab takes the text of a cron file.
+func ParseCrontab(text string) kit.Crontab {
+	c := kit.Crontab{MailTo: cronVariable(text, "MAILTO", "root"), MailFrom: cronVariable(text, "MAILFROM", "")}
+	for line := range strings.Lines(text) {
+		switch line = strings.TrimSpace(line); {
+		case plainJob.MatchString(line):
+			c.Jobs = append(c.Jobs, parseCronJobs(line)...)
+		case anyJob.MatchString(line):
+			c.Others = append(c.Others, line)
+		}
 	}
-	return fallback
+	return c
+}
+
+// cronVariable returns the value that a variable has for the first job.
+func cronVariable(text, name, fallback string) string {
+	if first := cronLine.FindStringIndex(text); first != nil {
+		text = text[:first[0]]
+	}
+	all := regexp.MustCompile(`(?m)^[ \t]*`+name+`[ \t]*=[ \t]*["']?(.*?)["']?[ \t]*$`).FindAllStringSubmatch(text, -1)
+	if len(all) == 0 {
+		return fallback
+	}
+	return all[len(all)-1][1]
 }
 
 // HasRunAgent reports whether an agent has ever started on this host.
@@ -56,8 +79,7 @@ func (h *Host) HasRunAgent() bool {
 	return !os.IsNotExist(err)
 }
 
-// ParseCronJobs returns the lines of a cron file that run swarmdr as root.
-func ParseCronJobs(text string) (jobs []CronJob) {
+func parseCronJobs(text string) (jobs []CronJob) {
 	for _, m := range cronLine.FindAllStringSubmatch(text, -1) {
 		command := strings.Join(strings.Fields(m[2]), " ")
 		jobs = append(jobs, CronJob{Times: m[1], Command: strings.ReplaceAll(command, `\%`, "%")})
@@ -70,7 +92,7 @@ func parseCronFile(text, configPath string) (jobs []CronJob) {
 		return nil
 	}
 
-	jobs = ParseCronJobs(text)
+	jobs = parseCronJobs(text)
 	runs := func(command string) bool {
 		return slices.ContainsFunc(jobs, func(j CronJob) bool { return strings.HasPrefix(j.Command, command) })
 	}

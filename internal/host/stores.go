@@ -103,7 +103,9 @@ func followLinks(c config.Store) config.Store {
 func (h *Host) WithStores(urls ...string) *Host {
 	other := *h
 	other.options.Stores = urls
-	other.signers = &storedSigners{}
+	if !slices.Equal(urls, h.options.Stores) {
+		other.signers = &storedSigners{}
+	}
 	isNew := func(url string) bool {
 		_, found := h.configured(url)
 		return !found

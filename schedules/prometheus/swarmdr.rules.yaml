@@ -252,7 +252,7 @@ groups:
       # Data for which no label requests a backup never alerts.
       - alert: SwarmdrDataNotBackedUp # A warning about the backups of data or images, such as `data-unprotected` or `data-backup-failed`.
         expr: |
-          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged|data-backup-failed|data-unprotected|no-image-backup|live-database|anonymous-volume|data-node-unreachable|restic-unusable"}
+          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged|data-backup-failed|data-unprotected|no-image-backup|live-database|anonymous-volume|data-node-unreachable|store-lacks-data|restic-unusable"}
           unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1h
         labels: {severity: warning}

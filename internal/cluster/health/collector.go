@@ -176,7 +176,9 @@ func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err err
 	if err != nil {
 		return newest, err
 	}
-	trusted, err := c.host.SavedSigners() // a check has no time to find the others, and this manager has backups too
+	finding, cancel := context.WithTimeout(ctx, DefaultTimeout/2) // the saved signers are enough for an age
+	defer cancel()
+	trusted, err := c.host.WithStores().TrustedSigners(finding)
 	if err != nil {
 		return newest, err
 	}

@@ -27,6 +27,7 @@ type storeContents struct {
 // findStoreGaps reports each node whose newest backups are missing from a store. The finding is advice if no other host may
 // be able to reach that store.
 func (a *assessment) findStoreGaps(cfg config.Config, stores []storeContents) {
+	var gaps quorum.Findings
 	for _, n := range a.inventory.Model.Nodes() {
 		if !n.Ready || a.has(quorum.CodeDataNode, n.Name()) {
 			continue
@@ -40,11 +41,12 @@ func (a *assessment) findStoreGaps(cfg config.Config, stores []storeContents) {
 			if store.isOwnDisk() {
 				status = quorum.StatusOK
 			}
-			a.Findings.Add(status, quorum.CodeDataNode, n.Name(), "the store %s lacks the newest data backups of %s on %s, and a node writes only to its own stores. %s",
+			gaps.Add(status, quorum.CodeStoreGap, n.Name(), "the store %s lacks the newest data backups of %s on %s, and a node writes only to its own stores. %s",
 				store.url, listServices(lacking), n.Name(), a.storeRemedy(cfg, n))
 			break // the remedy covers all stores
 		}
 	}
+	a.Findings = append(gaps, a.Findings...) // a bucket that a node lacks also fails its backups
 }
 
 // lackingIn returns the services whose newest backup on a node is only in other stores.
@@ -54,6 +56,9 @@ func (a *assessment) lackingIn(store storeContents, all []storeContents, nodeID 
 			continue
 		}
 		own := store.newestOf(data.Service, nodeID)
+		if _, hasFailed := a.policy.Runs.Failures[data.Service]; hasFailed && own != nil { // the store may have been down
+			continue
+		}
 		isAhead := func(other storeContents) bool {
 			b := other.newestOf(data.Service, nodeID)
 			if b == nil || own == nil {

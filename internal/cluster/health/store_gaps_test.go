@@ -24,12 +24,14 @@ func TestStoreGaps(t *testing.T) {
 		url           string
 		first, second []*volumes.Backup
 		isUnused      bool
+		hasFailed     bool
 		want          quorum.Status
 	}{
 		"both have it":     {url: bucket, first: madeAgo(time.Hour), second: madeAgo(time.Hour), want: none},
 		"no backup yet":    {url: bucket, want: none},
 		"never got it":     {url: bucket, first: madeAgo(time.Second), want: quorum.StatusWarning},
 		"no longer gets":   {url: bucket, first: madeAgo(time.Hour), second: madeAgo(7 * time.Hour), want: quorum.StatusWarning},
+		"was down":         {url: bucket, first: madeAgo(time.Hour), second: madeAgo(7 * time.Hour), hasFailed: true, want: none},
 		"is being written": {url: bucket, first: madeAgo(time.Second), second: madeAgo(6 * time.Hour), want: none},
 		"no later backup":  {url: bucket, first: madeAgo(time.Hour), isUnused: true, want: none},
 		"own disk":         {url: "file:///", first: madeAgo(time.Hour), want: quorum.StatusOK},
@@ -37,6 +39,9 @@ func TestStoreGaps(t *testing.T) {
 		model := workload.New(workload.Swarm{Nodes: []workload.Node{{ID: "n1", Hostname: "w1", Ready: true}}})
 		data := DataBackup{Coverage: inventory.Coverage{Service: "db", NodeID: "n1", Requested: true, Unchanged: c.isUnused}}
 		a := assessment{DataBackups: &DataBackups{At: now, Services: []DataBackup{data}}, inventory: inventory.New(model, nil)}
+		if c.hasFailed {
+			a.policy.Runs.Failures = map[string]workload.Failure{"db": {}}
+		}
 		cfg := config.Config{Stores: []config.Store{{URL: "s3://first"}, {URL: c.url}}}
 		a.findStoreGaps(cfg, []storeContents{{"s3://first", c.first}, {c.url, c.second}})
 

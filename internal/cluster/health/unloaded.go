@@ -46,7 +46,7 @@ func (u *UnloadedConfig) Findings(hostname string) (all quorum.Findings) {
 	}
 	switch {
 	case len(u.Fields) == 0:
-		add("%s on %s is invalid or empty, so its agent keeps the earlier settings only until it restarts. Run `%s` on %[2]s", u.File, hostname, check)
+		add("%s on %s is invalid, empty or missing, so its agent keeps the earlier settings only until it restarts. Run `%s` on %[2]s", u.File, hostname, check)
 	case u.Command == "":
 		add("the agent on %s has not loaded %s, and runs with the earlier %s. On %[1]s, run `%[4]s`, and restart the agent", hostname, u.File, u.describeFields(), check)
 	default:

@@ -34,8 +34,8 @@ func (t *Target) selectSetUp(o Options) func(recovery.MappedHost) bool {
 		if h.Member || !isSSH(t.urlOf(h)) {
 			return false
 		}
-		if t.UsesCron() { // only the kit can make a new manager trusted, and a worker needs nothing from an agent
-			return h.Worker || (hasKit && !keepsOtherKit)
+		if t.UsesCron() { // only the kit can make a new manager trusted
+			return hasKit && (h.Worker || !keepsOtherKit)
 		}
 		return hasAgent
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/schedules"
 )
@@ -35,8 +36,8 @@ func (r *run) cronFiles() []File {
 	if r.Cron == nil || r.systemd.existsIn(host.CronFile, "/") {
 		return []File{example}
 	}
-	installed := File{Path: filepath.Join(r.systemd.root, host.CronFile), Kind: Unit, data: []byte(withCrontab(text, r.Cron.Crontab))}
-	return []File{example, installed}
+	text, r.cronComments = withCrontab(text, r.Cron.Crontab)
+	return []File{example, {Path: filepath.Join(r.systemd.root, host.CronFile), Kind: Unit, data: []byte(text)}}
 }
 
 func (r *run) cronExample() string { return filepath.Join(filepath.Dir(r.manager.ConfigPath), "cron") }
@@ -81,6 +82,10 @@ func (r *run) inspectCron(ctx context.Context) error {
 	c.Lacks, c.HasMailer = r.findLacks()
 	if !r.host.UsesCron() {
 		c.File = r.cronExample()
+	}
+	if r.cronComments > 0 {
+		r.warnf("%s of the old cron file may need what %s lacks. Review the comments at the end of %s there, because those jobs do not run",
+			words.Count(r.cronComments, "line", "lines"), r.node.Hostname, host.CronFile)
 	}
 	if r.Cron != nil { // a recovery shows only the warnings of its hosts, and sets up the other managers itself
 		for _, task := range c.Lacks {

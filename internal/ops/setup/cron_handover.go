@@ -64,33 +64,59 @@ func Endorse(ctx context.Context, at host.Options, k *host.Kit, signer string) e
 }
 
 var (
-	mailLine  = regexp.MustCompile(`(?m)^MAILTO=.*$`)
-	firstJob  = regexp.MustCompile(`(?m)^(#.*\n)*[0-9]`)
-	plainText = regexp.MustCompile(`^[\w \t@*/.,:=%+-]+$`)
+	mailLine = regexp.MustCompile(`(?m)^MAILTO=.*$`)
+	firstJob = regexp.MustCompile(`(?m)^(#.*\n)*[0-9]`)
 )
 
-// withCrontab puts the recipient and the jobs of an old manager into the shipped file. The old file itself may need programs that
-// the new host lacks.
-func withCrontab(shipped string, c kit.Crontab) string {
+// essentialJobs begin the commands that a manager needs, and that do no harm without the conditions of an old line.
+var essentialJobs = []string{"backup --mode hot", "volume backup", "status"}
+
+// withCrontab puts the recipient and the jobs of an old manager into the shipped file. It returns how many lines it has
+// turned into comments, because they may need programs or files that the new host lacks.
+func withCrontab(shipped string, c kit.Crontab) (text string, comments int) {
 	mail := "MAILTO=" + cronValue(c.MailTo)
 	if c.MailFrom != "" {
 		mail += "\nMAILFROM=" + cronValue(c.MailFrom)
 	}
-	text := mailLine.ReplaceAllLiteralString(shipped, mail)
+	text = mailLine.ReplaceAllLiteralString(shipped, mail)
+	usual := host.ParseCrontab(shipped).Jobs
+	if len(c.Others) == 0 && slices.Equal(c.Jobs, usual) {
+		return text, 0
+	}
 
-	mayBeCutShort := slices.ContainsFunc(c.Jobs, func(j kit.CronJob) bool { return !plainText.MatchString(j.Times + j.Command) })
-	if mayBeCutShort || len(c.Jobs) == 0 || slices.Equal(c.Jobs, host.ParseCronJobs(shipped)) {
-		return text
-	}
 	text = text[:firstJob.FindStringIndex(text)[0]]
+	others := slices.Clone(c.Others)
 	for _, j := range c.Jobs {
-		command := "swarmdr " + strings.ReplaceAll(j.Command, "%", `\%`)
-		if !slices.Contains(strings.Fields(command), "--quiet") {
-			command = `out=$(` + command + ` 2>&1) || echo "$out"`
+		if startsWith("drill")(j) { // no identity is passed on
+			others = append(others, cronLine(j))
+		} else {
+			text += cronLine(j) + "\n"
 		}
-		text += j.Times + "  root  " + command + "\n"
 	}
-	return text
+	for _, command := range essentialJobs {
+		if !slices.ContainsFunc(c.Jobs, startsWith(command)) {
+			text += cronLine(usual[slices.IndexFunc(usual, startsWith(command))]) + "\n"
+		}
+	}
+	if len(others) > 0 {
+		text += "# The old manager had these lines. Remove the # once this host has what they need.\n"
+	}
+	for _, line := range others {
+		text += "#" + cronValue(line) + "\n"
+	}
+	return text, len(others)
+}
+
+func startsWith(command string) func(kit.CronJob) bool {
+	return func(j kit.CronJob) bool { return strings.HasPrefix(j.Command, command) }
+}
+
+func cronLine(j kit.CronJob) string {
+	command := "swarmdr " + strings.ReplaceAll(j.Command, "%", `\%`)
+	if !slices.Contains(strings.Fields(command), "--quiet") {
+		command = `out=$(` + command + ` 2>&1) || echo "$out"`
+	}
+	return j.Times + "  root  " + command
 }
 
 func cronValue(text string) string {

@@ -12,20 +12,31 @@ import (
 )
 
 func TestInheritedCrontab(t *testing.T) {
-	shipped := host.ParseCronJobs(schedules.Cron)
-	changed := append(slices.Clone(shipped), kit.CronJob{Times: "@weekly", Command: "drill --services"})
-	changed[1].Times = "25 * * * *"
-	for name, c := range map[string]struct{ jobs, want []kit.CronJob }{
-		"shipped":   {shipped, shipped},
-		"changed":   {changed, changed},
-		"cut short": {append(slices.Clone(changed), kit.CronJob{Times: "@daily", Command: "backup --unlock-key-command 'pass"}), shipped},
+	edit := func(oldAndNew ...string) string { return strings.NewReplacer(oldAndNew...).Replace(schedules.Cron) }
+	hourly := edit("25 */6", "25 *", "\n10 6", "\n#10 6")
+	for name, c := range map[string]struct {
+		old, jobsOf string
+		comments    int
+	}{
+		"shipped":     {schedules.Cron, schedules.Cron, 0},
+		"other times": {hourly, hourly, 0},
+		"quotes":      {hourly + "@daily root swarmdr snapshot copy latest --to 'file:///off site'\n", hourly, 1},
+		"condition":   {hourly + "@daily root test -e /run/idle && swarmdr backup --mode cold\n", hourly, 1},
+		"drill":       {edit("#40 4", "40 4"), schedules.Cron, 1},
+		"heartbeat":   {edit("--quiet\n", "--quiet && ping-monitor\n"), schedules.Cron, 1},
 	} {
-		text := withCrontab(schedules.Cron, kit.Crontab{MailTo: "ops@example.com", Jobs: c.jobs})
-		if !slices.Equal(host.ParseCronJobs(text), c.want) || !strings.Contains(text, "\nMAILTO=ops@example.com\nSWARMDR_CONFIG=") || strings.Contains(text, "0%") {
-			t.Errorf("%s:\n%s", name, text)
+		old := strings.Replace(c.old, "MAILTO=root\n", "MAILTO=root\nMAILTO=ops@example.com\n", 1)
+		text, comments := withCrontab(schedules.Cron, host.ParseCrontab(old))
+		got, want := host.ParseCrontab(text), host.ParseCrontab(c.jobsOf).Jobs
+		isLost := func(j kit.CronJob) bool { return !slices.Contains(got.Jobs, j) }
+		if len(got.Jobs) != len(want) || slices.ContainsFunc(want, isLost) || len(want) < 4 {
+			t.Errorf("%s: got the jobs %q, want %q", name, got.Jobs, want)
+		}
+		if got.MailTo != "ops@example.com" || comments != c.comments || got.Others != nil {
+			t.Errorf("%s: got %d comments in\n%s", name, comments, text)
 		}
 	}
-	if text := withCrontab(schedules.Cron, kit.Crontab{Jobs: shipped}); !strings.Contains(text, `MAILTO=""`) {
+	if text, _ := withCrontab(schedules.Cron, kit.Crontab{}); !strings.Contains(text, `MAILTO=""`) {
 		t.Errorf("a manager that has sent no mail gets\n%s", text)
 	}
 }

@@ -116,7 +116,9 @@ type run struct {
 	restic   restic.Program        // zero unless this node needs one
 	shared   []workload.SharedData // what the tasks on this node have on shares
 	reviewed bool                  // the configuration's warnings were reported
-	result   Result
+	// cronComments counts the inherited lines that the new cron file has only as comments.
+	cronComments int
+	result       Result
 }
 
 // Run sets up the node that at names. It takes no Host, because the configuration file

@@ -88,6 +88,7 @@ var clearForSubject = map[string]string{
 	quorum.CodeReplaced:      "the autopilot needs no more help with the replaced manager %s",
 	quorum.CodeKeyOnWorker:   "%s no longer has an unlock key that it does not need",
 	quorum.CodeDataNode:      "%s can be checked again, or has no more data to back up",
+	quorum.CodeStoreGap:      "no store is known to lack the newest data backups of %s any more",
 	quorum.CodeRestic:        "restic no longer prevents backups on %s",
 	quorum.CodeOutside:       "each container outside the swarm on %s has a backup, is excluded, or is gone",
 	quorum.CodeDrillFailed:   "service %s no longer has a failed drill as its last result",

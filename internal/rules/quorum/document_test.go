@@ -180,7 +180,8 @@ func codeSections() []codeSection {
 			{CodeAnonymous, mild, "A task has files in an anonymous volume, or a database in its container. A warning if there is a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
-			{CodeDataNode, mild, "A node with service data cannot be checked, one of its mounts does not answer, a store lacks its newest backups, or the services cannot be listed. Advice if that store is on this manager's own disk."},
+			{CodeDataNode, warning, "A node with service data cannot be checked, one of its mounts does not answer, or the services cannot be listed."},
+			{CodeStoreGap, mild, "A store lacks the newest data backups of a node. Advice if that store is on this manager's own disk, and otherwise a warning."},
 			{CodeRestic, warning, "restic is missing or unusable on a node with service data."},
 		}},
 	}

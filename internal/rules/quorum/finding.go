@@ -116,6 +116,7 @@ const (
 	CodeServiceHeld   = "service-held"
 	CodeServiceDown   = "service-down"
 	CodeDataNode      = "data-node-unreachable"
+	CodeStoreGap      = "store-lacks-data"
 	CodeRestic        = "restic-unusable"
 	CodeDataFailed    = "data-backup-failed"
 	CodeUnprotected   = "data-unprotected"

@@ -71,6 +71,8 @@ type Crontab struct {
 	MailTo   string    `json:"mail_to"`
 	MailFrom string    `json:"mail_from,omitempty"`
 	Jobs     []CronJob `json:"jobs"`
+	// Others are the whole lines that do more than a CronJob states, such as testing a condition first.
+	Others []string `json:"others,omitempty"`
 }
 
 // CronJob is a line of a cron file that runs swarmdr.
