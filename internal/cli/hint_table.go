@@ -341,7 +341,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrDoubtRemains, exitAtRisk, ""},
 		{restic.ErrIndexDamaged, exitDamaged, "new backups go into a new repository. The earlier data may be intact. Run `swarmdr volume backup --repair`, which rebuilds its index"},
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
-		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice + ". If volumes.restic is set, it must name that file"},
+		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice.String() + ". If volumes.restic is set, it must name that file"},
 		{rpc.ErrFiltered, exitFailed, "if that host is running, open the port to the managers in its firewall"},
 		{rpc.ErrNoNodeKey, exitFailed, "run `swarmdr setup` on that host. Its agent needs the unlock key, for example after a promotion"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker. If it is a manager that uses cron, run this command there instead, and limit a restore to it with --on"},

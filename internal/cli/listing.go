@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -19,15 +21,14 @@ type serviceFinding struct {
 	isNote       bool
 }
 
-// findingOfAdvice splits advice into its first sentence and the remedy.
-func findingOfAdvice(service, advice string) serviceFinding {
-	text, remedy, _ := strings.Cut(strings.ToUpper(advice[:1])+advice[1:], ". ")
-	f := serviceFinding{service: service, kind: text, text: text + "."}
-	if remedy != "" {
-		f.remedy = remedy + "."
-		f.kind = strings.NewReplacer(" "+service+" ", " ", " "+service+"`", "`", " "+service+":", ":").Replace(remedy)
+func serviceFindingOf(f quorum.Finding) serviceFinding {
+	text := strings.ToUpper(f.Problem[:1]) + f.Problem[1:] + "."
+	steps := remedy.Verbatim(f.Detail).And(f.Remedy)
+	if len(steps) == 0 {
+		return serviceFinding{service: f.Subject, kind: text, text: text}
 	}
-	return f
+	kind := strings.NewReplacer(" "+f.Subject+" ", " ", " "+f.Subject+"`", "`", " "+f.Subject+":", ":").Replace(steps.String())
+	return serviceFinding{service: f.Subject, kind: kind, text: text, remedy: steps.Sentences()}
 }
 
 // listingPage collects the text of `services` or `volume list`.

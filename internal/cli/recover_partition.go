@@ -59,14 +59,14 @@ func withRemedy(err error, d reach.Diagnosis) error {
 		return hinted{err, "acknowledged writes may exist only in the newer log, so " + planThere(d) + ". To discard that log, add --behind NAME"}
 	}
 
-	problem, remedy := reach.Explain(d.Absent()...)
+	problem, steps := reach.Explain(d.Absent()...)
 	switch {
 	case d.Step != reach.Repair || problem == "":
 		return err
 	case errors.Is(err, recovery.ErrQuorumAlive):
-		return hinted{err, problem + ". " + remedy}
+		return hinted{err, problem + ". " + steps.String()}
 	case errors.Is(err, recovery.ErrVotersNeedAttention):
-		return hinted{err, "a repair keeps the newest data. " + remedy + ". To replace a node instead, add" + replacementFlags(d.Absent())}
+		return hinted{err, "a repair keeps the newest data. " + steps.String() + ". To replace a node instead, add" + replacementFlags(d.Absent())}
 	}
 	return err
 }
@@ -102,9 +102,9 @@ func printFailedDisks(b *sheet, d reach.Diagnosis) {
 // printDiagnosis comes before the questions, because a survivor cannot tell a lost manager from one that is cut off.
 func printDiagnosis(b *sheet, q *restore.Question) {
 	d := q.Diagnosis
-	if problem, remedy := reach.Explain(d.Absent()...); problem != "" {
+	if problem, steps := reach.Explain(d.Absent()...); problem != "" {
 		if d.Step == reach.Repair {
-			problem += ". " + remedy
+			problem += ". " + steps.String()
 		}
 		b.paragraph(problem + ".")
 		b.gap()

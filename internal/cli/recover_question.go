@@ -157,9 +157,9 @@ func (d *hostDialog) set(flag, value string) { must(d.c.Flags().Set(flag, value)
 // askToReplace is for a swarm in which each absent node runs. It reports whether the operator wants to replace one anyway.
 func (d *hostDialog) askToReplace(q *restore.Question) bool {
 	absent := q.Diagnosis.Absent()
-	problem, remedy := reach.Explain(absent...)
+	problem, steps := reach.Explain(absent...)
 	b := newSheet(d.s)
-	b.paragraph(problem + ". " + remedy + ".")
+	b.paragraph(problem + ". " + steps.Sentences())
 	b.gap()
 	fmt.Fprint(d.s.Err, b.String())
 	hosts := sanitize.Text(words.List(reach.Names(absent)))

@@ -42,8 +42,8 @@ func dataBackupFindings(service string, nodes []health.DataBackup) (all []servic
 			}
 			continue
 		}
-		for _, text := range b.Advice() {
-			all = append(all, findingOfAdvice(service, text))
+		for _, f := range b.Findings() {
+			all = append(all, serviceFindingOf(f))
 		}
 		if len(b.Unsafe) > 0 {
 			warn("Its backup has only a live copy of "+words.List(b.Unsafe)+".", "To see the remedy, run `swarmdr status`.")

@@ -270,7 +270,7 @@ func readNotifyURLs(path string) ([]byte, error) {
 func (o *setupOptions) rejectedKeysHint(err error) string {
 	failed, isUnsaved := errors.AsType[*setup.StoreError](err)
 	if !isUnsaved {
-		return s3.NewKeysAdvice
+		return s3.NewKeysAdvice.String()
 	}
 	// Nothing was saved, so the other flags are needed again.
 	return failed.Check.Do + ". Save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE` with the other flags of this command"

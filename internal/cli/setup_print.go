@@ -155,7 +155,7 @@ func backupTasks(r *setup.Result) (tasks []string) {
 		tasks = append(tasks, "On "+words.List(r.WithoutAgent)+", run `swarmdr setup`.")
 	}
 	if r.WorkerSetup != nil {
-		tasks = append(tasks, "To back up the workers' data, "+r.WorkerSetup.Advice(words.List(r.Workers))+".")
+		tasks = append(tasks, "To back up the workers' data, "+r.WorkerSetup.Advice(words.List(r.Workers)).Sentences())
 	}
 	if leavesDataOut(r) {
 		tasks = append(tasks, "To back up the data of all services, run `swarmdr setup --volumes all`. If you back it up in another way, use --volumes external.")

@@ -56,9 +56,9 @@ func printReplaced(ctx context.Context, s *terminal.Streams, h *host.Host, known
 func newReplacedReport(known standing.Known, found volume.Leftovers, ssh []string) *replacedReport {
 	v := known.Verdict
 	r := &replacedReport{Status: quorum.StatusCritical, Replaced: v, Leftovers: found, listing: known.Listing}
-	r.Problems = []quorum.Finding{{
-		Code: quorum.CodeHostReplaced, Status: r.Status, Subject: v.Hostname, Text: v.String() + ". " + v.DescribeRunning(), Runbook: "old-hosts-back",
-	}}
+	var problems quorum.Findings
+	problems.AddFor("old-hosts-back", r.Status, quorum.CodeHostReplaced, v.Hostname, "%s", v).Explain(v.DescribeRunning())
+	r.Problems = problems
 	r.Commands.Copy = r.copyCommands(ssh)
 	r.Commands.Retire = append(r.leaveCommands(), "systemctl disable --now swarmdr")
 	r.Commands.Rejoin = slices.Concat(r.leaveCommands(), r.renameCommands(), []string{
@@ -89,7 +89,7 @@ func (r *replacedReport) text(screen terminal.Screen) string {
 	field := func(label string, style terminal.Style, text string) {
 		b.WriteString(screen.Field(label, terminal.LabelWidth, style, text))
 	}
-	field(r.Status.String(), terminal.Bad, r.Problems[0].Text)
+	field(r.Status.String(), terminal.Bad, r.Problems[0].Text+".")
 	field("Agent", terminal.Plain, "The agent does not unlock, back up, ship or expire. It stops no container.")
 	for _, text := range r.warnings() {
 		field("warning", terminal.Warning, text)

@@ -35,7 +35,7 @@ func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h 
 	style := terminal.Plain
 	if err != nil {
 		w.Status, w.ResticError = quorum.StatusWarning, err.Error()
-		text = w.ResticError + ". On this host, " + restic.InstallAdvice
+		text = w.ResticError + ". On this host, " + restic.InstallAdvice.String()
 		style = terminal.Warning
 	}
 	warnings := ""

@@ -172,7 +172,8 @@ If the backups are from several timelines, each is shown with its own.
 // withSuspectHint attaches the remedy for suspect data, if the error has one.
 func withSuspectHint(err error) error {
 	if suspect, ok := errors.AsType[volume.SuspectError](err); ok {
-		return hinted{err, strings.ToLower(suspect.Remedy[:1]) + suspect.Remedy[1:]}
+		hint := suspect.Remedy.String()
+		return hinted{err, strings.ToLower(hint[:1]) + hint[1:]}
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -75,15 +75,16 @@ func (b *listedBackup) isImage() bool { return b.Subject().Kind == workload.Imag
 
 // finding describes a backup that is not good.
 func (b *listedBackup) finding(isNewest bool) serviceFinding {
-	if b.state() == "suspect" && b.coverage.RestoreRemedy != "" {
-		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, Suspect: strings.Join(b.Suspect, "; "), RestoreRemedy: b.coverage.RestoreRemedy}
-		facts.RemountRemedy = b.coverage.RemountRemedy
-		return findingOfAdvice(b.Service, facts.Advice()[0])
+	facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname}
+	known := b.coverage.Steps()
+	if b.state() == "suspect" && known.Restore != nil {
+		facts.Suspect = strings.Join(b.Suspect, "; ")
+		facts.Remedies = quorum.DataRemedies{Restore: known.Restore, Remount: known.Remount}
+		return serviceFindingOf(facts.Findings()[0])
 	}
 	if b.state() == failingBackup {
-		remedy := cmp.Or(b.coverage.FailingRemedy, strings.TrimSuffix(b.FailingCaution(), "."))
-		facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname, FailingRemedy: remedy}
-		return findingOfAdvice(b.Service, facts.Advice()[0])
+		facts.Remedies.Failing = known.Failing.Or(remedy.Say("%s", strings.TrimSuffix(b.FailingCaution(), ".")))
+		return serviceFindingOf(facts.Findings()[0])
 	}
 	which := "An earlier"
 	if isNewest {

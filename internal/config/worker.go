@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -19,8 +20,8 @@ type WorkerSetup struct {
 }
 
 // Advice returns a clause that ends with the command.
-func (w WorkerSetup) Advice(hosts string) string {
-	return "on " + hosts + ", " + words.List(append(slices.Clone(w.Before), "run `"+w.Command+"`"))
+func (w WorkerSetup) Advice(hosts string) remedy.Remedy {
+	return remedy.Say("on %s, %s %s", hosts, words.List(append(slices.Clone(w.Before), "run")), remedy.Cmd(w.Command))
 }
 
 // WorkerSetup takes the stores from this configuration of a manager. allVolumes is the swarm's policy.

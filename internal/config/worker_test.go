@@ -27,7 +27,7 @@ func TestWorkerSetup(t *testing.T) {
 		"secret in the endpoint": {[]Store{{URL: bucket, Endpoint: "user:hush@minio:9000"}}, byHand},
 		"secret in the URL":      {[]Store{{URL: "https://minio/backups?token=hush"}}, byHand},
 	} {
-		if got := (Config{Stores: c.stores}).WorkerSetup(true).Advice("w1"); got != "on w1, "+c.want {
+		if got := (Config{Stores: c.stores}).WorkerSetup(true).Advice("w1").String(); got != "on w1, "+c.want {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

@@ -225,8 +225,8 @@ func (c *cleanup) promote(name string) error {
 func (c *cleanup) addNotes() {
 	staying := slices.DeleteFunc(slices.Clone(c.absent), func(n reach.Node) bool { return !c.hasNode(n.ID) })
 	for _, n := range staying {
-		problem, remedy := reach.Explain(n)
-		c.notes = append(c.notes, note{problem, remedy + "."})
+		problem, steps := reach.Explain(n)
+		c.notes = append(c.notes, note{problem, steps.Sentences()})
 	}
 	for _, n := range c.Nodes {
 		if c.isAbsent(n) {

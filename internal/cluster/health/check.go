@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 const (
@@ -39,7 +40,7 @@ func (e NotSetUpError) Error() string { return e.Err.Error() }
 // AgentError is returned by Agents.Local if a remedy is known. The remedy applies only if the manager is reachable.
 type AgentError struct {
 	Err    error
-	Remedy string
+	Remedy remedy.Remedy
 }
 
 func (e AgentError) Error() string { return e.Err.Error() }

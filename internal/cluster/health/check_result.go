@@ -191,7 +191,7 @@ func (f *survey) member(v quorum.Voter) Member {
 	agent := f.replies[voterKey{v.ID, v.Addr}].agent
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
-		Self: v.ID == f.self, AgentError: v.AgentError, AgentRemedy: v.AgentRemedy, NotSetUp: v.NotSetUp,
+		Self: v.ID == f.self, AgentError: v.AgentError, AgentSteps: v.AgentRemedy, AgentRemedy: v.AgentRemedy.String(), NotSetUp: v.NotSetUp,
 		Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
 		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Successor: v.Successor, Skew: agent.skew,
 		facts: cmp.Or(v.Facts, v.PeerFacts),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -39,13 +40,15 @@ func (r *Report) findIdleManagers() (all quorum.Findings) {
 		}
 		i := slices.IndexFunc(r.Snapshots, func(s Snapshot) bool { return s.NodeID == m.NodeID })
 		if i < 0 {
-			all.AddFor("backup-failing", quorum.StatusWarning, quorum.CodeNotSetUp, m.Hostname, "%s has no backup. Run `%s` on %[1]s", m.Hostname, CronSetup)
+			all.AddFor("backup-failing", quorum.StatusWarning, quorum.CodeNotSetUp, m.Hostname, "%s has no backup", m.Hostname).
+				Fix(remedy.Run(remedy.Cmd(CronSetup).On(m.Hostname)))
 			continue
 		}
 		if age := r.At.Sub(r.Snapshots[i].At); quorum.IsOverdue(age, every) {
-			all.Add(quorum.StatusWarning, quorum.CodeBackup, m.Hostname, "the last backup of %s is %s old, and one is due every %s. "+
-				"Check that cron runs there, and has the file %s. Run `swarmdr backup --mode hot` on %[1]s",
-				m.Hostname, units.DescribeAge(age), units.DescribeAge(every), host.CronFile)
+			all.Add(quorum.StatusWarning, quorum.CodeBackup, m.Hostname, "the last backup of %s is %s old, and one is due every %s",
+				m.Hostname, units.DescribeAge(age), units.DescribeAge(every)).
+				Fix(remedy.Say("Check that cron runs there, and has the file %s", host.CronFile)).
+				Fix(remedy.Run(remedy.Cmd("swarmdr backup --mode hot").On(m.Hostname)))
 		}
 	}
 	return all

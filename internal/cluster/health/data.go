@@ -211,7 +211,7 @@ func (d *DataBackups) LeftData() map[string]workload.LeftData {
 	for _, b := range d.All() {
 		isKnown := b.Requested || b.MovedFrom != "" || !b.At.IsZero()
 		if isKnown && all[b.Service].Hostname == "" {
-			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.MoveRemedy}
+			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.Steps().Move}
 		}
 	}
 	return all
@@ -254,18 +254,13 @@ func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quor
 
 func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	one := quorum.DataBackup{
-		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy, PolicyRemedy: b.PolicyRemedy,
-		Missing: inventory.ListData(b.Missing), ShrinkRemedy: b.ShrinkRemedy, RestoreRemedy: b.RestoreRemedy,
-		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
-		Repairable: b.Repairable, MoveRemedy: b.MoveRemedy, MovedWithoutBackup: b.MovedWithoutBackup,
+		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy,
+		Missing: inventory.ListData(b.Missing), Suspect: strings.Join(b.Suspect, "; "), Unverified: b.Unverified,
+		MovedFrom: b.MovedFrom, MovedWithoutBackup: b.MovedWithoutBackup, FailsSinceBackup: b.FailsSinceBackup,
+		DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged, Repairable: b.Repairable, Remedies: b.Steps(),
 	}
-	one.Unverified = b.Unverified
-	one.RemountRemedy = b.RemountRemedy
-	one.FailingRemedy = b.FailingRemedy
-	one.FailingCause = b.FailingCause
-	one.FailsSinceBackup = b.FailsSinceBackup
 	if len(b.Omitted) > 0 {
-		one.Omitted = b.Omitted[0].String()
+		one.Omitted, one.OmittedRemedy = b.Omitted[0].Describe()
 	}
 	if !b.At.IsZero() && !b.Unchanged {
 		one.Age = now.Sub(b.At)
@@ -273,9 +268,8 @@ func (b DataBackup) facts(now time.Time) quorum.DataBackup {
 	return one
 }
 
-// Advice describes what is wrong with the backup and what to do, in the words of the findings. It
-// leaves out the age, which needs the schedule.
-func (b DataBackup) Advice() []string { return b.facts(b.At).Advice() }
+// Findings returns what is wrong with the backup. It leaves out the age, which needs the schedule.
+func (b DataBackup) Findings() quorum.Findings { return b.facts(b.At).Findings() }
 
 // interval returns 0 if no schedule backs up the service. A schedule that names no service backs up
 // all services.

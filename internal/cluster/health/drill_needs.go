@@ -3,7 +3,9 @@ package health
 import (
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // AtRisk returns the verdicts that are neither protected nor excluded, given the drills. drill may be nil.
@@ -42,10 +44,11 @@ func (s ServiceDrill) leavesUntested(v Protection) bool {
 	return v.DumpRemedy != "" && s.DumpLoadedAt.IsZero()
 }
 
-// dumpRemedy does not advise a drill again that could not test the service.
-func (s ServiceDrill) dumpRemedy(v Protection) string {
+// adviseOnDump does not advise a drill again that could not test the service.
+func (s ServiceDrill) adviseOnDump(f *quorum.Finding, v Protection) {
 	if s.Result == NotTested && v.FilesRemedy != "" {
-		return "Its last drill could not test it. " + v.FilesRemedy
+		f.Explain("Its last drill could not test it").Fix(v.FilesSteps.Or(remedy.Verbatim(v.FilesRemedy)))
+		return
 	}
-	return v.DumpRemedy
+	f.Fix(v.DumpSteps.Or(remedy.Verbatim(v.DumpRemedy)))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -39,7 +40,8 @@ func FindUnfinished(hostname, stateDir string) (all quorum.Findings) {
 	case err != nil:
 		all.Add(quorum.StatusWarning, quorum.CodeUnfinished, hostname, "it is not known whether the last recovery on %s has finished: %v", hostname, err)
 	case j != nil && !j.IsRunning():
-		all.Add(quorum.StatusWarning, quorum.CodeUnfinished, hostname, "a recovery on %s is unfinished. Run `swarmdr status` on %[1]s for the command that continues it", hostname)
+		all.Add(quorum.StatusWarning, quorum.CodeUnfinished, hostname, "a recovery on %s is unfinished", hostname).
+			Fix(remedy.Say("Run %s for the command that continues it", statusOn(hostname)))
 	}
 	return all
 }
@@ -48,26 +50,30 @@ func FindUnfinished(hostname, stateDir string) (all quorum.Findings) {
 // because the host may be promoted again, and no other host may have the earlier keys.
 func FindKeyOnWorker(h *host.Host) (all quorum.Findings) {
 	file := cmp.Or(h.Config.UnlockKeyFile, filepath.Join(filepath.Dir(h.Options().ConfigPath()), "unlock-key"))
-	var remedy string
+	var action string
 	switch files := keyring.Files(file); {
 	case len(files) > 0:
-		remedy = "delete " + words.List(files) + ", and remove unlock_key_file from the configuration"
+		action = "delete " + words.List(files) + ", and remove unlock_key_file from the configuration"
 	case config.IsCredential(file):
-		remedy = "delete the systemd credential, and remove unlock_key_file from the configuration"
+		action = "delete the systemd credential, and remove unlock_key_file from the configuration"
 	case len(h.Config.UnlockKeyCommand) > 0:
-		remedy = "revoke its access to the key, and remove unlock_key_command from the configuration"
+		action = "revoke its access to the key, and remove unlock_key_command from the configuration"
 	default:
 		return nil
 	}
 	hostname, _ := os.Hostname()
-	all.Add(quorum.StatusWarning, quorum.CodeKeyOnWorker, hostname, "%s is a worker, but has the unlock key. Unless it is a spare or will be promoted again, %s on %[1]s", hostname, remedy)
+	all.Add(quorum.StatusWarning, quorum.CodeKeyOnWorker, hostname, "%s is a worker, but has the unlock key", hostname).
+		Fix(remedy.Say("Unless it is a spare or will be promoted again, %s on %s", action, hostname))
 	return all
 }
 
 // FindReplaced returns the one finding of a replaced host.
 func FindReplaced(v *replacement.Verdict) (all quorum.Findings) {
-	all.Add(quorum.StatusCritical, quorum.CodeHostReplaced, v.Hostname, "%s. %s Run `swarmdr status` on %s", v, v.DescribeRunning(), oldHost(v.Hostname, v.Addr))
-	all.Last().OldHost = oldHost(v.Hostname, v.Addr)
+	old := oldHost(v.Hostname, v.Addr)
+	all.Add(quorum.StatusCritical, quorum.CodeHostReplaced, v.Hostname, "%s", v).
+		Explain(v.DescribeRunning()).
+		Fix(remedy.Say("Run %s", statusOn(old))).
+		OldHost = old
 	return all
 }
 
@@ -78,9 +84,11 @@ func FindReturned(hostname, ip string, hasSuccessor bool) quorum.Finding {
 		fate = "replaced"
 	}
 	var all quorum.Findings
-	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was %s, and is running again. The swarm gives it no tasks, but its disk may have "+
-		"writes that no backup has. Run `swarmdr status` on %s", hostname, fate, oldHost(hostname, ip))
-	all.Last().OldHost = oldHost(hostname, ip)
+	old := oldHost(hostname, ip)
+	all.Add(quorum.StatusWarning, quorum.CodeHostReplaced, hostname, "%s was %s, and is running again", hostname, fate).
+		Explain("The swarm gives it no tasks, but its disk may have writes that no backup has").
+		Fix(remedy.Say("Run %s", statusOn(old))).
+		OldHost = old
 	return all[0]
 }
 
@@ -91,8 +99,9 @@ func (r *Report) IsLockedAfterDemotion() bool {
 }
 
 func (r *Report) findDemoted() (all quorum.Findings) {
-	all.Add(quorum.StatusWarning, quorum.CodeLocked, r.Local.Hostname, "%s is locked, and was demoted while it was down. The swarm of %s still lists it. "+
-		"To let it take its present role, run `swarmdr key unlock`", r.Local.Hostname, r.DemotedBy)
+	all.Add(quorum.StatusWarning, quorum.CodeLocked, r.Local.Hostname, "%s is locked, and was demoted while it was down", r.Local.Hostname).
+		Explain("The swarm of " + r.DemotedBy + " still lists it").
+		Fix(remedy.RunAfter("To let it take its present role", remedy.Cmd("swarmdr key unlock")))
 	return all
 }
 

@@ -17,16 +17,19 @@ func (r *Report) Incidents(findings []quorum.Finding) (all []Incident) {
 	findings = slices.SortedStableFunc(slices.Values(findings), quorum.CompareUrgency)
 	findings = slices.DeleteFunc(findings, func(f quorum.Finding) bool { return f.Status == quorum.StatusOK })
 	var roots []quorum.Finding
-	effects := map[quorum.Finding][]quorum.Finding{}
 	for _, f := range findings {
-		if root := r.rootOf(f, findings); root != f {
-			effects[root] = append(effects[root], f)
-		} else if !slices.Contains(roots, f) {
+		root := r.rootOf(f, findings)
+		if root.Is(f) && !slices.ContainsFunc(roots, f.Is) {
 			roots = append(roots, f)
 		}
 	}
 	for _, root := range roots {
-		one := Incident{root, effects[root]}
+		one := Incident{Finding: root}
+		for _, f := range findings {
+			if !f.Is(root) && r.rootOf(f, findings).Is(root) {
+				one.Effects = append(one.Effects, f)
+			}
+		}
 		for _, f := range one.Effects {
 			one.Status = max(one.Status, f.Status)
 		}

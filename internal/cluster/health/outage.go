@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -16,25 +15,24 @@ func (a *assessment) findDown() {
 			continue
 		}
 		c := a.inventory.CauseOf(b.Service)
-		problem := "service " + b.Service + " has no running task"
-		if c.Reason != "" {
-			problem += ". " + c.Reason
-		}
-		a.addOnce(quorum.CodeServiceDown, b.Service, "%s. %s", problem, cmp.Or(c.Remedy, workload.LookAtTasks(b.Service)))
+		a.warn(quorum.CodeServiceDown, b.Service, "service %s has no running task", b.Service).
+			Explain(c.Reason).
+			Fix(c.Remedy.Or(workload.LookAtTasks(b.Service)))
 	}
 }
 
-// explainsOutage reports whether the failing tasks of a service, its hold, its image or its node are reported.
+// explainsOutage reports whether the outage of a service, its failing tasks, its hold, its image or its node are reported.
 func (a *assessment) explainsOutage(service string) bool {
 	if slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == service && b.FailingRemedy != "" }) {
 		return true
 	}
-	if a.has(quorum.CodeServiceHeld, service) || a.has(quorum.CodeImageMissing, service) {
+	has := func(code string) bool { return a.Findings.Has(code, service) }
+	if has(quorum.CodeServiceDown) || has(quorum.CodeServiceHeld) || has(quorum.CodeImageMissing) {
 		return true
 	}
 	homes := a.inventory.DataNodesOf(service)
 	return slices.ContainsFunc(a.inventory.Model.Nodes(), func(n workload.Node) bool {
-		isReported := n.Manager || a.has(quorum.CodeDataNode, n.Name()) // the check of the quorum reports a manager
+		isReported := n.Manager || a.Findings.Has(quorum.CodeDataNode, n.Name()) // the check of the quorum reports a manager
 		return !n.Ready && isReported && slices.Contains(homes, n.ID)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -38,69 +39,26 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 			all[i].Status = quorum.StatusWarning
 		}
 	}
-	add := func(status quorum.Status, code, subject, format string, args ...any) {
-		if !slices.ContainsFunc(all, func(f quorum.Finding) bool { return f.Code == code && f.Subject == subject }) {
-			all.Add(status, code, subject, format, args...)
-		}
-	}
-	switch {
-	case r.SnapshotsError != "":
-		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "a store cannot be read: %s", describeStoreError(r.SnapshotsError))
-		all.Last().MountBlocked = r.SnapshotsBlocked
-	case r.Data != nil && r.Data.Error != "":
-		all.Add(quorum.StatusWarning, quorum.CodeStore, "", "the backups of volumes cannot be read: %s", describeStoreError(r.Data.Error))
-		all.Last().MountBlocked = r.Data.MountBlocked
-	}
+	all = append(all, r.findStoreError()...)
 	if r.SnapshotsError == "" && len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		backup, _ := r.Ages()
-		add(quorum.StatusWarning, quorum.CodeNoBackup, "", "%s", backup.DescribeNone("backup"))
+		all.AddOnce(backup.FindNone(quorum.CodeNoBackup, "backup")...)
 	}
 	all = append(all, r.findIdleManagers()...)
-	// Without the API, the findings about the quorum have the cause.
-	if err := r.servicesErr; err != nil && (!errors.Is(err, errNoAPI) || r.Quorum.Status == quorum.StatusOK.String()) {
-		add(quorum.StatusWarning, quorum.CodeDataNode, "", "the services cannot be listed, so their data is not known to be protected: %v. Check `docker service ls`", err)
-	}
-	if r.Spool.IsWaiting() {
-		add(quorum.StatusWarning, quorum.CodeSpooled, "", "%s waiting in the spool for upload", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are"))
-	}
-	for _, s := range r.Snapshots {
-		if name := cmp.Or(s.Hostname, s.NodeID); s.IsBad() {
-			add(quorum.StatusWarning, quorum.CodeSnapshotBad, name, "the newest snapshot of %s is bad. %s has failed its verification", name, s.Name)
-		}
-	}
-	isExplained := false
-	for _, s := range r.ServiceDrills() {
-		if s.Result == Failed {
-			isExplained = isExplained || s.At.Equal(r.Drill.At)
-			add(quorum.StatusWarning, quorum.CodeDrillFailed, s.Service, "service %s has failed its last drill. Run `swarmdr drill --service %[1]s --logs%[2]s` for the cause", s.Service, r.kitFlag())
-		}
-	}
-	if d := r.Drill; d != nil && !d.OK && !isExplained {
-		add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s: %s", d.OnHost(), d.Error)
-	}
+	all.AddOnce(r.findLocalFaults()...)
+	all.AddOnce(r.findFailedDrills()...)
 	var first quorum.Findings
 	for _, l := range r.locals() {
 		first = slices.Concat(first, l.Causes, l.Unloaded.Findings(l.Hostname))
 		for _, f := range l.Returned {
-			add(f.Status, f.Code, f.Subject, "%s", f.Text)
+			all.AddOnce(f.Sanitized())
 		}
-		if l.Kit != nil && l.Kit.OtherRecipients {
-			add(quorum.StatusWarning, quorum.CodeKitRecipients, l.Hostname, "the recovery kit cannot decrypt the backups of %s, whose recipients have changed. Add the kit's recipient again, or run `swarmdr kit create --new-anchor --identity NEWIDENTITY --out NEWKIT` on %[1]s", l.Hostname)
-		}
-		if l.SignerUnlisted && (l.Kit == nil || !l.Kit.Endorsed) {
-			add(quorum.StatusWarning, quorum.CodeSigner, l.Hostname, "the signer of %s is missing from its trusted_signers, so a recovery with that configuration skips its backups. Run `swarmdr setup` on %[1]s", l.Hostname)
-		}
+		all.AddOnce(l.findKitFaults()...)
 	}
 	if r.Data != nil {
 		first = append(first, withoutQueued(r.Data.Findings, queued)...)
-		for _, f := range withoutQueued(quorum.FindData(r.Data.requested(r.Schedules, true)), queued) {
-			add(f.Status, f.Code, f.Subject, "%s", f.Text)
-		}
-		for _, v := range r.Data.Protection {
-			if drill := r.Drill.of(v.Service); drill.leavesUntested(v) {
-				add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s. %s", v.Service, inventory.UntestedDump, drill.dumpRemedy(v))
-			}
-		}
+		all.AddOnce(withoutQueued(quorum.FindData(r.Data.requested(r.Schedules, true)), queued)...)
+		all.AddOnce(r.findUntestedDumps()...)
 	}
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
@@ -108,20 +66,84 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
 }
 
-// kitFlag is for a printed command that decrypts backups, because a manager with a kit usually has no identity.
-func (r *Report) kitFlag() string {
-	if r.Local.Kit == nil || r.Local.Kit.Anchor == "" {
-		return ""
+func (r *Report) findStoreError() (all quorum.Findings) {
+	add := func(what, text string, isBlocked bool) {
+		f := all.Add(quorum.StatusWarning, quorum.CodeStore, "", "%s cannot be read: %s", what, strings.ReplaceAll(text, "\n", "; "))
+		f.MountBlocked = isBlocked
+		if s3.ReportsRejectedKeys(text) {
+			f.Fix(remedy.Say("To replace them, %s", s3.NewKeysAdvice))
+		}
 	}
-	return " --kit FILE"
+	switch {
+	case r.SnapshotsError != "":
+		add("a store", r.SnapshotsError, r.SnapshotsBlocked)
+	case r.Data != nil && r.Data.Error != "":
+		add("the backups of volumes", r.Data.Error, r.Data.MountBlocked)
+	}
+	return all
 }
 
-func describeStoreError(text string) string {
-	text = strings.ReplaceAll(text, "\n", "; ")
-	if s3.ReportsRejectedKeys(text) {
-		return text + ". To replace them, " + s3.NewKeysAdvice
+// findLocalFaults reports what this manager has found in the services, the spool and the snapshots.
+func (r *Report) findLocalFaults() (all quorum.Findings) {
+	// Without the API, the findings about the quorum have the cause.
+	if err := r.servicesErr; err != nil && (!errors.Is(err, errNoAPI) || r.Quorum.Status == quorum.StatusOK.String()) {
+		all.Add(quorum.StatusWarning, quorum.CodeDataNode, "", "the services cannot be listed, so their data is not known to be protected: %v", err).
+			Fix(remedy.Say("Check %s", remedy.Cmd("docker service ls")))
 	}
-	return text
+	if r.Spool.IsWaiting() {
+		all.Add(quorum.StatusWarning, quorum.CodeSpooled, "", "%s waiting in the spool for upload", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are"))
+	}
+	for _, s := range r.Snapshots {
+		if name := cmp.Or(s.Hostname, s.NodeID); s.IsBad() {
+			all.Add(quorum.StatusWarning, quorum.CodeSnapshotBad, name, "the newest snapshot of %s is bad", name).Explain(s.Name + " has failed its verification")
+		}
+	}
+	return all
+}
+
+func (r *Report) findFailedDrills() (all quorum.Findings) {
+	isExplained := false
+	for _, s := range r.ServiceDrills() {
+		if s.Result == Failed {
+			isExplained = isExplained || s.At.Equal(r.Drill.At)
+			all.Add(quorum.StatusWarning, quorum.CodeDrillFailed, s.Service, "service %s has failed its last drill", s.Service).
+				Fix(remedy.Say("Run %s for the cause", r.withKit(remedy.Cmd("swarmdr drill --service", s.Service, "--logs"))))
+		}
+	}
+	if d := r.Drill; d != nil && !d.OK && !isExplained {
+		all.Add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s: %s", d.OnHost(), d.Error)
+	}
+	return all
+}
+
+// withKit is for a command that decrypts backups, because a manager with a kit usually has no identity.
+func (r *Report) withKit(c remedy.Command) remedy.Command {
+	if r.Local.Kit == nil || r.Local.Kit.Anchor == "" {
+		return c
+	}
+	return c.With("--kit", "FILE")
+}
+
+func (r *Report) findUntestedDumps() (all quorum.Findings) {
+	for _, v := range r.Data.Protection {
+		if drill := r.Drill.of(v.Service); drill.leavesUntested(v) {
+			drill.adviseOnDump(all.Add(quorum.StatusWarning, quorum.CodeNoDataBackup, v.Service, "service %s may not be protected: %s", v.Service, inventory.UntestedDump), v)
+		}
+	}
+	return all
+}
+
+func (l *Local) findKitFaults() (all quorum.Findings) {
+	if l.Kit != nil && l.Kit.OtherRecipients {
+		newKit := remedy.Cmd("swarmdr kit create --new-anchor --identity NEWIDENTITY --out NEWKIT").On(l.Hostname)
+		all.Add(quorum.StatusWarning, quorum.CodeKitRecipients, l.Hostname, "the recovery kit cannot decrypt the backups of %s, whose recipients have changed", l.Hostname).
+			Fix(remedy.Say("Add the kit's recipient again, or run %s", newKit))
+	}
+	if l.SignerUnlisted && (l.Kit == nil || !l.Kit.Endorsed) {
+		all.Add(quorum.StatusWarning, quorum.CodeSigner, l.Hostname, "the signer of %s is missing from its trusted_signers, so a recovery with that configuration skips its backups", l.Hostname).
+			Fix(remedy.Run(remedy.Cmd("swarmdr setup").On(l.Hostname)))
+	}
+	return all
 }
 
 // locals returns the reports of this manager and of the others' agents.
@@ -143,16 +165,20 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 		if c.Code == cause.CodeEmptyRoot {
 			status = quorum.StatusCritical
 		}
-		remedy := "Run `swarmdr status` on " + hostname + " for the fix"
+		steps := remedy.Say("Run %s for the fix", statusOn(hostname))
 		if c.Code == cause.CodeDiskFailed { // that host may no longer run any command
-			remedy += ". If the disk is lost, stop dockerd there or switch the host off. Then run `swarmdr recover plan` on a working manager"
+			steps = steps.Say("If the disk is lost, stop dockerd there or switch the host off").
+				Say("Then run %s", remedy.Cmd("swarmdr recover plan").On("a working manager"))
 		}
 		if c.Runbook != "quorum-lost" {
-			all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s %s", hostname, c.Text, remedy)
+			problem := strings.TrimSuffix(cmp.Or(c.Problem, c.Text), ".")
+			all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s", hostname, problem).Explain(c.Detail).Fix(steps)
 		}
 	}
 	return all
 }
+
+func statusOn(host string) remedy.Command { return remedy.Cmd("swarmdr status").On(host) }
 
 // OnHost returns words that name the host of a drill, with a leading space, or "" if it is not known.
 func (d *Drill) OnHost() string {
@@ -187,7 +213,7 @@ func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) inventory.
 	case v.InUseAt.IsZero(), !quorum.IsOverdue(age, every):
 		return inventory.Need{State: Protected}
 	case d.Error != "":
-		return inventory.Need{State: NotKnown, Reason: "a store cannot be read"}
+		return inventory.Need{State: NotKnown, Reason: inventory.StoreFailed}
 	}
 	return inventory.Need{State: Unprotected, Reason: fmt.Sprintf("its newest backup is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(every))}
 }

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -16,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -68,10 +68,10 @@ func (a *assessment) run() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)
 	}
 	for _, h := range a.inventory.Model.Held() {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held. %s %s", h.Name, h.Text, h.Remedy)
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held", h.Name).Explain(h.Text).Fix(h.Remedy)
 	}
 	for _, h := range a.inventory.Model.EndedHolds() {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data. %s %s", h.Name, h.Text, h.Remedy)
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data", h.Name).Explain(h.Text).Fix(h.Remedy)
 	}
 	for _, n := range a.nodes {
 		a.findWorkerFaults(n)
@@ -87,10 +87,10 @@ func (a *assessment) run() {
 
 func (a *assessment) findLosses() {
 	for _, loss := range a.policy.Runs.Losses {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataDamaged, loss.Store,
-			"%s has lost at least %s of volumes or images, as noticed at %s. Check its lifecycle rules, and who can delete there. "+
-				"Put the objects back and run `swarmdr volume backup`, or accept the loss with `swarmdr volume remove --damaged`",
-			loss.Store, words.Count(loss.Missing, "backup", "backups"), units.Time(loss.Noticed))
+		a.warn(quorum.CodeDataDamaged, loss.Store, "%s has lost at least %s of volumes or images, as noticed at %s",
+			loss.Store, words.Count(loss.Missing, "backup", "backups"), units.Time(loss.Noticed)).
+			Fix(remedy.Say("Check its lifecycle rules, and who can delete there").
+				Say("Put the objects back and run %s, or accept the loss with %s", backUp, remedy.Cmd("swarmdr volume remove --damaged")))
 	}
 }
 
@@ -105,16 +105,13 @@ func (a *assessment) findNode(n NodeReport) {
 			}
 		}
 	}
-	add := func(code, format string, args ...any) {
-		a.Findings.Add(quorum.StatusWarning, code, n.Name(), format, args...)
-	}
 	switch {
 	case n.Err == nil && len(n.Blocked) > 0:
-		add(quorum.CodeDataNode, "on %s, %s. Check the file server, and the network to it. The backups of all other data continue",
-			n.Name(), strings.Join(n.Blocked, "; "))
-		a.Findings.Last().MountBlocked = true
+		a.warn(quorum.CodeDataNode, n.Name(), "on %s, %s", n.Name(), strings.Join(n.Blocked, "; ")).
+			Fix(remedy.Say("Check the file server, and the network to it").Say("The backups of all other data continue")).
+			MountBlocked = true
 	case n.NotMounted != nil:
-		add(quorum.CodeDataNode, "%s lacks %v", n.Name(), n.NotMounted)
+		a.warn(quorum.CodeDataNode, n.Name(), "%s lacks %v", n.Name(), n.NotMounted)
 	case n.Err == nil, n.UsesCron, len(services) == 0:
 	case !n.Ready && !n.Manager && n.AgentRuns:
 		a.findAbsentWorker(n)
@@ -123,15 +120,18 @@ func (a *assessment) findNode(n NodeReport) {
 		if len(local) == 0 {
 			role = "ran " + words.List(services) + ", whose data is on a share"
 		}
-		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and %s. If it is lost, run `swarmdr recover plan` on a manager",
-			n.Name(), role)
+		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and %s", n.Name(), role).
+			Fix(remedy.RunAfter("If it is lost", remedy.Cmd("swarmdr recover plan").On("a manager")))
 	case n.NoRestic:
-		add(quorum.CodeRestic, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
+		a.warn(quorum.CodeRestic, n.Name(), "%s cannot back up its data: %v", n.Name(), n.Err).Fix(n.Remedy())
 	default:
-		add(quorum.CodeDataNode, "%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
-		a.Findings.Last().MountBlocked = errors.Is(n.Err, mounts.ErrBlocked)
+		a.warn(quorum.CodeDataNode, n.Name(), "%s cannot back up its data: %v", n.Name(), n.Err).
+			Fix(n.Remedy()).
+			MountBlocked = errors.Is(n.Err, mounts.ErrBlocked)
 	}
 }
+
+var backUp = remedy.Cmd("swarmdr volume backup")
 
 var problemCodes = map[inventory.ProblemKind]string{
 	inventory.UncoveredData:   quorum.CodeUnprotected,
@@ -144,24 +144,27 @@ var problemCodes = map[inventory.ProblemKind]string{
 
 // findNeeds reports the needs of the verdicts that nothing covers.
 func (a *assessment) findNeeds() {
-	summaries := map[inventory.Problem][]string{}
+	summarized := map[string]inventory.Problem{}
+	services := map[string][]string{}
 	for _, v := range a.Protection {
 		for _, n := range v.Needs {
 			if n.Due {
 				a.addPending(n.Subject, n.IsObsolete)
 			}
-			switch f := n.Finding; {
-			case f.Summary != "":
-				summaries[f] = append(summaries[f], v.Service)
-			case f.IsAdvice:
-				a.Findings.Add(quorum.StatusOK, problemCodes[f.Kind], v.Service, "%s", f.Text)
-			case f.Kind != 0:
-				a.addOnce(problemCodes[f.Kind], v.Service, "%s", f.Text)
+			switch p, code := n.Finding, problemCodes[n.Finding.Kind]; {
+			case p.Summary != "":
+				summarized[p.Summary] = p
+				services[p.Summary] = append(services[p.Summary], v.Service)
+			case p.IsAdvice:
+				a.Findings.Add(quorum.StatusOK, code, v.Service, "%s", p.Text).Explain(p.Detail).Fix(p.Remedy)
+			case p.Kind != 0 && !a.Findings.Has(code, v.Service): // another node of the service may have that problem too
+				a.warn(code, v.Service, "%s", p.Text).Explain(p.Detail).Fix(p.Remedy)
 			}
 		}
 	}
-	for _, f := range slices.SortedFunc(maps.Keys(summaries), func(a, b inventory.Problem) int { return cmp.Compare(a.Summary, b.Summary) }) {
-		a.Findings.Add(quorum.StatusWarning, problemCodes[f.Kind], "", f.Summary, listServices(slices.Compact(summaries[f])))
+	for _, summary := range slices.Sorted(maps.Keys(summarized)) {
+		p := summarized[summary]
+		a.warn(problemCodes[p.Kind], "", summary, listServices(slices.Compact(services[summary]))).Fix(p.Remedy)
 	}
 }
 
@@ -169,15 +172,8 @@ func listServices(names []string) string {
 	return words.Plural(len(names), "service ", "services ") + words.ListSome(names, 5)
 }
 
-// addOnce adds a warning, unless the service has one with that code from another node.
-func (a *assessment) addOnce(code, service, format string, args ...any) {
-	if !a.has(code, service) {
-		a.Findings.Add(quorum.StatusWarning, code, service, format, args...)
-	}
-}
-
-func (a *assessment) has(code, subject string) bool {
-	return slices.ContainsFunc(a.Findings, func(f quorum.Finding) bool { return f.Code == code && f.Subject == subject })
+func (a *assessment) warn(code, subject, format string, args ...any) *quorum.Finding {
+	return a.Findings.Add(quorum.StatusWarning, code, subject, format, args...)
 }
 
 // A new task gets startDelay to initialize its data before its backup.
@@ -227,11 +223,16 @@ func (a *assessment) findFailures() {
 		failure := a.policy.Runs.Failures[name]
 		subject := workload.ParseSubject(name)
 		isCurrent := slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == name && b.Requested && b.At.Before(failure.At) })
-		if isCurrent || (subject.Kind == workload.ImageSubject && a.lacks(subject)) {
-			a.addOnce(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s. To try again, run `swarmdr volume backup %s`",
-				subject.Describe(), units.Time(failure.At), failure.Error, subject.Owner())
-			a.addPending(subject, true)
+		if !isCurrent && (subject.Kind != workload.ImageSubject || !a.lacks(subject)) {
+			continue
 		}
+		if !a.Findings.Has(quorum.CodeDataFailed, subject.Owner()) {
+			problem, steps := remedy.FromRecord(failure.Error)
+			a.warn(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s", subject.Describe(), units.Time(failure.At), problem).
+				Fix(steps).
+				Fix(remedy.RunAfter("To try again", backUp.With(subject.Owner())))
+		}
+		a.addPending(subject, true)
 	}
 }
 
@@ -259,8 +260,9 @@ func (a *assessment) findOutside() {
 				a.Findings.Add(quorum.StatusOK, quorum.CodeOutside, n.Name(), text, name, n.Name())
 				continue
 			}
-			a.Findings.Add(quorum.StatusWarning, quorum.CodeOutside, n.Name(), text+", and no backup has its %s. Run %s, and then `swarmdr volume backup`. If it needs no backup, run `swarmdr volume policy --exclude container:%[1]s`",
-				name, n.Name(), inventory.ListData(lost), inventory.IncludeCommand(lost))
+			a.warn(quorum.CodeOutside, n.Name(), text+", and no backup has its %s", name, n.Name(), inventory.ListData(lost)).
+				Fix(remedy.Run(inventory.IncludeCommand(lost)).Then(backUp)).
+				Fix(remedy.RunAfter("If it needs no backup", remedy.Cmd("swarmdr volume policy --exclude", "container:"+name)))
 		}
 	}
 }
@@ -279,8 +281,9 @@ func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	}
 	if len(services) > 0 {
 		slices.Sort(services)
-		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data. "+
-			"To remove them, run `swarmdr volume remove`, or set volumes.expire_removed",
-			listServices(slices.Compact(slices.Clone(services))), words.Plural(len(slices.Compact(services)), "has", "have"), units.Size(bytes))
+		services = slices.Compact(services)
+		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
+			listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).
+			Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remedy.Cmd("swarmdr volume remove")))
 	}
 }

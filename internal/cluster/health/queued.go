@@ -113,7 +113,8 @@ func (r *Report) queuedAdvice(queued []string) (all quorum.Findings) {
 	if r.Scheduler == ByCron {
 		maker = "cron makes in its next run"
 	}
-	all.AddFor("", quorum.StatusOK, quorum.CodeNoDataBackup, "", "%s %s waiting for a backup, which %s. Nothing to do",
-		listServices(queued), words.Plural(len(queued), "is", "are"), maker)
+	all.AddFor("", quorum.StatusOK, quorum.CodeNoDataBackup, "", "%s %s waiting for a backup, which %s",
+		listServices(queued), words.Plural(len(queued), "is", "are"), maker).
+		Explain("Nothing to do")
 	return all
 }

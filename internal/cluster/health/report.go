@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Report is everything that one agent knows. It never changes once it is published.
@@ -118,8 +119,10 @@ type Member struct {
 	Self       bool   `json:"self"`
 	Local      *Local `json:"local,omitempty"`
 	AgentError string `json:"agent_error,omitempty"`
-	// AgentRemedy says what to do about an agent that does not answer, if that is known.
-	AgentRemedy string `json:"agent_remedy,omitempty"`
+	// AgentSteps say what to do about an agent that does not answer, if that is known. AgentRemedy is their text, and all
+	// that an agent of release 8909fc07 or earlier sends.
+	AgentSteps  remedy.Remedy `json:"agent_steps,omitempty"`
+	AgentRemedy string        `json:"agent_remedy,omitempty"`
 	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.
 	NotSetUp bool `json:"not_set_up,omitempty"`
 

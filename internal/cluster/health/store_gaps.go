@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Each node writes its data only to the stores in its own configuration. Hosts may know one store under different URLs, so the
@@ -29,7 +30,7 @@ type storeContents struct {
 func (a *assessment) findStoreGaps(cfg config.Config, stores []storeContents) {
 	var gaps quorum.Findings
 	for _, n := range a.inventory.Model.Nodes() {
-		if !n.Ready || a.has(quorum.CodeDataNode, n.Name()) {
+		if !n.Ready || a.Findings.Has(quorum.CodeDataNode, n.Name()) {
 			continue
 		}
 		for _, store := range stores {
@@ -41,8 +42,9 @@ func (a *assessment) findStoreGaps(cfg config.Config, stores []storeContents) {
 			if store.isOwnDisk() {
 				status = quorum.StatusOK
 			}
-			gaps.Add(status, quorum.CodeStoreGap, n.Name(), "the store %s lacks the newest data backups of %s on %s, and a node writes only to its own stores. %s",
-				store.url, listServices(lacking), n.Name(), a.storeRemedy(cfg, n))
+			gaps.Add(status, quorum.CodeStoreGap, n.Name(), "the store %s lacks the newest data backups of %s on %s, and a node writes only to its own stores",
+				store.url, listServices(lacking), n.Name()).
+				Fix(a.storeRemedy(cfg, n))
 			break // the remedy covers all stores
 		}
 	}
@@ -87,10 +89,10 @@ func (s storeContents) isOwnDisk() bool {
 	return isDirectory && !mounts.Read().Of(dir).MayBlock()
 }
 
-func (a *assessment) storeRemedy(cfg config.Config, n workload.Node) string {
+func (a *assessment) storeRemedy(cfg config.Config, n workload.Node) remedy.Remedy {
 	if n.Manager {
-		return "Add that store on " + n.Name() + " unless it has it already, and run `swarmdr volume backup` on " + n.Name()
+		return remedy.Say("Add that store on %s unless it has it already, and run %s", n.Name(), backUp.On(n.Name()))
 	}
 	setup := cfg.WorkerSetup(a.policy.Volumes == workload.AllData)
-	return "If " + n.Name() + " lacks that store, " + setup.Advice(n.Name()) + ". Then run `swarmdr volume backup` on a manager"
+	return remedy.Say("If %s lacks that store, %s", n.Name(), setup.Advice(n.Name())).Say("Then run %s", backUp.On("a manager"))
 }

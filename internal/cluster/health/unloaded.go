@@ -3,7 +3,7 @@ package health
 import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -37,20 +37,19 @@ func (u *UnloadedConfig) Findings(hostname string) (all quorum.Findings) {
 		return nil
 	}
 	// The agent checks more than it has here, and would not start with a file that it refuses.
-	check := "swarmdr config check"
+	check := remedy.Cmd("swarmdr config check")
 	if u.File != config.DefaultPath {
-		check += " " + sanitize.ShellWord(u.File)
+		check = check.With(u.File)
 	}
-	add := func(format string, args ...any) {
-		all.Add(quorum.StatusWarning, quorum.CodeUnloaded, hostname, format, args...)
+	if len(u.Fields) == 0 {
+		all.Add(quorum.StatusWarning, quorum.CodeUnloaded, hostname, "%s on %s is invalid, empty or missing, so its agent keeps the earlier settings only until it restarts", u.File, hostname).
+			Fix(remedy.Run(check.On(hostname)))
+		return all
 	}
-	switch {
-	case len(u.Fields) == 0:
-		add("%s on %s is invalid, empty or missing, so its agent keeps the earlier settings only until it restarts. Run `%s` on %[2]s", u.File, hostname, check)
-	case u.Command == "":
-		add("the agent on %s has not loaded %s, and runs with the earlier %s. On %[1]s, run `%[4]s`, and restart the agent", hostname, u.File, u.describeFields(), check)
-	default:
-		add("the agent on %s has not loaded %s, and runs with the earlier %s. Run `%s && %s` on %[1]s", hostname, u.File, u.describeFields(), check, u.Command)
+	steps := remedy.Say("On %s, run %s, and restart the agent", hostname, check)
+	if u.Command != "" {
+		steps = remedy.Run(remedy.All(check, remedy.Cmd(u.Command)).On(hostname))
 	}
+	all.Add(quorum.StatusWarning, quorum.CodeUnloaded, hostname, "the agent on %s has not loaded %s, and runs with the earlier %s", hostname, u.File, u.describeFields()).Fix(steps)
 	return all
 }

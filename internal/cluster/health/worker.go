@@ -91,6 +91,6 @@ func (a *assessment) findAbsentWorker(n NodeReport) {
 	if worker.State() == reach.Blocked {
 		runbook = "split-brain"
 	}
-	problem, remedy := reach.Explain(worker)
-	a.Findings.AddFor(runbook, quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "%s. %s", problem, remedy)
+	problem, steps := reach.Explain(worker)
+	a.Findings.AddFor(runbook, quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "%s", problem).Fix(steps)
 }

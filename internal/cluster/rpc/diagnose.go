@@ -8,6 +8,8 @@ import (
 	"net/http/httptrace"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 var (
@@ -31,15 +33,15 @@ func Diagnosis(err error) error {
 	return d.diagnosis
 }
 
-// Remedy returns what to do about a Diagnosis on a host that is known to be running, or "". It has no final period.
-func Remedy(err error, hostname string) string {
+// Remedy returns what to do about a Diagnosis on a host that is known to be running, or no step.
+func Remedy(err error, hostname string) remedy.Remedy {
 	switch {
 	case errors.Is(err, ErrFiltered):
-		return "Open that port to the managers in the firewall of " + hostname
+		return remedy.Say("Open that port to the managers in the firewall of %s", hostname)
 	case errors.Is(err, ErrNoNodeKey):
-		return "It needs the unlock key, for example after a promotion. On " + hostname + ", run `swarmdr setup`"
+		return remedy.Say("It needs the unlock key, for example after a promotion").Say("On %s, run %s", hostname, remedy.Cmd("swarmdr setup"))
 	}
-	return ""
+	return nil
 }
 
 // dialWatch distinguishes a filtered port from a hung agent. Both end in the same timeout.

@@ -230,9 +230,9 @@ func (c *hostCheck) checkPrograms(ctx context.Context) {
 
 func resticRemedy(login engine.RemoteHost) string {
 	if login.HasRestic {
-		return "On that host, " + restic.InstallAdvice + "."
+		return "On that host, " + restic.InstallAdvice.Sentences()
 	}
-	return "Run `" + installCommand(login, "restic") + "` there. If that version is too old, " + restic.InstallAdvice + "."
+	return "Run `" + installCommand(login, "restic") + "` there. If that version is too old, " + restic.InstallAdvice.Sentences()
 }
 
 // installCommand follows the distribution and those that it is derived from.

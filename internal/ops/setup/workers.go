@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // findWorkers lists the workers that need an agent and have none. A recovery sets up its workers itself.
@@ -23,7 +24,7 @@ func (r *run) findWorkers(ctx context.Context) error {
 	}
 	for _, n := range workers {
 		if errors.Is(n.Err, rpc.ErrFiltered) {
-			r.warnf("%s cannot back up its data: %v%s", n.Name(), n.Err, n.Remedy())
+			r.warnf("%s", remedy.Say("%s cannot back up its data: %v", n.Name(), n.Err).And(n.Remedy()))
 		}
 		if n.NoAgent {
 			r.result.Workers = append(r.result.Workers, n.Name())

@@ -43,7 +43,8 @@ func (r *backupRun) planImages(ctx context.Context, surveys map[string]*survey) 
 		}
 		if it.GoneOn != "" {
 			j := r.newImageJob(it.Service, workload.Home{Hostname: it.GoneOn}, nil)
-			j.err = errors.New(it.DescribeGone())
+			problem, steps := it.DescribeGone()
+			j.err = fmt.Errorf("%s. %s", problem, steps)
 			jobs = append(jobs, j)
 		}
 	}

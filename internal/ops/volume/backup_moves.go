@@ -4,21 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // SuspectError is ErrSuspect or ErrDoubtRemains with the commands for its service.
 type SuspectError struct {
 	error
-	// Remedy has sentences with commands, and no final period.
-	Remedy string
+	Remedy remedy.Remedy
 }
 
 func (e SuspectError) Unwrap() error { return e.error }
@@ -30,20 +28,20 @@ func (r *backupRun) withRemedy(j *job, err error, after func() *inventory.Invent
 	}
 	s := cmp.Or(after().Service(j.Service), &inventory.Service{})
 	it := itemOf(s, j.item.Home)
-	if moved := r.inventory.CoverageOf(j.service, j.item); moved.MoveRemedy != "" {
-		remedy := moved.MoveRemedy
+	if moved := r.inventory.CoverageOf(j.service, j.item); moved.Remedies.Move != nil {
+		steps := moved.Remedies.Move
 		if it != nil && cmp.Or(it.Left, it.Good) != nil {
-			remedy += fmt.Sprintf(". To keep it on %s instead, with the newest backup from %s, run %s", j.Hostname, moved.MovedFrom, after().RestoreRemedy(s, it))
+			steps = steps.Say("To keep it on %s instead, with the newest backup from %s, run %s", j.Hostname, moved.MovedFrom, after().RestoreRemedy(s, it))
 		}
-		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
+		return SuspectError{err, steps.And(acceptRemedy(j.Service))}
 	}
 	if it == nil || len(s.DoubtsAfter(it)) == 0 {
 		return err
 	}
-	if remedy := after().RemountRemedy(s, it); remedy != "" {
-		return SuspectError{err, remedy + ". " + acceptRemedy(j.Service)}
+	if steps := after().RemountRemedy(s, it); steps != nil {
+		return SuspectError{err, steps.And(acceptRemedy(j.Service))}
 	}
-	return SuspectError{err, "The last good backup is kept. " + suspectRemedy(j.Service, after().RestoreRemedy(s, it))}
+	return SuspectError{err, remedy.Say("The last good backup is kept").And(suspectRemedy(j.Service, after().RestoreRemedy(s, it)))}
 }
 
 // noteEarlierData asks the node whether it still has the data that the service has mounted at the last good backup.
@@ -79,12 +77,13 @@ func (r *backupRun) inventoryAfter(jobs []*job) *inventory.Inventory {
 	return inventory.New(r.inventory.Model, all)
 }
 
-func suspectRemedy(service, restore string) string {
-	return fmt.Sprintf("If data is lost, run %s. %s", restore, acceptRemedy(service))
+// suspectRemedy takes a clause with the commands of the restore.
+func suspectRemedy(service string, restore remedy.Remedy) remedy.Remedy {
+	return remedy.Say("If data is lost, run %s", restore).And(acceptRemedy(service))
 }
 
-func acceptRemedy(service string) string {
-	return fmt.Sprintf("Only if the data is right, run `swarmdr volume backup %s --accept`", sanitize.ShellWord(service))
+func acceptRemedy(service string) remedy.Remedy {
+	return remedy.RunAfter("Only if the data is right", remedy.Cmd("swarmdr volume backup", service, "--accept"))
 }
 
 // acceptedMoves returns the moves that this run accepts. Their services need not request a backup.

@@ -27,7 +27,7 @@ func (w *world) wantSentBack() {
 	w.Helper()
 	w.wantFinding("app", sendBack)
 	_, err := w.tryBackUp(BackupOptions{})
-	if moved, _ := errors.AsType[SuspectError](err); !strings.Contains(moved.Remedy, sendBack) {
+	if moved, _ := errors.AsType[SuspectError](err); !strings.Contains(moved.Remedy.String(), sendBack) {
 		w.Errorf("the backup has the error %v, with the remedy %q", err, moved.Remedy)
 	}
 	w.wantFinding("app", sendBack)

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -39,7 +40,7 @@ type job struct {
 	databases map[workload.Data][]node.Database
 	pause     pauseKind
 	// longerPause has the commands that raise the limit of that pause.
-	longerPause string
+	longerPause remedy.Remedy
 	// running counts the tasks on the node.
 	running int
 	// dump has the commands of the dump. It is nil if only the last backup has them, or if the method is another.

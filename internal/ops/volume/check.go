@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 const checkTimeout = 5 * time.Second
@@ -50,18 +51,18 @@ func (s *swarm) checkNodes(ctx context.Context) []health.NodeReport {
 	return slices.DeleteFunc(all, func(r health.NodeReport) bool { return r.ID == "" })
 }
 
-func (s *swarm) agentRemedy(n workload.Node, err error) string {
-	if remedy := rpc.Remedy(err, n.Name()); remedy != "" {
-		return remedy
+func (s *swarm) agentRemedy(n workload.Node, err error) remedy.Remedy {
+	if steps := rpc.Remedy(err, n.Name()); steps != nil {
+		return steps
 	}
 	if n.Manager && !s.host.HasRunAgent() {
-		return "Each manager needs either an agent or the cron file. For the steps, run `swarmdr setup --no-agent`"
+		return remedy.Say("Each manager needs either an agent or the cron file").Say("For the steps, run %s", remedy.Cmd("swarmdr setup --no-agent"))
 	}
 	if n.Manager {
-		return "Run `swarmdr setup` on " + n.Name() + ", or start its agent"
+		return remedy.Say("Run %s, or start its agent", remedy.Cmd("swarmdr setup").On(n.Name()))
 	}
 	setup := s.host.Config.WorkerSetup(s.inventory.Model.Policy().Volumes == workload.AllData)
-	return "Start its agent if it has one. Otherwise, " + setup.Advice(n.Name())
+	return remedy.Say("Start its agent if it has one").Say("Otherwise, %s", setup.Advice(n.Name()))
 }
 
 func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Request) health.NodeReport {

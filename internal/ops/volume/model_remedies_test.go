@@ -22,8 +22,8 @@ func (m *model) allFindings() (all []finding) {
 	r := m.report()
 	for _, b := range r.Data.Services {
 		if b.Requested && !b.ByPolicy { // Problems takes these from the report of the quorum
-			for _, text := range b.Advice() {
-				all = append(all, finding{b.Service, text})
+			for _, f := range b.Findings() {
+				all = append(all, finding{b.Service, f.Text})
 			}
 		}
 	}

@@ -318,7 +318,7 @@ func (m *shareModel) backUpPieces(o BackupOptions) {
 	m.Logf("backup of %v: %v", o.Services, err)
 	m.runEnds = append(m.runEnds, time.Now())
 	moved, _ := errors.AsType[SuspectError](err)
-	m.hint = moved.Remedy
+	m.hint = moved.Remedy.String()
 	outcomes = slices.DeleteFunc(outcomes, func(one *Outcome) bool { return one.Backup == nil })
 	for _, one := range outcomes {
 		m.noteLosses(one.Backup)

@@ -134,7 +134,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 			default:
 				b.Name = f.Backup.Name()
 				b.Probation = f.Backup.Probation()
-				b.FailingRemedy = inv.FailingRemedy(f.Backup, it.NodeID)
+				b.FailingRemedy = inv.FailingRemedy(f.Backup, it.NodeID).String()
 				b.Local = new(localData(f.Backup))
 			}
 			chosen = append(chosen, b)

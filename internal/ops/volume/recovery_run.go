@@ -123,7 +123,7 @@ func (r *recoveryRun) recordResults(ctx context.Context, steps []*Step, promises
 func (s *Step) shortcomings() (problems []recovery.Problem) {
 	if len(s.doubts) > 0 {
 		reason := fmt.Sprintf("It has kept suspect data on %s: %s.", s.Hostname, s.describeDoubts())
-		problems = append(problems, recovery.Problem{Service: s.Service, Reason: reason, Remedy: s.doubtRemedy + "."})
+		problems = append(problems, recovery.Problem{Service: s.Service, Reason: reason, Remedy: s.doubtRemedy.Sentences()})
 	}
 	if len(s.excluded) > 0 {
 		problems = append(problems, recovery.Problem{Service: s.Service, Reason: "Some files were not restored.", Remedy: strings.Join(s.excluded, " ")})

@@ -110,7 +110,7 @@ func (r *restorer) release(ctx context.Context, s *inventory.Service, begun []*S
 			o.Probation = max(o.Probation, before.Probation)
 		}
 		if (before.Repeated || step.Backup.Failing != nil) && !r.isForeign() {
-			remedies = append(remedies, r.inventory.FailingRemedy(step.Backup, step.node.ID)+".")
+			remedies = append(remedies, r.inventory.FailingRemedy(step.Backup, step.node.ID).Sentences())
 		}
 	}
 	err := recovery.Release(ctx, r.editor, s.ID, o)

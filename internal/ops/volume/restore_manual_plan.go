@@ -183,7 +183,7 @@ func (r *manualRestore) warnOfFailures(steps []*Step) {
 			step.Warnings = append(step.Warnings, b.FailingCaution())
 		}
 		if b.Failing.Before.Name != "" && !r.isForeign() {
-			step.Warnings = append(step.Warnings, r.inventory.FailingRemedy(b, step.home.NodeID)+".")
+			step.Warnings = append(step.Warnings, r.inventory.FailingRemedy(b, step.home.NodeID).Sentences())
 		}
 	}
 }

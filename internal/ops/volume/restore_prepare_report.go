@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -162,7 +163,7 @@ func (p *preparation) findKeptDoubts(step *Step) {
 	if good, _ := defaultBackup(it); len(doubted) > 0 {
 		command = inv.RestoreOf(s, workload.Home{NodeID: step.node.ID, Hostname: step.Hostname, Data: it.Data}, good, doubted)
 	}
-	step.doubtRemedy = suspectRemedy(step.Service, command.String())
+	step.doubtRemedy = suspectRemedy(step.Service, remedy.Say("%s", command))
 	step.Unrestored = append(step.Unrestored, "Suspect data stays in place: "+step.describeDoubts()+".")
 }
 

@@ -136,7 +136,7 @@ func testDoubtRemains(w *world) {
 	w.backUp("volume rows has shrunk")
 	w.backUp("volume rows has shrunk")
 	remains, _ := errors.AsType[SuspectError](err)
-	w.runPrinted(remains.Remedy)
+	w.runPrinted(remains.Remedy.String())
 	w.want(rows, photos)
 	w.backUp("")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -96,7 +97,7 @@ type stepPreparation struct {
 
 	// doubts are about the data that stays as it is, and doubtRemedy ends them.
 	doubts      []volumes.Doubt
-	doubtRemedy string
+	doubtRemedy remedy.Remedy
 	// excluded is the part of Warnings about files that only the backup of another service has.
 	excluded []string
 

@@ -383,7 +383,9 @@ func (w *world) findings(service string) string {
 	var texts []string
 	for _, c := range w.inventory().Assess() {
 		if c.Service == service && c.Requested {
-			texts = append(texts, health.DataBackup{Coverage: c}.Advice()...)
+			for _, f := range (health.DataBackup{Coverage: c}).Findings() {
+				texts = append(texts, f.Text)
+			}
 		}
 	}
 	return strings.Join(texts, "\n")

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -19,9 +20,7 @@ const (
 
 // describe returns the lines of an alarm: the problem, the hosts or services concerned, and one command.
 func (f finding) describe(r *health.Report) (lines []string) {
-	for line := range strings.SplitSeq(f.text, "\n") {
-		lines = append(lines, withoutRemedy(line))
-	}
+	lines = strings.Split(f.text, "\n")
 	if f.severity != quorum.StatusOK {
 		lines[0] = f.severity.String() + ": " + lines[0]
 	}
@@ -33,18 +32,9 @@ func runLine(host, command string) string {
 	return "On " + cmp.Or(host, "a manager") + ", run: sudo " + command
 }
 
-// withoutRemedy cuts a text before the first further sentence with a command. It keeps the warnings against a command.
-func withoutRemedy(text string) string {
-	sentences := strings.Split(text, ". ")
-	kept := sentences[0]
-	isRemedy := false
-	for _, s := range sentences[1:] {
-		isRemedy = isRemedy || strings.Contains(s, "`")
-		if !isRemedy || strings.Contains(s, "not run `") {
-			kept += ". " + s
-		}
-	}
-	return kept
+// alarmText leaves out the commands, because an alarm may be hours old when somebody reads it.
+func alarmText(f quorum.Finding) string {
+	return remedy.Say("%s", f.Description()).And(f.Remedy.WithoutCommands()).String()
 }
 
 // concerned returns sentences with the hosts and the services that text does not name.

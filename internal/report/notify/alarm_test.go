@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // recorded returns a report from a lab with three managers and a worker. m1 is the agent that sends.
@@ -76,16 +77,20 @@ func TestEveryAlarmNamesAHostOrService(t *testing.T) {
 
 func TestCommandOfAnAlarm(t *testing.T) {
 	r := &health.Report{Local: health.Local{Hostname: "m1"}}
-	for _, c := range []struct{ code, text, want string }{
-		{quorum.CodeDisabled, "disabled. Run `systemctl enable swarmdr` on m2", "disabled\nOn m2, run: sudo systemctl enable swarmdr"},
-		{quorum.CodeNoKit, "no kit. Run `swarmdr setup --kit FILE` on m2", "no kit\nOn m1, run: sudo swarmdr status"},
-		{quorum.CodeDataFailed, "a task has printed this. Run `docker swarm leave`", "a task has printed this\nOn m1, run: sudo swarmdr status"},
-		{
-			quorum.CodeCause, "empty. Do not run `docker swarm init`. Run `swarmdr status` on m2 for the fix",
-			"empty. Do not run `docker swarm init`\nOn m2, run: sudo swarmdr status",
-		},
+	run := func(command string) remedy.Remedy { return remedy.Run(remedy.Cmd(command).On("m2")) }
+	caution := remedy.Caution("Do not run %s", remedy.Cmd("docker swarm init"))
+	for _, c := range []struct {
+		code  string
+		steps remedy.Remedy
+		want  string
+	}{
+		{quorum.CodeDisabled, run("systemctl enable swarmdr"), "broken\nOn m2, run: sudo systemctl enable swarmdr"},
+		{quorum.CodeNoKit, run("swarmdr setup --kit FILE"), "broken\nOn m1, run: sudo swarmdr status"},
+		{quorum.CodeDataFailed, run("docker swarm leave"), "broken\nOn m1, run: sudo swarmdr status"},
+		{quorum.CodeCause, run("swarmdr status").And(caution), "broken. Do not run `docker swarm init`\nOn m2, run: sudo swarmdr status"},
 	} {
-		if got := strings.Join(finding{code: c.code, subject: "m2", swarm: true, text: c.text}.describe(r), "\n"); got != c.want {
+		f := new(quorum.Findings).Add(quorum.StatusOK, c.code, "m2", "broken").Fix(c.steps)
+		if got := strings.Join(findingOf(*f).describe(r), "\n"); got != c.want {
 			t.Errorf("got\n%s\nwant\n%s", got, c.want)
 		}
 	}

@@ -54,7 +54,7 @@ func describeEnd(r *health.Report, key string, c Condition) string {
 	case code == quorum.CodeSingle && isAdvice, code == quorum.CodeNoMargin && r.Quorum.SingleManager:
 		return "the swarm is set up to have only one manager"
 	case isAdvice && code != quorum.CodeDynamic: // that advice is about another matter
-		return "no action is required any more, although " + advice.Problem()
+		return "no action is required any more, although " + advice.Headline()
 	case clearForManager[code] != "" && !isManager(r, subject) && !isAboutWorker(r, code, subject):
 		return subject + " is no longer a manager"
 	}

@@ -42,9 +42,9 @@ func autopilotFindings(r *health.Report) (all []finding) {
 	for _, f := range found {
 		switch {
 		case f.Code == quorum.CodeAutopilot:
-			all = append(all, finding{key: autopilotKey + topic(f.Text), kind: Quorum, swarm: true, text: f.Text, runbook: f.Runbook})
+			all = append(all, finding{key: autopilotKey + topic(f.Text), kind: Quorum, swarm: true, text: alarmText(f), runbook: f.Runbook})
 		case f.Code == quorum.CodeReplaced && f.Status == quorum.StatusWarning:
-			all = append(all, finding{key: critical + f.Code + " " + f.Subject, kind: Quorum, swarm: true, text: f.Text, runbook: f.Runbook})
+			all = append(all, finding{key: critical + f.Code + " " + f.Subject, kind: Quorum, swarm: true, text: alarmText(f), runbook: f.Runbook})
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -64,7 +65,7 @@ func findings(r *health.Report) []finding {
 	}
 	for _, f := range coveredLast(r, r.ProblemsToNotify()) {
 		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
-			f.Text = words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down)
+			f = f.WithProblem(words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down))
 		}
 		one := findingOf(f)
 		one.heals = r.Data != nil && slices.Contains(r.Data.Healing, f.Subject) && health.IsHealedByBackup(f.Code)
@@ -91,7 +92,7 @@ func findings(r *health.Report) []finding {
 
 func findingOf(f quorum.Finding) finding {
 	return finding{
-		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: f.Text, runbook: f.Runbook,
+		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: alarmText(f), runbook: f.Runbook,
 		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked,
 	}
 }
@@ -141,7 +142,8 @@ func mayBeAccounted(r *health.Report, s health.Schedule) bool {
 func failure(s health.Schedule) string {
 	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, words.Count(s.Failures, "run", "runs"), formatTime(s.LastSuccess))
 	if s.Last != nil && s.Last.Error != "" {
-		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, s.Last.Error)
+		problem, _ := remedy.FromRecord(s.Last.Error)
+		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, problem)
 	}
 	return text
 }

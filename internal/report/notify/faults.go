@@ -74,7 +74,7 @@ func describeOutage(r *health.Report) string {
 func describeOutageCauses(r *health.Report) (text string) {
 	for _, f := range r.Local.Causes {
 		if findingOf(f).causesOutage(r) {
-			text += "\n" + f.Text
+			text += "\n" + alarmText(f)
 		}
 	}
 	if text != "" && len(managersWith(r, "unreachable")) == 1 { // the diagnosis says more than its symptoms
@@ -86,7 +86,7 @@ func describeOutageCauses(r *health.Report) (text string) {
 			continue
 		}
 		if findingOf(f).blocksStart(r) {
-			text += "\n" + f.Text
+			text += "\n" + alarmText(f)
 		}
 	}
 	return text

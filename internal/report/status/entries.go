@@ -2,12 +2,13 @@ package status
 
 import (
 	"fmt"
-	"regexp"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // maxListed is how many similar items are shown in full.
@@ -16,7 +17,23 @@ const maxListed = 3
 // entry is an incident, or several with one remedy, in full sentences.
 type entry struct {
 	health.Incident
-	problem, remedy string
+	problem string
+	steps   remedy.Remedy
+}
+
+// todo returns the sentences of the steps, or "".
+func (e entry) todo() string { return sentence(e.Subject, e.steps.OnScreen()) }
+
+// onlyBacksUp reports whether a backup of the subject is the whole remedy.
+func (e entry) onlyBacksUp() bool {
+	return reflect.DeepEqual(e.steps, remedy.Run(backUp.With(e.Subject)))
+}
+
+var backUp = remedy.Cmd("swarmdr volume backup")
+
+func (s view) entryOf(one health.Incident) entry {
+	problem, steps := s.phrase(one.Finding)
+	return entry{one, problem, steps}
 }
 
 // entries merges the incidents whose remedies differ only in the host or service. If there are many, it is enough that
@@ -29,13 +46,12 @@ func (s view) entries(incidents []health.Incident) (all []entry) {
 	var keys []string
 	groups := map[string][]entry{}
 	for _, one := range incidents {
-		e := entry{Incident: one}
-		e.problem, e.remedy = s.phrase(one.Finding)
+		e := s.entryOf(one)
 		key := kindOf(one.Finding)
 		if s.verbose || one.Subject == "" {
 			key += one.Text
 		} else if count[key] <= maxListed {
-			key += e.withoutSubject(e.remedy)
+			key += e.withoutSubject(e.todo())
 		}
 		if groups[key] == nil {
 			keys = append(keys, key)
@@ -52,24 +68,22 @@ func (s view) entries(incidents []health.Incident) (all []entry) {
 func (s view) byRemedy(incidents []health.Incident) (all []health.Incident) {
 	first := map[string]int{}
 	for _, one := range incidents {
-		_, remedy := s.phrase(one.Finding)
-		i, found := first[remedy]
+		todo := s.entryOf(one).todo()
+		i, found := first[todo]
 		if found && all[i].Code != one.Code && all[i].Status == one.Status {
 			all[i].Effects = slices.Concat(all[i].Effects, []quorum.Finding{one.Finding}, one.Effects)
 			continue
 		}
-		if !found && remedy != "" {
-			first[remedy] = len(all)
+		if !found && todo != "" {
+			first[todo] = len(all)
 		}
 		all = append(all, one)
 	}
 	return all
 }
 
-var commandName = regexp.MustCompile("`[a-z]+( [a-z]+){1,2}")
-
 func kindOf(f quorum.Finding) string {
-	return fmt.Sprintln(f.Code, f.Status, f.Runbook, commandName.FindAllString(f.Text, -1))
+	return fmt.Sprintln(f.Code, f.Status, f.Runbook, f.Remedy.Programs())
 }
 
 func (e entry) withoutSubject(text string) string { return strings.ReplaceAll(text, e.Subject, "") }
@@ -88,7 +102,7 @@ func (s view) merge(group []entry) entry {
 			subjects = append(subjects, other.Subject)
 		}
 		sameProblem = sameProblem && other.withoutSubject(other.problem) == e.withoutSubject(e.problem)
-		sameRemedy = sameRemedy && other.withoutSubject(other.remedy) == e.withoutSubject(e.remedy)
+		sameRemedy = sameRemedy && other.withoutSubject(other.todo()) == e.withoutSubject(e.todo())
 	}
 	switch {
 	case sameProblem:
@@ -99,15 +113,13 @@ func (s view) merge(group []entry) entry {
 		e.problem += " There are similar findings for " + s.list(subjects) + "."
 	}
 	switch {
-	case sameRemedy && !strings.Contains(e.remedy, e.Subject):
-	case sameRemedy && e.remedy == backUpRemedy(e.Subject):
-		e.remedy = "Run `swarmdr volume backup`."
+	case sameRemedy && !strings.Contains(e.todo(), e.Subject):
+	case sameRemedy && e.onlyBacksUp():
+		e.steps = remedy.Run(backUp)
 	case sameRemedy && len(group) <= maxListed:
-		e.remedy += " Do the same for " + s.list(subjects) + "."
+		e.steps = e.steps.Say("Do the same for %s", s.list(subjects))
 	default:
-		e.remedy = join(e.remedy, "For the others, see `swarmdr status --verbose`.")
+		e.steps = e.steps.Say("For the others, see %s", statusCommand.With("--verbose"))
 	}
 	return e
 }
-
-func backUpRemedy(service string) string { return "Run `swarmdr volume backup " + service + "`." }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -25,7 +26,7 @@ func (s view) facts() []row {
 func (s view) margin() []row {
 	style := terminal.Good
 	for _, p := range s.Problems {
-		if p.Text == s.Quorum.Sentence {
+		if p.IsMargin() {
 			style = styleOf(p.Status)
 		}
 	}
@@ -150,7 +151,7 @@ func (s view) reasons() (rows []row) {
 
 func (s view) caveats() (rows []row) {
 	for _, c := range health.Caveats(s.Protection) {
-		isWarning := slices.ContainsFunc(s.Problems, func(f quorum.Finding) bool { return strings.HasPrefix(f.Text, c.Text) })
+		isWarning := c.Text == inventory.StoreFailed && s.SnapshotsError != ""
 		isNewRisk := !isWarning && c.Text != health.PinnedNote
 		if isNewRisk || s.verbose {
 			rows = append(rows, row{text: s.list(c.Services) + ": " + c.Text})

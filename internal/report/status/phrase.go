@@ -9,48 +9,56 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// phrase returns what is wrong and what to do, as sentences. The remedy may be empty.
-func (s view) phrase(f quorum.Finding) (problem, remedy string) {
-	problem, remedy = splitRemedy(f.Text)
+// phrase returns what is wrong, as sentences, and what to do.
+func (s view) phrase(f quorum.Finding) (problem string, steps remedy.Remedy) {
+	steps = f.Remedy
+	if f.IsWorkerDown() {
+		steps = remedy.Say("Start %s", f.Subject).And(steps)
+	}
+	if steps == nil && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
+		steps = usualRemedy(f, s.unreachable(), s.Diagnose())
+	}
+	return sentence(f.Subject, s.describeProblem(f)), s.whereToRun(f, steps).And(steps)
+}
+
+// describeProblem adds what only this report knows, and leaves out what other rows show.
+func (s view) describeProblem(f quorum.Finding) string {
 	down := s.unreachable()
 	d := s.Diagnose()
 	switch {
 	case f.Code == quorum.CodeUnreachable && len(down) > 0:
-		problem = s.describeUnreachable(withoutThisHost(down, d))
+		problem := s.describeUnreachable(withoutThisHost(down, d))
 		if why, _ := reach.Explain(d.Voters(reach.In(reach.Moved, reach.DiskFailed))...); why != "" && s.Quorum.HasQuorum { // otherwise the cause says so
 			problem += ". " + why
 		}
+		return problem
 	case f.Code == quorum.CodeNoMargin:
-		problem = "One more failure of a manager can stop the swarm's API"
+		return "One more failure of a manager can stop the swarm's API"
 	case f.Code == quorum.CodeLost && d.MayBeCutOff():
-		problem = s.describeIsolation()
+		return s.describeIsolation()
 	case f.Code == quorum.CodeNoLeader && d.MayBeCutOff():
-		problem = "This manager is unreachable at its address, so it knows no leader. The managers that answer are a majority, and may have one"
+		return "This manager is unreachable at its address, so it knows no leader. The managers that answer are a majority, and may have one"
 	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
-		problem = "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
-	case quorum.IsOutage(f.Code):
-		problem, _, _ = strings.Cut(problem, " (") // the row Quorum has the counts
-	case f.IsWorkerDown():
-		remedy = join("Start "+f.Subject+".", remedy)
+		return "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
+	case f.Brief != "": // the row Quorum has the counts
+		return f.Brief
 	case !s.verbose:
-		problem = storeError.ReplaceAllString(problem, "the store $1 cannot be read: ")
-		problem = dialError.ReplaceAllString(problem, "$2 at $1")
+		problem := storeError.ReplaceAllString(f.Description(), "the store $1 cannot be read: ")
+		return dialError.ReplaceAllString(problem, "$2 at $1")
 	}
-	if remedy == "" && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
-		remedy = usualRemedy(f, down, d)
-	}
-	remedy = commandsLast(sentence(f.Subject, remedy))
-	return sentence(f.Subject, problem), join(s.whereToRun(f, remedy), remedy)
+	return f.Description()
 }
 
 // whereToRun names the other managers that have the data of a service, if this one cannot reach it for lack of agents.
-func (s view) whereToRun(f quorum.Finding, remedy string) string {
-	needsFiles := strings.Contains(remedy, "swarmdr volume backup") || strings.Contains(remedy, "swarmdr volume restore")
+func (s view) whereToRun(f quorum.Finding, steps remedy.Remedy) remedy.Remedy {
+	restores := steps.HasCommand("swarmdr", "volume", "restore")
+	needsFiles := restores || steps.HasCommand("swarmdr", "volume", "backup")
 	if s.Scheduler != health.ByCron || !needsFiles {
-		return ""
+		return nil
 	}
 	var hosts []string
 	for _, m := range s.Quorum.Managers {
@@ -59,12 +67,12 @@ func (s view) whereToRun(f quorum.Finding, remedy string) string {
 		}
 	}
 	if len(hosts) == 0 || slices.Equal(hosts, []string{s.Local.Hostname}) {
-		return ""
+		return nil
 	}
-	if len(hosts) > 1 && strings.Contains(remedy, "swarmdr volume restore") { // it must not be repeated on each
-		return "Do this on the manager that needs the data."
+	if len(hosts) > 1 && restores { // it must not be repeated on each
+		return remedy.Say("Do this on the manager that needs the data")
 	}
-	return "Do this on " + words.List(hosts) + ", where the data is."
+	return remedy.Say("Do this on %s, where the data is", words.List(hosts))
 }
 
 func (s view) describeIsolation() string {
@@ -75,78 +83,63 @@ func (s view) describeIsolation() string {
 		"Unless they still have a quorum, the swarm cannot deploy services or replace failed tasks"
 }
 
-// commandsLast ends sentences with their command, which gets a line of its own on a terminal.
-func commandsLast(remedy string) string {
-	remedy = runOnHost.ReplaceAllString(remedy, "On $2, run $1.$3")
-	remedy = thenRunOnHost.ReplaceAllString(remedy, ", on $2 run $1.$3")
-	return strings.ReplaceAll(remedy, "`, and then `", "`. Then run `")
-}
-
 var (
-	runOnHost     = regexp.MustCompile("Run (`[^`]+`) on (a manager|each host|\\S+)\\.( |$)")
-	thenRunOnHost = regexp.MustCompile(", run (`[^`]+`) on (a manager|each host|\\S+)\\.( |$)")
-	storeError    = regexp.MustCompile(`^a store cannot be read: store (\S+): (?:list \S+: )?`)
-	dialError     = regexp.MustCompile(`dial tcp (\S+): connect: ([a-z ]*[a-z])`)
-	// instruction matches a sentence that has a command or begins with an imperative.
-	instruction = regexp.MustCompile("`|^(Add|Allow|Check|Correct|Give|If|Keep|On|Open|Put|Recover|Remove|Restart|Set|Start|Stop|Unlock) ")
+	storeError = regexp.MustCompile(`^a store cannot be read: store (\S+): (?:list \S+: )?`)
+	dialError  = regexp.MustCompile(`dial tcp (\S+): connect: ([a-z ]*[a-z])`)
 )
 
-// splitRemedy cuts the text of a finding before its first instruction.
-func splitRemedy(text string) (problem, remedy string) {
-	sentences := strings.Split(text, ". ")
-	i := slices.IndexFunc(sentences[1:], instruction.MatchString)
-	if i < 0 {
-		return text, ""
-	}
-	return strings.Join(sentences[:i+1], ". "), strings.Join(sentences[i+1:], ". ")
-}
+var statusCommand = remedy.Cmd("swarmdr status")
 
-// usualRemedy is for the common findings whose text has none. down names the unreachable managers.
-func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) string {
+// usualRemedy is for the common findings that have none. down names the unreachable managers.
+func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Remedy {
 	switch f.Code {
 	case quorum.CodeUnreachable:
 		return unreachableRemedy(d)
 	case quorum.CodeLocked:
 		return unlockRemedy(f.Subject, d)
 	case quorum.CodeDisk:
-		return "Free space on " + f.Subject + ", or enlarge its disk. If it is full, `swarmdr status` there lists the largest files"
+		return remedy.Say("Free space on %s, or enlarge its disk", f.Subject).Say("If it is full, %s there lists the largest files", statusCommand)
 	case quorum.CodeStore:
-		return "Check that the store is online or mounted, and that this host has access. To test it, run `swarmdr store check`"
+		return remedy.Say("Check that the store is online or mounted, and that this host has access").
+			And(remedy.RunAfter("To test it", remedy.Cmd("swarmdr store check")))
 	case quorum.CodeAgentDown:
-		return "Run `systemctl restart swarmdr`"
+		return remedy.Run(remedy.Cmd("systemctl restart swarmdr"))
 	case quorum.CodeAgent:
 		if slices.Contains(down, f.Subject) {
-			return ""
+			return nil
 		}
-		return "Start the agent on " + f.Subject + ", and check its firewall. If it is not set up yet, on " + f.Subject + " run `swarmdr setup`"
+		return remedy.Say("Start the agent on %s, and check its firewall", f.Subject).
+			And(remedy.RunAfter("If it is not set up yet", remedy.Cmd("swarmdr setup").On(f.Subject)))
 	case quorum.CodeNoBackup, quorum.CodeBackup:
-		return "Run `swarmdr backup --mode hot`"
+		return remedy.Run(remedy.Cmd("swarmdr backup --mode hot"))
 	case quorum.CodeSpooled:
-		return "Run `swarmdr snapshot drain`"
+		return remedy.Run(remedy.Cmd("swarmdr snapshot drain"))
 	}
-	return ""
+	return nil
 }
 
-// unlockRemedy returns "" if several managers must be unlocked at once, as the runbook shows.
-func unlockRemedy(hostname string, d reach.Diagnosis) string {
+// unlockRemedy returns nil if several managers must be unlocked at once, as the runbook shows.
+func unlockRemedy(hostname string, d reach.Diagnosis) remedy.Remedy {
 	if d.NeedsAtMostOne() {
-		return "Run `swarmdr key unlock` on " + hostname
+		return remedy.Run(remedy.Cmd("swarmdr key unlock").On(hostname))
 	}
 	if stopped := d.ToStartFirst(); len(stopped) > 0 {
-		return "An unlock would wait for a quorum, so start dockerd first. Run `swarmdr status` on " + words.List(reach.Names(stopped)) + ", which shows how"
+		return remedy.Say("An unlock would wait for a quorum, so start dockerd first").
+			Say("Run %s, which shows how", statusCommand.On(words.List(reach.Names(stopped))))
 	}
-	return ""
+	return nil
 }
 
 // unreachableRemedy mentions a recovery only for the managers that do not answer.
-func unreachableRemedy(d reach.Diagnosis) string {
-	_, remedy := reach.Explain(d.Absent()...)
+func unreachableRemedy(d reach.Diagnosis) remedy.Remedy {
+	_, steps := reach.Explain(d.Absent()...)
 	silent := reach.Names(d.Voters(reach.In(reach.Silent)))
 	if len(silent) == 0 {
-		return remedy
+		return steps
 	}
-	return join(sentence("", remedy), "Start "+words.List(silent)+". If the host is up, `swarmdr status` there shows the cause. "+
-		"If it is lost for good, on a working manager run `swarmdr recover plan`")
+	return steps.Say("Start %s", words.List(silent)).
+		Say("If the host is up, %s there shows the cause", statusCommand).
+		And(remedy.RunAfter("If it is lost for good", remedy.Cmd("swarmdr recover plan").On("a working manager")))
 }
 
 // withoutThisHost leaves it in a list of its own.

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -24,9 +25,9 @@ func (s view) problems() (verdict, next, others []row) {
 	root := all[0]
 	for _, e := range all[1:] {
 		rows := s.describe(e)
-		if remedy := s.remedyOrRunbook(e); remedy != "" {
+		if todo := s.remedyOrRunbook(e); todo != "" {
 			last := &rows[len(rows)-1]
-			last.text = join(last.text, remedy)
+			last.text = join(last.text, todo)
 		}
 		if e.Status == s.Status && root.Status != s.Status { // the first line must agree with the exit code
 			verdict = append(verdict, rows...)
@@ -62,10 +63,10 @@ func (s view) has(code string) bool {
 // incidents adds the causes that only this host knows: a missing setup, and the diagnosis of its dockerd.
 func (s view) incidents() []health.Incident {
 	host := cmp.Or(s.Local.Hostname, "this manager")
-	setup := health.Incident{Finding: quorum.Finding{
-		Code: quorum.CodeNotSetUp, Status: quorum.StatusWarning,
-		Text: "swarmdr is not set up on " + host + ", and has found no backup. On each manager, beginning with this one, run `swarmdr setup`",
-	}}
+	var missing quorum.Findings
+	missing.AddFor("", quorum.StatusWarning, quorum.CodeNotSetUp, "", "swarmdr is not set up on %s, and has found no backup", host).
+		Fix(remedy.RunAfter("On each manager, beginning with this one", remedy.Cmd("swarmdr setup")))
+	setup := health.Incident{Finding: missing[0]}
 	isBeforeSetup := s.isBeforeSetup()
 	ownStatus := quorum.StatusWarning
 	var findings quorum.Findings
@@ -167,10 +168,10 @@ func (s view) describe(e entry) []row {
 	for _, effect := range s.entries(effects) {
 		isHostUnusable := slices.Contains([]string{quorum.CodeNotSetUp, quorum.CodeCause, quorum.CodeDisk}, e.Code)
 		canWait := effect.Runbook == "backup-failing" || effect.Code == quorum.CodeUnreachable || isHostUnusable
-		isNeeded := !canWait && !strings.HasPrefix(e.remedy, effect.remedy)
+		isNeeded := !canWait && !e.steps.BeginsWith(effect.steps)
 		text := effect.problem
 		if s.verbose || isNeeded {
-			text = join(text, effect.remedy)
+			text = join(text, effect.todo())
 		}
 		rows = append(rows, row{text: text})
 	}
@@ -188,28 +189,27 @@ func (s view) repeats(root, effect quorum.Finding) bool {
 	case quorum.CodeNoBackup, quorum.CodeUnprotected, quorum.CodeNoImageBackup: // the row Protected names the services
 		return isNodeFault
 	case quorum.CodeNoDataBackup:
-		_, remedy := s.phrase(effect)
-		return isNodeFault && remedy == backUpRemedy(effect.Subject)
+		return isNodeFault && s.entryOf(health.Incident{Finding: effect}).onlyBacksUp()
 	}
 	return false
 }
 
 func (s view) nextStep(root entry) (rows []row) {
 	if text := s.remedyOrRunbook(root); text != "" {
-		if strings.Contains(text, "--kit FILE") {
+		if root.steps.HasCommand("--kit", "FILE") {
 			text += " FILE is your recovery kit."
 		}
 		rows = append(rows, row{"To do", text, terminal.Plain})
 	}
-	if root.remedy != "" && root.Runbook != "" && !s.isDiagnosed(root.Finding) {
+	if root.steps != nil && root.Runbook != "" && !s.isDiagnosed(root.Finding) {
 		rows = append(rows, row{"Details", "swarmdr runbook " + root.Runbook, terminal.Plain})
 	}
 	return rows
 }
 
 func (s view) remedyOrRunbook(e entry) string {
-	if e.remedy != "" || e.Runbook == "" || s.isDiagnosed(e.Finding) {
-		return e.remedy
+	if e.steps != nil || e.Runbook == "" || s.isDiagnosed(e.Finding) {
+		return e.todo()
 	}
 	return "For the steps, run `swarmdr runbook " + e.Runbook + "`."
 }
@@ -236,12 +236,12 @@ func (s view) advice() (rows []row) {
 	}
 	var all []health.Incident
 	for _, f := range s.Problems {
-		if f.Status == quorum.StatusOK && !isInProgress(f) && f.Text != s.Quorum.Sentence {
+		if f.Status == quorum.StatusOK && !isInProgress(f) && !f.IsMargin() {
 			all = append(all, health.Incident{Finding: f})
 		}
 	}
 	for _, e := range s.entries(all) {
-		rows = append(rows, row{"advice", join(e.problem, e.remedy), terminal.Faint})
+		rows = append(rows, row{"advice", join(e.problem, e.todo()), terminal.Faint})
 	}
 	return s.shorten(rows, "swarmdr status --verbose")
 }

@@ -20,6 +20,7 @@ import (
 )
 
 // recorded judges a report again that `swarmdr status -o json` has printed in a lab with three managers, a worker and MinIO.
+// The fields for the parts of its findings were added by hand.
 func recorded(t *testing.T, name string, changes ...func(*status.Summary)) status.Summary {
 	t.Helper()
 	data, err := os.ReadFile("testdata/reports/" + name + ".json")
@@ -43,7 +44,7 @@ func growTo300(service string) func(*status.Summary) {
 		backup := d.Services[slices.IndexFunc(d.Services, func(b health.DataBackup) bool { return b.Service == service })]
 		for i := 1; len(d.Protection) < 300; i++ {
 			name := fmt.Sprintf("site%03d_app", i)
-			backup.RestoreRemedy = strings.ReplaceAll(backup.RestoreRemedy, backup.Service, name)
+			backup.Remedies.Restore = backup.Remedies.Restore.MapWords(strings.NewReplacer(backup.Service, name).Replace)
 			verdict.Service, backup.Service = name, name
 			d.Protection = append(d.Protection, verdict)
 			d.Services = append(d.Services, backup)
@@ -70,6 +71,7 @@ func TestScreens(t *testing.T) {
 	}
 	for _, name := range []string{
 		"before-setup", "first-manager", "healthy", "new-service", "dead-manager", "lost-worker", "lost-quorum", "absent-store", "suspect-backup",
+		"lost-worker-text-only", // from an agent of an earlier release
 	} {
 		screens[name] = recorded(t, name)
 	}

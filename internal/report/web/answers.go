@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // answer is one of the three questions on the first screen.
@@ -42,13 +43,10 @@ func faultOf(r *health.Report, problems []problem) fault {
 	p, found := worstProblem(problems, root.Code, first)
 	switch {
 	case found && (f.grade != unknown || p.Status >= quorum.StatusCritical):
-		what, remedy, _ := strings.Cut(p.Text, ". ")
-		if quorum.IsOutage(p.Code) {
-			what, _, _ = strings.Cut(what, " (") // the first answer has the counts
-		}
-		f = fault{code: p.Code, grade: p.Status.String(), headline: sentenceAbout(p.Subject, text(what)), runbooks: []string{first, p.Runbook}}
-		if remedy != "" {
-			f.remedy = []line{{Text: sentence(text(remedy))}}
+		headline := sentenceAbout(p.Subject, text(cmp.Or(p.Brief, p.Headline()))) // the first answer has the counts
+		f = fault{code: p.Code, grade: p.Status.String(), headline: headline, runbooks: []string{first, p.Runbook}}
+		if rest := remedy.Verbatim(p.Detail).And(p.Remedy); len(rest) > 0 {
+			f.remedy = []line{{Text: sentence(text(rest.String()))}}
 		}
 	case f.grade == ok:
 		f.headline = "No problems found."
@@ -145,7 +143,7 @@ func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) ans
 		a.Short = "Probably,"
 		risk := "See the problem above."
 		if p := problems[i]; p.Code != f.code {
-			risk = sentenceAbout(p.Subject, text(p.Problem()))
+			risk = sentenceAbout(p.Subject, text(p.Headline()))
 		}
 		a.Lines = append(a.Lines, line{Text: risk})
 	}

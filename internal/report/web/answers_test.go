@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 func changed(r *health.Report, change func(*health.Report)) *health.Report {
@@ -40,7 +41,8 @@ func TestBannerAnswers(t *testing.T) {
 		"single":     {one(), []string{"when? Not from a backup."}},
 		"no store":   {unreachable(), []string{"warning : manager-2 is locked.", "when? Unknown. A store cannot be read."}},
 		"remedy": {
-			changed(three(), finds(quorum.Finding{Code: quorum.CodeKeyWrong, Status: quorum.StatusCritical, Subject: "m1", Text: "m1's key is out of date. Run `swarmdr setup` on m1"})),
+			changed(three(), finds(*new(quorum.Findings).Add(quorum.StatusCritical, quorum.CodeKeyWrong, "m1", "m1's key is out of date").
+				Fix(remedy.Run(remedy.Cmd("swarmdr setup").On("m1"))))),
 			[]string{"critical : m1's key is out of date. Is the quorum safe? Yes.", "do? Run swarmdr setup on m1."},
 		},
 		"no escrow": {

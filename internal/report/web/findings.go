@@ -42,8 +42,8 @@ func problemsOf(r *health.Report) []problem {
 		switch {
 		case f.Subject == "" || len(hosts) < 2:
 			problems = append(problems, problem{Finding: nameUnreachable(f, r.Quorum)})
-		case f == members[0]:
-			f.Text = quorum.TraitsOf(f.Code).GroupTitle + " " + listHosts(hosts)
+		case f.Is(members[0]):
+			f = f.WithProblem(quorum.TraitsOf(f.Code).GroupTitle + " " + listHosts(hosts))
 			problems = append(problems, problem{f, members})
 		}
 	}
@@ -73,7 +73,8 @@ func nameUnreachable(f quorum.Finding, q health.Quorum) quorum.Finding {
 		}
 	}
 	if len(hosts) > 0 {
-		f.Subject, f.Text = hosts[0], listHosts(hosts)+words.Plural(len(hosts), " is", " are")+" unreachable"
+		f = f.WithProblem(listHosts(hosts) + words.Plural(len(hosts), " is", " are") + " unreachable")
+		f.Subject = hosts[0]
 	}
 	return f
 }

@@ -7,6 +7,7 @@ package cause
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -19,9 +20,12 @@ type Cause struct {
 	Code string `json:"code"`
 	// Status is StatusCritical if this cause keeps the manager from working now, otherwise
 	// StatusWarning.
-	Status   quorum.Status `json:"status"`
-	Text     string        `json:"text"`
-	Evidence []string      `json:"evidence,omitempty"`
+	Status quorum.Status `json:"status"`
+	// Text is Problem, which is one sentence, and Detail. An agent of release 8909fc07 or earlier sends only Text.
+	Text     string   `json:"text"`
+	Problem  string   `json:"problem,omitempty"`
+	Detail   string   `json:"detail,omitempty"`
+	Evidence []string `json:"evidence,omitempty"`
 	// Fixes are alternatives, the least invasive first.
 	Fixes   []Fix  `json:"fixes"`
 	Runbook string `json:"runbook"`
@@ -241,7 +245,9 @@ func (e Evidence) apply(rules []rule) (causes []Cause) {
 		if c == nil {
 			continue
 		}
-		c.Code, c.Status, c.Text = r.code, quorum.StatusCritical, sanitize.Text(c.Text)
+		c.Code, c.Status = r.code, quorum.StatusCritical
+		c.Problem = sanitize.Text(c.Problem)
+		c.Text = strings.TrimSpace(c.Problem + " " + c.Detail)
 		if c.Runbook == "" {
 			c.Runbook = r.runbook
 		}

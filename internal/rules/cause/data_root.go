@@ -24,7 +24,7 @@ func (e Evidence) diskFailed() *Cause {
 		replace = Fix{"If the disk is lost, stop dockerd here. Then run `" + plan + "` on a working manager, or on a new host if there is none.", e.Control.Stop}
 	}
 	return &Cause{
-		Text: fmt.Sprintf("The disk of %s fails: %s.", e.Disk.DataRoot, e.Disk.Error),
+		Problem: fmt.Sprintf("The disk of %s fails: %s.", e.Disk.DataRoot, e.Disk.Error),
 		Fixes: []Fix{
 			{"Read the kernel's messages. If you can repair the disk or its file system, do that and reboot. Its data is newer than any backup.", []string{"dmesg --level=emerg,alert,crit,err | tail -n 30"}},
 			replace,
@@ -37,7 +37,8 @@ func (e Evidence) dataRootEmpty() *Cause {
 		return nil
 	}
 	return &Cause{
-		Text:     "This host was a manager, but Docker's data root contains no swarm now. Do not run `docker swarm init`.",
+		Problem:  "This host was a manager, but Docker's data root contains no swarm now.",
+		Detail:   "Do not run `docker swarm init`.",
 		Evidence: []string{"The manager's files were in " + e.LostDir + "."},
 		Fixes: []Fix{
 			{"Check the disk of " + path.Dir(e.LostDir) + ". If it is not mounted, mount it while dockerd is stopped.", e.restart("mount -a")},
@@ -86,7 +87,7 @@ func (e Evidence) databaseDamaged() *Cause {
 		renames = append(renames, "mv "+sanitize.ShellWord(db.Path)+" "+sanitize.ShellWord(db.Path+".damaged"))
 		c.Evidence = append(c.Evidence, db.Path+": "+db.Damage)
 	}
-	c.Text = fmt.Sprintf("dockerd has %s: %s.", words.Plural(len(names), "a damaged database", "damaged databases"), words.List(names))
+	c.Problem = fmt.Sprintf("dockerd has %s: %s.", words.Plural(len(names), "a damaged database", "damaged databases"), words.List(names))
 	c.Fixes = []Fix{{
 		"Rename each damaged file while dockerd is stopped, and dockerd creates an empty one. You lose " + words.List(slices.Compact(lost)) + ".",
 		e.restart(renames...),

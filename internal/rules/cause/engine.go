@@ -81,7 +81,8 @@ func (e Evidence) dataRootMoved() *Cause {
 	}
 	old := path.Dir(e.Dir)
 	c := &Cause{
-		Text:     "The data root of dockerd has changed, so dockerd does not find its swarm. Do not run `docker swarm init` or `join`.",
+		Problem:  "The data root of dockerd has changed, so dockerd does not find its swarm.",
+		Detail:   "Do not run `docker swarm init` or `join`.",
 		Evidence: []string{"dockerd uses " + e.OtherRoot + ", which contains no swarm.", "The manager's files are in " + e.Dir + "."},
 	}
 	var back Fix
@@ -111,12 +112,13 @@ func (e Evidence) engineError() *Cause {
 	if !hasFailed || !e.isSwarmNode() || e.running() || e.State == Locked {
 		return nil
 	}
-	c := &Cause{Text: "dockerd has failed, and swarmdr does not know the cause.", Evidence: e.quote("")}
+	c := &Cause{Problem: "dockerd has failed, and swarmdr does not know the cause.", Evidence: e.quote("")}
 	switch e.State {
 	case Failed:
-		c.Text = "dockerd runs, but its swarm node has failed, and swarmdr does not know the cause."
+		c.Problem = "dockerd runs, but its swarm node has failed, and swarmdr does not know the cause."
 	case Inactive:
-		c.Text = "dockerd runs, but has not started the manager in " + e.Dir + ". Do not run `docker swarm init` or `join`."
+		c.Problem = "dockerd runs, but has not started the manager in " + e.Dir + "."
+		c.Detail = "Do not run `docker swarm init` or `join`."
 	}
 	if e.answers() && e.quorumLost() != nil { // as after a failed `docker swarm init --force-new-cluster`
 		c.Runbook = "quorum-lost"

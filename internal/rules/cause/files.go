@@ -44,7 +44,7 @@ func (e Evidence) diskFull() *Cause {
 	if e.Disk.NoInodes {
 		free = "It has no free inodes: look for a directory with very many small files."
 	}
-	c := &Cause{Text: "The disk of " + e.diskPath() + " is full.", Evidence: append(evidence, free), later: e.running()}
+	c := &Cause{Problem: "The disk of " + e.diskPath() + " is full.", Evidence: append(evidence, free), later: e.running()}
 	var truncate []string
 	freed := e.Disk.Free
 	for _, f := range e.Disk.Largest {
@@ -73,7 +73,8 @@ func (e Evidence) tasksDamaged() *Cause {
 		return nil
 	}
 	return &Cause{
-		Text:     "tasks.db is damaged, so dockerd cannot start its swarm node. The file is only a cache.",
+		Problem:  "tasks.db is damaged, so dockerd cannot start its swarm node.",
+		Detail:   "The file is only a cache.",
 		Evidence: append(e.quote("panic", "fatal error", "database", "checksum"), e.Tasks.Path+": "+e.Tasks.Damage),
 		Fixes:    e.removeTasks("Remove the file while dockerd is stopped."),
 	}
@@ -88,7 +89,8 @@ func (e Evidence) tasksOversized() *Cause {
 		text = "Remove the file when dockerd may stop. `swarmdr quorum --safe-to-stop` shows what a stop would do."
 	}
 	return &Cause{
-		Text: "tasks.db is oversized. The file is only a cache, and never shrinks.", harmless: true, later: e.State != Hung,
+		Problem: "tasks.db is oversized.",
+		Detail:  "The file is only a cache, and never shrinks.", harmless: true, later: e.State != Hung,
 		Evidence: []string{units.Size(e.Tasks.Size) + ": " + e.Tasks.Path}, Fixes: e.removeTasks(text),
 	}
 }
@@ -120,7 +122,7 @@ func (e Evidence) walDamaged() *Cause {
 	if !e.WAL.Damaged {
 		return nil
 	}
-	c := &Cause{Text: "The raft log is damaged. Do not remove or edit its files.", Evidence: append(e.walError(), e.WAL.Problem)}
+	c := &Cause{Problem: "The raft log is damaged.", Detail: "Do not remove or edit its files.", Evidence: append(e.walError(), e.WAL.Problem)}
 	return e.recoverBy(c, "See how much of the log is intact. The runbook recovers from that or from a backup, whichever is newer.",
 		"swarmdr log verify --dir "+sanitize.ShellWord(e.Dir))
 }
@@ -130,7 +132,8 @@ func (e Evidence) walTorn() *Cause {
 		return nil
 	}
 	c := &Cause{
-		Text:     "dockerd refuses the raft log, because its last write was interrupted. No acknowledged write is lost.",
+		Problem:  "dockerd refuses the raft log, because its last write was interrupted.",
+		Detail:   "No acknowledged write is lost.",
 		Evidence: append(e.walError(), e.WAL.Problem),
 	}
 	return e.recoverBy(c, "Plan the repair, and run the command that the plan prints. The old directory is kept.", plan)
@@ -161,6 +164,6 @@ func (e Evidence) expired() *Cause {
 	if e.State == Serving || e.NotAfter.IsZero() || e.Now.Before(e.NotAfter) {
 		return nil
 	}
-	c := &Cause{Text: "The node certificate has expired. Do not leave the swarm, even if Docker advises it.", Evidence: e.validity()}
+	c := &Cause{Problem: "The node certificate has expired.", Detail: "Do not leave the swarm, even if Docker advises it.", Evidence: e.validity()}
 	return e.recoverBy(c, "If the clock is right, plan the renewal, and run the command that the plan prints.", plan)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -33,7 +34,7 @@ func (e Evidence) addressGone() *Cause {
 		next = e.Addrs[0].Prefix.Addr().String()
 	}
 	c := &Cause{
-		Text:     fmt.Sprintf("This host no longer has the address %s, at which the other nodes look for this manager.", e.LostAddr),
+		Problem:  fmt.Sprintf("This host no longer has the address %s, at which the other nodes look for this manager.", e.LostAddr),
 		Evidence: append(e.addressError(), "Addresses of this host: "+cmp.Or(strings.Join(have, ", "), "none")+"."),
 		harmless: len(e.addressError()) == 0,
 	}
@@ -99,29 +100,29 @@ func (e Evidence) quorumLost() *Cause {
 		return nil
 	}
 	c := &Cause{
-		Text:  fmt.Sprintf("Too many other managers are unreachable: a quorum needs %d of %d.", e.Verdict.Majority, e.Verdict.Voters),
-		Fixes: []Fix{{Text: "Start, unlock or reconnect the other managers. The quorum then returns by itself. `swarmdr status` on each shows why it is down."}},
+		Problem: fmt.Sprintf("Too many other managers are unreachable: a quorum needs %d of %d.", e.Verdict.Majority, e.Verdict.Voters),
+		Fixes:   []Fix{{Text: "Start, unlock or reconnect the other managers. The quorum then returns by itself. `swarmdr status` on each shows why it is down."}},
 	}
 	d := e.Verdict.Diagnosis
 	silent := d.Voters(reach.In(reach.Silent, reach.Replaced))
 	for _, n := range silent {
 		c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", n.Name, n.Addr))
 	}
-	problem, remedy := reach.Explain(d.Absent()...)
+	problem, steps := reach.Explain(d.Absent()...)
 	if problem != "" {
 		c.Evidence = append(c.Evidence, problem+".")
 	}
 	if len(d.Voters(reach.In(reach.Locked))) > 0 && !d.NeedsAtMostOne() { // a single unlock would hang
-		_, remedy = reach.Explain(slices.DeleteFunc(d.Absent(), reach.In(reach.Locked))...)
-		remedy = strings.TrimPrefix(remedy+". When dockerd runs on a majority, unlock those managers at once, as `swarmdr runbook locked-after-reboot` shows", ". ")
+		_, steps = reach.Explain(slices.DeleteFunc(d.Absent(), reach.In(reach.Locked))...)
+		steps = steps.Say("When dockerd runs on a majority, unlock those managers at once, as %s shows", remedy.Cmd("swarmdr runbook locked-after-reboot"))
 	}
 
 	hasMoved := len(d.Voters(reach.In(reach.Moved))) > 0
 	switch {
 	case hasMoved:
 		c.Fixes = []Fix{{"Unless they get their old addresses back, plan the move.", []string{plan}}}
-	case remedy != "" && (d.Step == reach.Repair || len(silent) == 0):
-		c.Fixes = []Fix{{Text: remedy + "."}}
+	case steps != nil && (d.Step == reach.Repair || len(silent) == 0):
+		c.Fixes = []Fix{{Text: steps.Sentences()}}
 	case e.LostAddr.IsValid():
 		c.Fixes = []Fix{{Text: "Their addresses may have changed too. `swarmdr status` on each shows why it is down."}}
 	case problem != "":

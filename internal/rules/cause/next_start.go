@@ -37,9 +37,9 @@ func conflictOf(option string) func(Evidence) *Cause {
 }
 
 func (e Evidence) conflict(o Conflict) *Cause {
-	c := &Cause{Text: "dockerd cannot start a swarm node while " + o.Text + ".", Evidence: e.quote(o.Option), later: e.answers()}
+	c := &Cause{Problem: "dockerd cannot start a swarm node while " + o.Text + ".", Evidence: e.quote(o.Option), later: e.answers()}
 	if e.answers() {
-		c.Text = "dockerd will not start again, because " + o.Text + " and this host is a swarm node."
+		c.Problem = "dockerd will not start again, because " + o.Text + " and this host is a swarm node."
 	}
 	if o.IsFlag {
 		c.Evidence = append(c.Evidence, "The command line of dockerd has --"+o.Option+".")
@@ -63,13 +63,13 @@ func (e Evidence) notEnabled() *Cause {
 	c := &Cause{later: true, Fixes: []Fix{{"Enable it. This does not restart dockerd.", []string{enable}}}}
 	switch {
 	case b.Masked:
-		c.Text = "dockerd will not start after a reboot, because " + b.Unit + " is masked."
+		c.Problem = "dockerd will not start after a reboot, because " + b.Unit + " is masked."
 		c.Fixes = []Fix{{"Unmask and enable it. This does not restart dockerd.", []string{"systemctl unmask " + b.Unit, enable}}}
 	case b.OnRequest:
-		c.Text = "dockerd will not start after a reboot until a client connects to it, because " + b.Unit + " is not enabled."
+		c.Problem = "dockerd will not start after a reboot until a client connects to it, because " + b.Unit + " is not enabled."
 		c.Evidence = []string{"Only its socket starts at boot. This host has no enabled agent that would connect to it."}
 	default:
-		c.Text = "dockerd will not start after a reboot, because " + b.Unit + " is not enabled."
+		c.Problem = "dockerd will not start after a reboot, because " + b.Unit + " is not enabled."
 		c.Evidence = []string{"No socket or other unit starts it at boot."}
 	}
 	return c

@@ -26,7 +26,8 @@ func (e Evidence) rolledBack() *Cause {
 		text = "Bring the other managers back first. " + text
 	}
 	return &Cause{
-		Text:     "This manager was rolled back, for example to a VM snapshot. dockerd crashes, because its raft log is older than the other managers expect.",
+		Problem:  "This manager was rolled back, for example to a VM snapshot.",
+		Detail:   "dockerd crashes, because its raft log is older than the other managers expect.",
 		Evidence: evidence,
 		Fixes:    []Fix{{text, []string{e.rejoinCommand()}}},
 	}

@@ -51,7 +51,7 @@ func (d Verdict) details() string {
 	}
 	worstFirst := func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) }
 	for _, f := range slices.SortedStableFunc(slices.Values(d.Findings), worstFirst) {
-		if !f.isHeadline() {
+		if !f.IsMargin() {
 			fmt.Fprintf(&b, "  %s %s\n", f.mark(), f.Text)
 		}
 	}
@@ -61,10 +61,10 @@ func (d Verdict) details() string {
 // Headline names the worst finding. It is Sentence if that describes one which is as bad as any other.
 func (d Verdict) Headline() string {
 	all := WorstFirst(d.Findings)
-	if len(all) == 0 || all[0].Status == StatusOK || slices.ContainsFunc(all, func(f Finding) bool { return f.isHeadline() && f.Status >= all[0].Status }) {
+	if len(all) == 0 || all[0].Status == StatusOK || slices.ContainsFunc(all, func(f Finding) bool { return f.IsMargin() && f.Status >= all[0].Status }) {
 		return d.Sentence()
 	}
-	return all[0].Problem()
+	return all[0].Headline()
 }
 
 func (d Verdict) zoneLossText(z Zone) string {
@@ -87,34 +87,42 @@ func (f Finding) mark() string {
 
 // Sentence summarizes the quorum alone, without other findings.
 func (d Verdict) Sentence() string {
-	count := fmt.Sprintf("(%s, %d reachable, %d needed)", managers(d.Voters), d.Reachable, d.Majority)
+	if d.Voters == 0 {
+		return d.state()
+	}
+	text := fmt.Sprintf("%s (%s, %d reachable, %d needed)", d.state(), managers(d.Voters), d.Reachable, d.Majority)
+	hasMargin := d.HasQuorum && !d.leaderless() && !d.View.IsSingle()
+	if hasMargin && d.limitedByLinks() {
+		text += ", because " + d.explainLinks()
+	}
+	return text
+}
+
+// state is Sentence without the counts and the reason.
+func (d Verdict) state() string {
 	switch {
 	case d.Voters == 0:
 		return "no manager is known"
 	case d.undecided():
-		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unchecked), count)
+		return "whether there is a quorum depends on " + managers(d.Unchecked) + " that could not be checked"
 	case !d.HasQuorum && d.View.IsSingle():
-		return "the only manager is down " + count
+		return "the only manager is down"
 	case !d.HasQuorum && d.Diagnosis.Self.ID != "" && d.Diagnosis.MayBeCutOff():
-		return "this manager cannot reach a quorum " + count
+		return "this manager cannot reach a quorum"
 	case !d.HasQuorum:
-		return "the quorum is lost " + count
+		return "the quorum is lost"
 	case d.leaderless() && d.hasMoved():
-		return "this manager has lost its address, and knows no leader " + count
+		return "this manager has lost its address, and knows no leader"
 	case d.leaderless() && d.View.Work != nil:
-		return "there is currently no leader " + count
+		return "there is currently no leader"
 	case d.leaderless():
-		return "there is no leader " + count
+		return "there is no leader"
 	case d.View.IsSingle():
-		return "the only manager is running " + count
+		return "the only manager is running"
+	case d.MayFail == 0:
+		return "you cannot lose another manager"
 	}
-	if d.limitedByLinks() {
-		count += ", because " + d.explainLinks()
-	}
-	if d.MayFail == 0 {
-		return "you cannot lose another manager " + count
-	}
-	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"), count)
+	return fmt.Sprintf("you can lose %d more %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"))
 }
 
 // hasMoved reports whether the observer has lost its address, so that no leader can reach it.

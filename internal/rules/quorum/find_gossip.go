@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -55,16 +56,20 @@ func (v View) findGossip(f *Findings) {
 		switch {
 		case n.ID == me.ID && v.changedWithin(overlayStartTimeout, me.returnedAt()):
 		case n.ID == me.ID:
-			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s has no overlay networks, so its tasks and published ports are unreachable. Restart and unlock dockerd there, once `swarmdr quorum --safe-to-stop` succeeds", n.Hostname)
+			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s has no overlay networks, so its tasks and published ports are unreachable", n.Hostname).
+				Fix(remedy.Say("Restart and unlock dockerd there, once %s succeeds", safeToStop))
 		case v.changedWithin(gossipTimeout, n.Since) && (!isAlive || !isSettled):
 		case n.Manager:
-			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s is ready but is not a gossip peer of %s, so overlay networks do not connect them. Open 7946/tcp and 7946/udp between them. If that does not help, restart and unlock dockerd on %[1]s, once `swarmdr quorum --safe-to-stop` succeeds there", n.Hostname, me.name())
+			f.Add(StatusWarning, CodeGossip, n.Hostname, "%s is ready but is not a gossip peer of %s, so overlay networks do not connect them", n.Hostname, me.name()).
+				Fix(remedy.Say("Open 7946/tcp and 7946/udp between them")).
+				Fix(remedy.Say("If that does not help, restart and unlock dockerd on %s, once %s succeeds there", n.Hostname, safeToStop))
 		default:
 			workers = append(workers, n.Hostname)
 		}
 	}
 	if n := len(workers); n > 0 {
-		f.Add(StatusWarning, CodeGossip, "", "%s %s ready but outside the gossip of %s, so overlay networks do not connect them. Check that 7946/tcp and 7946/udp are open, and run `swarmdr recover worker --managers %s` on %[1]s",
-			words.List(workers), words.Plural(n, "is", "are"), me.name(), me.Addr)
+		f.Add(StatusWarning, CodeGossip, "", "%s %s ready but outside the gossip of %s, so overlay networks do not connect them",
+			words.List(workers), words.Plural(n, "is", "are"), me.name()).
+			Fix(remedy.Say("Check that 7946/tcp and 7946/udp are open, and run %s", remedy.Cmd("swarmdr recover worker --managers", me.Addr).On(words.List(workers))))
 	}
 }

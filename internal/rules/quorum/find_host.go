@@ -3,6 +3,7 @@ package quorum
 import (
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -46,8 +47,8 @@ func (v View) findHold(f *Findings, name string, h *Hold) {
 	if h == nil {
 		return
 	}
-	f.Add(StatusWarning, CodeHeld, name, "dockerd on %s is kept stopped for a recovery on %s, since %s (token %s). When that recovery is finished or abandoned, run `swarmdr recover unfence` on %s",
-		name, v.nameOf(h.From), units.Time(h.Since), h.Token, name)
+	f.Add(StatusWarning, CodeHeld, name, "dockerd on %s is kept stopped for a recovery on %s, since %s (token %s)", name, v.nameOf(h.From), units.Time(h.Since), h.Token).
+		Fix(remedy.RunAfter("When that recovery is finished or abandoned", remedy.Cmd("swarmdr recover unfence").On(name)))
 }
 
 // FindLowDisk returns the finding about a manager or a worker that has little disk space left, if there is one.
@@ -105,7 +106,8 @@ func (v View) findCertificate(f *Findings, m Voter) {
 	case left <= 0:
 		f.Add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.DescribeAge(-left))
 	case v.At.Before(notBefore):
-		f.Add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.DescribeAge(notBefore.Sub(v.At)))
+		f.Add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s", m.name(), units.DescribeAge(notBefore.Sub(v.At))).
+			Fix(remedy.Say("Check the clock of %s", m.name()))
 	case lifetimeUsed(notBefore, notAfter, v.At) >= overdue:
 		f.Add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.DescribeAge(left))
 	}
@@ -141,20 +143,22 @@ func (v View) findAge(f *Findings, noun, stale, none string, a Age) {
 	age := v.At.Sub(a.At)
 	switch {
 	case a.Never && a.At.IsZero():
-		f.Add(StatusWarning, none, "", "%s", a.DescribeNone(noun))
+		*f = append(*f, a.FindNone(none, noun)...)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
 	case age > staleWarn*a.Every:
 		f.Add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
 	}
 }
 
-// DescribeNone says why there is no backup or drill.
-func (a Age) DescribeNone(noun string) string {
-	if a.Gone {
-		return "the backups of this swarm are gone: a scheduled backup has succeeded, but no store has one now. " +
-			"Check whether the store was emptied or replaced, or has a rule that deletes objects. Then run `swarmdr backup --mode hot`"
+// FindNone returns the finding that there is no backup or drill.
+func (a Age) FindNone(code, noun string) (f Findings) {
+	if !a.Gone {
+		f.Add(StatusWarning, code, "", "no %s has succeeded yet", noun)
+		return f
 	}
-	return "no " + noun + " has succeeded yet"
+	f.Add(StatusWarning, code, "", "the backups of this swarm are gone: a scheduled backup has succeeded, but no store has one now").
+		Fix(remedy.Say("Check whether the store was emptied or replaced, or has a rule that deletes objects").Say("Then run %s", hotBackup))
+	return f
 }
 
 func describeExpiry(left time.Duration) string {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -31,31 +32,32 @@ func findWrongKey(f *Findings, name string, h Facts) {
 	case h.KeySource.Kind == "":
 		f.Add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not unlock %s", name)
 	case h.Locked:
-		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s is locked, and its saved unlock key is wrong. Unlock it with the key that the swarm had when %[1]s stopped", name)
+		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s is locked, and its saved unlock key is wrong", name).
+			Fix(remedy.Say("Unlock it with the key that the swarm had when %s stopped", name))
 	case h.KeySource.Pending:
 		f.AddFor(runbook, StatusOK, CodeKeyWrong, name, "the agent of %s has not saved the swarm's current unlock key yet", name)
 	default:
-		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s's saved unlock key is out of date. %s", name, h.KeySource.remedy(name))
+		f.AddFor(runbook, StatusCritical, CodeKeyWrong, name, "%s's saved unlock key is out of date", name).Fix(h.KeySource.saveKey(name))
 	}
 }
 
-// remedy explains how to save the swarm's current key. Its commands keep the old key for older
+// saveKey explains how to save the swarm's current key. Its commands keep the old key for older
 // snapshots.
-func (s KeySource) remedy(host string) string {
-	const printKey, restart = "docker swarm unlock-key -q", "systemctl restart swarmdr"
+func (s KeySource) saveKey(host string) remedy.Remedy {
+	printKey := remedy.Cmd("docker swarm unlock-key -q")
 	switch {
 	case s.Kind == KeyFile:
-		return "Run `swarmdr setup` on " + host
+		return remedy.Run(setup.On(host))
 	case s.Kind == KeyCommand:
-		return fmt.Sprintf("Store the output of `%s` where the unlock_key_command of %s reads it, and keep the old key", printKey, host)
+		return remedy.Say("Store the output of %s where the unlock_key_command of %s reads it, and keep the old key", printKey, host)
 	case s.Path == "":
-		return fmt.Sprintf("Store the output of `%s` in the systemd credential %s, and keep the old key. Then run `%s` on %s", printKey, s.Name, restart, host)
+		return remedy.Say("Store the output of %s in the systemd credential %s, and keep the old key", printKey, s.Name).Say("Then run %s", restart.On(host))
 	}
-	write := fmt.Sprintf("(umask 077 && %s > %s.new)", printKey, s.Path)
+	write := fmt.Sprintf("(umask 077 && %s > %s.new)", printKey.Line(), s.Path) // the path has no special characters
 	if s.Encrypted {
-		write = fmt.Sprintf("%s | systemd-creds encrypt --name=%s - %s.new", printKey, s.Name, s.Path)
+		write = printKey.Line() + " | " + remedy.Cmd("systemd-creds encrypt", "--name="+s.Name, "-", s.Path+".new").Line()
 	}
-	return fmt.Sprintf("Run `%s && mv --backup=numbered %s.new %[2]s && %s` on %s", write, s.Path, restart, host)
+	return remedy.Run(remedy.All(remedy.Cmd(write), remedy.Cmd("mv --backup=numbered", s.Path+".new", s.Path), restart).On(host))
 }
 
 // findEscrow reports an unlock key that may be lost with the managers. An escrow file does not count
@@ -75,25 +77,32 @@ func (v View) findEscrow(f *Findings) {
 		status = StatusWarning
 		key = "the new unlock key"
 	}
-	remedy := "Run `swarmdr kit create --identity FILE` on %[2]s. If you keep a copy elsewhere, run `swarmdr key escrow --confirm-copy` instead"
+	confirm := remedy.Cmd("swarmdr key escrow --confirm-copy")
+	steps := remedy.Run(createKit.On(host)).Say("If you keep a copy elsewhere, run %s instead", confirm)
 	if v.first((*Facts).hasKit) != "" {
-		remedy = "Keep a copy elsewhere, then run `swarmdr key escrow --confirm-copy` on %[2]s"
+		steps = remedy.Say("Keep a copy elsewhere, then run %s", confirm.On(host))
 	}
-	f.Add(status, CodeNoEscrow, "", "%s has no known copy outside the managers, and no backup can be restored without it. "+remedy, key, host)
+	f.Add(status, CodeNoEscrow, "", "%s has no known copy outside the managers, and no backup can be restored without it", key).Fix(steps)
+}
+
+var createKit = remedy.Cmd("swarmdr kit create --identity FILE")
+
+func reissueKit(host string) remedy.Remedy {
+	return remedy.Say("Run %s, and replace your copies", remedy.Cmd("swarmdr kit create --kit FILE --out NEWFILE").On(host))
 }
 
 func (v View) findKit(f *Findings) {
 	if v.first((*Facts).hasKit) == "" {
 		if host := v.first(func(h *Facts) bool { return h.Kit != nil }); host != "" {
-			f.Add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create --identity FILE` on %s", host)
+			f.Add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit").Fix(remedy.Run(createKit.On(host)))
 		}
 		return
 	}
 	v.findAnchors(f)
 	if host := v.first(func(h *Facts) bool { return h.hasKit() && h.Kit.Outdated }); host != "" {
-		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE --out NEWFILE` on %[1]s, and replace your copies", host)
+		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed", host).Fix(reissueKit(host))
 	} else if !slices.ContainsFunc(v.Voters, mayCheckKit) {
-		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit may be out of date: no manager is known to use its access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on %s, and replace your copies", v.first((*Facts).hasKit))
+		f.Add(StatusWarning, CodeKitOutdated, "", "the recovery kit may be out of date: no manager is known to use its access key").Fix(reissueKit(v.first((*Facts).hasKit)))
 	}
 	for _, m := range v.reporting() {
 		findRecords(f, m.name(), m.Facts)
@@ -128,29 +137,35 @@ func (v View) findAnchors(f *Findings) {
 	for _, anchor := range anchors {
 		groups = append(groups, "one on "+words.List(hosts[anchor]))
 	}
-	f.Add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s). Run `swarmdr setup --kit FILE` on each of them, with the kit that you keep", strings.Join(groups, "; "))
+	f.Add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s)", strings.Join(groups, "; ")).
+		Fix(remedy.Say("Run %s, with the kit that you keep", setupKit.On("each of them")))
 }
 
 func findRecords(f *Findings, name string, h *Facts) {
 	k := h.Kit
 	switch {
 	case k == nil:
-		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
+		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit", name).
+			Fix(remedy.Say("Upgrade swarmdr if it is older, and run %s", setup.On(name)))
 	case k.Anchor == "":
-		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Run `swarmdr setup` on %[1]s", name)
+		f.Add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit", name).Fix(remedy.Run(setup.On(name)))
 	case h.ReplacedCluster != "":
 	case k.OtherSwarm:
-		f.Add(StatusWarning, CodeNoKit, name, "the recovery kit of %s belongs to its earlier swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT` on %[1]s, or `swarmdr setup --kit FILE` if this swarm has a kit", name)
+		f.Add(StatusWarning, CodeNoKit, name, "the recovery kit of %s belongs to its earlier swarm", name).
+			Fix(remedy.Say("Run %s, or %s if this swarm has a kit", remedy.Cmd("swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT").On(name), setupKit))
 	case k.Revoked:
-		f.Add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups", name).
+			Fix(remedy.RunAfter("If you trust the host", setupKit.On(name)))
 	case k.IsComplete(h.Key), k.Read == 0 && k.Error == "":
 	case k.KeysRejected:
-		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. On %[1]s, save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE`", name, k.Error)
+		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s", name, k.Error).
+			Fix(remedy.Say("On %s, save the bucket's current keys in FILE, and run %s", name, remedy.Cmd("swarmdr setup --credentials-file FILE")))
 	case k.Error != "":
-		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. Run `swarmdr store check` on %[1]s", name, k.Error)
+		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s", name, k.Error).
+			Fix(remedy.Run(remedy.Cmd("swarmdr store check").On(name)))
 	case !k.Trusted && !k.Endorsed:
-		f.Add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s. Run `swarmdr setup --kit FILE` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s", name).Fix(remedy.Run(setupKit.On(name)))
 	default:
-		f.Add(StatusWarning, CodeKitIncomplete, name, "a store lacks records that the recovery kit needs from %s. Run `swarmdr backup --mode hot` on %[1]s", name)
+		f.Add(StatusWarning, CodeKitIncomplete, name, "a store lacks records that the recovery kit needs from %s", name).Fix(remedy.Run(hotBackup.On(name)))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -15,23 +16,31 @@ func (v View) findNode(f *Findings, m Voter) {
 	name := m.name()
 	if other, swapped := v.swappedWith(m); swapped {
 		if m.ID < other.ID {
-			f.AddFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses. Give each manager its original address, so that both votes count again", name, other.name())
+			f.AddFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses", name, other.name()).
+				Fix(remedy.Say("Give each manager its original address, so that both votes count again"))
 		}
 	} else if m.Successor != "" {
-		f.AddFor("manager-broken", StatusWarning, CodeStale, name, "%s has joined again as a new node, and its old entry still has a vote. Run `swarmdr recover plan` on a manager", name)
+		f.AddFor("manager-broken", StatusWarning, CodeStale, name, "%s has joined again as a new node, and its old entry still has a vote", name).
+			Fix(remedy.Run(plan.On("a manager")))
 	} else if m.UnexpectedNode != "" {
-		f.Add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
+		f.Add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address", name, m.UnexpectedNode).
+			Fix(remedy.Say("Remove the stale voter %s", name))
 	}
 	if m.lostSession() && !v.returning(&m) {
-		f.Add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft. Check that it can reach port 2377 of the leader%s. If it can, restart its dockerd when `swarmdr quorum --safe-to-stop` succeeds there", name, v.leaderSuffix())
+		f.Add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft", name).
+			Fix(remedy.Say("Check that it can reach port 2377 of the leader%s", v.leaderSuffix())).
+			Fix(remedy.Say("If it can, restart its dockerd when %s succeeds there", safeToStop))
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
 	if m.Facts != nil && m.Facts.PageError != "" {
-		f.Add(StatusWarning, CodePage, name, "the status page of %s is unavailable: %s. Backups continue. Set agent.http to a free port in the configuration, then run `systemctl restart swarmdr` on %[1]s", name, m.Facts.PageError)
+		f.Add(StatusWarning, CodePage, name, "the status page of %s is unavailable: %s", name, m.Facts.PageError).
+			Explain("Backups continue").
+			Fix(remedy.Say("Set agent.http to a free port in the configuration, then run %s", restart.On(name)))
 	}
 	if m.Facts != nil && len(m.Facts.Undelivered) > 0 {
-		f.Add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s. Correct the cause, then run `swarmdr notify test` and `systemctl reload swarmdr` on %[1]s", name, strings.Join(m.Facts.Undelivered, "; "))
+		f.Add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s", name, strings.Join(m.Facts.Undelivered, "; ")).
+			Fix(remedy.Say("Correct the cause, then run %s and %s", remedy.Cmd("swarmdr notify test"), remedy.Cmd("systemctl reload swarmdr").On(name)))
 	}
 }
 
@@ -39,14 +48,13 @@ func (v View) findAgent(f *Findings, m Voter) {
 	name := m.name()
 	switch {
 	case m.Facts != nil && m.Facts.UnitDisabled:
-		f.Add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
+		f.Add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot", name).
+			Fix(remedy.Run(remedy.Cmd("systemctl enable swarmdr").On(name)))
 	case m.AgentError == "" || name == v.stoppedName():
-	case m.AgentRemedy != "":
-		f.Add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s. %s", name, m.AgentError, m.AgentRemedy)
-	case m.NotSetUp && m.Reach == Reachable:
-		f.Add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
+	case m.NotSetUp && m.Reach == Reachable && m.AgentRemedy == nil:
+		f.Add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup", name).Fix(remedy.Run(setup.On(name)))
 	default:
-		f.Add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s", name, m.AgentError)
+		f.Add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s", name, m.AgentError).Fix(m.AgentRemedy)
 	}
 }
 
@@ -59,9 +67,11 @@ func (v View) findTasks(f *Findings, m Voter) {
 		f.Add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, words.Count(m.Tasks, "task", "tasks"))
 	case v.Workers == 0:
 	case v.Movable == nil:
-		f.Add(StatusOK, CodeTasks, name, "%s runs %s. Run `swarmdr services --if-drained %s` to see whether a drain is safe", name, words.Count(m.Tasks, "task", "tasks"), name)
+		f.Add(StatusOK, CodeTasks, name, "%s runs %s", name, words.Count(m.Tasks, "task", "tasks")).
+			Fix(remedy.Say("Run %s to see whether a drain is safe", remedy.Cmd("swarmdr services --if-drained", name)))
 	case v.Movable[m.ID] > 0:
-		f.Add(StatusOK, CodeTasks, name, "%s runs %s that workers could run. Drain %[1]s", name, words.Count(v.Movable[m.ID], "task", "tasks"))
+		f.Add(StatusOK, CodeTasks, name, "%s runs %s that workers could run", name, words.Count(v.Movable[m.ID], "task", "tasks")).
+			Fix(remedy.Say("Drain %s", name))
 	}
 }
 
@@ -88,7 +98,8 @@ func (v View) leaderSuffix() string {
 func (v View) findRotation(f *Findings) {
 	if v.Rotating && len(v.Down) > 0 {
 		names := words.List(v.Down)
-		f.Add(StatusWarning, CodeRotation, "", "the CA rotation is blocked by nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
+		f.Add(StatusWarning, CodeRotation, "", "the CA rotation is blocked by nodes that are down: %s", names).
+			Fix(remedy.Say("Start them, or remove them from the swarm if %s shows no service that waits for them", remedy.Cmd("swarmdr services")))
 	}
 }
 

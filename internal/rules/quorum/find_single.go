@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // singleBackupInterval applies to a sole manager that has no backup schedule.
@@ -16,12 +18,14 @@ func (v View) findSingle(f *Findings) {
 	name := v.Voters[0].name()
 	switch {
 	case !v.SingleManager:
-		f.Add(StatusWarning, CodeSingle, "", "the swarm has a single manager, so it has no redundancy. If that is intended, run `swarmdr setup --single-manager`")
+		f.Add(StatusWarning, CodeSingle, "", "the swarm has a single manager, so it has no redundancy").
+			Fix(remedy.RunAfter("If that is intended", remedy.Cmd("swarmdr setup --single-manager")))
 	case len(v.Stores) > 0 && !slices.ContainsFunc(v.Stores, func(s Store) bool { return !s.OnHost }):
-		f.Add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it. Run `swarmdr setup --store URL` with a bucket or a mounted share", name)
+		f.Add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it", name).
+			Fix(remedy.Say("Run %s with a bucket or a mounted share", remedy.Cmd("swarmdr setup --store URL")))
 		fallthrough
 	default:
-		f.AddFor("only-server", StatusOK, CodeSingle, "", "%s is the only manager, as intended. If it is lost, you need the backups", name)
+		f.AddFor("only-server", StatusOK, CodeSingle, "", "%s is the only manager, as intended", name).Explain("If it is lost, you need the backups")
 	}
 }
 
@@ -41,11 +45,12 @@ func (v View) findReplacedSwarm(f *Findings) {
 		if old == "" {
 			continue
 		}
-		source := "--snapshot latest --cluster " + old + " --identity FILE"
+		putBack := remedy.Cmd("swarmdr recover plan --other-swarm --snapshot latest --cluster", old, "--identity", "FILE")
 		if m.Facts.hasKit() {
-			source = "--kit FILE"
+			putBack = remedy.Cmd("swarmdr recover plan --other-swarm --kit FILE")
 		}
-		f.Add(StatusCritical, CodeSwarmReplaced, m.name(), "the swarm of %s was replaced: it was in the cluster %s, and is now in another one. "+
-			"To put the old swarm back, run `swarmdr recover plan --other-swarm %s` on %[1]s. To keep the new swarm, run `swarmdr recover accept` on %[1]s", m.name(), old, source)
+		f.Add(StatusCritical, CodeSwarmReplaced, m.name(), "the swarm of %s was replaced: it was in the cluster %s, and is now in another one", m.name(), old).
+			Fix(remedy.RunAfter("To put the old swarm back", putBack.On(m.name()))).
+			Fix(remedy.RunAfter("To keep the new swarm", remedy.Cmd("swarmdr recover accept").On(m.name())))
 	}
 }

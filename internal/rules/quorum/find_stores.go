@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -101,19 +102,18 @@ func (v View) findConflict(f *Findings) {
 	if c == nil {
 		return
 	}
-	text := fmt.Sprintf("another swarm with this cluster ID writes to %s, as %s (last write at %s).", c.Store, describeTimeline(c.Timeline, c.Hostname), units.Time(c.Until))
+	one := f.Add(severity(c.Displaces), CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s (last write at %s)",
+		c.Store, describeTimeline(c.Timeline, c.Hostname), units.Time(c.Until))
+	prefer := hotBackup
 	if c.Own != "" {
-		text += " This swarm is " + describeTimeline(c.Own, c.OwnHostname) + "."
+		one.Explain("This swarm is " + describeTimeline(c.Own, c.OwnHostname))
+		prefer = remedy.Cmd("swarmdr snapshot protect latest --timeline", c.Own, "--accept-breaks", "--reason", "real-swarm")
 	}
-	const displaced = "%s `latest` is ambiguous or is not this swarm. If this is the real swarm, stop the other one, and run "
-	switch {
-	case !c.Displaces:
-		f.Add(StatusWarning, CodeConflict, "", "%s Stop the other swarm, or give it a store of its own", text)
-	case c.Own == "":
-		f.Add(StatusCritical, CodeConflict, "", displaced+"`swarmdr backup --mode hot`", text)
-	default:
-		f.Add(StatusCritical, CodeConflict, "", displaced+"`swarmdr snapshot protect latest --timeline %s --accept-breaks --reason real-swarm`", text, c.Own)
+	if !c.Displaces {
+		one.Fix(remedy.Say("Stop the other swarm, or give it a store of its own"))
+		return
 	}
+	one.Explain("`latest` is ambiguous or is not this swarm").Fix(remedy.Say("If this is the real swarm, stop the other one, and run %s", prefer))
 }
 
 func describeTimeline(id, hostname string) string {
@@ -134,7 +134,9 @@ func (v View) findFork(f *Findings) {
 		if fork.Emptied {
 			what = "the log went backwards: the raft directory was lost, and dockerd started an empty swarm"
 		}
-		f.Add(severity(!fork.Settled), CodeBackwards, "", "%s. The last snapshot of the earlier history is %s (timeline %s) in %s. Recover from it if objects are missing", what, fork.Snapshot, fork.Timeline, s.URL)
+		f.Add(severity(!fork.Settled), CodeBackwards, "", "%s", what).
+			Explain(fmt.Sprintf("The last snapshot of the earlier history is %s (timeline %s) in %s", fork.Snapshot, fork.Timeline, s.URL)).
+			Fix(remedy.Say("Recover from it if objects are missing"))
 		return
 	}
 }
@@ -156,7 +158,7 @@ func (v View) findOutdated(f *Findings) {
 		default:
 			continue
 		}
-		f.Add(StatusWarning, CodeOutdated, "", "%s. Run `swarmdr backup --mode hot`", what)
+		f.Add(StatusWarning, CodeOutdated, "", "%s", what).Fix(remedy.Run(hotBackup))
 		return
 	}
 }

@@ -1,10 +1,12 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -16,7 +18,14 @@ type Finding struct {
 	Status Status `json:"status"`
 	// Subject is the host name of the affected manager, the name of a service, or empty. Text names it too.
 	Subject string `json:"subject,omitempty"`
-	Text    string `json:"text"`
+	// Text is Problem, Detail and Remedy together. An agent of release 8909fc07 or earlier sends only Text.
+	Text string `json:"text"`
+	// Problem is one sentence, and Detail has any further ones. Neither has a final period.
+	Problem string `json:"problem,omitempty"`
+	Detail  string `json:"detail,omitempty"`
+	// Brief, if set, is Problem without the facts that a screen shows elsewhere.
+	Brief  string        `json:"brief,omitempty"`
+	Remedy remedy.Remedy `json:"remedy,omitempty"`
 	// Runbook is the name of the runbook that helps, without .md, or empty.
 	Runbook string `json:"runbook,omitempty"`
 	// MountBlocked means that the cause is a mount that does not answer.
@@ -136,10 +145,42 @@ func WorstFirst(all []Finding) []Finding {
 	return append([]Finding{}, slices.SortedStableFunc(slices.Values(all), func(a, b Finding) int { return rank(a) - rank(b) })...)
 }
 
-// Problem returns the first sentence of the text, without the remedy that follows it.
-func (f Finding) Problem() string {
-	problem, _, _ := strings.Cut(f.Text, ". ")
-	return problem
+// Headline returns the problem in one sentence, or the whole text of an earlier release.
+func (f Finding) Headline() string { return cmp.Or(f.Problem, f.Text) }
+
+// Description returns all but the remedy.
+func (f Finding) Description() string { return joinSentences(f.Headline(), f.Detail) }
+
+// Is reports whether both are the same finding.
+func (f Finding) Is(other Finding) bool {
+	return f.Code == other.Code && f.Subject == other.Subject && f.Status == other.Status && f.Text == other.Text
+}
+
+// WithProblem returns a finding that has only this problem, without detail and remedy.
+func (f Finding) WithProblem(text string) Finding {
+	f.Text, f.Problem = text, text
+	f.Detail, f.Brief, f.Remedy = "", "", nil
+	return f
+}
+
+// Explain adds sentences to the detail, unless text is empty.
+func (f *Finding) Explain(text string) *Finding {
+	f.Detail = joinSentences(f.Detail, sanitize.Text(strings.TrimSuffix(text, ".")))
+	return f.Fix(nil)
+}
+
+// Fix adds steps to the remedy.
+func (f *Finding) Fix(steps remedy.Remedy) *Finding {
+	f.Remedy = f.Remedy.And(steps.MapWords(sanitize.Text))
+	f.Text = joinSentences(f.Description(), f.Remedy.String())
+	return f
+}
+
+func joinSentences(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + ". " + second
 }
 
 // Codes returns all codes of a Verdict.
@@ -156,26 +197,46 @@ func Codes() []string {
 	}
 }
 
-// isHeadline reports whether Verdict.Sentence already covers the finding.
-func (f Finding) isHeadline() bool {
+// IsMargin reports whether Verdict.Sentence is the text of the finding.
+func (f Finding) IsMargin() bool {
 	return slices.Contains([]string{CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin}, f.Code)
 }
 
 // Findings is a list that is being built.
 type Findings []Finding
 
-// Add adds a finding with the runbook of its code, and makes its texts safe to print.
-func (f *Findings) Add(status Status, code, subject, format string, args ...any) {
-	f.AddFor(TraitsOf(code).Runbook, status, code, subject, format, args...)
+// Add adds a finding with the runbook of its code, and makes its texts safe to print. The format is for its problem.
+// The result is valid until the next call.
+func (f *Findings) Add(status Status, code, subject, format string, args ...any) *Finding {
+	return f.AddFor(TraitsOf(code).Runbook, status, code, subject, format, args...)
 }
 
-// Last returns the finding that was just added.
-func (f *Findings) Last() *Finding { return &(*f)[len(*f)-1] }
-
 // AddFor is Add with another runbook.
-func (f *Findings) AddFor(runbook string, status Status, code, subject, format string, args ...any) {
-	*f = append(*f, Finding{
-		Code: code, Status: status, Subject: sanitize.Text(subject),
-		Text: sanitize.Text(fmt.Sprintf(format, args...)), Runbook: runbook,
-	})
+func (f *Findings) AddFor(runbook string, status Status, code, subject, format string, args ...any) *Finding {
+	one := Finding{Code: code, Status: status, Subject: sanitize.Text(subject), Runbook: runbook}
+	*f = append(*f, one.WithProblem(sanitize.Text(fmt.Sprintf(format, args...))))
+	return &(*f)[len(*f)-1]
+}
+
+// AddOnce adds a finding, unless its subject has one with that code.
+func (f *Findings) AddOnce(all ...Finding) {
+	for _, one := range all {
+		if !f.Has(one.Code, one.Subject) {
+			*f = append(*f, one)
+		}
+	}
+}
+
+// Has reports whether a subject has a finding with this code.
+func (f Findings) Has(code, subject string) bool {
+	return slices.ContainsFunc(f, func(one Finding) bool { return one.Code == code && one.Subject == subject })
+}
+
+// Sanitized makes a finding of another host safe to print.
+func (f Finding) Sanitized() Finding {
+	for _, text := range []*string{&f.Code, &f.Subject, &f.Text, &f.Problem, &f.Detail, &f.Brief, &f.Runbook} {
+		*text = sanitize.Text(*text)
+	}
+	f.Remedy = f.Remedy.MapWords(sanitize.Text)
+	return f
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -48,7 +49,7 @@ func (m Voter) TruncatesSnapshots() bool {
 
 func (v View) findJoinFault(f *Findings) {
 	if v.JoinFault != "" && !v.IsSingle() {
-		f.Add(StatusWarning, CodeJoinUnsafe, "", "a manager that joins or falls behind can break the quorum, because %s. %s", v.JoinFault, JoinRemedy)
+		f.Add(StatusWarning, CodeJoinUnsafe, "", "a manager that joins or falls behind can break the quorum, because %s", v.JoinFault).Fix(remedy.Say(JoinRemedy))
 	}
 }
 

@@ -7,6 +7,8 @@ package quorum
 import (
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Reach is a manager's reachability according to one source.
@@ -77,7 +79,7 @@ type Voter struct {
 	Facts      *Facts
 	AgentError string
 	// AgentRemedy says what to do about AgentError, if that is known.
-	AgentRemedy string
+	AgentRemedy remedy.Remedy
 	// PeerFacts replace Facts for an observer that is not an agent and has no local agent to query.
 	// Only the links and the autopilot's findings count.
 	PeerFacts *Facts

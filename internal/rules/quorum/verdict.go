@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Verdict is the result of Judge.
@@ -55,7 +55,7 @@ func Judge(v View) Verdict {
 	d.Diagnosis = v.Diagnose(d.HasQuorum && d.Leader != "", reach.Store{})
 	d.Findings = d.allFindings()
 	for _, f := range d.Findings {
-		if !f.isHeadline() && f.Status != StatusOK {
+		if !f.IsMargin() && f.Status != StatusOK {
 			d.Warnings = append(d.Warnings, f.Text)
 		}
 	}
@@ -143,7 +143,8 @@ func (v View) autopilotFindings() []Finding {
 	}
 	var f Findings
 	for _, r := range reported {
-		f.AddFor(sanitize.Text(r.Runbook), min(r.Status, StatusCritical), sanitize.Text(r.Code), r.Subject, "%s", r.Text)
+		r.Status = min(r.Status, StatusCritical)
+		f = append(f, r.Sanitized())
 	}
 	return f
 }
@@ -151,15 +152,15 @@ func (v View) autopilotFindings() []Finding {
 func (d Verdict) findQuorum(f *Findings) {
 	switch {
 	case d.undecided():
-		f.Add(StatusUnknown, CodeUnknown, "", "%s", d.Sentence())
+		f.Add(StatusUnknown, CodeUnknown, "", "%s", d.Sentence()).Brief = d.state()
 	case !d.HasQuorum && d.View.IsSingle():
-		f.AddFor("only-server", StatusCritical, CodeLost, "", "%s", d.Sentence())
+		f.AddFor("only-server", StatusCritical, CodeLost, "", "%s", d.Sentence()).Brief = d.state()
 	case !d.HasQuorum:
-		f.Add(StatusCritical, CodeLost, "", "%s", d.Sentence())
+		f.Add(StatusCritical, CodeLost, "", "%s", d.Sentence()).Brief = d.state()
 	case d.leaderless() && d.View.Work != nil:
-		f.AddFor("", StatusWarning, CodeNoLeader, "", "%s", d.Sentence()) // an election
+		f.AddFor("", StatusWarning, CodeNoLeader, "", "%s", d.Sentence()).Brief = d.state() // an election
 	case d.leaderless():
-		f.Add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence())
+		f.Add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence()).Brief = d.state()
 	case d.View.IsSingle():
 	case d.MayFail == 0 && d.onlyRestarts():
 		f.Add(StatusOK, CodeNoMargin, "", "%s", d.Sentence())
@@ -220,7 +221,8 @@ func (d Verdict) findVoters(f *Findings) {
 		f.Add(StatusWarning, CodeTooMany, "", "%d managers: more than %d slow down every write", d.Voters, TooManyVoters)
 	}
 	if d.HasQuorum && !d.View.LeaderKnown {
-		f.Add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
+		f.Add(missing, CodeLeader, "", "the leader is unknown: %s", cmp.Or(d.View.APIFailure, "the API did not answer in time")).
+			Explain("The list of voters comes from the raft log")
 	}
 	for _, g := range d.View.StaleNodes {
 		d.View.findStaleNode(f, g)
@@ -234,9 +236,11 @@ func (v View) findStaleNode(f *Findings, g StaleNode) {
 	case recent && (g.Ready || g.Name == ""):
 		f.Add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)
 	case g.Name == "":
-		f.AddFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
+		f.AddFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished", g.ID).
+			Fix(remedy.RunAfter("If that join failed", remedy.Cmd("docker node rm", g.ID)))
 	case !g.Ready:
-		f.AddFor("manager-broken", StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member. Run `swarmdr recover plan` on a manager, which rejoins or removes it", name)
+		f.AddFor("manager-broken", StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member", name).
+			Fix(remedy.Say("Run %s, which rejoins or removes it", plan.On("a manager")))
 	case g.Closed:
 		f.Add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
 	default:

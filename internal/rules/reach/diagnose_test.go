@@ -251,7 +251,7 @@ func TestOnlyARunningDockerdHasAClosedPort(t *testing.T) {
 			problem, remedy := Explain(n)
 			isBlocked := s.Dockerd == DockerdUp && !s.DiskFails
 			for _, claim := range []string{"port 2377", "keep their data"} {
-				if strings.Contains(problem+remedy, claim) != isBlocked {
+				if strings.Contains(problem+remedy.String(), claim) != isBlocked {
 					t.Errorf("%+v is explained as %q and %q", s, problem, remedy)
 				}
 			}

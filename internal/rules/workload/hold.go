@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // A held service may run only on the nodes that are known to have its data. Those nodes get a
@@ -316,39 +318,42 @@ func (m *Model) countMatching(s *service) (n int) {
 }
 
 // describeHold returns the text and the remedy of the risk IsHeld.
-func (m *Model) describeHold(s *service) (text, remedy string) {
+func (m *Model) describeHold(s *service) (string, remedy.Remedy) {
 	awaited := m.awaited(s)
 	if hold, _ := s.Hold(); len(hold.Restoring) > 0 {
-		return "A restore of its data has not finished.", "Unless it is still running, repeat its command. To restore the newest good backup, run " + m.restoreFor(s, hold).String() + "."
+		return "A restore of its data has not finished.",
+			remedy.Say("Unless it is still running, repeat its command").Say("To restore the newest good backup, run %s", m.restoreFor(s, hold))
 	}
 	if len(awaited) == 0 {
 		return m.describeCompleteHold(s)
 	}
 	if !slices.ContainsFunc(awaited, func(h Home) bool { return !h.Stopped }) {
-		return "It was stopped for the retirement of the manager.", "`swarmdr recover retire` shows how to finish or undo that."
+		return "It was stopped for the retirement of the manager.", remedy.Say("%s shows how to finish or undo that", remedy.Cmd("swarmdr recover retire"))
 	}
 	names := map[string]bool{}
 	for i := range m.nodes {
 		names[m.nodes[i].Hostname] = true
 	}
 	var missing []string
-	on := ""
+	var on []string
 	for _, h := range awaited {
 		missing = append(missing, h.String())
 		if _, exists := m.byID[h.NodeID]; !exists && !names[h.Hostname] {
-			on = " --on NODE"
+			on = []string{"--on", "NODE"}
 		}
 	}
 	const maxHomes = 5
 	if len(missing) > maxHomes {
 		missing = append(missing[:maxHomes-1], fmt.Sprintf("and on %d more nodes", len(missing)-maxHomes+1))
 	}
-	remedy = fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
+	steps := remedy.Say("Copy the data to the node, then run %s", release(s.Name).With(on...))
 	if m.Decide(s.Service).Requested() {
-		remedy += fmt.Sprintf(" If you have no copy, restore it from a backup: `swarmdr volume restore %s%s --kit FILE`.", s.Name, on)
+		steps = steps.Say("If you have no copy, restore it from a backup: %s", remedy.Cmd("swarmdr volume restore", s.Name).With(on...).With("--kit", "FILE"))
 	}
-	return "It waits for its data: " + strings.Join(missing, "; ") + ".", remedy
+	return "It waits for its data: " + strings.Join(missing, "; ") + ".", steps
 }
+
+func release(service string) remedy.Command { return remedy.Cmd("swarmdr services release", service) }
 
 // Held describes a service that is held.
 type Held struct {
@@ -357,7 +362,8 @@ type Held struct {
 	// Awaited are the homes that still lack the label.
 	Awaited []Home
 	// Text and Remedy come from the risk IsHeld.
-	Text, Remedy string
+	Text   string
+	Remedy remedy.Remedy
 	// Pending means that a task has no node yet.
 	Pending bool
 }
@@ -367,9 +373,9 @@ func (m *Model) Held() []Held {
 	var all []Held
 	for _, s := range m.services {
 		if hold, held := s.Hold(); held {
-			text, remedy := m.describeHold(s)
+			text, steps := m.describeHold(s)
 			pending := slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == "" })
-			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, remedy, pending})
+			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, steps, pending})
 		}
 	}
 	return all
@@ -408,7 +414,8 @@ func (m *Model) EndedHolds() (all []Held) {
 		default:
 			continue
 		}
-		h.Remedy = fmt.Sprintf("To restore the data from a backup, run %s. Only if the data is right, run `swarmdr services release %s --force`.", m.restoreFor(s, h.Hold), s.Name)
+		h.Remedy = remedy.Say("To restore the data from a backup, run %s", m.restoreFor(s, h.Hold)).
+			Say("Only if the data is right, run %s", release(s.Name).With("--force"))
 		all = append(all, h)
 	}
 	return all

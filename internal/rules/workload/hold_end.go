@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // A hold protects data, and not health. So it ends for a service that has its data even if the tasks fail, unless they could
@@ -47,34 +47,35 @@ func (m *Model) couldLeaveData(s *service) bool {
 	return !s.Global && len(m.tied(s)) > 0 && m.countMatching(s.withoutHold()) > 1
 }
 
-// PinFlag returns the flag of `docker service update` that keeps a service with its data. It is empty if none is needed, or
-// if the data is on several nodes.
-func (m *Model) PinFlag(serviceName string) string {
+// PinFlag returns the flag of `docker service update` that keeps a service with its data, and its value. It returns nil if none
+// is needed, or if the data is on several nodes.
+func (m *Model) PinFlag(serviceName string) []string {
 	s := m.service(serviceName)
 	if s == nil || !m.couldLeaveData(s) {
-		return ""
+		return nil
 	}
 	homes := m.homes(s)
 	if len(homes) != 1 {
-		return ""
+		return nil
 	}
-	return "--constraint-add " + sanitize.ShellWord("node.hostname=="+homes[0].Hostname)
+	return []string{"--constraint-add", "node.hostname==" + homes[0].Hostname}
 }
 
 // describeCompleteHold is describeHold for a service that has all its data.
-func (m *Model) describeCompleteHold(s *service) (text, remedy string) {
-	release := "swarmdr services release " + s.Name
+func (m *Model) describeCompleteHold(s *service) (text string, steps remedy.Remedy) {
+	whenRunning := remedy.Say("When its tasks run, release it with %s", release(s.Name))
 	if own := s.withoutHold(); m.countMatching(own) == 0 && len(own.Constraints) > 0 {
 		return "It has its data, but no node meets " + list(own.Constraints) + ".",
-			"Correct its constraints, so that the node with its data meets them. When its tasks run, release it with `" + release + "`."
+			remedy.Say("Correct its constraints, so that the node with its data meets them").And(whenRunning)
 	}
 	if text = m.whyHoldStays(s); text == "" {
-		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `" + release + "`."
+		return "It may run only on the nodes that have its data.", whenRunning
 	}
-	if flag := m.PinFlag(s.Name); flag != "" {
-		remedy = fmt.Sprintf("To end the hold now, pin the service with `docker service update --detach %s %s`, and run `%s`. ", flag, s.Name, release)
+	if flag := m.PinFlag(s.Name); flag != nil {
+		steps = remedy.Say("To end the hold now, pin the service with %s, and run %s", remedy.Cmd("docker service update --detach", flag...).With(s.Name), release(s.Name))
 	}
-	return text, remedy + fmt.Sprintf("When its tasks run, `%s` is enough. Only if a task may start without its data, run `%[1]s --force`.", release)
+	return text, steps.Say("When its tasks run, %s is enough", release(s.Name)).
+		Say("Only if a task may start without its data, run %s", release(s.Name).With("--force"))
 }
 
 // whyHoldStays returns "" unless the tasks of a service with all its data end, and the next one could start elsewhere.
@@ -102,8 +103,8 @@ func (m *Model) pinAdvice(s *service) string {
 	if !New(Swarm{Nodes: []Node{other}}).MayRun(s.Service, other.ID) {
 		return ""
 	}
-	return fmt.Sprintf(" Before another node joins, pin the service with `docker service update --detach --constraint-add %s %s`, because Swarm avoids a node on which tasks have failed.",
-		sanitize.ShellWord(m.pin(m.nodes[0].ID)), s.Name)
+	return fmt.Sprintf(" Before another node joins, pin the service with %s, because Swarm avoids a node on which tasks have failed.",
+		remedy.Cmd("docker service update --detach --constraint-add", m.pin(m.nodes[0].ID), s.Name))
 }
 
 // IsInSlowStart reports whether a service has SlowStart, or still has the task that began with it.

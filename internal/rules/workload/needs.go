@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Need is what one service needs from its nodes, and what can go wrong.
@@ -32,9 +34,11 @@ type Need struct {
 
 // Risk is a way in which a service fails or loses its data.
 type Risk struct {
-	Code   string `json:"code"`
-	Text   string `json:"text"`
-	Remedy string `json:"remedy"`
+	Code string `json:"code"`
+	Text string `json:"text"`
+	// Remedy is the text of Steps.
+	Remedy string        `json:"remedy"`
+	Steps  remedy.Remedy `json:"-"`
 }
 
 // The codes of risks, the most serious first.
@@ -101,8 +105,8 @@ func (m *Model) need(s *service, matching []*node) Need {
 	n.Nodes = m.nodeNames(running)
 	_, held := s.Hold()
 	if held {
-		text, remedy := m.describeHold(s)
-		n.addRisk(IsHeld, text, remedy)
+		text, steps := m.describeHold(s)
+		n.addRisk(IsHeld, text, steps)
 	}
 	if !s.Job && n.Running+len(m.restingReplicas(s)) < n.Desired {
 		var c Cause
@@ -110,7 +114,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 			c = m.CauseOf(s.Name, m.dataNodesOfTasks(s))
 		}
 		details := failing + prefixed(". ", c.Reason) + prefixed(". The last error is: ", cmp.Or(reason, s.lastError))
-		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, details), cmp.Or(c.Remedy, LookAtTasks(s.Name))+".")
+		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, details), c.Remedy.Or(LookAtTasks(s.Name)))
 	}
 	tied := m.tied(s)
 	if len(tied) > 0 {
@@ -127,13 +131,13 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	if s.Image != "" && !strings.Contains(s.Image, "@") {
 		n.addRisk(ImageNotResolved, "Image "+s.Image+" has no digest, so it may exist only on the nodes that have run it.",
-			"Push the image to a registry, and deploy the service again.")
+			remedy.Say("Push the image to a registry, and deploy the service again"))
 	}
 	return n
 }
 
-// SetMove states that the service has left its data on a host. remedy is the result of Model.ReturnRemedy.
-func (n *Need) SetMove(from, remedy string) {
+// SetMove states that the service has left its data on a host. back is the result of Model.ReturnRemedy.
+func (n *Need) SetMove(from string, back remedy.Remedy) {
 	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == DataLeftBehind })
 	at := 0
 	for i, r := range n.Risks {
@@ -141,25 +145,24 @@ func (n *Need) SetMove(from, remedy string) {
 		case IsHeld, NotRunning:
 			at = i + 1
 		case DataNotPinned:
-			n.Risks[i].Remedy = "Pin it only to the node that has the right data."
+			n.Risks[i] = newRisk(r.Code, r.Text, remedy.Say("Pin it only to the node that has the right data"))
 		}
 	}
-	remedy = cmp.Or(remedy, "If the data is missing, restore or copy it")
-	n.Risks = slices.Insert(n.Risks, at, Risk{
-		DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", from),
-		fmt.Sprintf("%s. Only if the data is right, run `swarmdr volume backup %s --accept`.", remedy, n.Name),
-	})
+	steps := back.Or(remedy.Say("If the data is missing, restore or copy it")).
+		Say("Only if the data is right, run %s", remedy.Cmd("swarmdr volume backup", n.Name, "--accept"))
+	n.Risks = slices.Insert(n.Risks, at, newRisk(DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", from), steps))
 }
 
 func (n *Need) addPinRisk(s *service, tied []Data) {
 	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
 		return
 	}
-	remedy := fmt.Sprintf("To pin it, run `docker service update --constraint-add node.hostname==%s %s`. Shared storage is the alternative.", n.DataNodes[0], s.Name)
+	steps := remedy.Say("To pin it, run %s", remedy.Cmd("docker service update --constraint-add", "node.hostname=="+n.DataNodes[0], s.Name)).
+		Say("Shared storage is the alternative")
 	if len(n.DataNodes) > 1 {
-		remedy = "Use one pinned service for each node, a global service, or shared storage."
+		steps = remedy.Say("Use one pinned service for each node, a global service, or shared storage")
 	}
-	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(tied)), remedy)
+	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(tied)), steps)
 }
 
 // isOnEachMatchingNode reports whether no task can move, because each node is full.
@@ -176,14 +179,14 @@ func (n *Need) addPlacementRisks(s *service, matching []*node, allNodes int) {
 	rejoined.ID = "rejoined"
 	if after := newNode(rejoined); !s.matches(&after) {
 		n.addRisk(PinnedByID, fmt.Sprintf("It is pinned to the node ID of %s, and stays pending if that host rejoins as a new node.", only.Name()),
-			"Replace the node.id constraint by node.hostname=="+only.Hostname+", or by a node label.")
+			remedy.Say("Replace the node.id constraint by node.hostname==%s, or by a node label", only.Hostname))
 	}
 	if allNodes > 1 {
-		remedy := "Let its constraints match a second node."
+		steps := remedy.Say("Let its constraints match a second node")
 		if len(s.data) > 0 {
-			remedy = "Expect that downtime, and back up its " + listData(s.data) + "."
+			steps = remedy.Say("Expect that downtime, and back up its %s", listData(s.data))
 		}
-		n.addRisk(SingleNode, fmt.Sprintf("It can run only on %s, and is down while that node is.", only.Name()), remedy)
+		n.addRisk(SingleNode, fmt.Sprintf("It can run only on %s, and is down while that node is.", only.Name()), steps)
 	}
 }
 
@@ -192,12 +195,16 @@ func (n *Need) SetPullResult(err error) {
 	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == ImageNotResolved })
 	if err != nil {
 		n.addRisk(ImageNotPullable, fmt.Sprintf("Image %s cannot be pulled, so a task starts only on a node that has it: %v", n.Image, err),
-			"Push the image, or log in and run `docker service update --with-registry-auth "+n.Name+"`.")
+			remedy.Say("Push the image, or log in and run %s", remedy.Cmd("docker service update --with-registry-auth", n.Name)))
 	}
 }
 
-func (n *Need) addRisk(code, text, remedy string) {
-	n.Risks = append(n.Risks, Risk{code, text, remedy})
+func (n *Need) addRisk(code, text string, steps remedy.Remedy) {
+	n.Risks = append(n.Risks, newRisk(code, text, steps))
+}
+
+func newRisk(code, text string, steps remedy.Remedy) Risk {
+	return Risk{code, text, steps.Sentences(), steps}
 }
 
 // Has reports whether the service has the risk with this code.

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/manager/constraint"
 
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -19,9 +18,12 @@ import (
 // began. A paused update is no better evidence, because it stays paused even if the next task works.
 const recentUpdate = 24 * time.Hour
 
-// Cause is why a service lacks tasks, and what to do. Both are sentences, and the last has no period.
+// Cause is why a service lacks tasks, and what to do. Reason has sentences, and no final period.
 // Reason quotes no error of a node, because that may contain the password of a mount.
-type Cause struct{ Reason, Remedy string }
+type Cause struct {
+	Reason string
+	Remedy remedy.Remedy
+}
 
 // CauseOf returns the zero Cause if the facts show none. dataNodes are the IDs of the nodes that have the local data
 // of the service. No command in the remedy lets the service start on another node.
@@ -46,15 +48,21 @@ func (m *Model) CauseOf(name string, dataNodes []string) Cause {
 	if c := m.absentHome(s, homes); c.Reason != "" {
 		return c
 	}
-	if remedy := m.remedyForHost(s); remedy != "" {
-		return Cause{Remedy: strings.TrimSuffix(remedy, ".")}
+	if steps := m.remedyForHost(s); steps != nil {
+		return Cause{Remedy: steps}
 	}
-	return cmp.Or(m.missingPath(s, homes), m.failedUpdate(s, homes), m.givenUp(s, homes))
+	if c := m.missingPath(s, homes); c.Reason != "" {
+		return c
+	}
+	if c := m.failedUpdate(s, homes); c.Reason != "" {
+		return c
+	}
+	return m.givenUp(s, homes)
 }
 
 // LookAtTasks is the remedy for a service without a known Cause.
-func LookAtTasks(service string) string {
-	return "For the cause, see `docker service ps --no-trunc " + service + "` and `docker service logs " + service + "`"
+func LookAtTasks(service string) remedy.Remedy {
+	return remedy.Say("For the cause, see %s and %s", remedy.Cmd("docker service ps --no-trunc", service), remedy.Cmd("docker service logs", service))
 }
 
 // dataNodesOfTasks returns the argument for CauseOf, as far as the tasks show it.
@@ -80,9 +88,11 @@ func (m *Model) unmetConstraint(s *service, homes []string) Cause {
 	home := m.onlyNode(homes)
 	switch {
 	case len(m.tied(s)) == 0 || len(s.Constraints) == 0:
-		c.Remedy = "Add such a node, or correct the service's placement"
+		c.Remedy = remedy.Say("Add such a node, or correct the service's placement")
 	case len(homes) == 0:
-		c.Remedy = "Correct the constraint or a node. If the service has run before, only the node with its data may match. `swarmdr volume list` names that node"
+		c.Remedy = remedy.Say("Correct the constraint or a node").
+			Say("If the service has run before, only the node with its data may match").
+			Say("%s names that node", remedy.Cmd("swarmdr volume list"))
 	case home != nil && (s.Global || s.Replicas == 1):
 		c.Reason += ". Its data is on " + home.Name()
 		c.Remedy = m.matchAgain(s, home)
@@ -91,18 +101,19 @@ func (m *Model) unmetConstraint(s *service, homes []string) Cause {
 		c.Remedy = m.restoreElsewhere(s)
 	default:
 		c.Reason += ". Its data is on " + list(m.namesOf(homes))
-		c.Remedy = "Correct the constraint or the nodes, so that only the nodes with its data match"
+		c.Remedy = remedy.Say("Correct the constraint or the nodes, so that only the nodes with its data match")
 	}
 	return c
 }
 
 // matchAgain prefers to give the node its labels back, because the next deployment would undo a change of the service.
-func (m *Model) matchAgain(s *service, home *node) string {
+func (m *Model) matchAgain(s *service, home *node) remedy.Remedy {
+	const again = "To let it run on its data again, run %s"
 	var force []string
 	if len(s.slots) == 0 && !s.Global { // the restart policy allows no further task, even if a node matches again
 		force = []string{"--force"}
 	}
-	flags := ""
+	var flags []string
 	for _, text := range s.Constraints {
 		if constraint.NodeMatches(parseConstraints([]string{text}), home.object) {
 			continue
@@ -110,29 +121,36 @@ func (m *Model) matchAgain(s *service, home *node) string {
 		key, value, isEquality := strings.Cut(text, "==")
 		label, isLabel := strings.CutPrefix(strings.TrimSpace(key), "node.labels.")
 		if _, isSet := home.Labels[label]; !isEquality || !isLabel || isSet {
-			return "To let it run on its data again, run `" + strings.Join(m.returnCommands(s, home, force...), "`, and then `") + "`. Put that constraint into its stack file too"
+			return remedy.Say(again, m.returnCommands(s, home, force...)).Say("Put that constraint into its stack file too")
 		}
-		flags += " --label-add " + sanitize.ShellWord(label+"="+strings.TrimSpace(value))
+		flags = append(flags, "--label-add", label+"="+strings.TrimSpace(value))
 	}
-	if flags == "" {
-		return "Give it an image for the platform of " + home.Name()
+	if flags == nil {
+		return remedy.Say("Give it an image for the platform of %s", home.Name())
 	}
-	remedy := "To let it run on its data again, run `docker node update" + flags + " " + m.reference(home) + "`"
+	steps := remedy.Say(again, remedy.Cmd("docker node update", flags...).With(m.reference(home)))
 	if force != nil {
-		remedy += ", and then `docker service update --force " + s.Name + "`"
+		return steps.Then(forceUpdate(s))
 	}
-	return remedy
+	return steps
 }
 
-func (m *Model) restoreElsewhere(s *service) string {
+func forceUpdate(s *service) remedy.Command {
+	return remedy.Cmd("docker service update --force", s.Name)
+}
+
+func (m *Model) restoreElsewhere(s *service) remedy.Remedy {
 	restore := m.LocalRestore(s.Name)
 	restore.On = "NODE"
-	update := "docker service update --detach"
+	update := remedy.Cmd("docker service update --detach")
 	for _, text := range s.Constraints { // a constraint that another node meets may still exclude NODE
-		update += " --constraint-rm " + sanitize.ShellWord(text)
+		update = update.With("--constraint-rm", text)
 	}
-	return fmt.Sprintf("Do not let it start on another node without its data. To restore its backup on a node, run %s. The service then stays held. "+
-		"To start it there, run `%s --constraint-add node.hostname==NODE %s`, and then `swarmdr services release %[3]s`", restore, update, s.Name)
+	return remedy.Say("Do not let it start on another node without its data").
+		Say("To restore its backup on a node, run %s", restore).
+		Say("The service then stays held").
+		Say("To start it there, run %s", update.With("--constraint-add", "node.hostname==NODE", s.Name)).
+		Then(release(s.Name))
 }
 
 // absentHome applies if the only node with the data takes no tasks.
@@ -142,10 +160,11 @@ func (m *Model) absentHome(s *service, homes []string) Cause {
 	case home == nil || !s.matches(home):
 		return Cause{}
 	case !home.Ready:
-		return Cause{"Its data is on " + home.Name() + ", which is down", "Start " + home.Name() + ". If it is lost, run `swarmdr recover plan` on a manager"}
+		ifLost := remedy.RunAfter("If it is lost", remedy.Cmd("swarmdr recover plan").On("a manager"))
+		return Cause{"Its data is on " + home.Name() + ", which is down", remedy.Say("Start %s", home.Name()).And(ifLost)}
 	case home.IsInactive():
 		reason := fmt.Sprintf("Its data is on %s, whose availability is %s", home.Name(), home.Availability)
-		return Cause{reason, "If the work on that node is finished, run `docker node update --availability active " + m.reference(home) + "`"}
+		return Cause{reason, remedy.RunAfter("If the work on that node is finished", m.activate(home))}
 	}
 	return Cause{}
 }
@@ -174,17 +193,17 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 		host = home.Name()
 		c.Reason += ". Its data was on " + host
 	}
-	c.Remedy = fmt.Sprintf("If it is on a disk or a share, mount that on %s, and Swarm starts the service again. ", host)
 	if s.Previous != nil && s.Previous.HasOtherMounts {
-		c.Remedy = "If the last update has named a wrong path, correct it. " + c.Remedy
+		c.Remedy = remedy.Say("If the last update has named a wrong path, correct it")
 	}
+	c.Remedy = c.Remedy.Say("If it is on a disk or a share, mount that on %s, and Swarm starts the service again", host)
 	if len(homes) == 0 {
-		c.Remedy += "Create the directory only if the service is new, because it would start without any earlier data"
+		c.Remedy = c.Remedy.Say("Create the directory only if the service is new, because it would start without any earlier data")
 		return c
 	}
-	c.Remedy += "Do not create an empty directory there, because the service would start without its data"
+	c.Remedy = c.Remedy.Say("Do not create an empty directory there, because the service would start without its data")
 	if m.Decide(s.Service).Action == BackUp {
-		c.Remedy += ". Only if the files are lost, run " + m.restoreOfPath(s, path).String()
+		c.Remedy = c.Remedy.Say("Only if the files are lost, run %s", m.restoreOfPath(s, path))
 	}
 	return c
 }
@@ -202,18 +221,18 @@ func (m *Model) failedUpdate(s *service, homes []string) Cause {
 	if !m.failsSinceUpdate(s) {
 		return Cause{}
 	}
-	c := Cause{Reason: "It was last updated at " + units.Time(s.UpdateStarted)}
-	c.Remedy = LookAtTasks(s.Name) + ". If the update is at fault, "
-
+	c := Cause{"It was last updated at " + units.Time(s.UpdateStarted), LookAtTasks(s.Name)}
 	if !m.mayLeaveHomes(s.withConstraints(s.Previous.Constraints), homes) {
-		c.Remedy += "run `docker service rollback " + s.Name + "`"
+		c.Remedy = c.Remedy.Say("If the update is at fault, run %s", remedy.Cmd("docker service rollback", s.Name))
 		return c
 	}
-	c.Remedy += "deploy the earlier version with a constraint to the node that has its data"
+	pin := ""
 	if home := m.onlyNode(homes); home != nil {
-		c.Remedy += ", " + m.pin(home.ID)
+		pin = ", " + m.pin(home.ID)
 	}
-	c.Remedy += ". A plain rollback could start it on another node"
+	c.Remedy = c.Remedy.
+		Say("If the update is at fault, deploy the earlier version with a constraint to the node that has its data%s", pin).
+		Say("A plain rollback could start it on another node")
 	return c
 }
 
@@ -249,10 +268,10 @@ func (m *Model) givenUp(s *service, homes []string) Cause {
 	home := m.onlyNode(homes)
 	switch {
 	case !m.mayLeaveHomes(s, homes):
-		c.Remedy += ". To start it again, run `docker service update --force " + s.Name + "`"
+		c.Remedy = c.Remedy.Say("To start it again, run %s", forceUpdate(s))
 	case home != nil && s.Replicas == 1:
 		// Swarm creates no task for a new placement that the last task meets.
-		c.Remedy += ". To start it again on the node with its data, run `" + strings.Join(m.returnCommands(s, home, "--force"), "`, and then `") + "`"
+		c.Remedy = c.Remedy.Say("To start it again on the node with its data, run %s", m.returnCommands(s, home, "--force"))
 	}
 	return c
 }

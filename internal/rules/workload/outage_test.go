@@ -83,7 +83,7 @@ func TestGlobalServiceWithoutANode(t *testing.T) {
 func TestNewServiceMayGetItsDirectory(t *testing.T) {
 	s := pinnedDatabase(t, rejectLoop)
 	rejectPath(&s, "n1")
-	if got := New(s).CauseOf("db", nil).Remedy; !strings.Contains(got, "only if the service is new") || strings.Contains(got, "restore") {
+	if got := New(s).CauseOf("db", nil).Remedy.String(); !strings.Contains(got, "only if the service is new") || strings.Contains(got, "restore") {
 		t.Error(got)
 	}
 }
@@ -168,7 +168,7 @@ func TestCauseOf(t *testing.T) {
 		s := pinnedDatabase(t, c.history)
 		c.change(&s)
 		cause := New(s).CauseOf("db", []string{"n1"})
-		got := cause.Reason + ". " + cause.Remedy
+		got := cause.Reason + ". " + cause.Remedy.String()
 		if !strings.Contains(got, c.want) || (c.forbids != "" && strings.Contains(got, c.forbids)) {
 			t.Errorf("%s: got %q, want %q and not %q", name, got, c.want, c.forbids)
 		}

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // RestoreCommand is a restore that swarmdr advises. Only Service is required.
@@ -25,11 +24,14 @@ type RestoreCommand struct {
 }
 
 // String returns the command in backquotes.
-func (c RestoreCommand) String() string {
-	words := []string{"swarmdr volume restore", sanitize.ShellWord(c.Service)}
+func (c RestoreCommand) String() string { return c.Command().String() }
+
+// Command implements remedy.Commander.
+func (c RestoreCommand) Command() remedy.Command {
+	command := remedy.Cmd("swarmdr volume restore", c.Service)
 	add := func(flag, value string) {
 		if value != "" {
-			words = append(words, flag, sanitize.ShellWord(value))
+			command = command.With(flag, value)
 		}
 	}
 	add("--from", c.From)
@@ -38,7 +40,7 @@ func (c RestoreCommand) String() string {
 		add("--mount", target)
 	}
 	if c.Suspect {
-		words = append(words, "--suspect")
+		command = command.With("--suspect")
 	}
 	if !c.At.IsZero() {
 		add("--at", FormatAt(c.At))
@@ -46,9 +48,9 @@ func (c RestoreCommand) String() string {
 	if c.Extracts {
 		add("--target", "DIRECTORY")
 	} else {
-		words = append(words, "--keep-old")
+		command = command.With("--keep-old")
 	}
-	return "`" + strings.Join(words, " ") + " --kit FILE`"
+	return command.With("--kit", "FILE")
 }
 
 // FormatAt returns the value of --at that chooses a backup which has finished at that time.

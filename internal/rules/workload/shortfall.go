@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Running counts the running tasks of each service, by its ID. It leaves out jobs.
@@ -138,7 +140,8 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 			f.Starting = true
 			f.Replayed = s.SlowStart
 			f.Reason = "Its task must restart once more, to get back the start period of its health check."
-			_, f.Remedy = m.describeHold(s)
+			_, steps := m.describeHold(s)
+			f.Remedy = steps.Sentences()
 		case held && s.Updating:
 			f.Starting = true
 			f.Reason = "An update is replacing its tasks."
@@ -234,7 +237,8 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
 		f.Remedy = "Bring back a matching node, or change the constraint: `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
 	case len(m.awaited(s)) > 0:
-		f.Reason, f.Remedy = m.describeHold(s)
+		reason, steps := m.describeHold(s)
+		f.Reason, f.Remedy = reason, steps.Sentences()
 		f.Waits = !f.Starting
 	case len(absent) > 0:
 		f.Reason = "It has no task on " + list(absent) + ", which the swarm lists as down."
@@ -244,21 +248,23 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 		f.Remedy = "Start or activate an eligible node. `swarmdr services " + s.Name + "` shows what the service needs."
 	default:
 		f.Reason = cmp.Or(strings.TrimSpace(state+prefixed(" The last error is: ", s.lastError)), "It has no task.")
-		f.Remedy = cmp.Or(m.remedyForHost(s), s.remedyForTask())
+		f.Remedy = cmp.Or(m.remedyForHost(s).Sentences(), s.remedyForTask())
 	}
 }
 
-// remedyForHost returns "" unless the last error of a service is a fault of the task's host.
+// remedyForHost returns no step unless the last error of a service is a fault of the task's host.
 //
 // dockerd moves each VXLAN device into the namespace of its network, so one that the host lists is unused. Not even a restart
 // removes it (libnetwork#1765; drivers/overlay/ov_network.go, setupSubnetSandbox).
-func (m *Model) remedyForHost(s *service) string {
+func (m *Model) remedyForHost(s *service) remedy.Remedy {
 	if !strings.Contains(s.lastError, "error creating vxlan interface: file exists") {
-		return ""
+		return nil
 	}
-	failed := s.tasks[slices.IndexFunc(s.tasks, func(t *Task) bool { return t.Error == s.lastError })]
-	return fmt.Sprintf("The fault is a leftover VXLAN device on %s, and not in the service. On %[1]s, run `ip -brief link show type vxlan`. "+
-		"For each name that begins with vx-, run `ip link delete NAME`. If there is none, reboot %[1]s as in `swarmdr runbook maintenance`.", m.nodeName(failed.NodeID))
+	host := m.nodeName(s.tasks[slices.IndexFunc(s.tasks, func(t *Task) bool { return t.Error == s.lastError })].NodeID)
+	return remedy.Say("The fault is a leftover VXLAN device on %s, and not in the service", host).
+		Say("On %s, run %s", host, remedy.Cmd("ip -brief link show type vxlan")).
+		Say("For each name that begins with vx-, run %s", remedy.Cmd("ip link delete NAME")).
+		Say("If there is none, reboot %s as in %s", host, remedy.Cmd("swarmdr runbook maintenance"))
 }
 
 func (s *service) remedyForTask() string {

@@ -1,14 +1,12 @@
 package workload
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moby/swarmkit/v2/manager/constraint"
 
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 const (
@@ -36,7 +34,7 @@ func (m *Model) strays(s *service) []Move {
 type LeftData struct {
 	Hostname string
 	// Remedy is the result of Model.ReturnRemedy.
-	Remedy string
+	Remedy remedy.Remedy
 }
 
 // WithLeftData returns a model whose Needs ignore the moves in the tasks of these services. The backups know better, because
@@ -89,37 +87,45 @@ func (m *Model) pin(nodeID string) string {
 	return "node.hostname==" + name
 }
 
-// ReturnRemedy says how a service gets the data that it has left on a node. It has no final period. It is empty if that
+// ReturnRemedy says how a service gets the data that it has left on a node. It is empty if that
 // node has left the swarm, or if a hold decides where the service runs.
-func (m *Model) ReturnRemedy(service, nodeID string) string {
+func (m *Model) ReturnRemedy(service, nodeID string) remedy.Remedy {
 	s := m.service(service)
 	i, exists := m.byID[nodeID]
 	if s == nil || !exists {
-		return ""
+		return nil
 	}
 	from := &m.nodes[i]
 	switch _, isHeld := s.Hold(); {
 	case isHeld:
-		return ""
+		return nil
 	case !from.Ready:
-		return fmt.Sprintf("Its data is on %s, which is down. If %[1]s is lost, run `swarmdr recover plan`. If %[1]s returns, check the status again", from.Name())
+		return remedy.Say("Its data is on %s, which is down", from.Name()).
+			Say("If %s is lost, run %s", from.Name(), remedy.Cmd("swarmdr recover plan")).
+			Say("If %s returns, check the status again", from.Name())
 	case s.Replicas > 1: // one constraint would send all replicas there
-		return fmt.Sprintf("The data of one replica is still on %s, so change the placement until a replica runs there again", from.Name())
+		return remedy.Say("The data of one replica is still on %s, so change the placement until a replica runs there again", from.Name())
 	}
-	return fmt.Sprintf("To send it back to its data on %s, run `%s`", from.Name(), strings.Join(m.returnCommands(s, from), "`, and then `"))
+	return remedy.Say("To send it back to its data on %s, run %s", from.Name(), m.returnCommands(s, from))
 }
 
-func (m *Model) returnCommands(s *service, to *node, flags ...string) (commands []string) {
-	if to.Availability != Active {
-		commands = append(commands, "docker node update --availability active "+m.reference(to))
-	}
-	update := strings.Join(append([]string{"docker service update"}, flags...), " ")
+// returnCommands returns a clause.
+func (m *Model) returnCommands(s *service, to *node, flags ...string) remedy.Remedy {
+	update := remedy.Cmd("docker service update", flags...)
 	for _, c := range s.Constraints {
 		if !constraint.NodeMatches(parseConstraints([]string{c}), to.object) {
-			update += " --constraint-rm " + sanitize.ShellWord(c)
+			update = update.With("--constraint-rm", c)
 		}
 	}
-	return append(commands, update+" --constraint-add "+sanitize.ShellWord(m.pin(to.ID))+" "+s.Name)
+	update = update.With("--constraint-add", m.pin(to.ID), s.Name)
+	if to.Availability != Active {
+		return remedy.Say("%s", m.activate(to)).Then(update)
+	}
+	return remedy.Say("%s", update)
+}
+
+func (m *Model) activate(n *node) remedy.Command {
+	return remedy.Cmd("docker node update --availability active", m.reference(n))
 }
 
 // reference returns the argument that names a node in a command of Docker, which refuses an ambiguous name.
@@ -127,5 +133,5 @@ func (m *Model) reference(n *node) string {
 	if slices.ContainsFunc(m.nodes, func(other node) bool { return other.ID != n.ID && other.Hostname == n.Name() }) {
 		return n.ID
 	}
-	return sanitize.ShellWord(n.Name())
+	return n.Name()
 }

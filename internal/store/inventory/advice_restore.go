@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // RestoreOfDoubted returns the command that replaces the mounts of an item that have these doubts, and the rest of their databases.
@@ -23,23 +24,22 @@ func (s *Service) isHome(nodeID string) bool {
 	return slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == nodeID })
 }
 
-// RestoreRemedy returns the commands that end the doubts about an item.
-func (x *Inventory) RestoreRemedy(s *Service, it *Item) string {
+// RestoreRemedy returns a clause with the commands that end the doubts about an item.
+func (x *Inventory) RestoreRemedy(s *Service, it *Item) remedy.Remedy {
 	restore := x.RestoreOfDoubted(s, it, s.DoubtsAfter(it))
 	heir, hasHeir := x.heirOfLeftData(s, it)
 	switch {
 	case restore.Extracts && s.isHome(it.NodeID): // its backup has none of its mounts, so no restore ends the doubt
-		return restore.String() + ", copy the files that the service needs from there into " + ListData(it.InUse) +
-			", run " + command("swarmdr volume backup", s.Name, "--accept")
+		return remedy.Say("%s, copy the files that the service needs from there into %s, run %s", restore, ListData(it.InUse), backUp(s.Name).With("--accept"))
 	case restore.Extracts:
-		return restore.String()
+		return remedy.Say("%s", restore)
 	case hasHeir:
 		restore.From = heir.Name()
 	case !x.HasNewerData(s, cmp.Or(it.Left, it.Good), it.NodeID):
-		return restore.String()
+		return remedy.Say("%s", restore)
 	}
 	restore.At = time.Time{} // the backup does not exist yet, and later ones of that unused data are the same
-	return command("swarmdr volume backup", s.Name) + ", and then " + restore.String()
+	return remedy.Say("%s", backUp(s.Name)).Then(restore.Command())
 }
 
 // HasNewerData reports whether the node of b runs, is not the node with this ID, and may have been written to since b. b may be nil.

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Coverage describes how the local data of a service on one node is backed up. It contains no secrets.
@@ -24,8 +26,6 @@ type Coverage struct {
 	Requested bool   `json:"requested"`
 	Dropped   bool   `json:"labels_dropped,omitempty"`
 	Problem   string `json:"problem,omitempty"`
-	// PolicyRemedy has the commands that state the settings again if they came from a policy that was removed.
-	PolicyRemedy string `json:"policy_remedy,omitempty"`
 	// ByPolicy means that the swarm's policy has requested it. Exclusion explains why the service is excluded.
 	ByPolicy  bool   `json:"by_policy,omitempty"`
 	Exclusion string `json:"exclusion,omitempty"`
@@ -55,22 +55,12 @@ type Coverage struct {
 	LastGood time.Time          `json:"last_good,omitzero"`
 	// Unverified means that the node is new, and that neither a restore nor a backup has shown that it has the data.
 	Unverified bool `json:"unverified,omitempty"`
-	// RestoreRemedy has the commands that replace the suspect, moved or unverified data with its last good copy.
-	RestoreRemedy string `json:"restore_remedy,omitempty"`
-	// RemountRemedy is the result of Inventory.RemountRemedy. It comes before any restore.
-	RemountRemedy string `json:"remount_remedy,omitempty"`
-	// ShrinkRemedy is the command that lets the mounts which have made it suspect shrink, if that is the only reason.
-	ShrinkRemedy string `json:"shrink_remedy,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
 	MovedFrom string `json:"moved_from,omitempty"`
-	// MoveRemedy says how the service gets the data on that host. MovedWithoutBackup means that no backup has it.
-	MoveRemedy         string `json:"move_remedy,omitempty"`
-	MovedWithoutBackup bool   `json:"moved_without_backup,omitempty"`
-	// FailingRemedy is set if the tasks keep failing. The newest backup was made meanwhile, unless FailsSinceBackup is set.
-	FailingRemedy    string `json:"failing_remedy,omitempty"`
-	FailsSinceBackup bool   `json:"fails_since_backup,omitempty"`
-	// FailingCause has the likely reason for those failures and its remedy, if the service or its tasks show one.
-	FailingCause string `json:"failing_cause,omitempty"`
+	// MovedWithoutBackup means that no backup has that data.
+	MovedWithoutBackup bool `json:"moved_without_backup,omitempty"`
+	// FailsSinceBackup means that the tasks have begun to keep failing after the newest backup.
+	FailsSinceBackup bool `json:"fails_since_backup,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
@@ -78,6 +68,9 @@ type Coverage struct {
 	NewestDamaged bool   `json:"newest_damaged,omitempty"`
 	// Repairable means that only the index of the damaged repository is known to be affected.
 	Repairable bool `json:"repairable,omitempty"`
+	// Remedies are empty in the report of an agent of release 8909fc07 or earlier. Use Steps to read such a report.
+	Remedies quorum.DataRemedies `json:"remedies,omitzero"`
+	RemedyTexts
 }
 
 // GetsNoBackups reports whether there is data that no later backup will contain.
@@ -180,14 +173,14 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		c.Problem = errlist.Text(s.Err)
 	}
 	if s.IsPolicyLost() {
-		c.PolicyRemedy = x.lostPolicyRemedy(s)
+		c.Remedies.Policy = x.lostPolicyRemedy(s)
 	}
 	x.addMove(&c, s, it)
 	if it.Backup != nil {
 		x.addBackup(&c, it)
 		x.addNewFailures(&c, s, it)
 		x.addFailingCause(&c)
-		c.ShrinkRemedy = s.shrinkRemedy(it.Backup)
+		c.Remedies.Shrink = s.shrinkRemedy(it.Backup)
 	}
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })
@@ -211,12 +204,13 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		}
 	}
 	if len(c.Suspect) > 0 || c.MovedFrom != "" {
-		c.RemountRemedy = x.RemountRemedy(s, it)
-		c.RestoreRemedy = x.RestoreRemedy(s, it)
+		c.Remedies.Remount = x.RemountRemedy(s, it)
+		c.Remedies.Restore = x.RestoreRemedy(s, it)
 	} else if data := x.UnverifiedData(s, it); len(data) > 0 {
 		c.Unverified = true
-		c.RestoreRemedy = x.RestoreOf(s, it.Home, it.Good, data).String()
+		c.Remedies.Restore = remedy.Say("%s", x.RestoreOf(s, it.Home, it.Good, data))
 	}
+	c.RemedyTexts = textsOf(c.Remedies)
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -98,18 +99,18 @@ func (s *Service) healthyWriters(it *Item, d workload.Data) (names []string) {
 	return names
 }
 
-// FailingRemedy returns the advice for tasks that fail on the data in b, on a node. It has no final period.
-func (x *Inventory) FailingRemedy(b *volumes.Backup, nodeID string) string {
-	list := command("swarmdr volume list", b.Service)
+// FailingRemedy returns the advice for tasks that fail on the data in b, on a node.
+func (x *Inventory) FailingRemedy(b *volumes.Backup, nodeID string) remedy.Remedy {
+	list := remedy.Cmd("swarmdr volume list", b.Service)
 	s := cmp.Or(x.Service(b.Service), &Service{})
 	i := slices.IndexFunc(s.Items, func(it *Item) bool { return it.NodeID == nodeID })
 	if i < 0 || b.Failing == nil {
-		return "If the data is damaged, choose an older backup in " + list
+		return remedy.Say("If the data is damaged, choose an older backup in %s", list)
 	}
 	it := s.Items[i]
 	before := b.Failing.Before
 	if before.Name == "" {
-		return "No backup from before the failures is known"
+		return remedy.Say("No backup from before the failures is known")
 	}
 
 	own, writers := s.blamedData(it, b)
@@ -117,20 +118,20 @@ func (x *Inventory) FailingRemedy(b *volumes.Backup, nodeID string) string {
 		own = slices.DeleteFunc(own, func(d workload.Data) bool { return !slices.Contains(before.Mounts, cmp.Or(s.Targets(d)...)) })
 	}
 	if len(own) == 0 && len(writers) > 0 {
-		return "A restore of its data would also discard the later writes of " + words.List(writers)
+		return remedy.Say("A restore of its data would also discard the later writes of %s", words.List(writers))
 	}
 	if len(own) == 0 {
-		return "If the data is damaged, choose a backup in " + list
+		return remedy.Say("If the data is damaged, choose a backup in %s", list)
 	}
 	if s.hasReturnedTo(it, own, before.Finished) {
-		return "The backup from before the failures has been restored already. If its data is damaged too, choose an older one in " + list
+		return remedy.Say("The backup from before the failures has been restored already").Say("If its data is damaged too, choose an older one in %s", list)
 	}
 
 	restore := workload.RestoreCommand{Service: s.Name, At: before.Finished, From: before.From}
 	if len(own) < len(s.restorable(it.Home, b)) {
 		restore.Mounts = s.Targets(own...)
 	}
-	return "If the data is damaged, restore the last backup before the failures: " + restore.String()
+	return remedy.Say("If the data is damaged, restore the last backup before the failures: %s", restore)
 }
 
 // hasReturnedTo reports whether all this data was restored from the backup of a time, or from an older one.
@@ -157,7 +158,7 @@ func (x *Inventory) addFailing(c *Coverage, b *volumes.Backup) {
 		c.Warnings = slices.DeleteFunc(c.Warnings, func(text string) bool { return text == b.FailingCaution() })
 	}
 	if b.Service == c.Service && x.IsStillFailing(b, c.NodeID) {
-		c.FailingRemedy = x.FailingRemedy(b, c.NodeID)
+		c.Remedies.Failing = x.FailingRemedy(b, c.NodeID)
 	}
 }
 
@@ -175,5 +176,5 @@ func (x *Inventory) addNewFailures(c *Coverage, s *Service, it *Item) {
 	if before := it.lastGoodBefore(failures.Since, func() []*volumes.Backup { return x.newest[s.Name] }); before != nil {
 		noted.Failing.Before = s.nameEarlier(it, before)
 	}
-	c.FailingRemedy = x.FailingRemedy(&noted, it.NodeID)
+	c.Remedies.Failing = x.FailingRemedy(&noted, it.NodeID)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // ImageItem is the image of a service for one platform, if no outside registry is known to have it.
@@ -27,7 +28,7 @@ type ImageItem struct {
 	// Backup then belong to the image that has taken its name.
 	GoneOn string
 	// pinning is set with GoneOn if a new task could start without its data. It is the remedy for that.
-	pinning string
+	pinning remedy.Remedy
 	// FromRegistry means that the registry in the image's name is known to have had it.
 	FromRegistry bool
 }
@@ -164,15 +165,15 @@ func (x *Inventory) platformsOf(s workload.Service, reports []report) (all []str
 	return slices.Compact(all)
 }
 
-func (x *Inventory) pinningOf(s workload.Service) string {
+func (x *Inventory) pinningOf(s workload.Service) remedy.Remedy {
 	for _, need := range x.Model.Needs() {
 		for _, risk := range need.Risks {
 			if need.ID == s.ID && risk.Code == workload.DataNotPinned {
-				return risk.Remedy
+				return risk.Steps
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 func (x *Inventory) imageItem(s workload.Service, platform string, reports []report) ImageItem {

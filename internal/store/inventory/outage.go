@@ -40,12 +40,8 @@ func (x *Inventory) DataNodesOf(service string) []string {
 }
 
 func (x *Inventory) addFailingCause(c *Coverage) {
-	if c.FailingRemedy == "" {
-		return
-	}
-	cause := x.CauseOf(c.Service)
-	c.FailingCause = cause.Remedy
-	if cause.Reason != "" {
-		c.FailingCause = cause.Reason + ". " + cause.Remedy
+	if c.Remedies.Failing != nil {
+		cause := x.CauseOf(c.Service)
+		c.Remedies.Reason, c.Remedies.Cause = cause.Reason, cause.Remedy
 	}
 }

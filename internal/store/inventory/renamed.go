@@ -8,7 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // SuccessorOf returns the data that the service now mounts in place of a part of its backup b.
@@ -73,14 +73,14 @@ func (s *Service) isRemounted(it *Item, doubt volumes.Doubt) bool {
 }
 
 // RemountRemedy returns the advice to mount the old data again, which may be newer than its backup. It is empty unless that
-// ends all doubts about an item. It has no final period.
-func (x *Inventory) RemountRemedy(s *Service, it *Item) string {
-	var values []string
+// ends all doubts about an item.
+func (x *Inventory) RemountRemedy(s *Service, it *Item) remedy.Remedy {
+	update := remedy.Cmd("docker service update")
 	var old []workload.Data
 	for _, doubt := range s.DoubtsAfter(it) {
 		m := s.MountOf(doubt.Data)
 		if doubt.Earlier.Source == "" || m.Source == "" || strings.ContainsAny(doubt.Earlier.Source+m.Target+m.Subpath, `,"`) {
-			return ""
+			return nil
 		}
 		value := fmt.Sprintf("type=%s,src=%s,dst=%s", doubt.Earlier.Kind, doubt.Earlier.Source, m.Target)
 		if m.ReadOnly {
@@ -89,17 +89,14 @@ func (x *Inventory) RemountRemedy(s *Service, it *Item) string {
 		if m.Subpath != "" {
 			value += ",volume-subpath=" + m.Subpath
 		}
-		values = append(values, sanitize.ShellWord(value))
+		update = update.With("--mount-add", value)
 		old = append(old, doubt.Earlier)
 	}
-	if len(values) == 0 {
-		return ""
+	if len(old) == 0 {
+		return nil
 	}
-
-	arguments := strings.Join(values, " --mount-add ")
-	if pin := x.Model.PinFlag(s.Name); pin != "" { // the update replaces the task
-		arguments += " " + pin
-	}
-	return fmt.Sprintf("If data is lost, return to the old %s, which %s still had at that backup: `docker service update --mount-add %s %s`, and then %s. Correct the stack file too",
-		ListData(old), it.Hostname, arguments, s.Name, command("swarmdr volume backup", s.Name))
+	update = update.With(x.Model.PinFlag(s.Name)...).With(s.Name) // the update replaces the task
+	return remedy.Say("If data is lost, return to the old %s, which %s still had at that backup: %s", ListData(old), it.Hostname, update).
+		Then(backUp(s.Name)).
+		Say("Correct the stack file too")
 }

@@ -95,7 +95,7 @@ func TestShareVolumeNeedsAChoice(t *testing.T) {
 	f := newFixture()
 	f.mount("films", map[string]string{"type": "nfs", "device": ":/films"})
 	x := f.inventory()
-	if needs := x.unsupportedNeeds(*f.db, f.evidence); len(needs) != 1 || !strings.Contains(needs[0].Finding.Text, "--share films`") {
+	if needs := x.unsupportedNeeds(*f.db, f.evidence); len(needs) != 1 || !strings.Contains(needs[0].Finding.Remedy.String(), "--share films`") {
 		t.Errorf("got the needs %+v", needs)
 	}
 	if err := f.Policy.AddShare("films"); err != nil {

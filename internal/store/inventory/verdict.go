@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // The states of a Need and of a Verdict. Any other value, also the empty one, counts as Unprotected.
@@ -31,11 +32,13 @@ type Verdict struct {
 	InUseAt time.Time `json:"in_use_at,omitzero"`
 	// Created is when the service was created.
 	Created time.Time `json:"created,omitzero"`
-	// DumpRemedy is set if its data is in a dump that swarmdr has chosen. It says how to test or avoid that dump.
-	DumpRemedy string `json:"dump_remedy,omitempty"`
-	// FilesRemedy is the part of DumpRemedy that needs no drill.
-	FilesRemedy string `json:"files_remedy,omitempty"`
-	Needs       []Need `json:"-"`
+	// DumpSteps are set if its data is in a dump that swarmdr has chosen. They say how to test or avoid that dump.
+	// FilesSteps are those that need no drill. An agent of release 8909fc07 or earlier sends only the texts of both.
+	DumpSteps   remedy.Remedy `json:"dump_steps,omitempty"`
+	FilesSteps  remedy.Remedy `json:"files_steps,omitempty"`
+	DumpRemedy  string        `json:"dump_remedy,omitempty"`
+	FilesRemedy string        `json:"files_remedy,omitempty"`
+	Needs       []Need        `json:"-"`
 }
 
 // UntestedDump is the reason of a verdict with a DumpRemedy, until a drill has loaded such a dump.
@@ -62,8 +65,8 @@ type Need struct {
 	IsJudgedElsewhere bool
 	// Finding is empty if the findings of Coverage describe the problem.
 	Finding Problem
-	// dumpRemedy and filesRemedy are as in Verdict.
-	dumpRemedy, filesRemedy string
+	// dumpSteps and filesSteps are as in Verdict.
+	dumpSteps, filesSteps remedy.Remedy
 }
 
 // ProblemKind classifies a Problem. The zero value stands for no problem.
@@ -79,10 +82,12 @@ const (
 	MissingImage
 )
 
-// Problem is a finding about one service. The text ends with the remedy.
+// Problem is a finding about one service.
 type Problem struct {
 	Kind ProblemKind
-	Text string
+	// Text, Detail and Remedy are the Problem, the Detail and the Remedy of a quorum.Finding.
+	Text, Detail string
+	Remedy       remedy.Remedy
 	// IsAdvice means that it is no warning.
 	IsAdvice bool
 	// Summary, if set, replaces Text in one finding for all services with that summary. Its %s stands for them.
@@ -106,8 +111,8 @@ type NodeReport struct {
 	UsesCron bool
 	// AgentRuns is set for a worker that is down, although its agent answers.
 	AgentRuns bool
-	// AgentRemedy says what to do about NoAgent. It has no final period.
-	AgentRemedy string
+	// AgentRemedy says what to do about NoAgent.
+	AgentRemedy remedy.Remedy
 	Images      []volumes.FoundImage
 	// Anonymous has the targets of the anonymous volumes with data, by service ID. Plain has those among them in which the
 	// node has found no database.
@@ -168,8 +173,10 @@ func (v *Verdict) Add(needs ...Need) {
 			v.At = earliest(v.At, c.At, c.SharedAt)
 			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
 		}
-		v.DumpRemedy = cmp.Or(v.DumpRemedy, n.dumpRemedy)
-		v.FilesRemedy = cmp.Or(v.FilesRemedy, n.filesRemedy)
+		if v.DumpRemedy == "" {
+			v.DumpSteps, v.DumpRemedy = n.dumpSteps, n.dumpSteps.String()
+			v.FilesSteps, v.FilesRemedy = n.filesSteps, n.filesSteps.String()
+		}
 		v.Needs = append(slices.Clip(v.Needs), n)
 	}
 }

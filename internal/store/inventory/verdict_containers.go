@@ -8,7 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // ExcludesContainerData reports whether a rule names the directory, or one above it.
@@ -50,14 +50,17 @@ func (x *Inventory) containerNeeds(s workload.Service, e Evidence) []Need {
 
 	// Each task has its own files, so a service that is made for many tasks is unlikely to rely on them.
 	hasManyTasks := s.Job || s.Global || s.Replicas > 1
-	remedy := copyOutRemedy(found[0])
+	steps := copyOutRemedy(found[0])
 	if !hasManyTasks && len(found) == 1 && found[0].Mountable && isPlainPath(found[0].Dir) {
-		remedy = moveRemedy(s.Name, found[0])
+		steps = moveRemedy(s.Name, found[0])
 	}
 	place := "a database in its container at " + listTargets(dirs)
-	text := fmt.Sprintf("service %s has %s, outside any volume. No backup contains it, and each new task loses it. %s. If it is only a cache, run %s",
-		s.Name, place, remedy, ExcludeCommand(s.Name, dirs...))
-	return []Need{{Reason: "it has " + place, Finding: Problem{Kind: AnonymousVolume, Text: text, IsAdvice: hasManyTasks}}}
+	return []Need{{Reason: "it has " + place, Finding: Problem{
+		Kind: AnonymousVolume, IsAdvice: hasManyTasks,
+		Text:   fmt.Sprintf("service %s has %s, outside any volume", s.Name, place),
+		Detail: "No backup contains it, and each new task loses it",
+		Remedy: steps.Say("If it is only a cache, run %s", ExcludeCommand(s.Name, dirs...)),
+	}}}
 }
 
 // isPlainPath matches a path that needs no quotes, in a shell or in the value of --mount-add.
@@ -65,22 +68,25 @@ var isPlainPath = regexp.MustCompile(`^[\w./-]+$`).MatchString
 
 // moveRemedy leaves the task paused, so that the copy is of one instant and stays current until the update. tar keeps the
 // owners, which docker cp alone does not. The volume is named after the container, so that the copy overwrites no other data.
-func moveRemedy(service string, d placedData) string {
-	id := sanitize.ShellWord(fmt.Sprintf("%.12s", d.Container))
-	volume := sanitize.ShellWord(fmt.Sprintf("%s_%.6s", service, d.Container))
-	fill := fmt.Sprintf("`docker volume create %[1]s && docker pause %[2]s && docker cp %[2]s:%[3]s/. - | "+
-		"tar -x --numeric-owner -C \"$(docker volume inspect -f '{{.Mountpoint}}' %[1]s)\"`", volume, id, d.Dir)
-	mount := command("docker service update", "--detach", "--mount-add", "src="+volume+",dst="+d.Dir, "--constraint-add", "node.hostname=="+d.node.Hostname, service)
-	return fmt.Sprintf("If you need other files from that container, save them first. To pause the task and copy the database into a volume, on %s run %s. "+
-		"If that fails, run `docker unpause %s`. Otherwise, keep its clients away, and on a manager run %s. "+
-		"Add that constraint and that mount to the stack file too. Declare the volume with \"external: true\", or the stack creates an empty one",
-		d.node.Name(), fill, id, mount)
+func moveRemedy(service string, d placedData) remedy.Remedy {
+	id := fmt.Sprintf("%.12s", d.Container)
+	volume := fmt.Sprintf("%s_%.6s", service, d.Container)
+	mountPoint := remedy.Cmd("docker volume inspect -f", "{{.Mountpoint}}", volume)
+	copyFiles := remedy.Cmd(remedy.Cmd("docker cp", id+":"+d.Dir+"/.", "-").Line() + ` | tar -x --numeric-owner -C "$(` + mountPoint.Line() + `)"`)
+	fill := remedy.All(remedy.Cmd("docker volume create", volume), remedy.Cmd("docker pause", id), copyFiles)
+	mount := remedy.Cmd("docker service update --detach --mount-add", "src="+volume+",dst="+d.Dir, "--constraint-add", "node.hostname=="+d.node.Hostname, service)
+	return remedy.Say("If you need other files from that container, save them first").
+		Say("To pause the task and copy the database into a volume, on %s run %s", d.node.Name(), fill).
+		Say("If that fails, run %s", remedy.Cmd("docker unpause", id)).
+		Say("Otherwise, keep its clients away, and on a manager run %s", mount).
+		Say("Add that constraint and that mount to the stack file too").
+		Say(`Declare the volume with "external: true", or the stack creates an empty one`)
 }
 
 // copyOutRemedy is for data that needs a decision about its new place.
-func copyOutRemedy(d placedData) string {
+func copyOutRemedy(d placedData) remedy.Remedy {
 	id := fmt.Sprintf("%.12s", d.Container)
-	return fmt.Sprintf("Before you update the service, copy each such directory out while nothing writes to it: on %s, run %s. "+
-		"Then put the database into a named volume that hides none of the application's own files, and make the application use it there",
-		d.node.Name(), command("docker cp", id+":"+d.Dir, "saved-"+id))
+	copyOut := remedy.Cmd("docker cp", id+":"+d.Dir, "saved-"+id)
+	return remedy.Say("Before you update the service, copy each such directory out while nothing writes to it: on %s, run %s", d.node.Name(), copyOut).
+		Say("Then put the database into a named volume that hides none of the application's own files, and make the application use it there")
 }

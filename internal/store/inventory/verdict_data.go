@@ -8,10 +8,12 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-const storeFailed = "a store cannot be read"
+// StoreFailed is the reason of a verdict that is not known because of a store.
+const StoreFailed = "a store cannot be read"
 
 // DataNeeds returns the need of each item of a service, or of all its data if no node is known to have that.
 func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
@@ -27,8 +29,9 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 	}
 	if len(all) == 0 && slices.Contains(x.Model.Policy().Runs.Unsearched, s.Name) {
 		const reason = "it has no task and no backup, and not every node could be asked for its data"
-		text := fmt.Sprintf("service %s may have no data yet: %s. If it has run before, run `swarmdr setup` on each node that lacks an agent", s.Name, reason)
-		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: NoDataBackup, Text: text, IsAdvice: true}})
+		text := fmt.Sprintf("service %s may have no data yet: %s", s.Name, reason)
+		steps := remedy.Say("If it has run before, run %s", remedy.Cmd("swarmdr setup").On("each node that lacks an agent"))
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: steps, IsAdvice: true}})
 	}
 	return all
 }
@@ -43,7 +46,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 	case c.GetsNoBackups():
 		return Need{State: Excluded, Reason: c.Exclusion}
 	case it.Backup == nil && !hasOnlySharedData && e.StoreFailed:
-		return Need{State: NotKnown, Reason: storeFailed}
+		return Need{State: NotKnown, Reason: StoreFailed}
 	case len(c.Suspect) > 0:
 		return Need{Reason: "its newest backup is suspect: " + strings.Join(c.Suspect, "; ")}
 	case c.MovedFrom != "":
@@ -51,7 +54,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 	case c.Unverified:
 		return Need{State: NotKnown, Reason: c.Hostname + " is a new node, and has no backup yet", Usable: true}
 	case len(c.Omitted) > 0:
-		problem, _, _ := strings.Cut(c.Omitted[0].String(), ". ")
+		problem, _ := c.Omitted[0].Describe()
 		return Need{Reason: problem}
 	case len(c.Missing) > 0:
 		return Need{Reason: ListData(c.Missing) + " has no backup", IsFirst: true}
@@ -75,25 +78,24 @@ func (x *Inventory) backupNeed(s *Service, b *volumes.Backup, c Coverage) Need {
 	case b.Damaged:
 		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
 	case len(c.Unsafe) > 0:
-		text := fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable. %s", s.Name, words.List(c.Unsafe), x.liveDatabaseRemedy(s, b))
-		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: Problem{Kind: LiveCopy, Text: text}}
+		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: x.findLiveDatabase(s, b, c.Unsafe)}
 	case b.Method == workload.Dump && !s.Global && s.Replicas == 0:
 		const reason = "it is stopped, and its newest backup is a dump, which only a task can load"
-		text := fmt.Sprintf("service %s needs a backup of its files, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, IsAdvice: true}}
+		text := fmt.Sprintf("service %s needs a backup of its files, because %s", s.Name, reason)
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: remedy.Run(backUp(s.Name)), IsAdvice: true}}
 	case b.Dump != "" && !b.DumpComplete:
 		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
-		text := fmt.Sprintf("service %s needs a new backup, because %s. Run `swarmdr volume backup %[1]s`", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text}}
+		text := fmt.Sprintf("service %s needs a new backup, because %s", s.Name, reason)
+		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: remedy.Run(backUp(s.Name))}}
 	}
 	n := Need{State: Protected, Usable: true}
 	if b.HasBuiltInDump() {
-		n.dumpRemedy = x.dumpRemedy(s)
-		n.filesRemedy = x.filesRemedy(s)
+		n.dumpSteps = x.dumpRemedy(s)
+		n.filesSteps = x.filesRemedy(s)
 	}
 	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
-		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s. %s", s.Name, b.NotInstant, x.instantRemedy(s, b))
-		n.Finding = Problem{Kind: LiveCopy, Text: text, IsAdvice: true}
+		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s", s.Name, b.NotInstant)
+		n.Finding = Problem{Kind: LiveCopy, Text: text, Remedy: x.instantRemedy(s, b), IsAdvice: true}
 	}
 	return n
 }
@@ -102,15 +104,15 @@ func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
 	if !s.Job {
 		return Need{
 			Reason:  "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested",
-			Finding: Problem{Kind: UncoveredData, Summary: "the data of %s has no backup. " + x.requestAllRemedy()},
+			Finding: Problem{Kind: UncoveredData, Summary: "the data of %s has no backup", Remedy: x.requestAllRemedy()},
 		}
 	}
-	remedy := "If it needs none, run " + policyCommand("--exclude", "service:"+s.Name)
+	steps := remedy.RunAfter("If it needs none", policyCommand("--exclude", "service:"+s.Name))
 	if data := s.LocalData(); !slices.ContainsFunc(data, func(d workload.Data) bool { return strings.Contains(d.Source, "{{") }) {
-		remedy = "Run " + IncludeCommand(data) + ", and then `swarmdr volume backup`. " + remedy
+		steps = remedy.Run(IncludeCommand(data)).Then(remedy.Cmd("swarmdr volume backup")).And(steps)
 	}
-	text := fmt.Sprintf("the job %s has data that no backup contains: %s. %s", s.Name, ListData(s.LocalData()), remedy)
-	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Kind: UncoveredData, Text: text}}
+	text := fmt.Sprintf("the job %s has data that no backup contains: %s", s.Name, ListData(s.LocalData()))
+	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Kind: UncoveredData, Text: text, Remedy: steps}}
 }
 
 // unsupportedNeeds covers the files that no backup can contain: those in containers, and in anonymous and remote volumes.
@@ -138,17 +140,17 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 		}
 	}
 	if mounts := slices.DeleteFunc(anonymous, isExcluded); len(mounts) > 0 {
-		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses. "+
-			"Copy them into a named volume, and mount it there. If they need no backup, run %s", s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
-		problem := Problem{Kind: AnonymousVolume, Text: text, IsAdvice: !hasDatabase}
+		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses", s.Name, listTargets(mounts))
+		steps := remedy.Say("Copy them into a named volume, and mount it there").Say("If they need no backup, run %s", ExcludeCommand(s.Name, mounts...))
+		problem := Problem{Kind: AnonymousVolume, Text: text, Remedy: steps, IsAdvice: !hasDatabase}
 		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: problem})
 	}
 	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
 		all = append(all, e.unreported(name, "its tasks have files in anonymous volumes"))
 	}
 	if mounts := slices.DeleteFunc(s.Remote(), isExcluded); len(mounts) > 0 && policy.Volumes != workload.ExternalData {
-		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains. If its server outlives the swarm's hosts, run %s",
-			s.Name, listTargets(mounts), ExcludeCommand(s.Name, mounts...))
+		text := fmt.Sprintf("service %s has a remote volume at %s, which no backup contains", s.Name, listTargets(mounts))
+		steps := remedy.RunAfter("If its server outlives the swarm's hosts", ExcludeCommand(s.Name, mounts...))
 		var shares []string
 		for _, m := range mounts {
 			if m.IsShareVolume() {
@@ -156,10 +158,10 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 			}
 		}
 		if len(shares) > 0 {
-			text += ". To back it up instead, run " + ShareCommand(shares...)
+			steps = steps.Say("To back it up instead, run %s", ShareCommand(shares...))
 		}
 		reason := "no backup contains its remote volume at " + listTargets(mounts)
-		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, IsAdvice: true}})
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, Remedy: steps, IsAdvice: true}})
 	}
 	return all
 }

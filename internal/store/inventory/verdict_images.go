@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // imageNeeds returns the needs by the name of the service, one for each platform. An image that is available elsewhere
@@ -48,13 +49,8 @@ func pinnedNote(spec workload.Service, images []Need) string {
 }
 
 func (p *Problem) adviseRegistry(image string) {
-	advice := fmt.Sprintf(". If the registry %s is outside the swarm, and would survive its loss, run %s",
+	p.Remedy = p.Remedy.Say("If the registry %s is outside the swarm, and would survive its loss, run %s",
 		workload.RegistryOf(image), policyCommand("--exclude", workload.RegistryRule(image)))
-	if p.Summary != "" {
-		p.Summary += advice // the name of a registry has no percent sign
-	} else {
-		p.Text += advice
-	}
 }
 
 func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
@@ -68,7 +64,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 	case x.Model.Policy().ExcludesImage(s.Image):
 		return Need{State: Excluded, Reason: "its image is excluded, or is backed up in another way"}
 	case e.StoreFailed:
-		return Need{State: NotKnown, Reason: storeFailed}
+		return Need{State: NotKnown, Reason: StoreFailed}
 	}
 	if unreachable != nil && unreachable.UsesCron {
 		if doubt.State == NotKnown || it.Found == nil {
@@ -80,26 +76,30 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 
 	n := doubt
 	n.Finding.Kind = NoImageBackup
-	problem := fmt.Sprintf("service %s is not known to be protected, because %s", s.Name, n.Reason)
+	n.Finding.Text = fmt.Sprintf("service %s is not known to be protected, because %s", s.Name, n.Reason)
 	if n.State == Unprotected {
-		problem = fmt.Sprintf("service %s is not protected, because %s", s.Name, n.Reason)
+		n.Finding.Text = fmt.Sprintf("service %s is not protected, because %s", s.Name, n.Reason)
 	}
-	backUp := command("swarmdr volume backup", s.Name)
 	switch {
 	case !x.SavesImage(s):
-		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it. " + x.requestAllRemedy()
+		n.Finding.Summary = "the image of %s has no backup, and no outside registry is known to have it"
+		n.Finding.Remedy = x.requestAllRemedy()
 	case unreachable != nil:
 		n.Due = true
-		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v%s", s.Image, s.Name, unreachable.Name(), unreachable.Err, unreachable.Remedy())
+		n.Finding.Text = fmt.Sprintf("the image %s of service %s may exist only on %s, which cannot back it up: %v", s.Image, s.Name, unreachable.Name(), unreachable.Err)
+		n.Finding.Remedy = unreachable.Remedy()
 	case it.GoneOn != "":
 		n.Due = it.Found != nil && it.Backup == nil
-		n.Finding.Text = fmt.Sprintf("service %s is not protected, because %s", s.Name, it.DescribeGone())
+		problem, steps := it.DescribeGone()
+		n.Finding.Text = fmt.Sprintf("service %s is not protected, because %s", s.Name, problem)
+		n.Finding.Remedy = steps
 	case it.Found == nil && len(e.Nodes) > 0:
-		n.Finding.Text = fmt.Sprintf("%s. No node of the service has that image, so it cannot be saved. Build or pull it there, and run %s", problem, backUp)
+		n.Finding.Detail = "No node of the service has that image, so it cannot be saved"
+		n.Finding.Remedy = remedy.Say("Build or pull it there, and run %s", backUp(s.Name))
 	default:
 		n.Due = true
 		n.IsFirst = it.Backup == nil
-		n.Finding.Text = fmt.Sprintf("%s. Run %s", problem, backUp)
+		n.Finding.Remedy = remedy.Run(backUp(s.Name))
 	}
 	return n
 }
@@ -110,9 +110,9 @@ func (x *Inventory) findMissingImage(s workload.Service, e Evidence) Problem {
 	for _, n := range e.Nodes {
 		hasAnswered := n.Err == nil && x.isAskedFor(s, n.ID)
 		if hasAnswered && x.Model.IsRejectedOn(s.Name, n.ID) && !slices.ContainsFunc(n.Images, hasImage) {
-			restore := command("swarmdr volume restore", s.Name, "--kit", "FILE")
-			text := fmt.Sprintf("service %s cannot start on %s, which lacks its image %s. To load that from its backup, run %s", s.Name, n.Name(), s.Image, restore)
-			return Problem{Kind: MissingImage, Text: text}
+			restore := remedy.Cmd("swarmdr volume restore", s.Name, "--kit", "FILE")
+			text := fmt.Sprintf("service %s cannot start on %s, which lacks its image %s", s.Name, n.Name(), s.Image)
+			return Problem{Kind: MissingImage, Text: text, Remedy: remedy.RunAfter("To load that from its backup", restore)}
 		}
 	}
 	return Problem{}
@@ -166,15 +166,15 @@ func (x *Inventory) unreachableNode(it ImageItem, e Evidence) (found *NodeReport
 	return found
 }
 
-// DescribeGone returns the problem and the remedy for an item with GoneOn. It has no final period.
-func (it ImageItem) DescribeGone() string {
-	remedy := "Build or pull the image there"
+// DescribeGone returns the problem and the remedy for an item with GoneOn.
+func (it ImageItem) DescribeGone() (problem string, steps remedy.Remedy) {
+	if it.pinning != nil {
+		steps = remedy.Say("A new task could start on a node without its data, so first keep it on its node").And(it.pinning)
+	}
+	first := "Build or pull the image there"
 	if it.Found != nil {
-		remedy = "Check the image that has this name now"
+		first = "Check the image that has this name now"
 	}
-	if it.pinning != "" {
-		remedy = "A new task could start on a node without its data, so first keep it on its node. " + it.pinning + " " + remedy
-	}
-	return fmt.Sprintf("its task on %s runs an image that was rebuilt or removed as %s, and that Docker cannot save. %s, and run %s and then %s",
-		it.GoneOn, it.Service.Image, remedy, command("docker service update", "--force", it.Service.Name), command("swarmdr volume backup", it.Service.Name))
+	return fmt.Sprintf("its task on %s runs an image that was rebuilt or removed as %s, and that Docker cannot save", it.GoneOn, it.Service.Image),
+		steps.Say("%s, and run %s and then %s", first, remedy.Cmd("docker service update --force", it.Service.Name), backUp(it.Service.Name))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 var errTimeout = errors.New("timeout")
@@ -36,6 +37,9 @@ func runVerdictCases(t *testing.T, cases map[string]verdictCase) {
 			var findings string
 			for _, n := range v.Needs {
 				findings += cmp.Or(n.Finding.Summary, n.Finding.Text)
+				if rest := remedy.Verbatim(n.Finding.Detail).And(n.Finding.Remedy); len(rest) > 0 {
+					findings += ". " + rest.String()
+				}
 			}
 			wantText(t, "reason", v.Reason, c.reason)
 			wantText(t, "note", v.Note, c.note)

@@ -27,6 +27,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // ErrUnusable means that restic is missing or too old.
@@ -37,8 +38,8 @@ type Program struct{ Path, Version string }
 
 // InstallAdvice tells how to get a current restic on any distribution and processor. Ubuntu 22.04 packages 0.12.1,
 // and packages often lack `restic self-update`. The image has the static program of the release.
-const InstallAdvice = "run `docker run --rm --network none -v /usr/local/bin:/out --entrypoint cp restic/restic:0.18.1 /usr/bin/restic /out/`, " +
-	"or install the program from https://github.com/restic/restic/releases as " + localPath
+var InstallAdvice = remedy.Say("run %s, or install the program from https://github.com/restic/restic/releases as %s",
+	remedy.Cmd("docker run --rm --network none -v /usr/local/bin:/out --entrypoint cp restic/restic:0.18.1 /usr/bin/restic /out/"), localPath)
 
 const localPath = "/usr/local/bin/restic"
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // Error is an error response from the server.
@@ -74,7 +76,7 @@ const keysRejected = "the server rejects the keys"
 func ReportsRejectedKeys(text string) bool { return strings.Contains(text, keysRejected) }
 
 // NewKeysAdvice is the remedy for RejectsKeys on a node that is set up.
-const NewKeysAdvice = "save the bucket's current keys in FILE, and run `swarmdr setup --credentials-file FILE`"
+var NewKeysAdvice = remedy.Say("save the bucket's current keys in FILE, and run %s", remedy.Cmd("swarmdr setup --credentials-file FILE"))
 
 func isUnknownKey(err error) bool {
 	return code(err) == "InvalidAccessKeyId" || code(err) == "XAdminUserNotFound" // the latter is from versitygw

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -155,6 +156,9 @@ type Omission struct {
 }
 
 func (o Omission) String() string { return o.Data.String() + " is not backed up: " + o.Reason }
+
+// Describe returns the first sentence of String, and the remedy that the released records have in the same text.
+func (o Omission) Describe() (string, remedy.Remedy) { return remedy.FromRecord(o.String()) }
 
 func (c *Contents) snapshotFields() (ids []*string) {
 	if c.Dump != "" {

@@ -1,0 +1,36 @@
+package inventory
+
+import (
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
+)
+
+// RemedyTexts are Coverage.Remedies as the released JSON has them.
+type RemedyTexts struct {
+	PolicyRemedy  string `json:"policy_remedy,omitempty"`
+	RestoreRemedy string `json:"restore_remedy,omitempty"`
+	RemountRemedy string `json:"remount_remedy,omitempty"`
+	ShrinkRemedy  string `json:"shrink_remedy,omitempty"`
+	MoveRemedy    string `json:"move_remedy,omitempty"`
+	FailingRemedy string `json:"failing_remedy,omitempty"`
+	FailingCause  string `json:"failing_cause,omitempty"`
+}
+
+func textsOf(r quorum.DataRemedies) RemedyTexts {
+	return RemedyTexts{
+		PolicyRemedy: r.Policy.String(), RestoreRemedy: r.Restore.String(), RemountRemedy: r.Remount.String(), ShrinkRemedy: r.Shrink.String(),
+		MoveRemedy: r.Move.String(), FailingRemedy: r.Failing.String(), FailingCause: remedy.Verbatim(r.Reason).And(r.Cause).String(),
+	}
+}
+
+// Steps returns c.Remedies, or the texts of an earlier release as they are.
+func (c Coverage) Steps() quorum.DataRemedies {
+	if textsOf(c.Remedies) != (RemedyTexts{}) {
+		return c.Remedies
+	}
+	return quorum.DataRemedies{
+		Policy: remedy.Verbatim(c.PolicyRemedy), Restore: remedy.Verbatim(c.RestoreRemedy), Remount: remedy.Verbatim(c.RemountRemedy),
+		Shrink: remedy.Verbatim(c.ShrinkRemedy), Move: remedy.Verbatim(c.MoveRemedy), Failing: remedy.Verbatim(c.FailingRemedy),
+		Cause: remedy.Verbatim(c.FailingCause),
+	}
+}
