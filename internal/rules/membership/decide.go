@@ -25,7 +25,7 @@ type decider struct {
 	modelErr error
 	// refused has the reasons of the chores that wait for an operator, and failing the steps
 	// that keep failing.
-	refused, failing []string
+	refused, failing []trouble
 }
 
 func newDecider(v View, p Policy, now time.Time) *decider {
@@ -91,11 +91,11 @@ func (d *decider) next() Decision {
 			return chore
 		}
 		if chore.Stuck {
-			d.refused = append(d.refused, chore.Wait)
+			d.refused = append(d.refused, chore.trouble())
 		}
 	}
 	if votes.Idle() && len(d.refused) > 0 {
-		return stuck("%s", d.refused[0])
+		return stuck("%s", d.refused[0].problem).fix(d.refused[0].steps)
 	}
 	if votes.Idle() && len(d.OutsideGossip) > 0 {
 		return wait("the change is not finished until the gossip of the overlay networks includes %s", words.List(d.OutsideGossip))

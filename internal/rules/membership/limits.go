@@ -1,9 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 const (
@@ -17,43 +18,43 @@ const (
 	maxRetryDelay = 24 * time.Hour
 	// maxAttempts is how often a step may fail, or be repeated, before it is reported.
 	maxAttempts = 3
-
-	resumeRemedy = "run `swarmdr autopilot resume`"
 )
 
-// overdue returns the message for a decision that has outlasted its deadline, or "".
-func (d *decider) overdue(next Decision) string {
+var resume = remedy.Cmd("swarmdr autopilot resume")
+
+// overdue returns the zero value unless a decision has outlasted its deadline.
+func (d *decider) overdue(next Decision) trouble {
 	deadline := min(max(d.ReplaceAfter, minDeadline), maxDeadline)
 	leader, _ := d.find(func(n Node) bool { return n.Leader })
 	switch {
 	case next.Idle() || next.Stuck || d.Journal.Pause.Active(d.now):
 	case next.Due() && d.Blocked >= deadline:
-		return fmt.Sprintf("the step that is due has not been taken: %s. Check the agent of the leader %s, and its log", next, leader.Name())
+		return troublef("the step that is due has not been taken: %s", next).say("Check the agent of the leader %s, and its log", leader.Name())
 	case next.Due():
 	case next.Until.IsZero() && d.Blocked >= deadline:
-		return fmt.Sprintf("it has waited too long, because %s. Fix that, or change the managers yourself", next.Wait)
+		return troublef("it has waited too long, because %s", next.Wait).say("Fix that, or change the managers yourself")
 	case d.Pending >= d.ReplaceAfter+d.Cooldown+deadline && !slices.ContainsFunc(d.voters, d.inMaintenance):
-		return fmt.Sprintf("its wait keeps restarting, now because %s. Look for a manager or a link that keeps failing", next.Wait)
+		return troublef("its wait keeps restarting, now because %s", next.Wait).say("Look for a manager or a link that keeps failing")
 	}
-	return ""
+	return trouble{}
 }
 
 // disagreements returns the managers whose agents would not decide or act like this one.
-func (d *decider) disagreements() (all []string) {
+func (d *decider) disagreements() (all []trouble) {
 	for _, n := range d.alive {
 		a := n.Agent
 		switch {
 		case a == nil && n.NoAgent >= agentTimeout && n.Leader:
-			all = append(all, fmt.Sprintf("the agent of the leader %s does not answer, so no steps are taken. Start it, with the autopilot configured", n.Name()))
+			all = append(all, troublef("the agent of the leader %s does not answer, so no steps are taken", n.Name()).say("Start it, with the autopilot configured"))
 		case a == nil && n.NoAgent >= agentTimeout:
-			all = append(all, fmt.Sprintf("the agent of the manager %s does not answer. Start it, with the autopilot configured", n.Name()))
+			all = append(all, troublef("the agent of the manager %s does not answer", n.Name()).say("Start it, with the autopilot configured"))
 		case a == nil:
 		case a.Index == 0 && d.Steady >= d.ReplaceAfter && !d.Journal.promotes(n.ID):
-			all = append(all, fmt.Sprintf("the manager %s has a vote, but its agent finds no raft log. Look for the cause in the log of its dockerd", n.Name()))
+			all = append(all, troublef("the manager %s has a vote, but its agent finds no raft log", n.Name()).say("Look for the cause in the log of its dockerd"))
 		case a.Managers != d.Managers:
-			all = append(all, fmt.Sprintf("autopilot.managers is %d on %s, and %d here. Set the same number on all hosts", a.Managers, n.Name(), d.Managers))
+			all = append(all, troublef("autopilot.managers is %d on %s, and %d here", a.Managers, n.Name(), d.Managers).say("Set the same number on all hosts"))
 		case a.Acts != d.Act:
-			all = append(all, fmt.Sprintf("autopilot.mode is %s on %s, and %s here. Set the same mode on all hosts", modeName(a.Acts), n.Name(), modeName(d.Act)))
+			all = append(all, troublef("autopilot.mode is %s on %s, and %s here", modeName(a.Acts), n.Name(), modeName(d.Act)).say("Set the same mode on all hosts"))
 		}
 	}
 	return all
@@ -76,14 +77,15 @@ func (d *decider) backOff(next Decision) Decision {
 		return e.Outcome == Done && e.Kind == s.Kind && e.NodeID == s.NodeID && !e.Acknowledged && d.now.Sub(e.At) < time.Hour
 	})
 	if repeated >= maxAttempts {
-		return stuck("a step was done %d times within an hour, and is due again: %s. Find out what undoes it, then %s", repeated, s.Text, resumeRemedy)
+		return stuck("a step was done %d times within an hour, and is due again: %s", repeated, s.Text).
+			fix(remedy.Say("Find out what undoes it, then run %s", resume))
 	}
 	n, e := d.failures(s.Kind, s.NodeID)
 	if n == 0 {
 		return next
 	}
 	if n >= maxAttempts {
-		d.failing = append(d.failing, fmt.Sprintf("a step keeps failing: %s: %s. Fix that, then %s to retry at once", s.Text, e.Error, resumeRemedy))
+		d.failing = append(d.failing, troublef("a step keeps failing: %s: %s", s.Text, e.Error).say("Fix that, then run %s to retry at once", resume))
 	}
 	delay := min(minRetryDelay<<(2*min(n-1, 8)), maxRetryDelay)
 	return d.notBefore(next, e.At.Add(delay), "the last attempt failed: "+e.Error)
@@ -104,7 +106,7 @@ func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
 	return n, newest
 }
 
-const reversalRemedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
+var reversalRemedy = remedy.Say("If that was intended, change autopilot.managers or the labels to match").Say("Otherwise run %s", resume)
 
 // tookEffect is also true for a change of role whose outcome was lost, because the same write has set
 // the label. After a retry, the label says nothing about the earlier attempt.
@@ -136,7 +138,7 @@ func (d *decider) wasDemoted(n Node) bool {
 func (d *decider) unlessDemoted(next Decision) Decision {
 	_, e := d.Journal.count(Event.changesRole)
 	if n, listed := d.Node(e.NodeID); !next.Idle() && listed && d.wasDemoted(n) {
-		return stuck("someone has demoted %s, which the autopilot had promoted. %s", n.Name(), reversalRemedy)
+		return stuck("someone has demoted %s, which the autopilot had promoted", n.Name()).fix(reversalRemedy)
 	}
 	return next
 }
@@ -165,7 +167,7 @@ func (d *decider) unlessAdded(next Decision) Decision {
 	}
 	_, back := d.find(func(n Node) bool { return n.Manager && retired[n.ID] })
 	if added || back || (before > 0 && len(d.voters) >= before) {
-		return stuck("someone has added a manager after the autopilot had retired one. %s", reversalRemedy)
+		return stuck("someone has added a manager after the autopilot had retired one").fix(reversalRemedy)
 	}
 	return next
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 const (
@@ -51,7 +52,7 @@ func (d *decider) awaitPromoted(n Node) Decision {
 	case n.alive() && hasLog:
 		return d.confirm(n)
 	case n.alive() && late && n.Agent == nil:
-		return stuck("it is unknown whether the new manager %s has the log, because its agent does not answer. Start that agent", n.Name())
+		return stuck("it is unknown whether the new manager %s has the log, because its agent does not answer", n.Name()).fix(remedy.Say("Start that agent"))
 	case !late || (n.Voter && !n.alive() && n.UnreachableFor < voteTimeout):
 		return wait("%s is becoming a manager", n.Name())
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // forgetAfter is how long a node certificate lasts by default. After that the agent of a
@@ -33,7 +34,7 @@ func (d *decider) unlabel(n Node) Decision {
 	next.Step.DropLabels = labels
 	next.Step.Unlabel = true
 	if d.wasUnlabelled(n) {
-		return stuck("someone has put %s back on the manager %s. Stop what sets it, then %s", formatLabels(labels), n.Name(), resumeRemedy)
+		return stuck("someone has put %s back on the manager %s", formatLabels(labels), n.Name()).fix(remedy.Say("Stop what sets it, then run %s", resume))
 	}
 	if impact := d.impact(n, next.Step.labelChange(n)); !impact.IsZero() {
 		return d.refuse("the manager "+n.Name()+" loses "+formatLabels(labels), impact, "Use different labels for spares and for constraints")
@@ -112,12 +113,12 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 		}
 	}
 	action := r.Name() + " gets its old labels"
-	remedy := "Check that the data is where the task will start, then add " + formatLabels(missing) + " to node " + back.ID + " yourself"
+	byHand := "Check that the data is where the task will start, then add " + formatLabels(missing) + " to node " + back.ID + " yourself"
 	if len(impact.Separated) > 0 {
-		return d.refuse(action, separation(impact), remedy)
+		return d.refuse(action, separation(impact), byHand)
 	}
 	if global := d.services().GlobalData(workload.SetLabels(back.ID, restored)); len(global) > 0 && !d.keptDisk(r) {
-		return stuck("if %s, the global service %s could start there without its data. %s", action, global[0], remedy)
+		return stuck("if %s, the global service %s could start there without its data", action, global[0]).fix(remedy.Say("%s", byHand))
 	}
 	next = d.accept(next, impact, "Check the constraints on node labels")
 	if len(unconfirmed) > 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // maxNamed bounds the services of each kind in a message, as the journal keeps it.
@@ -58,14 +59,14 @@ func (d *decider) explain(i workload.Impact) string {
 }
 
 // refuse waits for an operator, because the action would have that impact.
-func (d *decider) refuse(action string, i workload.Impact, remedy string) Decision {
-	return stuck("if %s, %s. %s", action, d.explain(i), remedy)
+func (d *decider) refuse(action string, i workload.Impact, advice string) Decision {
+	return stuck("if %s, %s", action, d.explain(i)).fix(remedy.Say("%s", advice))
 }
 
 // accept adds the impact of a step, if it has one, to its text.
-func (d *decider) accept(next Decision, i workload.Impact, remedy string) Decision {
+func (d *decider) accept(next Decision, i workload.Impact, advice string) Decision {
 	if !i.IsZero() {
-		next.Step.Text += fmt.Sprintf(", although %s. %s", d.explain(i), remedy)
+		next.Step.Text += fmt.Sprintf(", although %s. %s", d.explain(i), advice)
 		next.Step.Attention = true
 	}
 	return next

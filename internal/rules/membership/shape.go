@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -106,7 +107,7 @@ func (d *decider) grow(spares []Node, why string) Decision {
 	case unsafe.Stuck:
 		return unsafe
 	case evicted >= maxEvictions:
-		return stuck("%d promotions failed within an hour. Look for the cause in the logs of dockerd, then %s", evicted, resumeRemedy)
+		return stuck("%d promotions failed within an hour", evicted).fix(remedy.Say("Look for the cause in the logs of dockerd, then run %s", resume))
 	case len(spares) == 0:
 		return stuck("no worker with the label %s is eligible to become a manager", d.Spares)
 	}
@@ -133,7 +134,7 @@ func (d *decider) refuseJoin() Decision {
 		leaders = append(leaders, quorum.Voter{Hostname: n.Name(), Engine: n.Engine})
 	}
 	if fault := quorum.JoinFault(leaders, d.SnapshotBytes); fault != "" && !d.PatchedEngine {
-		return stuck("a promotion could break the quorum, because %s. %s", fault, quorum.JoinRemedy)
+		return stuck("a promotion could break the quorum, because %s", fault).fix(remedy.Say(quorum.JoinRemedy))
 	}
 	return Decision{}
 }
@@ -144,15 +145,16 @@ func (d *decider) adviseSecond() Decision {
 		return unsafe
 	}
 	name := "NAME"
-	warning := ""
+	var warning remedy.Remedy
 	if spares := d.eligibleSpares(); len(spares) > 0 {
 		spare := d.bestSpare(spares)
 		name = spare.Name()
 		if !spare.promotion.IsZero() {
-			warning = ". Remove the node.role constraint first, or " + d.explain(spare.promotion)
+			warning = remedy.Say("Remove the node.role constraint first, or %s", d.explain(spare.promotion))
 		}
 	}
-	return stuck("the quorum is lost if a second manager fails to start. Make a backup, then run `docker node promote %s`%s", name, warning)
+	return stuck("the quorum is lost if a second manager fails to start").
+		fix(remedy.Say("Make a backup, then run %s", remedy.Cmd("docker node promote", name)).And(warning))
 }
 
 // shrink retires one manager at a time, with the cooldown between.

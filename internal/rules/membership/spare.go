@@ -2,13 +2,13 @@ package membership
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -20,7 +20,7 @@ func (d *decider) spares() []Node {
 }
 
 func (d *decider) eligibleSpares() []Node {
-	return slices.DeleteFunc(d.spares(), func(n Node) bool { return d.ineligibility(n) != "" })
+	return slices.DeleteFunc(d.spares(), func(n Node) bool { return d.ineligibility(n).problem != "" })
 }
 
 // candidate is a spare, with the impact of the steps that make it a manager.
@@ -54,40 +54,41 @@ func (d *decider) bestSpare(spares []Node) candidate {
 	})
 }
 
-// ineligibility returns why a spare must not be promoted, or "" if it is eligible.
-func (d *decider) ineligibility(n Node) string {
+// ineligibility returns why a spare must not be promoted, or the zero value.
+func (d *decider) ineligibility(n Node) trouble {
 	a := n.Agent
 	// Disk space for the log, a raft snapshot of it, and new segments.
 	needed := 2*d.LogBytes + 2*quorum.DiskCritical
 	switch {
 	case n.Down:
-		return "it is down"
+		return trouble{problem: "it is down"}
 	case d.wasDemoted(n):
-		return "someone has demoted it after its promotion. To allow another one, " + resumeRemedy
+		return troublef("someone has demoted it after its promotion").say("To allow another one, run %s", resume)
 	case n.Labels[ineligibleLabel] != "" || slices.ContainsFunc(d.Journal.Replaced, func(r Replaced) bool { return r.Ineligible && r.IsBackAs(n) }):
-		return fmt.Sprintf("its last promotion failed. Fix the cause, then run `docker node update --label-rm %s %s`", ineligibleLabel, n.ID)
+		return troublef("its last promotion failed").say("Fix the cause, then run %s", remedy.Cmd("docker node update --label-rm", ineligibleLabel, n.ID))
 	case n.Availability != "active" && !allDrained(d.voters, d.Journal.promotes):
-		return "its availability is " + n.Availability
+		return trouble{problem: "its availability is " + n.Availability}
 	case a == nil:
-		return "its agent does not answer, or has no autopilot configured: " + n.AgentError
+		return trouble{problem: "its agent does not answer, or has no autopilot configured: " + n.AgentError}
 	case !a.Worker:
-		return "it still has the certificate of a manager"
+		return trouble{problem: "it still has the certificate of a manager"}
 	case d.Act && !a.Acts:
-		return "autopilot.mode is not set to act on the spare"
+		return trouble{problem: "autopilot.mode is not set to act on the spare"}
 	case a.Managers != d.Managers:
-		return fmt.Sprintf("autopilot.managers is %d on the spare, and %d here", a.Managers, d.Managers)
+		return troublef("autopilot.managers is %d on the spare, and %d here", a.Managers, d.Managers)
 	case a.Engine == "" && !a.Busy:
-		return "its dockerd does not answer"
+		return trouble{problem: "its dockerd does not answer"}
 	case d.isOlder(a.Engine):
-		return "its Docker Engine " + a.Engine + " is older than the managers' version"
+		return trouble{problem: "its Docker Engine " + a.Engine + " is older than the managers' version"}
 	case a.DiskFree < needed:
-		return fmt.Sprintf("its disk has %s free, and a manager needs %s", units.Size(a.DiskFree), units.Size(needed))
+		return troublef("its disk has %s free, and a manager needs %s", units.Size(a.DiskFree), units.Size(needed))
 	case d.Autolock && !n.HasKey:
-		return "its agent does not have the unlock key of the swarm. Save the key that `docker swarm unlock-key` prints on a manager where that host's configuration reads it"
+		return troublef("its agent does not have the unlock key of the swarm").
+			say("Save the key that %s prints on a manager where that host's configuration reads it", remedy.Cmd("docker swarm unlock-key"))
 	case a.Port.Error != "":
-		return "the leader cannot use its port " + a.Port.Number + ": " + a.Port.Error
+		return trouble{problem: "the leader cannot use its port " + a.Port.Number + ": " + a.Port.Error}
 	}
-	return ""
+	return trouble{}
 }
 
 // isOlder reports whether all managers with a known Docker Engine version run a newer major version.

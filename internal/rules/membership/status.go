@@ -1,11 +1,11 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -62,15 +62,15 @@ func Describe(v View, p Policy, now time.Time) *Status {
 	}
 	switch {
 	case next.Stuck:
-		s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", next.Wait)
+		s.askForHelp(next.trouble())
 	case next.Due() && !p.Act:
-		s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot advises: %s", next)
+		s.addStep("the autopilot advises", next.Step.Text)
 	case len(d.voters) > 0 && len(d.spares()) == 0:
 		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, "", "the autopilot has no spare: no worker has the label %s", p.Spares)
 	}
-	for _, problem := range slices.Concat(d.disagreements(), d.failing, []string{d.overdue(next)}) {
-		if problem != "" {
-			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", problem)
+	for _, t := range slices.Concat(d.disagreements(), d.failing, []trouble{d.overdue(next)}) {
+		if t.problem != "" {
+			s.askForHelp(t)
 		}
 	}
 	s.addServiceFindings(d)
@@ -81,13 +81,13 @@ func Describe(v View, p Policy, now time.Time) *Status {
 // concern services.
 func (s *Status) addServiceFindings(d *decider) {
 	for _, why := range d.refused {
-		if why != s.Decision.Wait && !d.Journal.Pause.Active(d.now) {
-			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", why)
+		if why.String() != s.Decision.Wait && !d.Journal.Pause.Active(d.now) {
+			s.askForHelp(why)
 		}
 	}
 	for _, e := range d.Journal.Events {
 		if e.Attention && e.Outcome != Failed && d.now.Sub(e.At) < attentionTime {
-			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "a step of the autopilot concerns services: %s", e.Text)
+			s.addStep("a step of the autopilot concerns services", e.Text)
 		}
 	}
 }
@@ -145,9 +145,9 @@ func (n Node) state() string {
 func (s *Status) addSpare(d *decider, n Node) {
 	reason := d.ineligibility(n)
 	switch {
-	case reason != "":
-		s.addMember(n.Host, RoleSpare, false, reason)
-		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), reason)
+	case reason.problem != "":
+		s.addMember(n.Host, RoleSpare, false, reason.String())
+		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), reason.problem).Fix(reason.steps)
 	case d.needsRestart(n):
 		s.addMember(n.Host, RoleSpare, true, "fit after a restart of its dockerd")
 	case n.Agent.JoinAddr != "":
@@ -158,7 +158,8 @@ func (s *Status) addSpare(d *decider, n Node) {
 }
 
 func (s *Status) addReplaced(d *decider, r Replaced) {
-	const byHand = "run `docker swarm leave --force` there unless `docker node ls` still works there, then the command that `docker swarm join-token worker` prints here"
+	byHand := remedy.Say("run %s there unless %s still works there, then the command that %s prints here",
+		remedy.Cmd("docker swarm leave --force"), remedy.Cmd("docker node ls"), remedy.Cmd("docker swarm join-token worker"))
 	old, listed := d.Node(r.ID)
 	if old.Voter {
 		return
@@ -171,13 +172,15 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 		state = "its node is kept for a service"
 	case !answers: // a locked manager does not answer either
 		state = "away"
-		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, or without the unlock key that it had, %s", r.Name(), byHand)
+		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced", r.Name()).
+			Fix(remedy.Say("If it comes back without an agent, or without the unlock key that it had, %s", byHand))
 	case back.Refuses:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its agent refuses the managers: it has a cluster of its own, or no autopilot configured", r.Name())
 	case back.Agent == nil || !back.Agent.Acts:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back without an agent that acts: %s", r.Name(), byHand)
 	case back.Agent.Engine == "" && !back.Agent.Busy && !r.Evicted:
-		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its dockerd does not answer. Start it, so that the host can join as a spare", r.Name())
+		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its dockerd does not answer", r.Name()).
+			Fix(remedy.Say("Start it, so that the host can join as a spare"))
 	case failed > 0:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but does not join: %s", r.Name(), e.Error)
 	}
@@ -188,8 +191,16 @@ func (s *Status) addMember(h Host, role string, eligible bool, state string) {
 	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Eligible: eligible, State: state})
 }
 
-func (s *Status) addFinding(status quorum.Status, code, subject, format string, args ...any) {
-	s.Findings = append(s.Findings, quorum.Finding{
-		Code: code, Status: status, Subject: sanitize.Text(subject), Text: sanitize.Text(fmt.Sprintf(format, args...)), Runbook: Runbook,
-	})
+func (s *Status) askForHelp(t trouble) {
+	s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", t.problem).Fix(t.steps)
+}
+
+// addStep takes the text of a step, which is all that the released journals have.
+func (s *Status) addStep(opening, text string) {
+	step, steps := remedy.FromRecord(text)
+	s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "%s: %s", opening, step).Fix(steps)
+}
+
+func (s *Status) addFinding(status quorum.Status, code, subject, format string, args ...any) *quorum.Finding {
+	return (*quorum.Findings)(&s.Findings).AddFor(Runbook, status, code, subject, format, args...)
 }

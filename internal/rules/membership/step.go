@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -59,6 +60,41 @@ type Decision struct {
 	Until time.Time `json:"until,omitzero"`
 	// Stuck means that waiting does not help: an operator has to act.
 	Stuck bool `json:"stuck,omitempty"`
+	// cause has the parts of Wait, if that ends with a remedy.
+	cause trouble
+}
+
+// trouble is a problem that needs an operator. The zero value is none.
+type trouble struct {
+	problem string
+	steps   remedy.Remedy
+}
+
+func troublef(format string, args ...any) trouble {
+	return trouble{problem: fmt.Sprintf(format, args...)}
+}
+
+// say adds a step to the remedy.
+func (t trouble) say(format string, args ...any) trouble {
+	t.steps = t.steps.Say(format, args...)
+	return t
+}
+
+func (t trouble) String() string { return remedy.Verbatim(t.problem).And(t.steps).String() }
+
+// trouble returns why the decision waits.
+func (d Decision) trouble() trouble {
+	if d.cause.String() != d.Wait { // another reason has taken its place
+		return trouble{problem: d.Wait}
+	}
+	return d.cause
+}
+
+// fix adds a remedy to the reason for the wait.
+func (d Decision) fix(steps remedy.Remedy) Decision {
+	d.cause = trouble{d.Wait, steps}
+	d.Wait = d.cause.String()
+	return d
 }
 
 // Due reports whether there is a step to take now.
