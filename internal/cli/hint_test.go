@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/moby/swarmkit/v2/api"
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -76,11 +74,10 @@ func TestHintTable(t *testing.T) {
 	}
 }
 
-// TestHintsNameWhatExists checks that each command, flag and runbook in a hint exists.
-func TestHintsNameWhatExists(t *testing.T) {
-	root, commandLines := testTree(t), 0
+// TestFlagsOfHintsExist checks the flags that a hint names without their command.
+func TestFlagsOfHintsExist(t *testing.T) {
 	flags, dockerCommand := map[string]bool{}, regexp.MustCompile("`docker [^`]+`")
-	for _, c := range commands(root) {
+	for _, c := range commands(testTree(t)) {
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags[f.Name] = true })
 	}
 	for _, a := range hints() {
@@ -89,42 +86,7 @@ func TestHintsNameWhatExists(t *testing.T) {
 				t.Errorf("%v: no command has %s", a.err, m[0])
 			}
 		}
-		for _, m := range regexp.MustCompile("`swarmdr ([^`]+)`").FindAllStringSubmatch(a.hint, -1) {
-			commandLines++
-			if err := checkHintedCommand(root, strings.Fields(m[1])); err != nil {
-				t.Errorf("%v: %s: %v", a.err, m[0], err)
-			}
-		}
 	}
-	if commandLines == 0 {
-		t.Error("no hint names a command")
-	}
-}
-
-func checkHintedCommand(root *cobra.Command, words []string) error {
-	c, rest, err := root.Find(words)
-	if err != nil {
-		return err
-	}
-	var args []string
-	for i, word := range rest {
-		name, isFlag := strings.CutPrefix(word, "--")
-		name, _, _ = strings.Cut(name, "=")
-		if isFlag && c.Flags().Lookup(name) == nil {
-			return fmt.Errorf("%s has no %s", c.CommandPath(), word)
-		}
-		if i == len(args) && !strings.HasPrefix(word, "-") {
-			args = append(args, word)
-		}
-	}
-	if c.Name() == "runbook" && len(args) > 0 {
-		_, err := os.Stat("../../docs/runbooks/" + args[0] + ".md")
-		return err
-	}
-	if len(args) > 0 {
-		return c.ValidateArgs(args)
-	}
-	return nil
 }
 
 func TestHintOfFailedRelease(t *testing.T) {

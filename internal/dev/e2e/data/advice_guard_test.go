@@ -1,19 +1,16 @@
 package data_test
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
+	"github.com/swarmdr/swarmdr/internal/dev/test/printed"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
@@ -40,10 +37,16 @@ var followedElsewhere = map[string]string{
 	"swarmdr drill --kit --service":                                  "TestMySQLDumps",
 
 	"docker volume create --numeric-owner": "TestDatabaseInContainer",
+	"docker volume inspect":                "TestDatabaseInContainer",
+	"docker pause":                         "TestDatabaseInContainer",
 	"docker unpause":                       "TestDatabaseInContainer",
 	"docker cp":                            "TestDatabaseInContainer",
 	"docker service update --constraint-add --detach --mount-add": "TestDatabaseInContainer",
 
+	"docker service update --constraint-add --detach": "TestKindsOfServices",
+
+	"docker service logs":                  "TestDestroyedCheckpoint",
+	"swarmdr services release --on":        "TestRecoveryKeepsData",
 	"docker volume rm":                     "TestVolumeOnDevice",
 	"docker volume create":                 "TestVolumeOnDevice",
 	"docker node rm":                       "TestAdviceOnTwoNodes",
@@ -75,21 +78,12 @@ func TestAllAdviceIsFollowed(t *testing.T) {
 		}
 	}
 	for pattern, function := range adviceSources {
-		for _, path := range findFiles(t, pattern) {
-			if strings.HasSuffix(path, "_test.go") {
-				continue
+		for _, c := range printedIn(t, pattern, function) {
+			isCovered := func(signature string) bool {
+				return signature == signatureOf(c.Line) || (c.IsPartial && isPartOf(signatureOf(c.Line), signature))
 			}
-			for _, text := range textsOf(t, path, function) {
-				for _, line := range printedCommands(text) {
-					if !slices.Contains(covered, signatureOf(line)) {
-						t.Errorf("%s prints `%s`: add a row to adviceRounds", path, line)
-					}
-				}
-				// Package inventory assembles its commands from a program and flags.
-				isPart := strings.Contains(pattern, "store/inventory") && isPartOfCommand(text)
-				if isPart && !slices.ContainsFunc(covered, func(signature string) bool { return strings.Contains(signature+" ", text+" ") }) {
-					t.Errorf("%s prints a command with %q: add a row to adviceRounds", path, text)
-				}
+			if !slices.ContainsFunc(covered, isCovered) {
+				t.Errorf("%s prints `%s`: add a row to adviceRounds", c.File, c.Line)
 			}
 		}
 	}
@@ -110,45 +104,25 @@ func TestAllAdviceIsFollowed(t *testing.T) {
 func findFiles(t *testing.T, pattern string) []string {
 	paths, err := filepath.Glob(filepath.Join(e2e.Root, "internal", pattern))
 	if len(paths) == 0 {
-		t.Errorf("no file matches %s: %v", pattern, err)
+		t.Fatalf("no file matches %s: %v", pattern, err)
 	}
 	return paths
 }
 
-var isPartOfCommand = regexp.MustCompile(`^((swarmdr|docker)( [a-z]+)+|--[a-z-]+)$`).MatchString
-
-// textsOf returns the strings of a file or of one of its functions. It joins those that are concatenated.
-func textsOf(t *testing.T, path, function string) (all []string) {
-	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-	require.NoError(t, err)
-	ast.Inspect(file, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.FuncDecl:
-			return function == "" || n.Name.Name == function
-		case *ast.GenDecl:
-			return function == ""
-		case *ast.BasicLit:
-			all = append(all, textOf(n))
-		case *ast.BinaryExpr:
-			all = append(all, textOf(n))
-		}
-		return true
+// printedIn returns the commands of the files that match a pattern, or of one of their functions.
+func printedIn(t *testing.T, pattern, function string) []printed.Command {
+	paths := findFiles(t, pattern)
+	all := slices.DeleteFunc(printed.In(t, filepath.Dir(paths[0])), func(c printed.Command) bool {
+		return !slices.Contains(paths, c.File) || (function != "" && c.Function != function)
 	})
-	if len(all) == 0 && function != "" {
-		t.Errorf("%s has no function %s", path, function)
+	if len(all) == 0 {
+		t.Errorf("%s %s prints no command", pattern, function)
 	}
 	return all
 }
 
-func textOf(e ast.Expr) string {
-	if sum, ok := e.(*ast.BinaryExpr); ok && sum.Op == token.ADD {
-		return textOf(sum.X) + textOf(sum.Y)
-	}
-	if literal, ok := e.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-		text, _ := strconv.Unquote(literal.Value) // the parser has checked it
-		return text
-	}
-	return "VALUE"
+func isPartOf(part, signature string) bool {
+	return !slices.ContainsFunc(strings.Fields(part), func(word string) bool { return !slices.Contains(strings.Fields(signature), word) })
 }
 
 // printedCommands returns the commands that a text has in backquotes.
@@ -161,7 +135,7 @@ func printedCommands(text string) (all []string) {
 
 // signatureOf returns the name of a command and its sorted flags. It drops all values but that of --volumes.
 func signatureOf(line string) string {
-	name := regexp.MustCompile(`^(docker (cp|unpause|\w+ \w+)|swarmdr (volume \w+|recover \w+|services release|\w+))`).FindString(line)
+	name := regexp.MustCompile(`^(docker (cp|pause|unpause|\w+ \w+)|swarmdr (volume \w+|recover \w+|services release|\w+))`).FindString(line)
 	flags := regexp.MustCompile(` --(volumes [a-z]+|[a-z-]+)`).FindAllString(line, -1)
 	return name + strings.Join(slices.Compact(slices.Sorted(slices.Values(flags))), "")
 }
