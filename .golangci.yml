@@ -194,6 +194,7 @@ linters:
           files: ["**/internal/rules/**", "!$test"]
           allow:
             - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/sys/errkind
             - github.com/swarmdr/swarmdr/internal/sys/remedy
             - github.com/swarmdr/swarmdr/internal/sys/sanitize
             - github.com/swarmdr/swarmdr/internal/sys/units

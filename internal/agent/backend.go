@@ -96,7 +96,7 @@ func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc
 
 // backupResult names the snapshot even if some store did not get it.
 func backupResult(e childResult) (rpc.BackupResult, error) {
-	result := rpc.BackupResult{Exit: e.exit, Error: e.err}
+	result := rpc.BackupResult{Exit: e.exit, Error: e.err, ErrorKind: e.kind}
 	var m struct {
 		Name      string `json:"name"`
 		DownMS    int64  `json:"down_ms"`

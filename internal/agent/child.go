@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -32,6 +33,7 @@ const (
 type childResult struct {
 	exit     int
 	err      string // one line; empty if the exit code is 0
+	kind     errkind.Kind
 	stdout   []byte // nil if it was too long
 	cpu      time.Duration
 	warnings []string
@@ -93,7 +95,8 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 		result.stdout = stdout.kept
 	}
 	if result.exit != 0 {
-		result.err = failureReason(ctx, err, firstLine(errorFile.Message()))
+		message, kind := errorFile.Message()
+		result.err, result.kind = failureReason(ctx, err, firstLine(message)), kind
 	}
 	return result
 }

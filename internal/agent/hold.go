@@ -41,7 +41,7 @@ func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
 	e := a.program.run(ctx, maxAnswer, nil, "recover", "evidence", "-o", "json", "--dir", a.dir, "--limit", engineTimeout.String())
 	p := recovery.Position{}
 	if err := json.Unmarshal(e.stdout, &p); err != nil || e.exit != 0 {
-		return recovery.Position{}, fmt.Errorf("read the log: %s", cmp.Or(e.err, "the output of the child process is malformed"))
+		return recovery.Position{}, e.kind.New("read the log: " + cmp.Or(e.err, "the output of the child process is malformed"))
 	}
 	return p, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 // fakeControl replaces the commands that stop and start dockerd. It is a fake so that they can fail;
@@ -132,7 +133,7 @@ func TestEvidence(t *testing.T) {
 	}
 	a = r.agent()
 	a.program.env = append(a.program.env, fakeEnv+"FAIL=yes")
-	if _, err := a.Evidence(t.Context()); err == nil || !strings.Contains(err.Error(), "the directory is gone") {
+	if _, err := a.Evidence(t.Context()); !errors.Is(err, errkind.NoLog) || !strings.Contains(err.Error(), "the directory is gone") {
 		t.Errorf("%v", err)
 	}
 }

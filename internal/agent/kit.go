@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -13,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -91,7 +92,7 @@ func (a *Agent) kitHealth() *quorum.Kit {
 	}
 	kit := *known
 	kit.Error = last.errorText()
-	kit.KeysRejected = s3.ReportsRejectedKeys(kit.Error)
+	kit.KeysRejected = errors.Is(last.err, errkind.KeysRejected)
 	return &kit
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -128,7 +129,7 @@ func childBackup(args []string) int {
 
 func childEvidence(args []string) int {
 	if os.Getenv(fakeEnv+"FAIL") != "" {
-		streams.ReportError(errors.New("the directory is gone"))
+		streams.ReportError(errkind.NoLog.New("the directory is gone"))
 		return 5
 	}
 	_ = json.NewEncoder(os.Stdout).Encode(map[string]any{"node_id": "child", "term": 7, "hostname": strings.Join(args, " ")})

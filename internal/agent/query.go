@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
@@ -65,6 +65,9 @@ type Observed struct {
 	Drill *health.Drill `json:"drill,omitempty"`
 	// Error explains why the query failed.
 	Error string `json:"error,omitempty"`
+	// ErrorKind and SnapshotsErrorKind belong to Error and SnapshotsError.
+	ErrorKind          errkind.Kind `json:"error_kind,omitempty"`
+	SnapshotsErrorKind errkind.Kind `json:"snapshots_error_kind,omitempty"`
 }
 
 // query runs `swarmdr agent query`, and returns its output and its CPU time.
@@ -74,8 +77,13 @@ func (p program) query(ctx context.Context, timeout time.Duration, args ...strin
 	child := p.run(ctx, maxAnswer, nil, append([]string{"agent", "query"}, args...)...)
 	var answer Observed
 	err := json.Unmarshal(child.stdout, &answer)
-	if text := cmp.Or(child.err, firstLine(answer.Error), answer.SnapshotsError); text != "" {
-		err = errors.New(text)
+	switch {
+	case child.err != "":
+		err = child.kind.New(child.err)
+	case answer.Error != "":
+		err = answer.ErrorKind.New(firstLine(answer.Error))
+	case answer.SnapshotsError != "":
+		err = answer.SnapshotsErrorKind.New(answer.SnapshotsError)
 	}
 	return answer, child.cpu, err
 }
@@ -122,6 +130,7 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 	answer.Data, answer.ServicesError = queryData(ctx, h, r.Local.ClusterID)
 	if err != nil {
 		answer.SnapshotsError = err.Error()
+		answer.SnapshotsErrorKind = errkind.Of(err)
 		answer.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 	}
 	answer.Spool, err = health.ReadSpool(ctx, h)

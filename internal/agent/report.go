@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 func (w *watcher) report() *health.Report {
@@ -16,7 +17,7 @@ func (w *watcher) report() *health.Report {
 	changes := w.a.changes.last()
 	r := &health.Report{
 		At: w.at, Version: w.a.host().Options().Version, Local: w.result.Local, Quorum: w.result.Quorum, Lease: w.result.Lease,
-		Schedules: w.a.schedules(), Data: store.Data, SnapshotsBlocked: store.SnapshotsBlocked,
+		Schedules: w.a.schedules(), Data: store.Data, SnapshotsBlocked: store.SnapshotsBlocked, SnapshotsErrorKind: errkind.Of(store.err),
 		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Stores: store.Stores, Spool: store.Spool,
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}

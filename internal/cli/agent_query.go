@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -35,7 +36,7 @@ func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
 				return err
 			}
 			if err != nil {
-				answer.Error = err.Error()
+				answer.Error, answer.ErrorKind = err.Error(), errkind.Of(err)
 			}
 			return terminal.WriteJSON(s.Out, answer)
 		},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,9 +11,11 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -38,6 +41,9 @@ logs, run this command with -o json on the other managers, and pass the output t
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			pos, err := restore.Evidence(ctx, h, dir)
+			if errors.Is(err, raftlog.ErrWorkerDir) {
+				return errkind.NoLog.Wrap(err)
+			}
 			if err != nil {
 				return err
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -174,7 +175,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	}
 	o.Version, o.Notice = version, notice(s)
 	result, err := setup.Run(ctx, o.Options, o.setup)
-	if err != nil && s3.ReportsRejectedKeys(err.Error()) {
+	if errors.Is(err, errkind.KeysRejected) {
 		return hinted{err, o.rejectedKeysHint(err)}
 	}
 	if failed, ok := errors.AsType[*setup.StoreError](err); ok {

@@ -36,6 +36,8 @@ type Answer struct {
 	Do      string  `json:"do,omitempty"`
 	// Workaround is set if a warning needs no action, and explains why. Do repeats it.
 	Workaround string `json:"-"`
+	// Err is the error behind a failure. It may be nil.
+	Err error `json:"-"`
 }
 
 // Report holds the results of Check in the order of the tests.

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -30,7 +31,8 @@ type DataBackups struct {
 	// Error explains why a store could not be read. That store may have newer backups.
 	Error string `json:"error,omitempty"`
 	// MountBlocked means that Error is a mounts.ErrBlocked.
-	MountBlocked bool `json:"mount_blocked,omitempty"`
+	MountBlocked bool         `json:"mount_blocked,omitempty"`
+	ErrorKind    errkind.Kind `json:"error_kind,omitempty"`
 	// Policy is workload.Policy.Volumes.
 	Policy string `json:"policy,omitempty"`
 	// Findings and Protection lack what depends on the schedules. See Report.Problems and Report.Protection.
@@ -123,6 +125,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		var err error
 		if stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
 			d.Error = err.Error()
+			d.ErrorKind = errkind.Of(err)
 			d.MountBlocked = errors.Is(err, mounts.ErrBlocked)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -67,18 +68,18 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 }
 
 func (r *Report) findStoreError() (all quorum.Findings) {
-	add := func(what, text string, isBlocked bool) {
+	add := func(what, text string, kind errkind.Kind, isBlocked bool) {
 		f := all.Add(quorum.StatusWarning, quorum.CodeStore, "", "%s cannot be read: %s", what, strings.ReplaceAll(text, "\n", "; "))
 		f.MountBlocked = isBlocked
-		if s3.ReportsRejectedKeys(text) {
+		if kind == errkind.KeysRejected {
 			f.Fix(remedy.Say("To replace them, %s", s3.NewKeysAdvice))
 		}
 	}
 	switch {
 	case r.SnapshotsError != "":
-		add("a store", r.SnapshotsError, r.SnapshotsBlocked)
+		add("a store", r.SnapshotsError, r.SnapshotsErrorKind, r.SnapshotsBlocked)
 	case r.Data != nil && r.Data.Error != "":
-		add("the backups of volumes", r.Data.Error, r.Data.MountBlocked)
+		add("the backups of volumes", r.Data.Error, r.Data.ErrorKind, r.Data.MountBlocked)
 	}
 	return all
 }

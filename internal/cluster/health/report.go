@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
@@ -34,7 +35,8 @@ type Report struct {
 	SnapshotsAt    time.Time  `json:"snapshots_at"`
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
 	// SnapshotsBlocked means that SnapshotsError is a mounts.ErrBlocked.
-	SnapshotsBlocked bool `json:"-"`
+	SnapshotsBlocked   bool         `json:"-"`
+	SnapshotsErrorKind errkind.Kind `json:"-"`
 	// Stores describe what a recovery would find in each store that could be read.
 	Stores []quorum.Store `json:"stores,omitempty"`
 	// Data is nil if the services are not known.
@@ -71,6 +73,7 @@ func (r *Report) SetServicesError(err error) { r.servicesErr = err }
 
 func (r *Report) setSnapshotsError(err error) {
 	r.SnapshotsError = errlist.Text(err)
+	r.SnapshotsErrorKind = errkind.Of(err)
 	r.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -83,10 +84,11 @@ type Step struct {
 
 // BackupResult is the result of a backup.
 type BackupResult struct {
-	Snapshot string        `json:"snapshot,omitempty"`
-	Down     time.Duration `json:"down_ns,omitempty"` // how long dockerd was down
-	Exit     int           `json:"exit"`              // exit code of the command
-	Error    string        `json:"error,omitempty"`
+	Snapshot  string        `json:"snapshot,omitempty"`
+	Down      time.Duration `json:"down_ns,omitempty"` // how long dockerd was down
+	Exit      int           `json:"exit"`              // exit code of the command
+	Error     string        `json:"error,omitempty"`
+	ErrorKind errkind.Kind  `json:"error_kind,omitempty"`
 	// HotReason explains why the manager used the HotFallback of the request.
 	HotReason string `json:"hot_reason,omitempty"`
 }

@@ -25,7 +25,7 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 	}
 	result, err := required(last.Backup, err, errDisconnected)
 	if result.Failed() {
-		err = fmt.Errorf("the backup failed with exit code %d: %s", result.Exit, result.Error)
+		err = result.ErrorKind.Wrap(fmt.Errorf("the backup failed with exit code %d: %s", result.Exit, result.Error))
 	}
 	return result, err
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 var (
@@ -70,8 +72,9 @@ const (
 )
 
 type failure struct {
-	Code string `json:"code"`
-	Text string `json:"text"`
+	Code string       `json:"code"`
+	Text string       `json:"text"`
+	Kind errkind.Kind `json:"kind,omitempty"`
 }
 
 // errorCodes are the errors that a caller can distinguish. The first match wins.
@@ -86,7 +89,7 @@ func failureOf(err error) *failure {
 			return &failure{Code: known.code, Text: clip(err.Error())}
 		}
 	}
-	return &failure{Code: codeFailed, Text: clip(err.Error())}
+	return &failure{Code: codeFailed, Text: clip(err.Error()), Kind: errkind.Of(err)}
 }
 
 // err rebuilds the peer's error, with its text.
@@ -97,7 +100,7 @@ func (f *failure) err() error {
 			e.kind = known.kind
 		}
 	}
-	return e
+	return f.Kind.Wrap(e)
 }
 
 type remoteError struct {

@@ -218,7 +218,7 @@ func remoteError(host string, err error, message string) error {
 	if hasExitCode(err, notFound) {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
 	}
-	if strings.Contains(message, raftlog.ErrWorkerDir.Error()) {
+	if strings.Contains(message, raftlog.ErrWorkerDir.Error()) { // ssh passes on only the output of that host's release
 		return fmt.Errorf("run swarmdr on %s: %w", host, raftlog.ErrWorkerDir)
 	}
 	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, explainFailure(message))

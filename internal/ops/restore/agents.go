@@ -17,6 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -76,6 +78,11 @@ func (a *agents) agentOf(p recovery.Peer) rpc.Peer {
 	return rpc.PeersOf([]rpc.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
 }
 
+// hasNoLog also reads the sentence of an agent of a release up to 8909fc07, which sends no kind.
+func hasNoLog(err error) bool {
+	return errors.Is(err, errkind.NoLog) || strings.Contains(errlist.Text(err), "swarm directory of a worker: no raft log")
+}
+
 func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.AgentAnswer {
 	ctx, cancel := context.WithTimeout(ctx, agentsTimeout)
 	defer cancel()
@@ -84,8 +91,8 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	for i, p := range peers {
 		wg.Go(func() {
 			pos, err := a.client.Evidence(ctx, a.peer(p))
-			if err != nil && strings.Contains(err.Error(), raftlog.ErrWorkerDir.Error()) {
-				err = raftlog.ErrWorkerDir // the agent passes on only the text of its child process
+			if hasNoLog(err) {
+				err = raftlog.ErrWorkerDir
 			}
 			answers[i] = recovery.AgentAnswer{Position: pos, Err: err, Runs: err != nil && isFromAgent(err)}
 		})

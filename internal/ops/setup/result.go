@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -73,7 +74,7 @@ func (e *StoreError) Error() string {
 	return fmt.Sprintf("%v: %s: %s: %s", snapshot.ErrStore, e.URL, e.Check.Name, e.Check.Seen)
 }
 
-func (e *StoreError) Unwrap() error { return snapshot.ErrStore }
+func (e *StoreError) Unwrap() error { return errkind.Of(e.Check.Err).Wrap(snapshot.ErrStore) }
 
 // AgentBackupError means that the agent runs, but could not make the first backup.
 type AgentBackupError struct{ error }

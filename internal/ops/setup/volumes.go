@@ -148,7 +148,7 @@ func (r *run) tryPrefix(ctx context.Context, store snapshot.Store) error {
 	}
 	if err != nil && ctx.Err() == nil {
 		return &StoreError{store.URL(), snapshot.Answer{
-			Name: "access to " + r.result.Prefix, Verdict: snapshot.CheckFail, Seen: err.Error(),
+			Name: "access to " + r.result.Prefix, Verdict: snapshot.CheckFail, Seen: err.Error(), Err: err,
 			Do: "check the store's address, and allow this worker to list, read, write and delete below that prefix, because backups of data need all four",
 		}}
 	}

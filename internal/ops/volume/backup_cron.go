@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -138,5 +137,5 @@ func (r *backupRun) isLeft(b *volumes.Backup) bool { return slices.Contains(r.le
 
 // isLeftFailure reports whether only the run of another manager can end a failure.
 func (r *backupRun) isLeftFailure(f workload.Failure) bool {
-	return slices.ContainsFunc(r.left, func(hostname string) bool { return strings.HasPrefix(f.Error, failureOn(hostname)) })
+	return slices.ContainsFunc(r.left, f.IsOn)
 }

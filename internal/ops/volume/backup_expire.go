@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -162,7 +163,7 @@ func (j *job) hasSucceeded() bool { return j.err == nil && j.Backup != nil }
 // has succeeded, it stays, because the next attempt continues it.
 func (r *backupRun) leavesUploads(j *job) bool {
 	earlier := r.inventory.Model.Policy().Runs.Failures[j.Service]
-	return errors.Is(j.err, ErrStoreFull) || (j.hasSucceeded() && strings.Contains(earlier.Error, "restic backup"))
+	return errors.Is(j.err, errkind.StoreFull) || (j.hasSucceeded() && earlier.MayHaveUploaded())
 }
 
 // mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 // The swarm keeps a failure in an object of its raft log, so the notes are limited.
@@ -44,13 +45,15 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 			isLasting = isLasting && (!failedAfterPause || !r.mayBeStarting(j.Service))
 			text := strings.ReplaceAll(err.Error(), "\n", "; ")
 			if j.Hostname != "" {
-				text = failureOn(j.Hostname) + text
+				text = "on " + j.Hostname + ", " + text // managers up to release 8909fc07 read this
 			}
 			text = strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], "")
 			if engine.CommandOutput(j.err) != "" {
 				text += ". To see its error output, run `swarmdr volume backup " + j.Service + "` on a terminal"
 			}
-			failures[j.Service] = workload.Failure{At: time.Now().UTC(), Error: text, Lasting: isLasting || failures[j.Service].Lasting}
+			failures[j.Service] = workload.Failure{
+				At: time.Now().UTC(), Error: text, Kind: errkind.Of(err), Hostname: j.Hostname, Lasting: isLasting || failures[j.Service].Lasting,
+			}
 		}
 	}
 	isCovered := func(name string) bool {
@@ -92,9 +95,6 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	})
 	return err
 }
-
-// failureOn begins the text of a failure on a node.
-func failureOn(hostname string) string { return "on " + hostname + ", " }
 
 // removed returns the services of which only backups are left, each with the time at which a run first noticed that.
 // Only the expiry needs it.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -17,14 +18,7 @@ import (
 // record signs a job's backup in each store whose repository has all its transfers and has passed the check. The
 // error leaves out the gaps that the record itself shows.
 func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, verified node.Result, wasDamaged bool) error {
-	problems := slices.Clone(verified.Problems)
-	for _, t := range transfers {
-		problems = append(problems, t.result.Problems...)
-	}
-	var failed error
-	for _, text := range slices.Compact(slices.Sorted(slices.Values(problems))) {
-		failed = errors.Join(failed, errors.New(text))
-	}
+	failed := joinProblems(transfers, verified)
 	if err := r.recheckWriters(ctx, j); err != nil {
 		return errors.Join(j.gaps, failed, err)
 	}
@@ -51,6 +45,20 @@ func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, v
 		failed = errors.Join(failed, r.editor.EditService(ctx, j.service.ID, func(*workload.Service) {}))
 	}
 	return errors.Join(failed, r.put(ctx, j, copies))
+}
+
+// joinProblems has each problem of the node once.
+func joinProblems(transfers []*transfer, verified node.Result) (failed error) {
+	problems := slices.Clone(verified.Problems)
+	kinds := maps.Collect(maps.All(verified.ProblemKinds))
+	for _, t := range transfers {
+		problems = append(problems, t.result.Problems...)
+		maps.Copy(kinds, t.result.ProblemKinds)
+	}
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(problems))) {
+		failed = errors.Join(failed, kinds[text].New(text))
+	}
+	return failed
 }
 
 // assemble returns the record for one repository, if that has all transfers.

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -39,7 +40,7 @@ func (e *execution) stageStep(ctx context.Context, step *Step) error {
 		return err
 	}
 	for _, dl := range step.activeDownloads() {
-		if _, err := e.ask(ctx, step, dl, node.Stage); err != nil && !node.IsUnknownOp(err) {
+		if _, err := e.ask(ctx, step, dl, node.Stage); err != nil && !errors.Is(err, node.ErrUnknownOp) {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -89,10 +90,29 @@ type Runs struct {
 type Failure struct {
 	At    time.Time `json:"at"`
 	Error string    `json:"error"`
+	// Kind and Hostname are lost when a manager of a release up to 8909fc07 writes the record.
+	Kind     errkind.Kind `json:"kind,omitempty"`
+	Hostname string       `json:"hostname,omitempty"`
 	// Lasting means that another attempt would pause the service in vain.
 	Lasting bool `json:"lasting,omitempty"`
 	// Retries counts the failures in a row before this one.
 	Retries int `json:"retries,omitempty"`
+}
+
+// IsOn reports whether the backup has failed on this node.
+func (f Failure) IsOn(hostname string) bool {
+	if f.Hostname == "" { // the record of an earlier release has only the sentence
+		return strings.HasPrefix(f.Error, "on "+hostname+", ")
+	}
+	return f.Hostname == hostname
+}
+
+// MayHaveUploaded reports whether the attempt may have left data in a store.
+func (f Failure) MayHaveUploaded() bool {
+	if f.Hostname == "" { // the record of an earlier release has only the sentence
+		return strings.Contains(f.Error, "restic backup")
+	}
+	return f.Kind != ""
 }
 
 const (

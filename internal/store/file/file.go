@@ -14,8 +14,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -37,7 +39,15 @@ func (s *Store) URL() string { return "file://" + s.dir }
 
 // Ready implements snapshot.Store: it creates the directory, writes a small
 // object like Put, and removes it.
-func (s *Store) Ready(ctx context.Context) error { return s.do(ctx, s.tryWrite) }
+func (s *Store) Ready(ctx context.Context) error { return classify(s.do(ctx, s.tryWrite)) }
+
+// classify is for the errors of writes to the store.
+func classify(err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return errkind.StoreFull.Wrap(err)
+	}
+	return err
+}
 
 func (s *Store) tryWrite() error {
 	if err := s.checkMounted(); err != nil {
@@ -76,7 +86,7 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 		return fmt.Errorf("put %s: %w", name, err)
 	}
 	if err := s.do(ctx, func() error { return durable.MkdirAll(filepath.Dir(path)) }); err != nil {
-		return fmt.Errorf("put %s: %w", name, err)
+		return fmt.Errorf("put %s: %w", name, classify(err))
 	}
 	err = s.create(ctx, path, func(w io.Writer) error {
 		return fill(contextWriter{ctx, w})
@@ -84,7 +94,7 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("put %s: %w", name, snapshot.ErrExist)
 	}
-	return err
+	return classify(err)
 }
 
 // Get implements snapshot.Store.

@@ -3,7 +3,6 @@ package inventory
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -53,9 +52,8 @@ func (s Succession) otherCopies(service string, d workload.Data) []*volumes.Back
 // isRestoredFrom is false for an earlier restore, after which the service has returned to the host.
 func isRestoredFrom(b, own *volumes.Backup, old volumes.Part) bool {
 	p, _ := b.Part(old.Data)
-	_, source, _ := strings.Cut(p.Restore, "@")
 	isNew := p.Restore != old.Restore && b.Started.After(own.Started)
-	return isNew && path.Dir(source) == path.Dir(own.Name())
+	return isNew && path.Dir(volumes.RestoredBackup(p.Restore)) == path.Dir(own.Name())
 }
 
 // hasTakenOver relies on the doubt about a service that has moved without its data. That lasts until the operator accepts the move.

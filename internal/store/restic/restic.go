@@ -239,7 +239,8 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, explain(message.String(), via))
+		err = fmt.Errorf("restic %s: %w: %s", c.args[0], err, explain(message.String(), via))
+		return r.failure(c, err, fatalMessage(message.String()), via)
 	}
 	return nil
 }
@@ -328,9 +329,6 @@ func (l limited) Write(p []byte) (int, error) {
 // summarize returns restic's first lines. It prints the cause first, and advice after it.
 func summarize(stderr string) string {
 	const maxBytes = 500
-	if _, fatal, found := strings.Cut(stderr, "Fatal: "); found && !strings.HasPrefix(fatal, "There were") {
-		stderr = fatal
-	}
-	text := strings.Join(strings.Fields(stderr), " ")
+	text := strings.Join(strings.Fields(cmp.Or(fatalMessage(stderr), stderr)), " ")
 	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
 }

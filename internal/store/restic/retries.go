@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/relay"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 // fullStoreTimeout lets a small upload outlast a large one that fills the store for a moment. restic itself would
 // repeat the upload for up to 15 minutes.
 const fullStoreTimeout = 15 * time.Second
-
-// noSpace leaves out other quotas, because a quota of requests ends by itself.
-var noSpace = regexp.MustCompile(`(?i)no space left|(bucket|disk) quota|minimum free drive|insufficient storage|storage full`)
 
 // watchRetries reads restic's error output. It reports each repeated request, and stops a backup whose store stays full.
 func (r *Repository) watchRetries(c call, via *relay.Relay, stop context.CancelCauseFunc) *lineWriter {
@@ -29,14 +26,14 @@ func (r *Repository) watchRetries(c call, via *relay.Relay, stop context.CancelC
 			r.Retrying(message)
 		}
 
-		if c.args[0] != "backup" || !noSpace.MatchString(message) {
+		if c.args[0] != "backup" || r.kindOf(string(line), via) != errkind.StoreFull {
 			return
 		}
 		if fullSince.IsZero() {
 			fullSince = time.Now()
 		}
 		if time.Since(fullSince) >= fullStoreTimeout {
-			stop(fmt.Errorf("restic backup: %s", message))
+			stop(r.failure(c, fmt.Errorf("restic backup: %s", message), string(line), via))
 		}
 	}}
 }

@@ -50,7 +50,7 @@ type check struct {
 func (c *check) reachable() bool {
 	where := fmt.Sprintf("bucket %s at %s", c.s.o.Bucket, c.s.core.EndpointURL().Host)
 	if err := c.s.checkReachable(c.ctx); err != nil {
-		c.r.Fail("reach", where+": "+plain(err).Error(), c.s.remedy(err, "ListBucket"))
+		c.fail("reach", where+": "+plain(err).Error(), err, "ListBucket")
 		if skew, ok := c.s.clock.skew(); ok && skew.Abs() > maxSkew {
 			c.clock() // this explains the failure
 		}
@@ -105,9 +105,9 @@ func (c *check) features() bool {
 	f, err := c.s.probe(c.ctx)
 	switch {
 	case errors.Is(err, errMultipart):
-		c.r.Fail("multipart", err.Error(), c.s.remedy(err, "multipart uploads"))
+		c.fail("multipart", err.Error(), err, "multipart uploads")
 	case err != nil:
-		c.r.Fail("put", err.Error(), c.s.remedy(err, "PutObject and GetObject"))
+		c.fail("put", err.Error(), err, "PutObject and GetObject")
 	default:
 		c.s.cache.set(f)
 	}

@@ -16,7 +16,7 @@ func (c *check) listings() bool {
 	dir := c.name + "/list/"
 	for _, name := range listed {
 		if err := c.unlocked.Put(c.ctx, dir+name, c.write); err != nil {
-			c.r.Fail("listing", err.Error(), c.s.remedy(err, "PutObject"))
+			c.fail("listing", err.Error(), err, "PutObject")
 			return true
 		}
 	}

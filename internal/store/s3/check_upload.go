@@ -15,7 +15,7 @@ func (c *check) multipart() bool {
 	u := c.unlocked.newUpload(c.ctx, c.key("parts"))
 	u.buf = bytes.Clone(c.data)
 	if err := u.putAsOnePart(); err != nil {
-		c.r.Fail("multipart", plain(err).Error(), c.s.remedy(err, "multipart uploads"))
+		c.fail("multipart", plain(err).Error(), err, "multipart uploads")
 		return false
 	}
 	c.r.OK("multipart", "an object was stored in parts")
@@ -49,7 +49,7 @@ func (c *check) wrongChecksum() {
 	case err == nil:
 		c.r.WarnHandled("checksum", "the server accepted a body with a wrong checksum", "each backup is read back and compared")
 	case u.id == "" || status(err) == 0:
-		c.r.Fail("checksum", plain(err).Error(), c.s.remedy(err, "multipart uploads"))
+		c.fail("checksum", plain(err).Error(), err, "multipart uploads")
 	default:
 		c.r.OK("checksum", "SHA-256; a body with a wrong checksum is rejected")
 	}

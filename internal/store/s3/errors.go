@@ -9,6 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
@@ -20,8 +21,8 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	if RejectsKeys(e) { // the server's own sentence advises a check of the "signing method"
-		return fmt.Sprintf("%s (%s, %d)", keysRejected, e.Code, e.Status)
+	if e.kind() == errkind.KeysRejected { // the server's own sentence advises a check of the "signing method"
+		return fmt.Sprintf("the server rejects the keys (%s, %d)", e.Code, e.Status)
 	}
 	if e.Code == "" || strings.HasPrefix(e.Code, fmt.Sprint(e.Status)) {
 		return fmt.Sprintf("%s (%d)", e.Message, e.Status)
@@ -62,20 +63,10 @@ func NeedsCredentials(err error) bool {
 	if code(err) == "RequestTimeTooSkewed" {
 		return false
 	}
-	return RejectsKeys(err) || errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
+	return errors.Is(plain(err), errkind.KeysRejected) || errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
 }
 
-// RejectsKeys reports whether the server does not know the access key, or has another secret key for it.
-func RejectsKeys(err error) bool {
-	return isUnknownKey(err) || code(err) == "SignatureDoesNotMatch"
-}
-
-const keysRejected = "the server rejects the keys"
-
-// ReportsRejectedKeys is RejectsKeys for the text of one or more errors, such as those of another process.
-func ReportsRejectedKeys(text string) bool { return strings.Contains(text, keysRejected) }
-
-// NewKeysAdvice is the remedy for RejectsKeys on a node that is set up.
+// NewKeysAdvice is the remedy for errkind.KeysRejected on a node that is set up.
 var NewKeysAdvice = remedy.Say("save the bucket's current keys in FILE, and run %s", remedy.Cmd("swarmdr setup --credentials-file FILE"))
 
 func isUnknownKey(err error) bool {

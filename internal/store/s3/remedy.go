@@ -4,15 +4,22 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
-	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-const allowKeys = "check the keys, and allow them "
-
 // IsDenied reports whether a test of Check has failed for lack of a permission.
-func IsDenied(a snapshot.Answer) bool { return strings.HasPrefix(a.Do, allowKeys) }
+func IsDenied(a snapshot.Answer) bool { return isDenied(a.Err) }
+
+func isDenied(err error) bool {
+	return status(err) == http.StatusForbidden && code(err) != "RequestTimeTooSkewed" && !errors.Is(plain(err), errkind.KeysRejected)
+}
+
+// fail adds a test that has failed with err. action is the permission that its request needs.
+func (c *check) fail(name, seen string, err error, action string) {
+	c.r = append(c.r, snapshot.Answer{Name: name, Verdict: snapshot.CheckFail, Seen: seen, Do: c.s.remedy(err, action), Err: plain(err)})
+}
 
 // remedy returns the remedy for an error during Check. action is the permission that the request
 // needs.
@@ -39,8 +46,8 @@ func (s *Store) remedy(err error, action string) string {
 		return "use the host name in the certificate, and name its CA in the store's ca_file"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "the server does not use TLS, so write http://"
-	case status(err) == http.StatusForbidden:
-		return allowKeys + action
+	case isDenied(err):
+		return "check the keys, and allow them " + action
 	case status(err) == http.StatusInsufficientStorage:
 		return "free disk space on the server"
 	case maybeUnsupported(err) && (s.o.SSE != "" || s.o.StorageClass != ""):

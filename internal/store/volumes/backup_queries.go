@@ -32,6 +32,12 @@ func undamagedFirst(a, b *Backup) int {
 // then compared with b.
 func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
 
+// RestoredBackup returns the name of the backup in an ID from NewRestoreID. Released records have this format.
+func RestoredBackup(restoreID string) (name string) {
+	_, name, _ = strings.Cut(restoreID, "@")
+	return name
+}
+
 // HasBuiltInDump reports whether swarmdr has chosen a logical dump by itself.
 func (b *Backup) HasBuiltInDump() bool { return b.BuiltInDump != "" && b.Dump != "" }
 

@@ -103,7 +103,7 @@ func (b *Backup) AllDoubts() (all []Doubt) {
 	if !b.HasOnlySentences() {
 		return b.Doubts
 	}
-	for _, text := range b.Suspect {
+	for _, text := range b.Suspect { // the records of early releases have only these sentences
 		doubt := Doubt{Kind: Unverified, Text: text}
 		switch {
 		case strings.HasPrefix(text, "the service has moved"):

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 )
 
 // errorFileVariable names the ErrorFile of a child, as a path below /proc.
@@ -27,7 +29,8 @@ const (
 type ErrorFile struct{ file *os.File }
 
 type errorReport struct {
-	Error string `json:"error"`
+	Error string       `json:"error"`
+	Kind  errkind.Kind `json:"kind,omitempty"`
 }
 
 // NewErrorFile passes a new ErrorFile to cmd, which has not started yet. Close it after cmd exits.
@@ -43,13 +46,13 @@ func NewErrorFile(cmd *exec.Cmd) (ErrorFile, error) {
 }
 
 // Message returns what the child reported, or "" if it reported nothing.
-func (e ErrorFile) Message() string {
+func (e ErrorFile) Message() (string, errkind.Kind) {
 	data, _ := io.ReadAll(io.NewSectionReader(e.file, 0, maxErrorBytes))
 	var report errorReport
 	if len(data) > 0 && json.NewDecoder(bytes.NewReader(data)).Decode(&report) != nil {
-		return "it crashed: " + string(bytes.TrimSpace(data))
+		return "it crashed: " + string(bytes.TrimSpace(data)), ""
 	}
-	return report.Error
+	return report.Error, report.Kind
 }
 
 // Close frees the file.
@@ -87,6 +90,6 @@ func (s *Streams) ErrorFileEnv() []string {
 func (s *Streams) ReportError(err error) {
 	if s.errorFile != nil {
 		text := err.Error()
-		_ = json.NewEncoder(s.errorFile).Encode(errorReport{text[:min(len(text), maxErrorBytes/8)]}) // JSON escapes one byte to as many as 6
+		_ = json.NewEncoder(s.errorFile).Encode(errorReport{text[:min(len(text), maxErrorBytes/8)], errkind.Of(err)}) // JSON escapes one byte to as many as 6
 	}
 }

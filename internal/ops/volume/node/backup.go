@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -102,6 +103,7 @@ func (b *backup) backUp(ctx context.Context) error {
 func (w *worker) addProblems(errs []error) {
 	for _, err := range errs {
 		w.result.Problems = append(w.result.Problems, err.Error())
+		w.result.setProblemKind(err.Error(), errkind.Of(err))
 	}
 }
 

@@ -37,6 +37,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -208,6 +209,10 @@ type Result struct {
 	Blocked []string `json:"blocked,omitempty"`
 	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
+	// ProblemKinds has the kinds of the Problems that have one.
+	ProblemKinds map[string]errkind.Kind `json:"problem_kinds,omitempty"`
+	// HasKinds is false up to release 8909fc07, whose errors have no kinds.
+	HasKinds bool `json:"has_kinds,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
 	// Paths are where the mounts of a Check lead. A volume that does not exist has an empty one.
@@ -251,10 +256,12 @@ type Failure struct {
 	Error string `json:"error,omitempty"`
 	// Code names the sentinel error of Error, if it has one.
 	Code string `json:"code,omitempty"`
+	// ErrorKind is the cause behind that.
+	ErrorKind errkind.Kind `json:"error_kind,omitempty"`
 }
 
 func newFailure(err error) Failure {
-	f := Failure{Error: errlist.Text(err)}
+	f := Failure{Error: errlist.Text(err), ErrorKind: errkind.Of(err)}
 	for code, kind := range codes {
 		if errors.Is(err, kind) {
 			f.Code = code
@@ -264,14 +271,14 @@ func newFailure(err error) Failure {
 }
 
 // NoRestic is the Failure of a host without restic.
-var NoRestic = Failure{restic.ErrUnusable.Error() + ", but restic is not installed", "restic"}
+var NoRestic = Failure{Error: restic.ErrUnusable.Error() + ", but restic is not installed", Code: "restic"}
 
 // Err returns nil for the zero Failure.
 func (f Failure) Err() error {
 	if f.Error == "" {
 		return nil
 	}
-	return remoteError{f.Error, codes[f.Code]}
+	return f.ErrorKind.Wrap(remoteError{f.Error, codes[f.Code]})
 }
 
 var (
@@ -293,12 +300,14 @@ var (
 	ErrPauseTooLong = errors.New("the pause is too long")
 	// ErrBusy means that nothing was forgotten, because a backup is running.
 	ErrBusy = errors.New("another backup is using the repository")
+	// ErrUnknownOp means that the node has an earlier release, which lacks the operation.
+	ErrUnknownOp = errors.New("unknown operation")
 )
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
 	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong, "link-not-allowed": ErrLinkNotAllowed,
-	"not-mounted": ErrNotMounted, "blocked": mounts.ErrBlocked,
+	"not-mounted": ErrNotMounted, "blocked": mounts.ErrBlocked, "unknown-op": ErrUnknownOp,
 }
 
 type remoteError struct {
@@ -325,10 +334,34 @@ func ParseResult(data []byte) (r Result, err error) {
 	}
 	r.CommandOutput = cmp.Or(r.CommandOutput, earlier)
 	r.IndexDamaged = r.IndexDamaged || slices.ContainsFunc(r.Damage, restic.IsLegacyIndexError)
+	if !r.HasKinds {
+		r.classifyLegacy()
+	}
 	if r.Err() != nil && (r.CommandOutput != "" || r.CommandCode != 0) {
 		return r, commandError{r.Err(), engine.ExitError{Code: r.CommandCode, Output: r.CommandOutput}}
 	}
 	return r, r.Err()
+}
+
+// classifyLegacy reads the sentences of a node of a release up to 8909fc07. Their wording can no longer change.
+func (r *Result) classifyLegacy() {
+	r.ErrorKind = restic.LegacyKind(r.Error)
+	if strings.HasPrefix(r.Error, "unknown operation ") {
+		r.Code = "unknown-op"
+	}
+	for _, text := range r.Problems {
+		r.setProblemKind(text, restic.LegacyKind(text))
+	}
+}
+
+func (r *Result) setProblemKind(text string, kind errkind.Kind) {
+	if kind == "" {
+		return
+	}
+	if r.ProblemKinds == nil {
+		r.ProblemKinds = map[string]errkind.Kind{}
+	}
+	r.ProblemKinds[text] = kind
 }
 
 // line is one line of the process's output.
@@ -412,6 +445,7 @@ func (n Node) Serve(ctx context.Context, in *bufio.Reader, out io.Writer) error 
 		go func() { _, _ = io.Copy(io.Discard, in); cancel() }()
 		answer = w.runWatched(ctx)
 	}
+	answer.HasKinds = true
 	result, _ := json.Marshal(answer) // it has only strings and numbers
 	mutex.Lock()
 	defer mutex.Unlock()

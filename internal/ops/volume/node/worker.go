@@ -22,7 +22,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -140,7 +139,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 		Repair: upkeep.repair,
 	}[w.Op]
 	if do == nil {
-		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
+		return fmt.Errorf("%w %q: install the same version of swarmdr on both hosts", ErrUnknownOp, w.Op)
 	}
 	if _, err := w.Host.StateDir(); err != nil {
 		return err
@@ -157,9 +156,6 @@ func (w *worker) run(ctx context.Context) (err error) {
 	}()
 	return do(ctx)
 }
-
-// IsUnknownOp reports whether a node of an earlier release has refused an operation. It sends no code for that.
-func IsUnknownOp(err error) bool { return strings.HasPrefix(errlist.Text(err), "unknown operation ") }
 
 // The locks in the state directory. Only a prune and a repair need the repositories for themselves.
 const (
