@@ -75,6 +75,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	r.Replaced = nil // the caller decides that again
 	r.Quorum = now.Quorum
 	r.setSnapshotsError(err)
+	r.SnapshotsErrorBrief = now.SnapshotsErrorBrief
 	if !now.SnapshotsAt.IsZero() {
 		r.Snapshots = now.Snapshots
 		r.SnapshotsAt = now.SnapshotsAt

@@ -78,6 +78,7 @@ func (r *Report) findStoreError() (all quorum.Findings) {
 	switch {
 	case r.SnapshotsError != "":
 		add("a store", r.SnapshotsError, r.SnapshotsErrorKind, r.SnapshotsBlocked)
+		all[0].Brief = sanitize.Text(r.SnapshotsErrorBrief)
 	case r.Data != nil && r.Data.Error != "":
 		add("the backups of volumes", r.Data.Error, r.Data.ErrorKind, r.Data.MountBlocked)
 	}

@@ -34,6 +34,8 @@ type Report struct {
 	Snapshots      []Snapshot `json:"snapshots"`
 	SnapshotsAt    time.Time  `json:"snapshots_at"`
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
+	// SnapshotsErrorBrief, if set, is a short sentence about the same.
+	SnapshotsErrorBrief string `json:"snapshots_error_brief,omitempty"`
 	// SnapshotsBlocked means that SnapshotsError is a mounts.ErrBlocked.
 	SnapshotsBlocked   bool         `json:"-"`
 	SnapshotsErrorKind errkind.Kind `json:"-"`

@@ -6,14 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -54,6 +57,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	}
 	if failed != nil {
 		r.setSnapshotsError(failed)
+		r.SnapshotsErrorBrief = describeUnlisted(failed)
 	}
 	if len(all) > 0 {
 		r.SnapshotsAt = time.Now()
@@ -128,6 +132,33 @@ func queryStores[T any](stores []snapshot.Store, query func(snapshot.Store) (T, 
 		}
 	}
 	return results, errors.Join(errs...)
+}
+
+// describeUnlisted returns a sentence for each store in an error of queryStores, or "" unless all their listings have failed.
+func describeUnlisted(err error) string {
+	joined, ok := err.(interface{ Unwrap() []error })
+	if !ok {
+		return ""
+	}
+	var sentences []string
+	for _, one := range joined.Unwrap() {
+		list, ok := errors.AsType[storeio.ListError](one)
+		if !ok {
+			return ""
+		}
+		sentences = append(sentences, fmt.Sprintf("the store %s cannot be read: %s", list.URL, describeDial(list.Err)))
+	}
+	return strings.Join(sentences, "; ")
+}
+
+// describeDial shortens the error of a connection that the kernel has refused.
+func describeDial(err error) string {
+	dial, isNetwork := errors.AsType[*net.OpError](err)
+	reason, hasReason := errors.AsType[syscall.Errno](err)
+	if !isNetwork || !hasReason || dial.Op != "dial" || dial.Addr == nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%v at %s", reason, dial.Addr)
 }
 
 // NewestIn queries all stores concurrently for a time and returns the latest, or the zero

@@ -44,11 +44,8 @@ func (s view) describeProblem(f quorum.Finding) string {
 		return "This manager is unreachable at its address, so it knows no leader. The managers that answer are a majority, and may have one"
 	case f.Code == quorum.CodeLost && s.Quorum.Voters > 1:
 		return "The swarm has lost its quorum, so it cannot deploy services or replace failed tasks"
-	case f.Brief != "": // the row Quorum has the counts
+	case f.Brief != "" && (f.IsMargin() || !s.verbose): // the row Quorum has the counts
 		return f.Brief
-	case !s.verbose:
-		problem := storeError.ReplaceAllString(f.Description(), "the store $1 cannot be read: ")
-		return dialError.ReplaceAllString(problem, "$2 at $1")
 	}
 	return f.Description()
 }
@@ -82,11 +79,6 @@ func (s view) describeIsolation() string {
 	return "This manager cannot reach a majority of the managers, so check there first. " +
 		"Unless they still have a quorum, the swarm cannot deploy services or replace failed tasks"
 }
-
-var (
-	storeError = regexp.MustCompile(`^a store cannot be read: store (\S+): (?:list \S+: )?`)
-	dialError  = regexp.MustCompile(`dial tcp (\S+): connect: ([a-z ]*[a-z])`)
-)
 
 var statusCommand = remedy.Cmd("swarmdr status")
 

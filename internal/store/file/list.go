@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -33,7 +33,7 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[s
 			err = listing{s, prefix, after, yield}.walk(ctx, "")
 		}
 		if err != nil && !errors.Is(err, fs.SkipAll) {
-			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", s.URL(), err))
+			yield(snapshot.Object{}, storeio.ListError{URL: s.URL(), Err: err})
 		}
 	}
 }

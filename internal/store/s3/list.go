@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -48,7 +49,7 @@ func (l listing) objects(ctx context.Context) iter.Seq2[snapshot.Object, error] 
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		if err := l.run(ctx, func(o snapshot.Object) bool { return yield(o, nil) }); err != nil {
-			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", l.s.URL(), plain(err)))
+			yield(snapshot.Object{}, storeio.ListError{URL: l.s.URL(), Err: plain(err)})
 		}
 	}
 }

@@ -15,6 +15,15 @@ func Error(s snapshot.Store, err error) error {
 	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
 }
 
+// ListError means that a store cannot be listed.
+type ListError struct {
+	URL string
+	Err error
+}
+
+func (e ListError) Error() string { return fmt.Sprintf("list %s: %v", e.URL, e.Err) }
+func (e ListError) Unwrap() error { return e.Err }
+
 // Get reads at most limit bytes of an object. It returns the store's errors unchanged.
 func Get(ctx context.Context, s snapshot.Store, name string, limit int64) ([]byte, error) {
 	body, err := s.Get(ctx, name)
