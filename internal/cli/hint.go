@@ -12,6 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -97,7 +99,11 @@ func hintFor(isRoot bool, err error) string {
 	if failed := (*recovery.ReleaseError)(nil); errors.As(err, &failed) && failed.Remedy != "" {
 		return failed.Remedy
 	}
-	if a, ok := findHint(err); ok {
+	a, ok := findHint(err)
+	if text := hintForKind(errkind.Of(err)); text != "" && (!ok || errors.Is(a.err, snapshot.ErrStore)) {
+		return text
+	}
+	if ok {
 		return a.hint
 	}
 	if key := (*unlock.KeyFormatError)(nil); errors.As(err, &key) {
@@ -110,6 +116,17 @@ func hintFor(isRoot bool, err error) string {
 		return "use a file that contains the key, or a command that prints it"
 	}
 	return ""
+}
+
+// hintForKind is apart from the table, because a kind does not change the exit code.
+func hintForKind(kind errkind.Kind) string {
+	switch kind {
+	case errkind.DiskFull:
+		return "free disk space on that node, in the file system that the error names"
+	case errkind.KeysRejected:
+		return "on that node, " + s3.NewKeysAdvice.String()
+	}
+	return s3.Advice(kind)
 }
 
 func lacksRecipient(err error) bool {

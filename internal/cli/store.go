@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -61,7 +63,7 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSO
 		return err
 	}
 	reports := []storeReport{}
-	bad, isDenied := false, false
+	bad, isDenied, rejectsKeys := false, false, false
 	for _, store := range stores {
 		answers := store.(snapshot.Checker).Check(ctx)
 		if err := ctx.Err(); err != nil {
@@ -70,9 +72,13 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSO
 		reports = append(reports, storeReport{store.URL(), !answers.Failed(), answers})
 		bad = bad || answers.Failed()
 		isDenied = isDenied || slices.ContainsFunc(answers, s3.IsDenied)
+		rejectsKeys = rejectsKeys || slices.ContainsFunc(answers, func(a snapshot.Answer) bool { return errors.Is(a.Err, errkind.KeysRejected) })
 	}
 	if err := printStoreReports(s, reports, asJSON); err != nil {
 		return err
+	}
+	if rejectsKeys {
+		h.Noticef("hint: %s", s3.NewKeysAdvice)
 	}
 	if isDenied {
 		h.Noticef("hint: this check is for the keys of a manager. Keys that only read, or that are limited to a worker's prefix, " +

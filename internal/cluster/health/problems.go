@@ -72,7 +72,9 @@ func (r *Report) findStoreError() (all quorum.Findings) {
 		f := all.Add(quorum.StatusWarning, quorum.CodeStore, "", "%s cannot be read: %s", what, strings.ReplaceAll(text, "\n", "; "))
 		f.MountBlocked = isBlocked
 		if kind == errkind.KeysRejected {
-			f.Fix(remedy.Say("To replace them, %s", s3.NewKeysAdvice))
+			f.Fix(remedy.Say("To replace them, %s", s3.NewKeysAdvice).Say("Repeat that on each node that has the same keys"))
+		} else if advice := s3.Advice(kind); advice != "" {
+			f.Fix(remedy.Say("To fix that, %s", advice))
 		}
 	}
 	switch {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -13,7 +14,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -227,13 +230,30 @@ func (a *assessment) findFailures() {
 			continue
 		}
 		if !a.Findings.Has(quorum.CodeDataFailed, subject.Owner()) {
-			problem, steps := remedy.FromRecord(failure.Error)
-			a.warn(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s", subject.Describe(), units.Time(failure.At), problem).
-				Fix(steps).
-				Fix(remedy.RunAfter("To try again", backUp.With(subject.Owner())))
+			problem, steps := explainFailure(failure, backUp.With(subject.Owner()))
+			a.warn(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s", subject.Describe(), units.Time(failure.At), problem).Fix(steps)
 		}
 		a.addPending(subject, true)
 	}
+}
+
+// explainFailure puts the repair before the retry if the cause is known.
+func explainFailure(f workload.Failure, retry remedy.Command) (problem string, steps remedy.Remedy) {
+	node := cmp.Or(f.Hostname, "that node")
+	switch {
+	case f.Kind == errkind.DiskFull:
+		steps = remedy.Say("Free disk space on %s, in the file system that the error names", node)
+	case f.Kind == errkind.StoreFull:
+		steps = remedy.Say(workload.FullStoreAdvice)
+	case f.Kind == errkind.KeysRejected:
+		steps = remedy.Say("On %s, %s", node, s3.NewKeysAdvice)
+	case s3.Advice(f.Kind) != "":
+		steps = remedy.Say("For %s, %s", node, s3.Advice(f.Kind))
+	default:
+		problem, steps = remedy.FromRecord(f.Error)
+		return problem, steps.And(remedy.RunAfter("To try again", retry))
+	}
+	return strings.TrimSuffix(cmp.Or(f.Problem, f.Error), "."), steps.Say("Then run %s", retry)
 }
 
 func (a *assessment) lacks(subject workload.Subject) bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -149,7 +150,8 @@ func (r *run) tryPrefix(ctx context.Context, store snapshot.Store) error {
 	if err != nil && ctx.Err() == nil {
 		return &StoreError{store.URL(), snapshot.Answer{
 			Name: "access to " + r.result.Prefix, Verdict: snapshot.CheckFail, Seen: err.Error(), Err: err,
-			Do: "check the store's address, and allow this worker to list, read, write and delete below that prefix, because backups of data need all four",
+			Do: cmp.Or(s3.Advice(errkind.Of(err)),
+				"check the store's address, and allow this worker to list, read, write and delete below that prefix, because backups of data need all four"),
 		}}
 	}
 	if err == nil {

@@ -3,9 +3,26 @@ package volume
 import (
 	"fmt"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
+
+// fullStoreError explains an error of the kind errkind.StoreFull.
+type fullStoreError struct {
+	growth string
+	cause  error
+}
+
+func (e fullStoreError) Error() string {
+	return fmt.Sprintf("the store is full%s. %s. The cause is: %v", e.growth, workload.FullStoreAdvice, e.cause)
+}
+
+func (e fullStoreError) Unwrap() error { return e.cause }
+
+func (e fullStoreError) withoutAdvice() string {
+	return fmt.Sprintf("the store is full%s: %v", e.growth, e.cause)
+}
 
 // explainFullStore puts the cause before the store's words in the error of each job that has met a full store.
 // That job need not be the one whose data has grown.
@@ -13,7 +30,7 @@ func explainFullStore(jobs []*job) {
 	growth := describeGrowth(jobs)
 	for _, j := range jobs {
 		if errkind.Of(j.err) == errkind.StoreFull {
-			j.err = fmt.Errorf("the store is full%s. Enlarge the store, or delete or exclude the files that need no backup. The cause is: %w", growth, j.err)
+			j.err = fullStoreError{growth, j.err}
 		}
 	}
 }

@@ -43,17 +43,9 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		isLasting := errors.Is(err, ErrTooLargeToPause) || errors.Is(err, node.ErrPauseTooLong) || failedAfterPause
 		if err != nil && (j.err != nil || isLasting) && j.service.Policy != nil {
 			isLasting = isLasting && (!failedAfterPause || !r.mayBeStarting(j.Service))
-			text := strings.ReplaceAll(err.Error(), "\n", "; ")
-			if j.Hostname != "" {
-				text = "on " + j.Hostname + ", " + text // managers up to release 8909fc07 read this
-			}
-			text = strings.ToValidUTF8(text[:min(len(text), maxNoteBytes)], "")
-			if engine.CommandOutput(j.err) != "" {
-				text += ". To see its error output, run `swarmdr volume backup " + j.Service + "` on a terminal"
-			}
-			failures[j.Service] = workload.Failure{
-				At: time.Now().UTC(), Error: text, Kind: errkind.Of(err), Hostname: j.Hostname, Lasting: isLasting || failures[j.Service].Lasting,
-			}
+			failure := j.describeFailure(err)
+			failure.Lasting = isLasting || failures[j.Service].Lasting
+			failures[j.Service] = failure
 		}
 	}
 	isCovered := func(name string) bool {
@@ -94,6 +86,26 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		return nil
 	})
 	return err
+}
+
+func (j *job) describeFailure(err error) workload.Failure {
+	f := workload.Failure{At: time.Now().UTC(), Error: j.note(err.Error(), maxNoteBytes), Kind: errkind.Of(err), Hostname: j.Hostname}
+	if engine.CommandOutput(j.err) != "" {
+		f.Error += ". To see its error output, run `swarmdr volume backup " + j.Service + "` on a terminal"
+	}
+	if full, ok := errors.AsType[fullStoreError](err); ok {
+		f.Problem = j.note(full.withoutAdvice(), maxNoteBytes/2)
+	}
+	return f
+}
+
+// note returns a text about the job on one line.
+func (j *job) note(text string, maxBytes int) string {
+	text = strings.ReplaceAll(text, "\n", "; ")
+	if j.Hostname != "" {
+		text = "on " + j.Hostname + ", " + text // managers up to release 8909fc07 read this
+	}
+	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
 }
 
 // removed returns the services of which only backups are left, each with the time at which a run first noticed that.

@@ -90,14 +90,19 @@ type Runs struct {
 type Failure struct {
 	At    time.Time `json:"at"`
 	Error string    `json:"error"`
-	// Kind and Hostname are lost when a manager of a release up to 8909fc07 writes the record.
+	// Kind, Hostname and Problem are lost when a manager of a release up to 8909fc07 writes the record.
 	Kind     errkind.Kind `json:"kind,omitempty"`
 	Hostname string       `json:"hostname,omitempty"`
+	// Problem, if set, is Error without the advice that earlier releases need in it.
+	Problem string `json:"problem,omitempty"`
 	// Lasting means that another attempt would pause the service in vain.
 	Lasting bool `json:"lasting,omitempty"`
 	// Retries counts the failures in a row before this one.
 	Retries int `json:"retries,omitempty"`
 }
+
+// FullStoreAdvice is the remedy for a Failure of the kind errkind.StoreFull.
+const FullStoreAdvice = "Enlarge the store, or delete or exclude the files that need no backup"
 
 // IsOn reports whether the backup has failed on this node.
 func (f Failure) IsOn(hostname string) bool {

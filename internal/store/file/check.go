@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -35,6 +36,10 @@ func (s *Store) Check(ctx context.Context) snapshot.Report {
 	}
 	if errors.Is(err, ErrMissing) {
 		r.Fail("mounted", err.Error(), "mount the disk; if the store is intentionally new, run: rm "+s.record)
+		return r
+	}
+	if errors.Is(err, errkind.StoreFull) {
+		r.Fail("sync", err.Error(), "free space on the store's disk, or enlarge it")
 		return r
 	}
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/relay"
@@ -14,9 +16,9 @@ import (
 // repeat the upload for up to 15 minutes.
 const fullStoreTimeout = 15 * time.Second
 
-// watchRetries reads restic's error output. It reports each repeated request, and stops a backup whose store stays full.
+// watchRetries reads restic's error output. It reports each repeated request, and stops a backup that keeps lacking space.
 func (r *Repository) watchRetries(c call, via *relay.Relay, stop context.CancelCauseFunc) *lineWriter {
-	var fullSince time.Time
+	fullSince := map[string]time.Time{} // by request, so that one which has succeeded in the end no longer counts
 	return &lineWriter{handle: func(line []byte) {
 		if !bytes.Contains(line, []byte("retrying after")) {
 			return
@@ -26,13 +28,15 @@ func (r *Repository) watchRetries(c call, via *relay.Relay, stop context.CancelC
 			r.Retrying(message)
 		}
 
-		if c.args[0] != "backup" || r.kindOf(string(line), via) != errkind.StoreFull {
+		lasting := []errkind.Kind{errkind.StoreFull, errkind.DiskFull, errkind.CapReached}
+		if c.args[0] != "backup" || !slices.Contains(lasting, r.kindOf(string(line), via)) {
 			return
 		}
-		if fullSince.IsZero() {
-			fullSince = time.Now()
+		request, _, _ := strings.Cut(string(line), " returned error")
+		if fullSince[request].IsZero() {
+			fullSince[request] = time.Now()
 		}
-		if time.Since(fullSince) >= fullStoreTimeout {
+		if time.Since(fullSince[request]) >= fullStoreTimeout {
 			stop(r.failure(c, fmt.Errorf("restic backup: %s", message), string(line), via))
 		}
 	}}

@@ -1,8 +1,10 @@
 package s3
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -37,7 +39,10 @@ func plain(err error) error {
 		return &Error{refused.StatusCode, refused.Code, strings.TrimSuffix(strings.TrimSpace(refused.Error()), ".")}
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
-		return request.Err
+		err = request.Err
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !errors.Is(lookup, context.Canceled) {
+		return errkind.NameUnresolved.Wrap(err)
 	}
 	return err
 }
@@ -60,10 +65,7 @@ func code(err error) string { return refusalOf(err).Code }
 
 // NeedsCredentials reports whether a request has failed because its credentials are missing or refused.
 func NeedsCredentials(err error) bool {
-	if code(err) == "RequestTimeTooSkewed" {
-		return false
-	}
-	return errors.Is(plain(err), errkind.KeysRejected) || errors.Is(err, ErrNoCredentials) || status(err) == http.StatusUnauthorized || status(err) == http.StatusForbidden
+	return kindOf(err) == errkind.KeysRejected || errors.Is(err, ErrNoCredentials) || isDenied(err)
 }
 
 // NewKeysAdvice is the remedy for errkind.KeysRejected on a node that is set up.

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"net/http"
 	"regexp"
 
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
@@ -13,7 +14,10 @@ var kinds = []struct {
 }{
 	// Other quotas are left out, because a quota of requests ends by itself.
 	{errkind.StoreFull, regexp.MustCompile(`(?i)no space left|(bucket|disk) quota|QuotaExceeded|quota is reached|minimum free drive|insufficient storage|storage full`)},
-	{errkind.KeysRejected, regexp.MustCompile(`InvalidAccessKeyId|XAdminUserNotFound|SignatureDoesNotMatch`)},
+	{errkind.KeysRejected, regexp.MustCompile(`(?i)InvalidAccessKeyId|XAdminUserNotFound|Access Key Id you provided does not exist|` +
+		`SignatureDoesNotMatch|signature we calculated does not match|Forbidden: (No such key|Invalid signature)|` +
+		`ExpiredToken|token has expired|(^|[ (])Unauthorized\b`)},
+	{errkind.CapReached, regexp.MustCompile(`(?i)\bcap exceeded`)},
 }
 
 // KindOfMessage classifies a server's refusal, also in the words of another client.
@@ -26,7 +30,18 @@ func KindOfMessage(text string) errkind.Kind {
 	return ""
 }
 
-func (e *Error) kind() errkind.Kind { return KindOfMessage(e.Code + ": " + e.Message) }
+// kind takes no 403 for rejected keys by its status alone, because policies, quotas and caps have it too.
+func (e *Error) kind() errkind.Kind {
+	switch e.Status {
+	case http.StatusUnauthorized:
+		return errkind.KeysRejected
+	case http.StatusInsufficientStorage:
+		return errkind.StoreFull
+	}
+	return KindOfMessage(e.Code + ": " + e.Message)
+}
+
+func kindOf(err error) errkind.Kind { return errkind.Of(plain(err)) }
 
 // Is makes errkind.Of find the kind.
 func (e *Error) Is(target error) bool { return target == error(e.kind()) }

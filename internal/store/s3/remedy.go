@@ -13,7 +13,15 @@ import (
 func IsDenied(a snapshot.Answer) bool { return isDenied(a.Err) }
 
 func isDenied(err error) bool {
-	return status(err) == http.StatusForbidden && code(err) != "RequestTimeTooSkewed" && !errors.Is(plain(err), errkind.KeysRejected)
+	return status(err) == http.StatusForbidden && code(err) != "RequestTimeTooSkewed" && kindOf(err) == ""
+}
+
+// Advice returns the remedy for a cause that no setting of swarmdr can fix, or "" for any other.
+func Advice(kind errkind.Kind) string {
+	return map[errkind.Kind]string{
+		errkind.CapReached:     "raise the account's cap in the provider's console",
+		errkind.NameUnresolved: "check DNS and /etc/resolv.conf, and the spelling of the server's name",
+	}[kind]
 }
 
 // fail adds a test that has failed with err. action is the permission that its request needs.
@@ -40,6 +48,10 @@ func (s *Store) remedy(err error, action string) string {
 	switch {
 	case isUnknownKey(err):
 		return "use a key of this server; for another server, write the URL as https://HOST/BUCKET/PREFIX"
+	case kindOf(err) == errkind.KeysRejected:
+		return "use other keys, because these are wrong, revoked or expired"
+	case Advice(kindOf(err)) != "":
+		return Advice(kindOf(err))
 	case errors.Is(err, ErrNoCredentials):
 		return "put the keys into a file, and name it in the store's credentials_file"
 	case errors.As(err, &certificate):
@@ -48,8 +60,8 @@ func (s *Store) remedy(err error, action string) string {
 		return "the server does not use TLS, so write http://"
 	case isDenied(err):
 		return "check the keys, and allow them " + action
-	case status(err) == http.StatusInsufficientStorage:
-		return "free disk space on the server"
+	case kindOf(err) == errkind.StoreFull:
+		return "free disk space on the server, or raise the bucket's quota"
 	case maybeUnsupported(err) && (s.o.SSE != "" || s.o.StorageClass != ""):
 		return "remove the store's sse or storage_class, which the server may not support"
 	}

@@ -11,10 +11,16 @@ type Kind string
 
 // The kinds. Their values are stored, and read by other releases.
 const (
+	// DiskFull means that a node has no space for its own temporary files, cache or state.
+	DiskFull Kind = "disk-full"
 	// StoreFull means that a store has refused a write for lack of space.
 	StoreFull Kind = "store-full"
 	// KeysRejected means that the server of a bucket does not accept the keys for any request.
 	KeysRejected Kind = "keys-rejected"
+	// CapReached means that a provider refuses requests above a limit of the account, for storage or for downloads.
+	CapReached Kind = "cap-reached"
+	// NameUnresolved means that DNS has no address for the server of a bucket, or does not answer.
+	NameUnresolved Kind = "name-unresolved"
 	// NoLog means that a node is a worker, and so has no raft log.
 	NoLog Kind = "no-log"
 	// UploadFailed means that restic has failed during a backup, and may have left data in the store.
@@ -22,7 +28,7 @@ const (
 )
 
 // byPrecedence decides for an error with several kinds, such as that of several stores.
-var byPrecedence = []Kind{StoreFull, KeysRejected, NoLog, UploadFailed}
+var byPrecedence = []Kind{DiskFull, StoreFull, KeysRejected, CapReached, NameUnresolved, NoLog, UploadFailed}
 
 func (k Kind) Error() string { return string(k) }
 

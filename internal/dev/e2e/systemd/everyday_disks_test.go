@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -46,6 +48,64 @@ func diskFull(name string, slot int, host string) everydayRow {
 		first:  content{names: []string{host, dataRoot, `\d ?[kM]?i?B|full`}, never: []string{`\bstore\b`}},
 		byHand: onHost(slot, "rm "+filler),
 	}
+}
+
+// failBackups stands for the next scheduled backup of a service, and for the minutes in which the agent repeats it without an alarm.
+func (s *everydaySwarm) failBackups(t *testing.T, service string) {
+	for range 1 + health.QuietRetries {
+		s.hosts[m1].follow(t, "! swarmdr volume backup "+service)
+	}
+}
+
+var tmpFull = everydayRow{
+	name: "15 only tmp full", alarm: "w1.*/tmp",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		s.hosts[w1].follow(t, "mount -o remount,size=32m /tmp", "! cat /dev/zero >/tmp/filler")
+		s.failBackups(t, "shop_db")
+	},
+	first:  content{names: []string{"w1", "/tmp is full", "free disk space"}, never: []string{`\bstore\b`, "delete|exclude", "try again"}},
+	byHand: onHost(w1, "rm /tmp/filler"),
+}
+
+const storeDiskSize = 4 << 30
+
+// addStoreDisk mounts a file system whose size can change.
+func addStoreDisk(t *testing.T, dir string) {
+	require.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprint("size=", storeDiskSize)))
+	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+}
+
+func (s *everydaySwarm) resizeStore(t *testing.T, size int64) {
+	require.NoError(t, unix.Mount("tmpfs", s.server.Dir, "tmpfs", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
+}
+
+var storeFull = everydayRow{
+	name: "16 store full", alarm: "store is full",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		var disk unix.Statfs_t
+		require.NoError(t, unix.Statfs(s.server.Dir, &disk))
+		s.resizeStore(t, int64(disk.Blocks-disk.Bfree)*disk.Bsize+20<<20)
+		s.hosts[m2].follow(t, "head -c 40M /dev/urandom >"+dataRoot+"/volumes/shop_uploads/_data/"+exportFile)
+		s.failBackups(t, "shop_files")
+	},
+	first:  content{names: []string{"store is full", "shop_files on m2 has grown", `To do +Enlarge the store.*exclude`}, never: []string{"try again"}},
+	byHand: func(t *testing.T, s *everydaySwarm) { s.resizeStore(t, storeDiskSize) },
+}
+
+var keysRevoked = everydayRow{
+	name: "17 keys of the store rejected", alarm: "rejects the keys",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		for _, h := range s.hosts {
+			h.follow(t, "sed -i s/"+s.server.AccessKey+"/"+revokedKey+"/ /etc/swarmdr/s3-credentials")
+		}
+	},
+	first: content{names: []string{"rejects the keys", "swarmdr setup --credentials-file FILE", "each node"}, never: []string{"endpoint"}},
+	byHand: func(t *testing.T, s *everydaySwarm) {
+		for _, h := range s.hosts[m2:] {
+			copyFile(t, s.hosts[m1].path("/root/s3-credentials"), h.path("/root/s3-credentials"))
+			h.follow(t, "chmod 600 s3-credentials", "swarmdr setup --credentials-file s3-credentials")
+		}
+	},
 }
 
 var (
@@ -158,7 +218,7 @@ func (s *everydaySwarm) recoverOnto(t *testing.T, node string, slot int) {
 
 var storeUnresolved = everydayRow{
 	name: "18 name of the store unknown", cause: forgetStoreName, alarm: "store",
-	first: content{names: []string{`\bDNS\b|resolve|no such host`}, never: []string{`\bkeys?\b|credentials`}},
+	first: content{names: []string{`\bDNS\b`}, never: []string{`\bkeys?\b|credentials`}},
 	byHand: func(t *testing.T, s *everydaySwarm) {
 		for _, h := range s.hosts {
 			h.follow(t, nameStore)

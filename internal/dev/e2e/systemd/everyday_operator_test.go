@@ -143,7 +143,8 @@ func (s *everydaySwarm) typeWith(t *testing.T, c typed, answer func(label, quest
 		limit = "300"
 	}
 	h := s.hosts[c.slot]
-	command := regexp.MustCompile(`\b(KIT)?FILE\b`).ReplaceAllString(c.command, kitPath)
+	command := strings.Replace(c.command, "--credentials-file FILE", "--credentials-file /root/s3-credentials", 1)
+	command = regexp.MustCompile(`\b(KIT)?FILE\b`).ReplaceAllString(command, kitPath)
 	require.WriteFile(t, h.path("/root/typed"), "export PAGER=cat SYSTEMD_PAGER= EDITOR='cp "+goodDaemonJSON+"'\n"+command+"\n")
 	t.Logf("on %s, the operator types: %s", s.names[c.slot], command)
 	screen, err := h.converse(t, "sudo timeout --foreground "+limit+" bash /root/typed", answer)

@@ -66,6 +66,8 @@ const (
 	mountData  = "mount --bind /srv/disk /mnt/data"
 	inFiles    = "docker exec $(docker ps -q --filter name=shop_files) /busybox "
 	stopDocker = "systemctl stop docker.socket docker.service"
+	// exportFile fills the store, and is not part of the data that must stay the same.
+	exportFile = "export"
 	// startDocker clears systemd's limit of three starts in a minute.
 	startDocker = "systemctl reset-failed docker.socket docker.service; systemctl start docker.service"
 )
@@ -190,7 +192,7 @@ func (s *everydaySwarm) addOrder(t *testing.T) {
 func (s *everydaySwarm) readData(t *testing.T) string {
 	s.hosts[s.db].await(t, "the database answers", inDB+"pg_isready -h 127.0.0.1")
 	s.hosts[s.files].await(t, "the service files runs", inFiles+"true")
-	return s.hosts[s.db].must(t, "sh", "-c", allRows) + "\n" + s.hosts[s.files].must(t, "sh", "-c", inFiles+"grep -r . /data | sort")
+	return s.hosts[s.db].must(t, "sh", "-c", allRows) + "\n" + s.hosts[s.files].must(t, "sh", "-c", inFiles+"grep -r . /data | grep -av ^/data/"+exportFile+": | sort")
 }
 
 func (s *everydaySwarm) status(t *testing.T, slot int) (screen string, isOK bool) {

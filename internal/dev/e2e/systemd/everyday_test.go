@@ -64,7 +64,8 @@ var everydayGroups = []everydayGroup{
 		managerStopped, workerStopped, invalidDaemonJSON, lockedAfterReboot, portClosed, directoryMissing, imageGone, allManagersStopped,
 	}},
 	{name: "disks", warningDelay: shortDelay, rows: []everydayRow{
-		workerDiskFull, storeUnresolved, managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead, pinChanged,
+		workerDiskFull, tmpFull, storeFull, keysRevoked, storeUnresolved,
+		managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead, pinChanged,
 	}},
 	{name: "services", warningDelay: shortDelay, rows: []everydayRow{
 		deployments, completedService, vpnDown, badUpdate, labelLost, nodeRenamed, configEdited,

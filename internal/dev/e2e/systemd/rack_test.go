@@ -205,12 +205,19 @@ func (r *rack) forward(t *testing.T, endpoint string) string {
 	return r.forwardAt(t, endpoint, "9000")
 }
 
+// revokedKey is an access key that gets the answer of Cloudflare R2 to a deleted token. No server here sends a 401.
+const revokedKey = "revoked"
+
 func (r *rack) forwardAt(t *testing.T, endpoint, port string) string {
 	t.Helper()
 	target, err := url.Parse(endpoint)
 	require.NoError(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	return r.serve(t, port, func(w http.ResponseWriter, request *http.Request) {
+		if strings.Contains(request.Header.Get("Authorization"), "Credential="+revokedKey+"/") {
+			http.Error(w, "<Error><Code>Unauthorized</Code><Message>Unauthorized</Message></Error>", http.StatusUnauthorized)
+			return
+		}
 		if request.Method != http.MethodGet && request.Method != http.MethodHead {
 			r.writes.add(request, request.Method+" "+request.URL.Path)
 		}

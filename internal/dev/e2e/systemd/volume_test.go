@@ -129,7 +129,11 @@ func newDataRig(t *testing.T, r *rack) *dataRig {
 	script.Stderr = os.Stderr
 	image, err := script.Output()
 	require.NoError(t, err)
-	s := &dataRig{rack: r, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
+	dir := t.TempDir()
+	if r.hasDataDisks {
+		addStoreDisk(t, dir)
+	}
+	s := &dataRig{rack: r, image: strings.TrimSpace(string(image)), server: s3test.VersityGWIn(t, dir)}
 	s.bucket, s.endpoint = s.server.Bucket(t), r.forward(t, s.server.Endpoint)
 	return s
 }

@@ -229,7 +229,7 @@ func (b *backup) eachStore(work func(*repository) error) {
 	b.repositories = slices.DeleteFunc(slices.Clone(b.repositories), func(r *repository) bool {
 		err := work(r)
 		if err != nil {
-			b.failed = append(b.failed, fmt.Errorf("store %s: %w", r.store.URL(), err))
+			b.failed = append(b.failed, inStore(r.store, err))
 		}
 		return err != nil
 	})

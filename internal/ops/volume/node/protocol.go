@@ -345,12 +345,12 @@ func ParseResult(data []byte) (r Result, err error) {
 
 // classifyLegacy reads the sentences of a node of a release up to 8909fc07. Their wording can no longer change.
 func (r *Result) classifyLegacy() {
-	r.ErrorKind = restic.LegacyKind(r.Error)
+	r.ErrorKind = restic.LegacyKind(r.Error, backupCache)
 	if strings.HasPrefix(r.Error, "unknown operation ") {
 		r.Code = "unknown-op"
 	}
 	for _, text := range r.Problems {
-		r.setProblemKind(text, restic.LegacyKind(text))
+		r.setProblemKind(text, restic.LegacyKind(text, backupCache))
 	}
 }
 

@@ -28,9 +28,11 @@ func TestKindsOfAnEarlierNode(t *testing.T) {
 		quota  = "volume-index/c/quota/n/20270104T043343.195Z.txt"
 	)
 	for text, want := range map[string]errkind.Kind{
-		data + "Save(<data/63ee2c8279>) returned error, retrying after 9s: client.PutObject: No space left on device.": errkind.StoreFull,
-		data + "unable to save snapshot: client.PutObject: Bucket quota exceeded":                                      errkind.StoreFull,
-		data + "Save(<data/63ee2c8279>) returned error, retrying after 9s: client.PutObject: Access Denied.":           errkind.UploadFailed,
+		data + "Save(<data/63ee2c8279>) returned error, retrying after 9s: client.PutObject: No space left on device.":    errkind.StoreFull,
+		data + "unable to save snapshot: client.PutObject: Bucket quota exceeded":                                         errkind.StoreFull,
+		data + "Save(<data/63ee2c8279>) returned error, retrying after 9s: client.PutObject: Access Denied.":              errkind.UploadFailed,
+		data + "unable to save snapshot: Write: write /tmp/restic-temp-pack-2839172039: no space left on device":          errkind.DiskFull,
+		data + "unable to save snapshot: mkdir /var/lib/swarmdr/state/restic-cache/3c69/data/60: no space left on device": errkind.DiskFull,
 
 		record + "No space left on device (InsufficientStorage, 507)": errkind.StoreFull,
 		record + "write /store/tmp: disk quota exceeded":              errkind.StoreFull,

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -55,10 +56,18 @@ func (w *worker) inEachStore(ctx context.Context, work func(*repository) error) 
 			err = work(r)
 		}
 		if err != nil {
-			failed = append(failed, fmt.Errorf("store %s: %w", store.URL(), err))
+			failed = append(failed, inStore(store, err))
 		}
 	}
 	return failed
+}
+
+// inStore names the store in an error, unless the node's own disk is the cause.
+func inStore(store snapshot.Store, err error) error {
+	if errors.Is(err, errkind.DiskFull) {
+		return err
+	}
+	return fmt.Errorf("store %s: %w", store.URL(), err)
 }
 
 // openRepository asks the store and not restic, because each run of restic spends half a second on its key.
