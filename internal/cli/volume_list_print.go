@@ -79,7 +79,7 @@ func (b *listedBackup) finding(isNewest bool) serviceFinding {
 	known := b.coverage.Steps()
 	if b.state() == "suspect" && known.Restore != nil {
 		facts.Suspect = strings.Join(b.Suspect, "; ")
-		facts.Remedies = quorum.DataRemedies{Restore: known.Restore, Remount: known.Remount}
+		facts.Remedies = workload.DataRemedies{Restore: known.Restore, Remount: known.Remount}
 		return serviceFindingOf(facts.Findings()[0])
 	}
 	if b.state() == failingBackup {

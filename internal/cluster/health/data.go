@@ -214,7 +214,7 @@ func (d *DataBackups) LeftData() map[string]workload.LeftData {
 	for _, b := range d.All() {
 		isKnown := b.Requested || b.MovedFrom != "" || !b.At.IsZero()
 		if isKnown && all[b.Service].Hostname == "" {
-			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.Steps().Move}
+			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.MoveRemedy}
 		}
 	}
 	return all

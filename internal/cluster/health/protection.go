@@ -34,6 +34,9 @@ const (
 // PinnedNote is the value of Protection.Note that describes no risk of a loss.
 const PinnedNote = inventory.PinnedNote
 
+// StoreFailed is the value of Protection.Reason if a store cannot be read.
+const StoreFailed = inventory.StoreFailed
+
 // Protection states whether a service would return after the loss of all hosts.
 type Protection = inventory.Verdict
 
@@ -71,10 +74,10 @@ func (a *assessment) run() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)
 	}
 	for _, h := range a.inventory.Model.Held() {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held", h.Name).Explain(h.Text).Fix(h.Remedy)
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held", h.Name).Explain(h.Text).Fix(h.Steps)
 	}
 	for _, h := range a.inventory.Model.EndedHolds() {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data", h.Name).Explain(h.Text).Fix(h.Remedy)
+		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data", h.Name).Explain(h.Text).Fix(h.Steps)
 	}
 	for _, n := range a.nodes {
 		a.findWorkerFaults(n)

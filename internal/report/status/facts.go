@@ -10,7 +10,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -151,7 +150,7 @@ func (s view) reasons() (rows []row) {
 
 func (s view) caveats() (rows []row) {
 	for _, c := range health.Caveats(s.Protection) {
-		isWarning := c.Text == inventory.StoreFailed && s.SnapshotsError != ""
+		isWarning := c.Text == health.StoreFailed && s.SnapshotsError != ""
 		isNewRisk := !isWarning && c.Text != health.PinnedNote
 		if isNewRisk || s.verbose {
 			rows = append(rows, row{text: s.list(c.Services) + ": " + c.Text})

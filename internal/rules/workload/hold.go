@@ -363,7 +363,9 @@ type Held struct {
 	Awaited []Home
 	// Text and Remedy come from the risk IsHeld.
 	Text   string
-	Remedy remedy.Remedy
+	Remedy string
+	// Steps are the parts of Remedy.
+	Steps remedy.Remedy
 	// Pending means that a task has no node yet.
 	Pending bool
 }
@@ -375,7 +377,7 @@ func (m *Model) Held() []Held {
 		if hold, held := s.Hold(); held {
 			text, steps := m.describeHold(s)
 			pending := slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == "" })
-			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, steps, pending})
+			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, steps.Sentences(), steps, pending})
 		}
 	}
 	return all
@@ -414,8 +416,9 @@ func (m *Model) EndedHolds() (all []Held) {
 		default:
 			continue
 		}
-		h.Remedy = remedy.Say("To restore the data from a backup, run %s", m.restoreFor(s, h.Hold)).
+		h.Steps = remedy.Say("To restore the data from a backup, run %s", m.restoreFor(s, h.Hold)).
 			Say("Only if the data is right, run %s", release(s.Name).With("--force"))
+		h.Remedy = h.Steps.Sentences()
 		all = append(all, h)
 	}
 	return all

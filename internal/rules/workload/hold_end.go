@@ -47,9 +47,14 @@ func (m *Model) couldLeaveData(s *service) bool {
 	return !s.Global && len(m.tied(s)) > 0 && m.countMatching(s.withoutHold()) > 1
 }
 
-// PinFlag returns the flag of `docker service update` that keeps a service with its data, and its value. It returns nil if none
+// PinFlag is PinArgs as text for a shell. It is part of the released API of package recover.
+func (m *Model) PinFlag(serviceName string) string {
+	return strings.TrimSpace(remedy.Cmd("", m.PinArgs(serviceName)...).Line())
+}
+
+// PinArgs returns the flag of `docker service update` that keeps a service with its data, and its value. It returns nil if none
 // is needed, or if the data is on several nodes.
-func (m *Model) PinFlag(serviceName string) []string {
+func (m *Model) PinArgs(serviceName string) []string {
 	s := m.service(serviceName)
 	if s == nil || !m.couldLeaveData(s) {
 		return nil
@@ -71,7 +76,7 @@ func (m *Model) describeCompleteHold(s *service) (text string, steps remedy.Reme
 	if text = m.whyHoldStays(s); text == "" {
 		return "It may run only on the nodes that have its data.", whenRunning
 	}
-	if flag := m.PinFlag(s.Name); flag != nil {
+	if flag := m.PinArgs(s.Name); flag != nil {
 		steps = remedy.Say("To end the hold now, pin the service with %s, and run %s", remedy.Cmd("docker service update --detach", flag...).With(s.Name), release(s.Name))
 	}
 	return text, steps.Say("When its tasks run, %s is enough", release(s.Name)).

@@ -47,7 +47,7 @@ func (w *world) holdLine(t *testing.T, out io.Writer, words []string) {
 		}
 	case "held":
 		for _, h := range m.Held() {
-			fmt.Fprintf(out, "%s is held: %s %s\n", h.Name, h.Text, h.Remedy.Sentences())
+			fmt.Fprintf(out, "%s is held: %s %s\n", h.Name, h.Text, h.Remedy)
 		}
 	case "requirements":
 		all := m.Requirements()

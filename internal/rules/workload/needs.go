@@ -34,11 +34,9 @@ type Need struct {
 
 // Risk is a way in which a service fails or loses its data.
 type Risk struct {
-	Code string `json:"code"`
-	Text string `json:"text"`
-	// Remedy is the text of Steps.
-	Remedy string        `json:"remedy"`
-	Steps  remedy.Remedy `json:"-"`
+	Code   string `json:"code"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
 }
 
 // The codes of risks, the most serious first.
@@ -137,7 +135,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 }
 
 // SetMove states that the service has left its data on a host. back is the result of Model.ReturnRemedy.
-func (n *Need) SetMove(from string, back remedy.Remedy) {
+func (n *Need) SetMove(from, back string) {
 	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == DataLeftBehind })
 	at := 0
 	for i, r := range n.Risks {
@@ -148,7 +146,7 @@ func (n *Need) SetMove(from string, back remedy.Remedy) {
 			n.Risks[i] = newRisk(r.Code, r.Text, remedy.Say("Pin it only to the node that has the right data"))
 		}
 	}
-	steps := back.Or(remedy.Say("If the data is missing, restore or copy it")).
+	steps := remedy.Verbatim(back).Or(remedy.Say("If the data is missing, restore or copy it")).
 		Say("Only if the data is right, run %s", remedy.Cmd("swarmdr volume backup", n.Name, "--accept"))
 	n.Risks = slices.Insert(n.Risks, at, newRisk(DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", from), steps))
 }
@@ -157,12 +155,16 @@ func (n *Need) addPinRisk(s *service, tied []Data) {
 	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
 		return
 	}
-	steps := remedy.Say("To pin it, run %s", remedy.Cmd("docker service update --constraint-add", "node.hostname=="+n.DataNodes[0], s.Name)).
-		Say("Shared storage is the alternative")
+	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(tied)), n.PinRemedy())
+}
+
+// PinRemedy is for a service with the risk DataNotPinned.
+func (n Need) PinRemedy() remedy.Remedy {
 	if len(n.DataNodes) > 1 {
-		steps = remedy.Say("Use one pinned service for each node, a global service, or shared storage")
+		return remedy.Say("Use one pinned service for each node, a global service, or shared storage")
 	}
-	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(tied)), steps)
+	return remedy.Say("To pin it, run %s", remedy.Cmd("docker service update --constraint-add", "node.hostname=="+n.DataNodes[0], n.Name)).
+		Say("Shared storage is the alternative")
 }
 
 // isOnEachMatchingNode reports whether no task can move, because each node is full.
@@ -204,7 +206,7 @@ func (n *Need) addRisk(code, text string, steps remedy.Remedy) {
 }
 
 func newRisk(code, text string, steps remedy.Remedy) Risk {
-	return Risk{code, text, steps.Sentences(), steps}
+	return Risk{code, text, steps.Sentences()}
 }
 
 // Has reports whether the service has the risk with this code.

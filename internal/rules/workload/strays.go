@@ -34,7 +34,7 @@ func (m *Model) strays(s *service) []Move {
 type LeftData struct {
 	Hostname string
 	// Remedy is the result of Model.ReturnRemedy.
-	Remedy remedy.Remedy
+	Remedy string
 }
 
 // WithLeftData returns a model whose Needs ignore the moves in the tasks of these services. The backups know better, because
@@ -87,9 +87,14 @@ func (m *Model) pin(nodeID string) string {
 	return "node.hostname==" + name
 }
 
-// ReturnRemedy says how a service gets the data that it has left on a node. It is empty if that
+// ReturnRemedy is the text of ReturnSteps.
+func (m *Model) ReturnRemedy(service, nodeID string) string {
+	return m.ReturnSteps(service, nodeID).String()
+}
+
+// ReturnSteps says how a service gets the data that it has left on a node. It is empty if that
 // node has left the swarm, or if a hold decides where the service runs.
-func (m *Model) ReturnRemedy(service, nodeID string) remedy.Remedy {
+func (m *Model) ReturnSteps(service, nodeID string) remedy.Remedy {
 	s := m.service(service)
 	i, exists := m.byID[nodeID]
 	if s == nil || !exists {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -69,7 +68,7 @@ type Coverage struct {
 	// Repairable means that only the index of the damaged repository is known to be affected.
 	Repairable bool `json:"repairable,omitempty"`
 	// Remedies are empty in the report of an agent of release 8909fc07 or earlier. Use Steps to read such a report.
-	Remedies quorum.DataRemedies `json:"remedies,omitzero"`
+	Remedies workload.DataRemedies `json:"remedies,omitzero"`
 	RemedyTexts
 }
 

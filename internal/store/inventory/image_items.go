@@ -167,10 +167,8 @@ func (x *Inventory) platformsOf(s workload.Service, reports []report) (all []str
 
 func (x *Inventory) pinningOf(s workload.Service) remedy.Remedy {
 	for _, need := range x.Model.Needs() {
-		for _, risk := range need.Risks {
-			if need.ID == s.ID && risk.Code == workload.DataNotPinned {
-				return risk.Steps
-			}
+		if need.ID == s.ID && need.Has(workload.DataNotPinned) {
+			return need.PinRemedy()
 		}
 	}
 	return nil

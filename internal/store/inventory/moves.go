@@ -27,7 +27,7 @@ func (x *Inventory) addMove(c *Coverage, s *Service, it *Item) {
 		from = heir
 	}
 	c.MovedFrom = from.Name()
-	c.Remedies.Move = x.Model.ReturnRemedy(s.Name, from.ID)
+	c.Remedies.Move = x.Model.ReturnSteps(s.Name, from.ID)
 }
 
 // heirOfLeftData returns the running node on which the data that an item lacks was restored last, as by a recovery. The service

@@ -1,7 +1,7 @@
 package inventory
 
 import (
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
@@ -16,7 +16,7 @@ type RemedyTexts struct {
 	FailingCause  string `json:"failing_cause,omitempty"`
 }
 
-func textsOf(r quorum.DataRemedies) RemedyTexts {
+func textsOf(r workload.DataRemedies) RemedyTexts {
 	return RemedyTexts{
 		PolicyRemedy: r.Policy.String(), RestoreRemedy: r.Restore.String(), RemountRemedy: r.Remount.String(), ShrinkRemedy: r.Shrink.String(),
 		MoveRemedy: r.Move.String(), FailingRemedy: r.Failing.String(), FailingCause: remedy.Verbatim(r.Reason).And(r.Cause).String(),
@@ -24,11 +24,11 @@ func textsOf(r quorum.DataRemedies) RemedyTexts {
 }
 
 // Steps returns c.Remedies, or the texts of an earlier release as they are.
-func (c Coverage) Steps() quorum.DataRemedies {
+func (c Coverage) Steps() workload.DataRemedies {
 	if textsOf(c.Remedies) != (RemedyTexts{}) {
 		return c.Remedies
 	}
-	return quorum.DataRemedies{
+	return workload.DataRemedies{
 		Policy: remedy.Verbatim(c.PolicyRemedy), Restore: remedy.Verbatim(c.RestoreRemedy), Remount: remedy.Verbatim(c.RemountRemedy),
 		Shrink: remedy.Verbatim(c.ShrinkRemedy), Move: remedy.Verbatim(c.MoveRemedy), Failing: remedy.Verbatim(c.FailingRemedy),
 		Cause: remedy.Verbatim(c.FailingCause),

@@ -95,7 +95,7 @@ func (x *Inventory) RemountRemedy(s *Service, it *Item) remedy.Remedy {
 	if len(old) == 0 {
 		return nil
 	}
-	update = update.With(x.Model.PinFlag(s.Name)...).With(s.Name) // the update replaces the task
+	update = update.With(x.Model.PinArgs(s.Name)...).With(s.Name) // the update replaces the task
 	return remedy.Say("If data is lost, return to the old %s, which %s still had at that backup: %s", ListData(old), it.Hostname, update).
 		Then(backUp(s.Name)).
 		Say("Correct the stack file too")
