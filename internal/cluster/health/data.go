@@ -115,7 +115,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		asking.Go(func() { // a slow store must not use up the time of the nodes
 			var err error
 			if nodes, err = check(ctx, h, inventory.New(model, nil)); err != nil {
-				d.Findings.Add(quorum.StatusWarning, quorum.CodeDataNode, "", "the nodes with data cannot be checked: %v", err)
+				d.Findings.Add(quorum.StatusWarning, quorum.CodeDataNode, "", "the nodes with data cannot be checked").Because(err.Error())
 			}
 		})
 	}

@@ -64,6 +64,9 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
+	for i, f := range all {
+		all[i] = f.WithParts()
+	}
 	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
 }
 
@@ -115,7 +118,7 @@ func (r *Report) findFailedDrills() (all quorum.Findings) {
 		}
 	}
 	if d := r.Drill; d != nil && !d.OK && !isExplained {
-		all.Add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s: %s", d.OnHost(), d.Error)
+		all.Add(quorum.StatusWarning, quorum.CodeDrillFailed, "", "the last drill failed%s", d.OnHost()).Because(d.Error)
 	}
 	return all
 }

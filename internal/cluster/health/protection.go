@@ -71,7 +71,8 @@ func (a *assessment) run() {
 	evidence.StoreFailed = a.Error != ""
 	a.Protection = a.inventory.Judge(evidence)
 	if a.policy.Err != nil {
-		a.Findings.Add(quorum.StatusWarning, quorum.CodeDataLabels, "", "%v", a.policy.Err)
+		problem, steps := remedy.FromRecord(a.policy.Err.Error())
+		a.warn(quorum.CodeDataLabels, "", "%s", problem).Fix(steps)
 	}
 	for _, h := range a.inventory.Model.Held() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s is held", h.Name).Explain(h.Text).Fix(h.Steps)
@@ -117,7 +118,8 @@ func (a *assessment) findNode(n NodeReport) {
 			Fix(remedy.Say("Check the file server, and the network to it").Say("The backups of all other data continue")).
 			MountBlocked = true
 	case n.NotMounted != nil:
-		a.warn(quorum.CodeDataNode, n.Name(), "%s lacks %v", n.Name(), n.NotMounted)
+		problem, steps := remedy.FromRecord(n.NotMounted.Error())
+		a.warn(quorum.CodeDataNode, n.Name(), "%s lacks %s", n.Name(), problem).Fix(steps)
 	case n.Err == nil, n.UsesCron, len(services) == 0:
 	case !n.Ready && !n.Manager && n.AgentRuns:
 		a.findAbsentWorker(n)
@@ -129,9 +131,10 @@ func (a *assessment) findNode(n NodeReport) {
 		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s is down, and %s", n.Name(), role).
 			Fix(remedy.RunAfter("If it is lost", remedy.Cmd("swarmdr recover plan").On("a manager")))
 	case n.NoRestic:
-		a.warn(quorum.CodeRestic, n.Name(), "%s cannot back up its data: %v", n.Name(), n.Err).Fix(n.Remedy())
+		a.warn(quorum.CodeRestic, n.Name(), "%s cannot back up its data", n.Name()).Because(n.Err.Error()).Fix(n.Remedy())
 	default:
-		a.warn(quorum.CodeDataNode, n.Name(), "%s cannot back up its data: %v", n.Name(), n.Err).
+		a.warn(quorum.CodeDataNode, n.Name(), "%s cannot back up its data", n.Name()).
+			Because(n.Err.Error()).
 			Fix(n.Remedy()).
 			MountBlocked = errors.Is(n.Err, mounts.ErrBlocked)
 	}

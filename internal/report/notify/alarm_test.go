@@ -78,7 +78,7 @@ func TestEveryAlarmNamesAHostOrService(t *testing.T) {
 func TestCommandOfAnAlarm(t *testing.T) {
 	r := &health.Report{Local: health.Local{Hostname: "m1"}}
 	run := func(command string) remedy.Remedy { return remedy.Run(remedy.Cmd(command).On("m2")) }
-	caution := remedy.Caution("Do not run %s", remedy.Cmd("docker swarm init"))
+	_, caution := remedy.FromRecord("empty. Do not run `docker swarm init`")
 	for _, c := range []struct {
 		code  string
 		steps remedy.Remedy

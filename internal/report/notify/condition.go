@@ -142,8 +142,8 @@ func mayBeAccounted(r *health.Report, s health.Schedule) bool {
 func failure(s health.Schedule) string {
 	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, words.Count(s.Failures, "run", "runs"), formatTime(s.LastSuccess))
 	if s.Last != nil && s.Last.Error != "" {
-		problem, _ := remedy.FromRecord(s.Last.Error)
-		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, problem)
+		problem, steps := remedy.FromRecord(s.Last.Error)
+		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, remedy.Verbatim(problem).And(steps.WithoutCommands()))
 	}
 	return text
 }

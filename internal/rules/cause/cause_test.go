@@ -145,6 +145,9 @@ func TestDiagnose(t *testing.T) {
 			var codes []string
 			for _, one := range causes {
 				codes = append(codes, one.Code)
+				if one.Problem == "" || strings.Contains(one.Problem, ". ") || !strings.HasPrefix(one.Text, one.Problem) {
+					t.Errorf("%s has the problem %q and the text %q", one.Code, one.Problem, one.Text)
+				}
 			}
 			if got := strings.Join(codes, " "); got != c.codes {
 				t.Fatalf("causes %q, want %q", got, c.codes)

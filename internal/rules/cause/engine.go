@@ -67,7 +67,7 @@ func (e Evidence) configInvalid() *Cause {
 	if e.answers() {
 		text = fmt.Sprintf("dockerd will not start again, because %s is invalid.", e.Config.File)
 	}
-	return &Cause{Text: text, Evidence: evidence, later: e.answers(), Fixes: []Fix{
+	return &Cause{Problem: text, Evidence: evidence, later: e.answers(), Fixes: []Fix{
 		e.thenRestart("Correct the file.", "${EDITOR:-vi} "+sanitize.ShellWord(e.Config.File)),
 	}}
 }
@@ -143,7 +143,7 @@ func (e Evidence) engineHung() *Cause {
 	if e.State != Hung || !e.isSwarmNode() || e.Planned || e.LostAddr.IsValid() || e.quorumLost() != nil {
 		return nil
 	}
-	return &Cause{Text: "dockerd does not answer. It is starting, overloaded or hung.", Evidence: e.logTail(), Fixes: []Fix{
+	return &Cause{Problem: "dockerd does not answer.", Detail: "It is starting, overloaded or hung.", Evidence: e.logTail(), Fixes: []Fix{
 		{"Wait a minute. If dockerd still does not answer, restart it.", e.restart()},
 	}}
 }
@@ -152,7 +152,7 @@ func (e Evidence) engineStopped() *Cause {
 	if e.State != Down || !e.isSwarmNode() || e.Planned {
 		return nil
 	}
-	c := &Cause{Text: "dockerd is not running.", Evidence: e.logTail(), Fixes: []Fix{{"Start dockerd.", e.start()}}}
+	c := &Cause{Problem: "dockerd is not running.", Evidence: e.logTail(), Fixes: []Fix{{"Start dockerd.", e.start()}}}
 	for _, line := range slices.Backward(e.Log) {
 		if strings.Contains(line, shutdownLine) {
 			c.Evidence = []string{"log: " + line}

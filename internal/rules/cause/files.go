@@ -33,7 +33,7 @@ func (e Evidence) diskFull() *Cause {
 			return nil
 		}
 		return &Cause{
-			Text: "dockerd failed because a disk was full.", Fixes: []Fix{{"Restart dockerd.", e.restart()}},
+			Problem: "dockerd failed because a disk was full.", Fixes: []Fix{{"Restart dockerd.", e.restart()}},
 			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.diskPath(), units.Size(e.Disk.Free))),
 		}
 	}
@@ -149,11 +149,11 @@ func (e Evidence) notYetValid() *Cause {
 	case e.State == Serving || e.NotBefore.IsZero():
 		return nil
 	case e.Now.Before(e.NotBefore):
-		return &Cause{Text: "The node certificate is not valid yet, so the clock is probably wrong.", Evidence: e.validity(), Fixes: []Fix{
+		return &Cause{Problem: "The node certificate is not valid yet, so the clock is probably wrong.", Evidence: e.validity(), Fixes: []Fix{
 			e.thenRestart("Correct the clock, and wait until `date` is right.", "timedatectl set-ntp true"),
 		}}
 	case len(late) > 0:
-		return &Cause{Text: "The node certificate was not valid yet when dockerd started. It is valid now.", Evidence: late, Fixes: []Fix{
+		return &Cause{Problem: "The node certificate was not valid yet when dockerd started.", Detail: "It is valid now.", Evidence: late, Fixes: []Fix{
 			{"Restart dockerd.", e.restart()},
 		}}
 	}

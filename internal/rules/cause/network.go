@@ -73,7 +73,7 @@ func (e Evidence) addressLate() *Cause {
 	if e.LostAddr.IsValid() || len(e.addressError()) == 0 {
 		return nil
 	}
-	return &Cause{Text: "dockerd started before the manager's address was up.", Evidence: e.addressError(), Fixes: []Fix{
+	return &Cause{Problem: "dockerd started before the manager's address was up.", Evidence: e.addressError(), Fixes: []Fix{
 		{"Restart dockerd once the address is up. To prevent this, make dockerd start after the service that provides the address.", e.restart()},
 	}}
 }
@@ -139,7 +139,7 @@ func (e Evidence) noLeader() *Cause {
 	if e.State != Leaderless || e.LostAddr.IsValid() || !slices.ContainsFunc(e.Verdict.Findings, critical) {
 		return nil
 	}
-	return &Cause{Text: "A majority of the managers answers, but this manager knows no leader.", Evidence: e.quote(""), Fixes: []Fix{
+	return &Cause{Problem: "A majority of the managers answers, but this manager knows no leader.", Evidence: e.quote(""), Fixes: []Fix{
 		{Text: "Wait a minute for an election. If there is still no leader, check that every manager reaches port 2377 of the others, and run `swarmdr status` on each."},
 	}}
 }

@@ -68,7 +68,7 @@ func (b DataBackup) findSettings(f *Findings) {
 	const continues = "Its backups continue as before"
 	switch {
 	case b.Problem != "":
-		b.add(f, CodeDataLabels, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
+		b.add(f, CodeDataLabels, "the backup labels of service %s are wrong", b.Service).Because(b.Problem)
 	case b.Dropped && b.ByPolicy:
 		b.add(f, CodeDataLabels, "the policy that requested the backups of service %s is gone", b.Service).
 			Explain(continues).

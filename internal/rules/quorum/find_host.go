@@ -20,7 +20,7 @@ func findHost(f *Findings, name string, h Facts) {
 	case KeyWrong:
 		findWrongKey(f, name, h)
 	case KeyUnknown:
-		f.Add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified%s", name, reasonSuffix(h.KeyError))
+		f.Add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified", name).Because(h.KeyError)
 	case KeyNone:
 		f.Add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but no unlock key is configured on that host", name)
 	}

@@ -161,7 +161,8 @@ func findRecords(f *Findings, name string, h *Facts) {
 		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s", name, k.Error).
 			Fix(remedy.Say("On %s, save the bucket's current keys in FILE, and run %s", name, remedy.Cmd("swarmdr setup --credentials-file FILE")))
 	case k.Error != "":
-		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s", name, k.Error).
+		f.Add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit", name).
+			Because(k.Error).
 			Fix(remedy.Run(remedy.Cmd("swarmdr store check").On(name)))
 	case !k.Trusted && !k.Endorsed:
 		f.Add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s", name).Fix(remedy.Run(setupKit.On(name)))

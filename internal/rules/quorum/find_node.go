@@ -105,11 +105,13 @@ func (v View) findRotation(f *Findings) {
 
 func (v View) findFailing(f *Findings) {
 	for _, s := range v.Failing {
-		f.AddFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
+		f.AddFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row", s.Name, words.Count(s.Runs, "run", "runs")).
+			Because(s.Error)
 	}
 	for _, m := range v.reporting() {
 		for _, s := range m.Facts.Failing {
-			f.AddFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
+			f.AddFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row", s.Name, m.name(), words.Count(s.Runs, "run", "runs")).
+				Because(s.Error)
 		}
 	}
 }

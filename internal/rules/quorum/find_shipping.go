@@ -109,6 +109,6 @@ func (v View) findShipping(f *Findings) {
 	case s.delayStatus() != StatusOK:
 		f.Add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())
 	case s.isUnverified():
-		f.Add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s: %s", s.Store, manager, s.Error)
+		f.Add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s", s.Store, manager).Because(s.Error)
 	}
 }

@@ -163,6 +163,26 @@ func (f Finding) WithProblem(text string) Finding {
 	return f
 }
 
+// Because continues the problem with an error, unless that is empty. The advice in the error begins the remedy.
+func (f *Finding) Because(errorText string) *Finding {
+	problem, steps := remedy.FromRecord(sanitize.Text(errorText))
+	if problem != "" {
+		f.Problem += ": " + problem
+	}
+	return f.Fix(steps)
+}
+
+// WithParts completes the finding of an agent of a release up to 8909fc07, which has only its text.
+func (f Finding) WithParts() Finding {
+	if f.Problem != "" {
+		return f
+	}
+	var description string
+	description, f.Remedy = remedy.FromRecord(f.Text)
+	f.Problem, f.Detail, _ = strings.Cut(description, ". ")
+	return f
+}
+
 // Explain adds sentences to the detail, unless text is empty.
 func (f *Finding) Explain(text string) *Finding {
 	f.Detail = joinSentences(f.Detail, sanitize.Text(strings.TrimSuffix(text, ".")))
@@ -238,5 +258,5 @@ func (f Finding) Sanitized() Finding {
 		*text = sanitize.Text(*text)
 	}
 	f.Remedy = f.Remedy.MapWords(sanitize.Text)
-	return f
+	return f.WithParts()
 }

@@ -158,7 +158,11 @@ type Omission struct {
 func (o Omission) String() string { return o.Data.String() + " is not backed up: " + o.Reason }
 
 // Describe returns the first sentence of String, and the remedy that the released records have in the same text.
-func (o Omission) Describe() (string, remedy.Remedy) { return remedy.FromRecord(o.String()) }
+func (o Omission) Describe() (string, remedy.Remedy) {
+	problem, steps := remedy.FromRecord(o.String())
+	problem, detail, _ := strings.Cut(problem, ". ")
+	return problem, remedy.Verbatim(detail).And(steps)
+}
 
 func (c *Contents) snapshotFields() (ids []*string) {
 	if c.Dump != "" {

@@ -1,16 +1,24 @@
 package remedy
 
-import "strings"
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
 
-// FromRecord splits an error that an earlier release has stored. If it has a command, its remedy begins after the first sentence.
-// Nothing else may take a sentence apart.
+// instruction matches the sentences with which the advice in a released text begins.
+var instruction = regexp.MustCompile("`|^(Add|Allow|Check|Correct|Give|If|Keep|On|Open|Put|Recover|Remove|Restart|Set|Start|Stop|Unlock) ")
+
+// FromRecord splits a text whose released format has no field for its advice: an error in a record or in the answer of a
+// node, or a finding of an agent of a release up to 8909fc07. Nothing else may take a sentence apart.
 func FromRecord(text string) (problem string, r Remedy) {
-	if !strings.Contains(text, "`") {
+	sentences := strings.Split(strings.TrimSuffix(text, "."), ". ")
+	first := 1 + slices.IndexFunc(sentences[1:], instruction.MatchString)
+	if first == 0 {
 		return text, nil
 	}
-	sentences := strings.Split(strings.TrimSuffix(text, "."), ". ")
-	for _, words := range sentences[1:] {
-		step := Step{Words: words}
+	for _, words := range sentences[first:] {
+		step := Step{Words: words, IsCaution: strings.Contains(words, "not run `")}
 		for i, part := range strings.Split(words, "`") {
 			if isQuoted := i%2 == 1; isQuoted {
 				step.Commands = append(step.Commands, Cmd(part))
@@ -18,5 +26,5 @@ func FromRecord(text string) (problem string, r Remedy) {
 		}
 		r = append(r, step)
 	}
-	return sentences[0], r
+	return strings.Join(sentences[:first], ". "), r
 }

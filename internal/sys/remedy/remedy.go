@@ -66,13 +66,6 @@ func RunAfter(opening string, c Command) Remedy {
 	return r
 }
 
-// Caution is Say for a warning against a command.
-func Caution(format string, args ...any) Remedy {
-	r := Say(format, args...)
-	r[0].IsCaution = true
-	return r
-}
-
 // Verbatim returns the text of an earlier release as one step, or no step for "".
 func Verbatim(text string) Remedy {
 	if text == "" {

@@ -51,7 +51,7 @@ func TestWordsAreNoCommands(t *testing.T) {
 }
 
 func TestWithoutCommands(t *testing.T) {
-	r := remedy.Say("Start m2").And(remedy.Run(plan), remedy.Say("It then returns"), remedy.Caution("Do not run %s", backUp))
+	r := remedy.Say("Start m2").And(remedy.Run(plan), remedy.Say("It then returns"), remedy.Remedy{{Words: "Do not run " + backUp.String(), IsCaution: true}})
 	if got, want := r.WithoutCommands().String(), "Start m2. Do not run `swarmdr volume backup db`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -66,7 +66,7 @@ func TestSharedRemedyStaysUnchanged(t *testing.T) {
 }
 
 func TestJSONKeepsAllFields(t *testing.T) {
-	sent := remedy.Run(backUp.On("m1")).And(remedy.Caution("Do not run %s", plan))
+	sent := remedy.Run(backUp.On("m1")).Then(plan)
 	data, err := json.Marshal(sent)
 	require.NoError(t, err)
 	var got remedy.Remedy
@@ -79,6 +79,9 @@ func TestJSONKeepsAllFields(t *testing.T) {
 func TestFromRecord(t *testing.T) {
 	problem, r := remedy.FromRecord("it is too large. To go on, run `swarmdr volume backup db`.")
 	if problem != "it is too large" || !r.HasCommand("volume", "backup") {
+		t.Errorf("got %q and %q", problem, r)
+	}
+	if problem, r = remedy.FromRecord("it was replaced. It is empty. Check where its data is"); problem != "it was replaced. It is empty" || len(r) != 1 {
 		t.Errorf("got %q and %q", problem, r)
 	}
 	const outside = "restic: cannot open the file. Is there a repository?"
