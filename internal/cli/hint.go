@@ -124,7 +124,7 @@ func hintForKind(kind errkind.Kind) string {
 	case errkind.DiskFull:
 		return "free disk space on that node, in the file system that the error names"
 	case errkind.KeysRejected:
-		return "on that node, " + s3.NewKeysAdvice.String()
+		return "on each node that has these keys, " + s3.NewKeysAdvice.String()
 	}
 	return s3.Advice(kind)
 }

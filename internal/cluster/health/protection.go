@@ -251,10 +251,10 @@ func explainFailure(f workload.Failure, retry remedy.Command) (problem string, s
 		steps = remedy.Say("Free disk space on %s, in the file system that the error names", node)
 	case f.Kind == errkind.StoreFull:
 		steps = remedy.Say(workload.FullStoreAdvice)
-	case f.Kind == errkind.KeysRejected:
-		steps = remedy.Say("On %s, %s", node, s3.NewKeysAdvice)
+	case f.Kind == errkind.KeysRejected: // the request may have been that of the node, or of the manager
+		steps = remedy.Say("On each node that has these keys, %s", s3.NewKeysAdvice)
 	case s3.Advice(f.Kind) != "":
-		steps = remedy.Say("For %s, %s", node, s3.Advice(f.Kind))
+		steps = remedy.Say("To fix that, %s", s3.Advice(f.Kind))
 	default:
 		problem, steps = remedy.FromRecord(f.Error)
 		return problem, steps.And(remedy.RunAfter("To try again", retry))

@@ -13,9 +13,9 @@ func TestRemedyOfAFailedBackup(t *testing.T) {
 	for kind, want := range map[errkind.Kind]string{
 		errkind.DiskFull:       "Free disk space on w1",
 		errkind.StoreFull:      "Enlarge the store",
-		errkind.KeysRejected:   "On w1, save the bucket's current keys in FILE",
-		errkind.CapReached:     "For w1, raise the account's cap",
-		errkind.NameUnresolved: "For w1, check DNS",
+		errkind.KeysRejected:   "On each node that has these keys, save the bucket's current keys in FILE",
+		errkind.CapReached:     "To fix that, raise the account's cap",
+		errkind.NameUnresolved: "To fix that, check DNS",
 	} {
 		problem, steps := explainFailure(workload.Failure{Error: minIO + ".", Kind: kind, Hostname: "w1"}, backUp.With("db"))
 		if problem != minIO || !strings.HasPrefix(steps.String(), want) || !strings.HasSuffix(steps.String(), "Then run `swarmdr volume backup db`") {

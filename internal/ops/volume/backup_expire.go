@@ -163,7 +163,9 @@ func (j *job) hasSucceeded() bool { return j.err == nil && j.Backup != nil }
 // has succeeded, it stays, because the next attempt continues it.
 func (r *backupRun) leavesUploads(j *job) bool {
 	earlier := r.inventory.Model.Policy().Runs.Failures[j.Service]
-	return errors.Is(j.err, errkind.StoreFull) || (j.hasSucceeded() && earlier.MayHaveUploaded())
+	isDirectory := func(s config.Store) bool { return !s.IsBucket() }
+	mayShareDisk := errors.Is(j.err, errkind.DiskFull) && slices.ContainsFunc(r.host.StoreConfigs(), isDirectory) // an earlier node cannot tell
+	return errors.Is(j.err, errkind.StoreFull) || mayShareDisk || (j.hasSucceeded() && earlier.MayHaveUploaded())
 }
 
 // mayPostponeExpiry spares a large store the listings that each removal needs. The nodes would not free the space

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/swarmdr/swarmdr/internal/store/relay"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
@@ -25,10 +27,11 @@ func (r *Repository) failure(c call, err error, message string, via *relay.Relay
 	if c.args[0] == "backup" {
 		err = errkind.UploadFailed.Wrap(err)
 	}
-	if dir := r.fullLocalDir(message); dir != "" {
-		err = fmt.Errorf("the disk with %s is full: %w", dir, err)
+	kind := r.kindOf(message, via)
+	if kind == errkind.DiskFull {
+		err = fmt.Errorf("the disk with %s is full: %w", r.fullLocalDir(message), err)
 	}
-	return r.kindOf(message, via).Wrap(err)
+	return kind.Wrap(err)
 }
 
 // kindOf classifies a message. Behind a relay, restic sees only the status of the bucket's answer.
@@ -36,6 +39,8 @@ func (r *Repository) kindOf(message string, via *relay.Relay) errkind.Kind {
 	isDirectory := filepath.IsAbs(r.Backend.URL)
 	isAboutFile := noSpace.MatchString(message) && !strings.Contains(message, "PutObject")
 	switch {
+	case isDirectory && isOnSameDisk(r.fullLocalDir(message), r.Backend.URL): // the upload has filled it, and must be removed
+		return errkind.StoreFull
 	case r.fullLocalDir(message) != "":
 		return errkind.DiskFull
 	case isAboutFile && isDirectory && strings.Contains(message, filepath.Clean(r.Backend.URL)):
@@ -48,6 +53,11 @@ func (r *Repository) kindOf(message string, via *relay.Relay) errkind.Kind {
 		return errkind.NameUnresolved
 	}
 	return s3.KindOfMessage(message)
+}
+
+func isOnSameDisk(a, b string) bool {
+	var first, second unix.Stat_t
+	return unix.Stat(a, &first) == nil && unix.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
 // fullLocalDir returns the directory for restic's own files in which a message reports a lack of space, or "".
@@ -98,7 +108,8 @@ func jsonExitError(stderr string) string {
 			Message string
 		}
 		if json.Unmarshal([]byte(line), &e) == nil && e.Type == "exit_error" {
-			return e.Message
+			message, _, _ := strings.Cut(e.Message, "\ngithub.com/restic/") // a stack trace may follow
+			return message
 		}
 	}
 	return ""

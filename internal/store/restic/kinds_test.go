@@ -2,6 +2,7 @@ package restic
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -38,6 +39,8 @@ func TestKindsOfExits(t *testing.T) {
 		{bucket, `Fatal: unable to open config file: Stat: Get "http://store.invalid:9000/bkt/?location=": dial tcp: lookup store.invalid on 127.0.0.1:53: ` +
 			"read udp 127.0.0.1:35579->127.0.0.1:53: read: connection refused" + where, errkind.NameUnresolved},
 		{bucket, `{"message_type":"exit_error","code":12,"message":"Fatal: wrong password or no key found"}`, ""},
+
+		{os.TempDir(), "Fatal: unable to save snapshot: Write: write /tmp/restic-temp-pack-2839172039" + noSpace, errkind.StoreFull},
 
 		// These are made up: a message without "Fatal:", and the targets of a restore.
 		{bucket, exit + `unable to save snapshot: client.PutObject: QuotaExceeded"}`, errkind.StoreFull},

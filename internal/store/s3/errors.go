@@ -23,8 +23,11 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	if e.kind() == errkind.KeysRejected { // the server's own sentence advises a check of the "signing method"
-		return fmt.Sprintf("the server rejects the keys (%s, %d)", e.Code, e.Status)
+	if e.kind() == errkind.KeysRejected {
+		if isUnknownKey(e) || e.Code == "SignatureDoesNotMatch" || e.Message == e.Code { // its words add nothing, or blame the "signing method"
+			return fmt.Sprintf("the server rejects the keys (%s, %d)", e.Code, e.Status)
+		}
+		return fmt.Sprintf("the server rejects the keys: %s (%s, %d)", e.Message, e.Code, e.Status)
 	}
 	if e.Code == "" || strings.HasPrefix(e.Code, fmt.Sprint(e.Status)) {
 		return fmt.Sprintf("%s (%d)", e.Message, e.Status)

@@ -13,10 +13,11 @@ var kinds = []struct {
 	pattern *regexp.Regexp
 }{
 	// Other quotas are left out, because a quota of requests ends by itself.
-	{errkind.StoreFull, regexp.MustCompile(`(?i)no space left|(bucket|disk) quota|QuotaExceeded|quota is reached|minimum free drive|insufficient storage|storage full`)},
+	{errkind.StoreFull, regexp.MustCompile(`(?i)no space left|(bucket|disk) quota|(\b|Storage)QuotaExceeded|` +
+		`quota is reached|exceeds quota|(^|: )quota exceeded|minimum free drive|insufficient storage|storage full`)},
 	{errkind.KeysRejected, regexp.MustCompile(`(?i)InvalidAccessKeyId|XAdminUserNotFound|Access Key Id you provided does not exist|` +
 		`SignatureDoesNotMatch|signature we calculated does not match|Forbidden: (No such key|Invalid signature)|` +
-		`ExpiredToken|token has expired|(^|[ (])Unauthorized\b`)},
+		`ExpiredToken|token has expired|(^|: |\()Unauthorized\b`)},
 	{errkind.CapReached, regexp.MustCompile(`(?i)\bcap exceeded`)},
 }
 
@@ -30,12 +31,9 @@ func KindOfMessage(text string) errkind.Kind {
 	return ""
 }
 
-// kind takes no 403 for rejected keys by its status alone, because policies, quotas and caps have it too.
+// kind takes no 401 or 403 for rejected keys by its status alone, because proxies, policies, quotas and caps have them too.
 func (e *Error) kind() errkind.Kind {
-	switch e.Status {
-	case http.StatusUnauthorized:
-		return errkind.KeysRejected
-	case http.StatusInsufficientStorage:
+	if e.Status == http.StatusInsufficientStorage {
 		return errkind.StoreFull
 	}
 	return KindOfMessage(e.Code + ": " + e.Message)
