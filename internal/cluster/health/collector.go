@@ -69,6 +69,8 @@ type Collector struct {
 	log     MemberReader
 	// expected is the swarm that the stores name, for a host without a record.
 	expected host.ClusterRecord
+	// listsLater means that the caller lists the stores, and sets the age of the backups.
+	listsLater bool
 }
 
 // NewCollector returns a Collector without contacting anything.
@@ -154,12 +156,15 @@ func (c *Collector) ages(ctx context.Context, records Records) (backup, drill qu
 	if records.HasAgent() {
 		return records.Agent.Ages()
 	}
-	newest, err := c.newestBackup(ctx)
-	if err != nil {
+	backup.Every = cmp.Or(records.Agent.shortestInterval("backup"), defaultBackupInterval)
+	if c.listsLater {
+		return backup, records.DrillAge
+	}
+	var err error
+	if backup.At, err = c.newestBackup(ctx); err != nil {
 		slog.Info("cannot find the newest backup", "err", err)
 	}
-	every := cmp.Or(records.Agent.shortestInterval("backup"), defaultBackupInterval)
-	return quorum.Age{At: newest, Every: every}, records.DrillAge
+	return backup, records.DrillAge
 }
 
 func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err error) {

@@ -18,6 +18,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	if err != nil {
 		return r, err
 	}
+	c.listsLater = true
 	c.findExpectedCluster(ctx)
 	result, err := c.Check(ctx, records)
 	result, err = c.Diagnose(ctx, result, err)
@@ -46,8 +47,8 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	}
 	if !r.SnapshotsAt.IsZero() {
 		view.Stores = r.currentStores()
-		if backup, _ := r.Ages(); r.SnapshotsError == "" {
-			view.Backup.At = backup.At // the check has counted the snapshots of all timelines
+		if backup, _ := r.Ages(); r.SnapshotsError == "" || view.Backup.At.IsZero() { // an agent may know a store that has failed now
+			view.Backup.At = backup.At
 		}
 	}
 	r.Quorum = result.judge(view).withCauses(result.Quorum.Causes).Quorum

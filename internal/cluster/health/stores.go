@@ -187,6 +187,7 @@ type listing struct {
 }
 
 func (c *storeCheck) list(ctx context.Context, store snapshot.Store) (listing, error) {
+	store = storeio.Once(store)
 	state, own, checkErr := c.check(ctx, store)
 	l, err := listNewest(ctx, store, c.cluster+"/", c.trusted, own)
 	l.store = state

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,35 +21,42 @@ import (
 const smallServices = 50
 
 // BenchmarkRecoverServices recovers one server with 50 services, each with an image and a volume of its own. It pairs this
-// tree with release 1fb436d2, and with a recovery that also has a volume of 5 GB.
+// tree with the last release, and with a recovery that also has a volume of 5 GB.
 func BenchmarkRecoverServices(b *testing.B) {
-	release := labtest.BuildRelease(b, "1fb436d2")
+	release := labtest.BuildRelease(b, lastRelease)
 	v := newServicesBench(b)
 	small := v.backUpAll()
-	v.sh(`head -c 5000000000 /dev/urandom >"$data"/film`)
-	large := v.backUpAll()
-	sums := map[string]float64{}
-	for b.Loop() {
-		v.recoverServices(sums, "release-", release, small)
-		v.recoverServices(sums, "", "swarmdr", small)
-		v.recoverServices(sums, "5GB-", "swarmdr", large)
+	measure := func(name string, recoveries func(sums map[string]float64)) {
+		b.Run(name, func(b *testing.B) {
+			sums := map[string]float64{}
+			for b.Loop() {
+				recoveries(sums)
+			}
+			for unit, sum := range sums {
+				b.ReportMetric(sum/float64(b.N), unit)
+			}
+		})
+	}
+	for _, restic := range slices.Backward(restics) {
+		v.sh(`sed -i '/^volumes:/d' "$SWARMDR_CONFIG"; echo 'volumes: {restic: ` + restic.path + `}' >>"$SWARMDR_CONFIG"`)
+		measure(restic.name, func(sums map[string]float64) {
+			// The release would open the fast key whenever the directory lists it first.
+			v.sh(`mv store/volume-data/*/*/*/keys/ffff* .`)
+			v.recoverServices(sums, "release-", release, small)
+			v.sh(`mv ffff* store/volume-data/*/*/*/keys`)
+			v.recoverServices(sums, "", "swarmdr", small)
+		})
+	}
+	measure("5GB", func(sums map[string]float64) {
+		v.sh(`test -e "$data"/film || head -c 5000000000 /dev/urandom >"$data"/film`)
+		v.recoverServices(sums, "", "swarmdr", v.backUpAll())
 		v.sh(`test $(stat -c %s "$data"/film) = 5000000000`)
-	}
-	for unit, sum := range sums {
-		b.ReportMetric(sum/float64(b.N), unit)
-	}
+	})
 }
 
 func newServicesBench(b *testing.B) *volumeBench {
 	v := newVolumeBench(b)
-	client, err := engine.Connect(v.node.DockerHost(), engine.Options{})
-	require.NoError(b, err)
-	defer client.Close()
-	_, err = client.EditPolicy(b.Context(), func(p *workload.Policy) error {
-		p.Volumes = workload.AllData
-		return p.AddExclusion("image:" + lab.TaskImage)
-	})
-	require.NoError(b, err)
+	v.requestAllData()
 	v.sh(`mkdir image; cp ` + labtest.Build(b, "../e2e/testdata/task") + ` image/task`)
 	for i := range smallServices {
 		v.sh(fmt.Sprintf(`s=s%d; echo $s >image/name; tar -C image -c . | docker import - 127.0.0.1/$s
@@ -57,6 +65,17 @@ func newServicesBench(b *testing.B) *volumeBench {
 	}
 	v.sh(`while docker service ls | grep -q ' 0/1 '; do sleep 1; done; cksum "$data"/../../s*/_data/rows >sums`)
 	return v
+}
+
+func (v *volumeBench) requestAllData() {
+	client, err := engine.Connect(v.node.DockerHost(), engine.Options{})
+	require.NoError(v.B, err)
+	defer client.Close()
+	_, err = client.EditPolicy(v.Context(), func(p *workload.Policy) error {
+		p.Volumes = workload.AllData
+		return p.AddExclusion("image:" + lab.TaskImage)
+	})
+	require.NoError(v.B, err)
 }
 
 // backUpAll returns the flags that recover the present state.

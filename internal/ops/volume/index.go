@@ -110,7 +110,7 @@ func (s Source) password(ctx context.Context, h *host.Host, index *volumes.Index
 
 // open returns the repository of a backup for this host's restic.
 func (s Source) open(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (r *restic.Repository, err error) {
-	r = &restic.Repository{Path: b.Repository}
+	r = &restic.Repository{Path: b.Repository, KeyHint: volumes.KeyHint(ctx, b.Store, b.Repository)}
 	if r.Program, err = restic.Find(ctx, h.Config.Volumes.Restic); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 // Inspection returns a function that asks a host whether it can restore these forecasts, which may be none. The
@@ -30,7 +31,7 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 			return nil, err
 		}
 		request.Repository = b.Repository
-		request.Backend = &backend
+		request.Backend, request.KeyHint = &backend, volumes.KeyHint(ctx, b.Store, b.Repository)
 	}
 	return func(further ...node.Mount) (node.Result, error) {
 		request := request

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -42,6 +44,8 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 	if err := r.readBackups(ctx, r.At); err != nil {
 		return nil, err
 	}
+	r.cachingNodes = map[string]workload.Node{}
+	defer r.removeCaches(ctx)
 	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
 	problems = append(r.movedProblems(ctx, p, nodeIDs), r.foundProblems(ctx, p, nodeIDs)...)
 	chosen := p.Services.Restores
@@ -97,6 +101,17 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 		}
 	}
 	return problems, nil
+}
+
+// removeCaches does not wait long, because the next backup of a node removes its cache too.
+func (r *recoveryRun) removeCaches(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, n := range r.cachingNodes {
+		asking.Go(func() { _, _ = r.call(ctx, n, node.Request{Op: node.Clean}, func(string) {}) })
+	}
+	asking.Wait()
 }
 
 // recordResults takes steps that have been carried out.

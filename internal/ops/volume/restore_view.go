@@ -21,7 +21,9 @@ type restoreView struct {
 	origin string
 	// isTrial means that the swarm is the sandbox of a drill.
 	isTrial bool
-	// indexMutex guards the index while the nodes work.
+	// cachingNodes is nil unless the restores share a cache. It has the nodes that may have one, by their IDs.
+	cachingNodes map[string]workload.Node
+	// indexMutex guards the index and cachingNodes while the nodes work.
 	indexMutex sync.Mutex
 }
 
@@ -115,6 +117,10 @@ func (v *restoreView) setSource(ctx context.Context, step *Step, dl *download) (
 	request.Repository = b.Repository
 	request.Snapshots = b.SnapshotIDs()
 	request.RestoreID = step.restoring.ID
+	if v.cachingNodes != nil {
+		request.SharesCache = true
+		v.cachingNodes[step.node.ID] = step.node
+	}
 	if request.Password, err = v.password(ctx, v.host, v.index, b); err != nil {
 		return err
 	}
@@ -123,7 +129,7 @@ func (v *restoreView) setSource(ctx context.Context, step *Step, dl *download) (
 		if err != nil {
 			return err
 		}
-		request.Backend = &backend
+		request.Backend, request.KeyHint = &backend, volumes.KeyHint(ctx, b.Store, b.Repository)
 	}
 	return checkStored(ctx, b)
 }

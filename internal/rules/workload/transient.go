@@ -4,6 +4,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // Logs, caches, and temporary and session data shrink in normal operation. Only their names show what they are.
@@ -23,7 +24,11 @@ func IsTransientMount(d Data, target string) bool {
 
 // IsTransientFile reports whether a path, relative to its mount, indicates transient data. It does not match logs,
 // which must be confirmed by their contents.
-func IsTransientFile(name string) bool { return isTransientFile(name) }
+func IsTransientFile(name string) bool {
+	lower := strings.ToLower(name)
+	has := func(word string) bool { return strings.Contains(lower, word) }
+	return (has("cache") || has("tmp") || has("temp") || has("sess")) && isTransientFile(name) // the pattern alone is slow
+}
 
 // Compares reports whether the settings let the data of a service at a path in its containers make a backup suspect.
 func (d DataService) Compares(data Data, target string) bool {

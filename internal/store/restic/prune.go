@@ -86,7 +86,7 @@ func (r *Repository) checkIndex(ctx context.Context) (index []string, wasPruned 
 	return index, err == nil && slices.ContainsFunc(r.index, func(id string) bool { return !slices.Contains(index, id) })
 }
 
-// listIndex reads a directory itself, because each run of restic spends half a second on its key.
+// listIndex reads a directory itself, which saves a run of restic.
 func (r *Repository) listIndex(ctx context.Context) ([]string, error) {
 	if strings.HasPrefix(r.Backend.URL, "s3:") {
 		var out strings.Builder

@@ -102,6 +102,8 @@ type Repository struct {
 	// Path is the repository's place in the store.
 	Path     string
 	Password string
+	// KeyHint, if set, is the ID of the key file that restic tries first.
+	KeyHint string
 	// CacheDir keeps encrypted metadata. If it is empty, there is no cache.
 	CacheDir string
 	// Progress, if set, is called every few seconds during a long transfer. total is 0 if unknown.
@@ -208,6 +210,9 @@ func (r *Repository) execute(ctx context.Context, c call, via *relay.Relay) erro
 	}()
 	if err := errors.Join(r.passRepository(cmd, via), passFile(cmd, "--password-file", []byte(r.Password))); err != nil {
 		return err
+	}
+	if r.KeyHint != "" {
+		cmd.Args = append(cmd.Args, "--key-hint", r.KeyHint)
 	}
 	if r.CacheDir == "" {
 		cmd.Args = append(cmd.Args, "--no-cache")

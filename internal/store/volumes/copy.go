@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"path"
 	"slices"
 	"sync"
 
@@ -172,7 +173,7 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 	// copying in that order gives a consistent repository even while backups run. A prune deletes an index file before
 	// its packs. One listing can miss both that file and its replacement, so the index is listed twice.
 	var batches []map[string]int64
-	for _, prefix := range []string{"/snapshots/", "/index/", "/index/", "/data/", configObject, "/keys/"} {
+	for _, prefix := range []string{"/snapshots/", "/index/", "/index/", "/data/", configObject, keysDir} {
 		names, err := list(ctx, o.From, from+prefix)
 		if err != nil {
 			return "", err
@@ -180,6 +181,12 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 		maps.DeleteFunc(names, func(name string, size int64) bool {
 			return present[to+name[len(from):]] == size || (!IsNamedByHash(name) && name != from+configObject)
 		})
+		if prefix == keysDir && KeyHint(ctx, o.From, from) != "" { // one intact key is enough
+			maps.DeleteFunc(names, func(name string, _ int64) bool {
+				key, err := ReadKey(ctx, o.From, from, path.Base(name))
+				return err == nil && key.ID == ""
+			})
+		}
 		batches = append(batches, names)
 	}
 	for _, names := range slices.Backward(batches) {

@@ -3,10 +3,7 @@ package nodetest
 import (
 	"cmp"
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,7 +15,6 @@ import (
 	"sync"
 	"testing"
 
-	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format needs it
 	"golang.org/x/crypto/scrypt"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -95,17 +91,18 @@ func initRepository(dir, passwordFile string) error {
 	if err != nil {
 		return err
 	}
-	master, salt := random(64), random(64)
+	master := random(64)
+	type object = map[string]any
+	salt := random(64)
 	derived, err := scrypt.Key(password, salt, 2, 1, 1, 64)
 	if err != nil {
 		return err
 	}
-	type object = map[string]any
 	keys := encrypt(derived, object{"encrypt": master[:32], "mac": object{"k": master[32:48], "r": master[48:]}})
 	key, _ := json.Marshal(object{"kdf": "scrypt", "N": 2, "r": 1, "p": 1, "salt": salt, "data": keys})
 	config := encrypt(master, object{"version": 1, "id": fmt.Sprintf("%x", random(32)), "chunker_polynomial": "3da3358b4dc173"})
 	return errors.Join(os.MkdirAll(filepath.Join(dir, "keys"), 0o700),
-		os.WriteFile(filepath.Join(dir, "keys", fmt.Sprintf("%x", sha256.Sum256(key))), key, 0o600),
+		os.WriteFile(filepath.Join(dir, "keys", restic.ID(key)), key, 0o600),
 		os.WriteFile(filepath.Join(dir, "config"), config, 0o600))
 }
 
@@ -117,12 +114,5 @@ func random(size int) []byte {
 
 func encrypt(key []byte, value any) []byte {
 	text, _ := json.Marshal(value)
-	nonce, macKey, tag := random(aes.BlockSize), [32]byte{}, [16]byte{}
-	block, _ := aes.NewCipher(key[:32])
-	cipher.NewCTR(block, nonce).XORKeyStream(text, text)
-	block, _ = aes.NewCipher(key[32:48])
-	copy(macKey[:], key[48:])
-	block.Encrypt(macKey[16:], nonce)
-	poly1305.Sum(&tag, text, &macKey)
-	return slices.Concat(nonce, text, tag[:])
+	return restic.Encrypt(key, text)
 }

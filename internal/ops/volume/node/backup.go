@@ -32,6 +32,10 @@ type source struct {
 	patterns, shielded []string
 	// own are the places inside path that have swarmdr's own files, or belong to a NAS.
 	own []string
+	// isLocal means that it has no share, and so none of the files that an NFS client keeps for deleted ones.
+	isLocal bool
+	// listed, if set, is the listing that has followed the upload.
+	listed *listing
 	// withheld are absolute patterns of the files that a base backup leaves out of its live upload.
 	withheld []string
 }
@@ -81,6 +85,7 @@ func (b *backup) backUp(ctx context.Context) error {
 	b.failed = b.inEachStore(ctx, func(r *repository) error {
 		err := b.initOnce(ctx, r)
 		if err == nil {
+			b.addFastKeyOnce(ctx, r)
 			b.repositories = append(b.repositories, r)
 		}
 		return err
@@ -109,13 +114,12 @@ func (w *worker) addProblems(errs []error) {
 
 // findSources returns the mounts that can be backed up, ordered by path. It fails if there is none.
 func (b *backup) findSources(ctx context.Context) (sources []source, err error) {
-	containers, err := b.Engine.Containers(ctx)
-	if err != nil {
+	if b.containers, err = b.Engine.Containers(ctx); err != nil {
 		return nil, err
 	}
 	var skipped []error
 	for _, m := range b.Mounts {
-		s, err := b.findSource(ctx, m, containers)
+		s, err := b.findSource(ctx, m, b.containers)
 		if err == nil && s.isFile && b.Method == workload.Dump {
 			err = errors.New("a dump cannot replace a single file")
 		}
@@ -176,6 +180,8 @@ func (w *worker) findSource(ctx context.Context, m Mount, containers []engine.Co
 // backup carries out a request for a backup, in the stores that work.
 type backup struct {
 	*worker
+	// containers are those that ran when the sources were found.
+	containers   []engine.Container
 	sources      []source
 	repositories []*repository
 	copies       []Copy

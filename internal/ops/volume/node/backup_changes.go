@@ -147,18 +147,25 @@ func (c changes) duration(hasReflinks bool) time.Duration {
 
 // estimate returns the likely duration of the pause for some roots. It is zero if nothing must be copied.
 func estimate(roots []*liveCopy) time.Duration {
-	var listing, copying time.Duration
+	var copying time.Duration
 	for _, c := range roots {
 		copying += c.changesOf(c.after).duration(mayHaveReflinks(c.path))
-		perEntry := min(c.before.took, c.after.took) / 2 / time.Duration(len(c.after.entries))
-		for path := range c.after.entries {
-			if !c.isOutOfScope(path) {
-				listing += perEntry
-			}
-		}
 	}
 	if copying == 0 {
 		return 0
 	}
-	return listing + copying
+	return estimateListing(roots, (*liveCopy).isOutOfScope) + copying
+}
+
+// estimateListing returns the likely duration of the listing during a pause.
+func estimateListing(roots []*liveCopy, skips func(*liveCopy, string) bool) (total time.Duration) {
+	for _, c := range roots {
+		perEntry := min(c.before.took, c.after.took) / 2 / time.Duration(len(c.after.entries))
+		for path := range c.after.entries {
+			if !skips(c, path) {
+				total += perEntry
+			}
+		}
+	}
+	return total
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
 // JournalSuffixes lead from the path of a database to its files.
@@ -21,6 +22,7 @@ const maxShielded = 2000
 // because JSON cannot name every file, and a volume may have any number of databases.
 func (b *backup) prepareRoots() {
 	for _, root := range outermost(b.sources) {
+		root.isLocal = isLocalTree(root.path)
 		root.databases = map[string]bool{}
 		root.patterns = slices.DeleteFunc(slices.Clone(b.ExcludeFiles), func(pattern string) bool { return b.hidesMount(root, pattern) })
 		for _, s := range b.sources {
@@ -34,6 +36,11 @@ func (b *backup) prepareRoots() {
 		}
 		b.sources[slices.IndexFunc(b.sources, func(s source) bool { return s.path == root.path })] = root
 	}
+}
+
+func isLocalTree(path string) bool {
+	table := mounts.Read()
+	return !slices.ContainsFunc(append(table.Below(path), table.Of(path)), func(m mounts.Mount) bool { return !mounts.IsLocal(m.Kind) })
 }
 
 func (b *backup) hidesMount(root source, pattern string) bool {
@@ -103,6 +110,8 @@ func (s source) files() restic.Files {
 		files.Exclude = append(files.Exclude, restic.Literal(path))
 	}
 	files.Exclude = append(files.Exclude, s.withheld...)
-	files.Exclude = append(files.Exclude, data.DeletedOnNFS)
+	if !s.isLocal { // this pattern makes restic up to 80 % slower
+		files.Exclude = append(files.Exclude, data.DeletedOnNFS)
+	}
 	return files
 }

@@ -113,7 +113,7 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 			// Every fallback needs a live copy.
 		case chosen == readerLock:
 			in.lockSQLite(ctx)
-		case chosen > changedFiles && mayRepeat:
+		case chosen > changedFiles && mayRepeat && in.mayGainFromUpload(chosen):
 			// A second upload is shorter, and so leaves fewer changes.
 		case chosen > readerLock && errors.Is(cause, errCannotStage) && in.hasDatabase():
 			return in.pauseForUpload(ctx, cause)
@@ -140,6 +140,14 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// mayGainFromUpload reports whether fewer changes could make a fallback fit that is better than the chosen one.
+func (in *instant) mayGainFromUpload(chosen fallback) bool {
+	if chosen > allDatabases && in.hasDatabase() {
+		return true
+	}
+	return estimateListing(in.roots, func(*liveCopy, string) bool { return false }) <= in.limit()
 }
 
 func doesNotFit(err error) bool {

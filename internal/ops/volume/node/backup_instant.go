@@ -30,14 +30,14 @@ func (b *backup) copyInstant(ctx context.Context) (err error) {
 		in.roots = append(in.roots, &liveCopy{source: root})
 	}
 	defer func() { err = cmp.Or(err, in.finish()) }()
-	writers, err := b.writers(ctx, b.sources)
+	hasWriter, err := b.hasWriter(ctx)
 	if err != nil {
 		return err
 	}
-	if len(writers) == 0 {
-		err = in.copyIdle(ctx)
-	} else {
+	if hasWriter {
 		err = in.copyInUse(ctx)
+	} else {
+		err = in.copyIdle(ctx)
 	}
 	if errors.Is(err, errWriterStarted) && in.hasDatabase() { // a retry is better than a torn file
 		return err
@@ -238,6 +238,9 @@ func (in *instant) recordUploads(template volumes.Contents, live time.Time) erro
 		}
 		return nil
 	})
+	for _, c := range in.roots {
+		in.sources[slices.IndexFunc(in.sources, func(s source) bool { return s.path == c.path })].listed = &c.after
+	}
 	return in.measure(live)
 }
 

@@ -25,6 +25,12 @@ type entry struct {
 	doubtful bool
 }
 
+func newEntry(st *unix.Stat_t) entry {
+	e := entry{id: fileID{st.Dev, st.Ino}, ctime: st.Ctim.Nano(), mtime: st.Mtim.Nano(), size: st.Size, allocated: st.Blocks * 512, mode: st.Mode}
+	e.hasLinks = st.Nlink > 1 && !e.isDir()
+	return e
+}
+
 // fileID shows that a path was replaced. It does not identify a file, because a share may span several file systems of its server.
 type fileID struct{ device, inode uint64 }
 
@@ -44,6 +50,7 @@ type listing struct {
 	entries map[string]entry
 	// trusted has a path on each file system whose times show every change.
 	trusted []string
+	sockets int64
 	took    time.Duration
 }
 
@@ -82,10 +89,10 @@ func (l *lister) add(dir int, name, path string) error {
 		return unlessGone("stat", path, err)
 	}
 	if st.Mode&unix.S_IFMT == unix.S_IFSOCK {
+		l.sockets++
 		return nil
 	}
-	e := entry{id: fileID{st.Dev, st.Ino}, ctime: st.Ctim.Nano(), mtime: st.Mtim.Nano(), size: st.Size, allocated: st.Blocks * 512, mode: st.Mode}
-	e.hasLinks = st.Nlink > 1 && !e.isDir()
+	e := newEntry(&st)
 	e.doubtful = !l.trusts(st.Dev, dir, name, path)
 	l.entries[path] = e
 	if !e.isDir() {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -18,6 +19,9 @@ var (
 // isLog reports whether a file only describes what a program has done. The name is not enough, because Kafka and
 // other programs keep their data in binary files with such names.
 func (s source) isLog(path string) bool {
+	if !strings.Contains(path, "log") { // the pattern is slow
+		return false
+	}
 	if !isLogName(filepath.Join(filepath.Base(s.path), path[len(s.path):])) || s.isInDatabase(path) {
 		return false
 	}

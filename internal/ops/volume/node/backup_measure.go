@@ -31,7 +31,7 @@ type totals struct {
 
 // measure describes the files that the patterns do not exclude. If live is not zero, it is when a live copy began.
 func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, error) {
-	t, err := tallyWith(s.path, live, s.isTransient, append(s.ownPatterns(), exclude...))
+	t, err := s.tally(live, exclude)
 	return volumes.Measurement{
 		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified, ACLs: t.acls,
 		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs, NAS: s.measureNAS(exclude),
@@ -40,57 +40,90 @@ func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, 
 	}, err
 }
 
-// tally skips what is removed meanwhile, and what the patterns exclude.
-func tally(path string, exclude ...string) (totals, error) {
-	return tallyWith(path, time.Time{}, func(string) bool { return false }, exclude)
+// tally spares the walk if the last listing has exactly the same files.
+func (s source) tally(live time.Time, exclude []string) (totals, error) {
+	c := newCounter(live, s.isTransient)
+	if s.listed == nil || len(exclude)+len(s.withheld) > 0 {
+		err := c.walk(s.path, append(s.ownPatterns(), exclude...))
+		return c.totals, err
+	}
+	for path, e := range s.listed.entries {
+		c.add(path, e)
+	}
+	c.files += s.listed.sockets
+	return c.totals, nil
 }
 
-// tallyWith also counts the transient files, and the changes after since, unless that is zero.
-func tallyWith(path string, since time.Time, isTransient func(path string) bool, exclude []string) (t totals, err error) {
-	tomorrow := time.Now().Add(24 * time.Hour) // a time in the future would hide all later writes
-	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
+// tally skips what is removed meanwhile, and what the patterns exclude.
+func tally(path string, exclude ...string) (totals, error) {
+	c := newCounter(time.Time{}, func(string) bool { return false })
+	err := c.walk(path, exclude)
+	return c.totals, err
+}
+
+// counter also counts the transient files, and the changes after since, unless that is zero.
+type counter struct {
+	totals
+	since       time.Time
+	isTransient func(path string) bool
+	// tomorrow limits modified, because a time in the future would hide all later writes.
+	tomorrow time.Time
+}
+
+func newCounter(since time.Time, isTransient func(path string) bool) *counter {
+	return &counter{since: since, isTransient: isTransient, tomorrow: time.Now().Add(24 * time.Hour)}
+}
+
+func (c *counter) walk(path string, exclude []string) error {
+	return filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
 		if name != path && (data.IsDeletedOnNFS(name) || workload.MatchesFile(exclude, name[len(path)+1:])) {
 			if e.IsDir() {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		var info fs.FileInfo
-		if err == nil {
-			info, err = e.Info()
-		}
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		st := info.Sys().(*syscall.Stat_t)
-		t.allocated += st.Blocks * 512
-		if !info.IsDir() {
-			t.files, t.size = t.files+1, t.size+info.Size()
+		var st unix.Stat_t
+		if err := unix.Lstat(name, &st); err != nil {
+			return unlessGone("lstat", name, err)
 		}
-		if at := info.ModTime().UTC().Truncate(time.Second); info.Mode().IsRegular() && at.After(t.modified) && at.Before(tomorrow) {
-			t.modified = at
-		}
-		if !info.IsDir() && isWAL(name) {
-			t.wal.Files++
-			t.wal.Size += info.Size()
-		} else if !info.IsDir() && isTransient(name) {
-			t.transient.Files++
-			t.transient.Size += info.Size()
-		} else if info.Mode().IsRegular() && isDatabaseLog(name) {
-			t.databaseLogs.Files++
-			t.databaseLogs.Size += info.Size() - pendingGrowth(name)
-		}
-		if hasACL(name) {
-			t.acls++
-		}
-		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
-			t.changed++
-		}
+		c.add(name, newEntry(&st))
 		return nil
 	})
-	return t, err
+}
+
+func (c *counter) add(path string, e entry) {
+	c.allocated += e.allocated
+	if hasACL(path) {
+		c.acls++
+	}
+	if !c.since.IsZero() && !time.Unix(0, e.ctime).Before(c.since) {
+		c.changed++
+	}
+	if e.isDir() {
+		return
+	}
+
+	c.files++
+	c.size += e.size
+	if at := time.Unix(0, e.mtime).UTC().Truncate(time.Second); e.isRegular() && at.After(c.modified) && at.Before(c.tomorrow) {
+		c.modified = at
+	}
+	switch {
+	case isWAL(path):
+		c.wal.Files++
+		c.wal.Size += e.size
+	case c.isTransient(path):
+		c.transient.Files++
+		c.transient.Size += e.size
+	case e.isRegular() && isDatabaseLog(path):
+		c.databaseLogs.Files++
+		c.databaseLogs.Size += e.size - pendingGrowth(path)
+	}
 }
 
 // ownerOf returns the zero value for a path that does not exist.

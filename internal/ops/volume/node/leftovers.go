@@ -176,7 +176,7 @@ func (s *leftoverSearch) addVolumes(ctx context.Context, docker LeftoverSource) 
 	}
 	var skipped error
 	for _, name := range slices.DeleteFunc(names, anonymousVolume.MatchString) {
-		if len(mountsOfVolume(name).Check(ctx, mounts.GlanceTimeout)) > 0 {
+		if len(mountsOfVolume(mounts.Read(), name).Check(ctx, mounts.GlanceTimeout)) > 0 {
 			s.at(workload.Data{Kind: workload.Volume, Source: name}).IsShared = true
 			continue
 		}

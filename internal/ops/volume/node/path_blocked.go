@@ -97,8 +97,14 @@ func resolveOther(table mounts.Table, path string) (string, error) {
 
 // mountsOfVolume returns what dockerd has mounted for a volume. Docker 20.10 reads a volume's creation time there, so it can
 // neither inspect nor list the volume while that mount blocks.
-func mountsOfVolume(name string) mounts.Table {
-	return slices.DeleteFunc(mounts.Read(), func(m mounts.Mount) bool { return !strings.HasSuffix(m.Point, "/volumes/"+name+"/_data") })
+func mountsOfVolume(table mounts.Table, name string) (own mounts.Table) {
+	suffix := "/volumes/" + name + "/_data"
+	for _, m := range table {
+		if strings.HasSuffix(m.Point, suffix) {
+			own = append(own, m)
+		}
+	}
+	return own
 }
 
 var isVolumeData = regexp.MustCompile(`/volumes/[^/]+/_data$`).MatchString
@@ -133,7 +139,7 @@ func (w *worker) noteBlocked(ctx context.Context, containers []engine.Container)
 	var used mounts.Table
 	for _, c := range containers {
 		for _, m := range c.Mounts {
-			path, _ := w.hostPath(ctx, m) // it has a path even with an error
+			path, _ := w.hostPath(ctx, table, m) // it has a path even with an error
 			used = append(used, table.Of(path))
 		}
 	}

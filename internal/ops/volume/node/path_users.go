@@ -48,7 +48,7 @@ func (w *worker) users(ctx context.Context, containers []engine.Container) (all 
 	before := mounts.Read()
 	for _, c := range containers {
 		for _, m := range c.Mounts {
-			path, err := w.hostPath(ctx, m)
+			path, err := w.hostPath(ctx, before, m)
 			if err != nil {
 				return nil, nil, err
 			}
@@ -73,13 +73,13 @@ func (w *worker) runningUsers(ctx context.Context) ([]user, mountTable, error) {
 
 // hostPath asks for the directory that a volume binds, because dockerd may mount it in a namespace of its own. It asks
 // once for each volume, so that a pause does not wait for that.
-func (w *worker) hostPath(ctx context.Context, m engine.ContainerMount) (string, error) {
+func (w *worker) hostPath(ctx context.Context, table mounts.Table, m engine.ContainerMount) (string, error) {
 	if m.Volume == "" || IsAnonymous(m.Volume) || m.HasPlugin {
 		return m.Path, nil
 	}
 	known, found := w.usedVolumes.Load(m.Volume)
 	if !found {
-		if own := mountsOfVolume(m.Volume); len(own.Check(ctx, mounts.GlanceTimeout)) > 0 {
+		if own := mountsOfVolume(table, m.Volume); len(own.Check(ctx, mounts.GlanceTimeout)) > 0 {
 			return own[0].Point, nil
 		}
 		v, err := w.Engine.Volume(ctx, m.Volume)
@@ -90,6 +90,20 @@ func (w *worker) hostPath(ctx context.Context, m engine.ContainerMount) (string,
 	}
 	v := known.(*engine.Volume)
 	return cmp.Or(workload.BoundDirectory(v.Options), m.Path, v.Mountpoint), nil
+}
+
+// hasWriter resolves the mounts of all containers only if none has mounted a source by its name.
+func (b *backup) hasWriter(ctx context.Context) (bool, error) {
+	for _, c := range b.containers {
+		for _, m := range c.Mounts {
+			isSource := func(s source) bool { return m.Volume == s.Source || m.Path == s.path }
+			if m.Writable && slices.ContainsFunc(b.sources, isSource) {
+				return true, nil
+			}
+		}
+	}
+	writers, err := b.writers(ctx, b.sources)
+	return len(writers) > 0, err
 }
 
 // writers returns the containers that can write to the sources.

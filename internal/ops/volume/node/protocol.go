@@ -63,7 +63,7 @@ const (
 	Grant Op = "grant"
 	// Verify checks this host's repositories, and marks those that are damaged.
 	Verify Op = "verify"
-	// Clean removes what a killed backup has left.
+	// Clean removes what a killed backup has left, and the cache of a recovery.
 	Clean Op = "clean"
 	// Forget removes restic snapshots from this host's repositories.
 	Forget Op = "forget"
@@ -135,6 +135,10 @@ type Request struct {
 	Repository string          `json:"repository,omitempty"`
 	Password   string          `json:"password,omitempty"`
 	Backend    *restic.Backend `json:"backend,omitempty"`
+	// KeyHint is for the repository in Backend.
+	KeyHint string `json:"key_hint,omitempty"`
+	// SharesCache keeps restic's cache for the next restore. Clean removes it, and so does a backup.
+	SharesCache bool `json:"shares_cache,omitempty"`
 	// RestoreID is the same when an interrupted restore is repeated.
 	RestoreID string `json:"restore_id,omitempty"`
 	// KeepOld renames existing data, so that it can be replaced.

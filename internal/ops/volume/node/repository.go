@@ -36,6 +36,8 @@ type repository struct {
 	*restic.Repository
 	store  snapshot.Store
 	exists bool
+	// hasNotedKey means that KeyHint is the fast key of an earlier request.
+	hasNotedKey bool
 }
 
 func (r *repository) location() Location { return Location{r.store.URL(), r.Path} }
@@ -70,7 +72,7 @@ func inStore(store snapshot.Store, err error) error {
 	return fmt.Errorf("store %s: %w", store.URL(), err)
 }
 
-// openRepository asks the store and not restic, because each run of restic spends half a second on its key.
+// openRepository asks the store and not restic, which saves a run of that program.
 func (w *worker) openRepository(ctx context.Context, store snapshot.Store, password string) (*repository, error) {
 	if dir, ok := store.(*file.Store); ok { // its disk may not be mounted
 		if err := dir.Ready(ctx); err != nil {
@@ -81,10 +83,13 @@ func (w *worker) openRepository(ctx context.Context, store snapshot.Store, passw
 	if err != nil {
 		return nil, err
 	}
-	r := &repository{w.newRepository(path, password), store, exists}
+	r := &repository{Repository: w.newRepository(path, password), store: store, exists: exists}
 	r.CacheDir = statePath(w.Host, backupCache)
 	r.ExcludesPrune = true // by repositoryLock
 	r.Bucket, _ = store.(*s3.Store)
+	if exists {
+		w.chooseKey(ctx, r)
+	}
 	r.Backend, err = host.ResticBackend(store)
 	return r, err
 }
@@ -183,6 +188,6 @@ func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, err
 const UpkeepInterval = 20 * time.Hour
 
 // noteFile returns the path of a file in which the host notes something about a repository.
-func (mt *maintainer) noteFile(r *repository, topic string) string {
-	return statePath(mt.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
+func (w *worker) noteFile(r *repository, topic string) string {
+	return statePath(w.Host, "volume-"+topic+"-"+digest(r.store.URL()+" "+r.Path)+".json")
 }

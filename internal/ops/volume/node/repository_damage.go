@@ -137,6 +137,8 @@ func (r *repository) checkHash(ctx context.Context, name string) error {
 	switch {
 	case errors.Is(err, snapshot.ErrNotExist):
 		return nil
+	case errors.Is(err, restic.ErrDamaged) && strings.HasPrefix(name, r.Path+keyDir) && r.KeyHint != "": // the other key is intact
+		return nil
 	case errors.Is(err, restic.ErrDamaged) && strings.HasPrefix(name, r.Path+indexDir):
 		return restic.IndexError{Err: err}
 	}

@@ -175,14 +175,18 @@ func (rs *restorer) source(ctx context.Context) (*restic.Repository, error) {
 	if !fs.ValidPath(rs.Repository) || len(rs.Snapshots) == 0 {
 		return nil, errors.New("the request names no backup")
 	}
+	if rs.SharesCache && rs.hasState {
+		r.CacheDir = statePath(rs.Host, sharedCache)
+	}
 	if rs.Backend != nil {
-		r.Backend = *rs.Backend
+		r.Backend, r.KeyHint = *rs.Backend, rs.KeyHint
 		return r, nil
 	}
 	stores, failed := rs.Host.Stores()
 	for _, store := range stores {
 		_, err := volumes.FindSnapshot(ctx, store, rs.Repository, rs.Snapshots[0])
 		if err == nil {
+			r.KeyHint = volumes.KeyHint(ctx, store, rs.Repository)
 			r.Backend, err = host.ResticBackend(store)
 			return r, err
 		}

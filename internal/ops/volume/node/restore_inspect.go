@@ -57,7 +57,7 @@ func (rs *restorer) inspect(ctx context.Context) (err error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errors.New("it did not answer in time"))
 		defer cancel()
 		r := rs.newRepository(rs.Repository, rs.Password)
-		r.Backend = *rs.Backend
+		r.Backend, r.KeyHint = *rs.Backend, rs.KeyHint
 		if err = r.Probe(ctx); err != nil {
 			err = remoteError{fmt.Sprintf("it cannot read the store %s: %v", rs.Backend, err), ErrUnreadable}
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/swarm/data"
@@ -200,10 +199,9 @@ func (rs *restorer) download(ctx context.Context, t target, dir string) error {
 	if err != nil {
 		return err
 	}
-	// Without a cache, restic makes a request for each directory. It has only encrypted metadata.
-	r.CacheDir = filepath.Join(statePath(rs.Host, restoreCache), strconv.Itoa(rs.slot))
-	defer durable.Remove(r.CacheDir) //nolint:errcheck // the next restore in this slot removes it
-	if err := errors.Join(durable.Remove(r.CacheDir), durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
+	removeCache, err := rs.useOwnCache(r)
+	defer removeCache()
+	if err := errors.Join(err, durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
 		return err
 	}
 	if err := copyLabel(t.path, dir); err != nil { // the files inherit it, and Docker does not relabel a bind

@@ -103,7 +103,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case Grant:
 		return w.grant()
 	case Clean:
-		return w.clean(ctx)
+		return errors.Join(w.clean(ctx), w.removeSharedCache())
 	case Inspect:
 		return restores.inspect(ctx)
 	case CheckPorts:
@@ -154,6 +154,10 @@ func (w *worker) run(ctx context.Context) (err error) {
 			lock.Close()
 		}
 	}()
+	if w.SharesCache {
+		return w.withSharedCache(ctx, do)
+	}
+	_ = w.removeSharedCache() // a killed recovery has left it, and it only takes space
 	return do(ctx)
 }
 
@@ -288,7 +292,7 @@ func (w *worker) volume(ctx context.Context, name string) (*engine.Volume, error
 	if w.Op == Inspect {
 		return nil, nil
 	}
-	if blocked := mountsOfVolume(name).Check(ctx, mounts.Timeout); len(blocked) > 0 {
+	if blocked := mountsOfVolume(mounts.Read(), name).Check(ctx, mounts.Timeout); len(blocked) > 0 {
 		return nil, blocked[0]
 	}
 	return w.Engine.Volume(ctx, name)
