@@ -32,8 +32,8 @@ type source struct {
 	patterns, shielded []string
 	// own are the places inside path that have swarmdr's own files, or belong to a NAS.
 	own []string
-	// isLocal means that it has no share, and so none of the files that an NFS client keeps for deleted ones.
-	isLocal bool
+	// isFreeOfNFS means that it has no share, and none of the files that an NFS client keeps for deleted ones.
+	isFreeOfNFS bool
 	// listed, if set, is the listing that has followed the upload.
 	listed *listing
 	// withheld are absolute patterns of the files that a base backup leaves out of its live upload.

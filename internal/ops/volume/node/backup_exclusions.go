@@ -22,7 +22,6 @@ const maxShielded = 2000
 // because JSON cannot name every file, and a volume may have any number of databases.
 func (b *backup) prepareRoots() {
 	for _, root := range outermost(b.sources) {
-		root.isLocal = isLocalTree(root.path)
 		root.databases = map[string]bool{}
 		root.patterns = slices.DeleteFunc(slices.Clone(b.ExcludeFiles), func(pattern string) bool { return b.hidesMount(root, pattern) })
 		for _, s := range b.sources {
@@ -110,7 +109,7 @@ func (s source) files() restic.Files {
 		files.Exclude = append(files.Exclude, restic.Literal(path))
 	}
 	files.Exclude = append(files.Exclude, s.withheld...)
-	if !s.isLocal { // this pattern makes restic up to 80 % slower
+	if !s.isFreeOfNFS { // this pattern makes restic up to 80 % slower
 		files.Exclude = append(files.Exclude, data.DeletedOnNFS)
 	}
 	return files

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // entry is the metadata of a file or a directory. If it is the same before and after a time, and the entry is not
@@ -50,8 +52,10 @@ type listing struct {
 	entries map[string]entry
 	// trusted has a path on each file system whose times show every change.
 	trusted []string
-	sockets int64
-	took    time.Duration
+	// sockets are not among the entries, because restic skips them.
+	sockets         map[string]entry
+	hasDeletedOnNFS bool
+	took            time.Duration
 }
 
 func (l listing) isSame(other listing) bool {
@@ -74,7 +78,7 @@ type lister struct {
 // list follows no symbolic link. It skips what is removed meanwhile, and sockets, as restic does.
 func list(root string, isExcluded func(path string) bool) (listing, error) {
 	begin := time.Now()
-	l := lister{listing{entries: map[string]entry{}}, isExcluded, map[uint64]bool{}}
+	l := lister{listing{entries: map[string]entry{}, sockets: map[string]entry{}}, isExcluded, map[uint64]bool{}}
 	err := l.add(unix.AT_FDCWD, root, root)
 	if _, exists := l.entries[root]; err == nil && !exists {
 		err = ErrAbsent
@@ -89,7 +93,7 @@ func (l *lister) add(dir int, name, path string) error {
 		return unlessGone("stat", path, err)
 	}
 	if st.Mode&unix.S_IFMT == unix.S_IFSOCK {
-		l.sockets++
+		l.sockets[path] = newEntry(&st)
 		return nil
 	}
 	e := newEntry(&st)
@@ -115,6 +119,7 @@ func (l *lister) addContents(parent int, name, path string) error {
 	for _, name := range names {
 		inner := filepath.Join(path, name)
 		if l.isExcluded(inner) {
+			l.hasDeletedOnNFS = l.hasDeletedOnNFS || data.IsDeletedOnNFS(name)
 			continue
 		}
 		if err := l.add(fd, name, inner); err != nil {

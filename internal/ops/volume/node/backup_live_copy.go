@@ -80,6 +80,7 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 			return err
 		}
 	}
+	c.isFreeOfNFS = !c.before.hasDeletedOnNFS && isLocalTree(c.path)
 	earlier := c.uploads
 	c.uploads = map[*repository]upload{}
 	c.inexact, c.absent = map[string]bool{}, map[string]bool{}

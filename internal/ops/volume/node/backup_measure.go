@@ -50,7 +50,9 @@ func (s source) tally(live time.Time, exclude []string) (totals, error) {
 	for path, e := range s.listed.entries {
 		c.add(path, e)
 	}
-	c.files += s.listed.sockets
+	for path, e := range s.listed.sockets {
+		c.add(path, e)
+	}
 	return c.totals, nil
 }
 

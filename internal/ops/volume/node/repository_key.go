@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"path"
 	"path/filepath"
 	"regexp"
 	"time"
@@ -79,4 +80,14 @@ func (b *backup) addFastKey(ctx context.Context, r *repository) (volumes.Key, er
 	}
 	defer durable.Remove(scratch) //nolint:errcheck // it has only encrypted files, and the next attempt removes it
 	return volumes.AddFastKey(ctx, r.store, r.Repository, scratch)
+}
+
+// reportDamagedKeys does not give up the repository, because one intact key is enough.
+func (mt *maintainer) reportDamagedKeys(ctx context.Context, r *repository) {
+	names, _ := r.objects(ctx, keyDir) // the sample meets that error too
+	for _, name := range names {
+		if key, err := volumes.ReadKey(ctx, r.store, r.Path, path.Base(name)); err == nil && key.ID == "" && r.KeyHint != "" {
+			mt.step("warning: %s in %s is damaged. Another key opens the repository, but plain restic may stop at this one until you remove it", name, r.store.URL())
+		}
+	}
 }

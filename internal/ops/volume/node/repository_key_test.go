@@ -88,6 +88,10 @@ func TestEitherKeyIsEnough(t *testing.T) {
 					if result := r.must(node.Request{Op: node.Verify, ReadData: true}); len(result.Verified) != 1 || last.Repository != first.Repository {
 						t.Errorf("the repository was given up: %+v", result)
 					}
+					isWarning := func(event string) bool { return strings.Contains(event, "is damaged") }
+					if slices.ContainsFunc(r.events, isWarning) != (name == "damaged") {
+						t.Errorf("got the steps %q", r.events)
+					}
 					r.want(r.restoreElsewhere(last), files{"rows": "last"})
 					if _, fast := r.keys(); len(fast) != 1 {
 						t.Errorf("got the fast keys %q", fast)

@@ -53,6 +53,7 @@ func (mt *maintainer) readSample(ctx context.Context, r *repository) error {
 	default:
 		due = dueHashes(last.At, now, period)
 	}
+	mt.reportDamagedKeys(ctx, r)
 	names, err := r.dueObjects(ctx, due)
 	if err != nil {
 		return err

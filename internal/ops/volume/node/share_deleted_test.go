@@ -26,3 +26,13 @@ func TestDeletedOnNFSIsNoData(t *testing.T) {
 		t.Error("the old data was not moved")
 	}
 }
+
+func TestListingNoticesDeletedOnNFS(t *testing.T) {
+	s := source{location: location{path: t.TempDir()}}
+	for _, name := range []string{"/.nfsrc", "/inner/.nfs00000000000a01f300000001"} {
+		require.WriteFile(t, s.path+name, "rows")
+		if got, err := s.list(); err != nil || got.hasDeletedOnNFS != (name != "/.nfsrc") {
+			t.Errorf("with %s, got %t: %v", name, got.hasDeletedOnNFS, err)
+		}
+	}
+}
