@@ -17,7 +17,7 @@ const lastRelease = "8909fc07"
 
 // restics are the oldest version, which Debian has, and the one that swarmdr advises.
 var restics = []struct{ name, path string }{
-	{"oldest", "restic"},
+	{"oldest", "/usr/bin/restic"},
 	{"current", cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers") + "/restic"},
 }
 
@@ -44,7 +44,7 @@ func BenchmarkUnchangedServices(b *testing.B) {
 			if step.peer != nil {
 				scripts = append(scripts, step.peer(restic.path))
 			}
-			b.Run(fmt.Sprint(step.services, "/", restic.name), func(b *testing.B) { v.repeatUnchanged(b, scripts...) })
+			b.Run(fmt.Sprint(step.services, "/", restic.name), func(b *testing.B) { v.in(b).repeatUnchanged(scripts...) })
 		}
 	}
 }
@@ -58,7 +58,7 @@ func BenchmarkUnchangedFiles(b *testing.B) {
 	}
 	for _, restic := range restics {
 		own, plain := v.backupBy("swarmdr", restic.path), v.plainRestic(restic.path, `"$data"`)
-		b.Run(restic.name, func(b *testing.B) { v.repeatUnchanged(b, own, plain) })
+		b.Run(restic.name, func(b *testing.B) { v.in(b).repeatUnchanged(own, plain) })
 	}
 }
 
@@ -85,7 +85,8 @@ func (v *volumeBench) plainRestic(restic, paths string) string {
 }
 
 // repeatUnchanged runs each script once, and then measures them in turn. The second one, if any, is the peer.
-func (v *volumeBench) repeatUnchanged(b *testing.B, scripts ...string) {
+func (v *volumeBench) repeatUnchanged(scripts ...string) {
+	b := v.B
 	for _, script := range scripts {
 		v.sh(script)
 	}

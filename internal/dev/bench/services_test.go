@@ -26,11 +26,11 @@ func BenchmarkRecoverServices(b *testing.B) {
 	release := labtest.BuildRelease(b, lastRelease)
 	v := newServicesBench(b)
 	small := v.backUpAll()
-	measure := func(name string, recoveries func(sums map[string]float64)) {
+	measure := func(name string, recoveries func(v *volumeBench, sums map[string]float64)) {
 		b.Run(name, func(b *testing.B) {
 			sums := map[string]float64{}
 			for b.Loop() {
-				recoveries(sums)
+				recoveries(v.in(b), sums)
 			}
 			for unit, sum := range sums {
 				b.ReportMetric(sum/float64(b.N), unit)
@@ -39,7 +39,7 @@ func BenchmarkRecoverServices(b *testing.B) {
 	}
 	for _, restic := range slices.Backward(restics) {
 		v.sh(`sed -i '/^volumes:/d' "$SWARMDR_CONFIG"; echo 'volumes: {restic: ` + restic.path + `}' >>"$SWARMDR_CONFIG"`)
-		measure(restic.name, func(sums map[string]float64) {
+		measure(restic.name, func(v *volumeBench, sums map[string]float64) {
 			// The release would open the fast key whenever the directory lists it first.
 			v.sh(`mv store/volume-data/*/*/*/keys/ffff* .`)
 			v.recoverServices(sums, "release-", release, small)
@@ -47,7 +47,7 @@ func BenchmarkRecoverServices(b *testing.B) {
 			v.recoverServices(sums, "", "swarmdr", small)
 		})
 	}
-	measure("5GB", func(sums map[string]float64) {
+	measure("5GB", func(v *volumeBench, sums map[string]float64) {
 		v.sh(`test -e "$data"/film || head -c 5000000000 /dev/urandom >"$data"/film`)
 		v.recoverServices(sums, "", "swarmdr", v.backUpAll())
 		v.sh(`test $(stat -c %s "$data"/film) = 5000000000`)

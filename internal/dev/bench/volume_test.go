@@ -137,6 +137,13 @@ func newVolumeBench(b *testing.B) *volumeBench {
 	return v
 }
 
+// in returns the same manager for a sub-benchmark, so that a failure ends only that one.
+func (v *volumeBench) in(b *testing.B) *volumeBench {
+	sub := *v
+	sub.B = b
+	return &sub
+}
+
 // writeLargeFiles writes 500 random files of 2 MB.
 func (v *volumeBench) writeLargeFiles() {
 	content := make([]byte, 2e6)
