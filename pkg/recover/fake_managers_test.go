@@ -54,7 +54,7 @@ func (f *fakeManagers) list() ([]Node, error) {
 
 func (f *fakeManagers) run(here string, broken ...Broken) *run {
 	p := Plan{Situation: ManagerBroken, Broken: broken, Evidence: Evidence{Hostname: here, Serving: &Serving{ClusterID: "ours"}}}
-	r := &run{o: RunOptions{Wait: time.Minute, Control: f, Progress: func(string) {}}, journal: &Journal{Plan: p}}
+	r := newRun(RunOptions{Wait: time.Minute, Control: f, Progress: func(string) {}}, &Journal{Plan: p})
 	r.o.Gather = GatherOptions{Key: f.key, Survivor: fakeManager{f: f, name: here}}
 	for name := range f.state {
 		if name != here {

@@ -197,7 +197,7 @@ func TestStallTimeout(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r := &run{journal: &Journal{Plan: Plan{Evidence: Evidence{Dir: dir}}}}
+		r := newRun(RunOptions{}, &Journal{Plan: Plan{Evidence: Evidence{Dir: dir}}})
 		if got := r.stallTimeout(); got != c.want {
 			t.Errorf("%d bytes: %s, want %s", c.bytes, got, c.want)
 		}

@@ -133,7 +133,7 @@ func TestPromoteAgain(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var messages []string
-			r := &run{o: RunOptions{Progress: func(text string) { messages = append(messages, text) }}, journal: &Journal{}}
+			r := newRun(RunOptions{Progress: func(text string) { messages = append(messages, text) }}, &Journal{})
 			p := promotion{name: "w1", since: time.Now().Add(-time.Hour), ready: c.nodes[len(c.nodes)-1].Ready}
 			for range 2 {
 				if done, err := r.continuePromotion(t.Context(), &p, c.nodes); done || err != nil {
@@ -150,7 +150,7 @@ func TestPromoteAgain(t *testing.T) {
 // The worker is named by its node ID, and for a moment the swarm lists it under a manager's name.
 func TestPromotedUnderAnotherName(t *testing.T) {
 	e := Evidence{Workers: []Worker{{NodeID: "id-w", Hostname: "w1"}}}
-	r := &run{o: RunOptions{Progress: func(string) {}}, journal: &Journal{Plan: Plan{Evidence: e}}}
+	r := newRun(RunOptions{Progress: func(string) {}}, &Journal{Plan: Plan{Evidence: e}})
 	p := promotion{name: "w1", found: time.Now()}
 	nodes := []Node{{ID: "id-w", Hostname: "m2", Manager: true, Ready: true}}
 	if done, err := r.continuePromotion(t.Context(), &p, nodes); done || err != nil {

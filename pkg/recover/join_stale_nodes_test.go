@@ -102,14 +102,14 @@ func TestFinishJoinLeavesOthersAlone(t *testing.T) {
 	})
 }
 
-// joiner simulates a manager of a swarm to which somebody else joins a host at the same time. The new
+// otherJoin simulates a manager of a swarm to which somebody else joins a host at the same time. The new
 // node gets its name after some time.
-type joiner struct {
+type otherJoin struct {
 	fakeManager
 	named time.Time
 }
 
-func (j joiner) Nodes(ctx context.Context) ([]Node, error) {
+func (j otherJoin) Nodes(ctx context.Context) ([]Node, error) {
 	n := namelessNode("theirs")
 	if !time.Now().Before(j.named) {
 		n.Hostname, n.Ready = "m4", true
@@ -121,7 +121,7 @@ func (j joiner) Nodes(ctx context.Context) ([]Node, error) {
 func TestFinishJoinLeavesAJoinUnderWayAlone(t *testing.T) {
 	bubble(t, "slow", func(t *testing.T) {
 		f, r := rejoinedRun(t)
-		r.o.Gather.Survivor = joiner{fakeManager{f: f, name: "m1"}, time.Now().Add(20 * time.Second)}
+		r.o.Gather.Survivor = otherJoin{fakeManager{f: f, name: "m1"}, time.Now().Add(20 * time.Second)}
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}

@@ -381,7 +381,7 @@ func TestVerify(t *testing.T) {
 func TestVerifyOfAnOnlyManager(t *testing.T) {
 	bubble(t, "plain", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Plain)
-		r := &run{o: s.options(t.TempDir(), PlanOptions{}), journal: &Journal{Aside: s.swarm.Dir}}
+		r := newRun(s.options(t.TempDir(), PlanOptions{}), &Journal{Aside: s.swarm.Dir})
 		r.o.Progress = func(string) {}
 		if err := r.verify(t.Context()); err != nil {
 			t.Error(err)

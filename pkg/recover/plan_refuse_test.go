@@ -66,7 +66,7 @@ func TestDamagedLog(t *testing.T) {
 	if err != nil || p.Method != Rebuild || !strings.Contains(p.Steps[1].Text, "LOST: at least ") {
 		t.Fatalf("%+v, %v", p, err)
 	}
-	r := &run{o: RunOptions{Gather: o.Gather}, journal: &Journal{Plan: *p}}
+	r := newRun(RunOptions{Gather: o.Gather}, &Journal{Plan: *p})
 	dst := filepath.Join(t.TempDir(), "new")
 	require.NoError(t, r.prepareDir(s.swarm.Dir, dst))
 	rebuilt := verifiedDirOf(t, dst, s.swarm.Key)

@@ -54,6 +54,8 @@ type run struct {
 	asked time.Time
 }
 
+func newRun(o RunOptions, j *Journal) *run { return &run{o: o, journal: j} }
+
 func (r *run) plan() *Plan { return &r.journal.Plan }
 
 // Run carries out the plan that token confirms and returns its journal. It continues a plan that was
@@ -89,7 +91,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if err != nil {
 		return j, err
 	}
-	r := &run{o: o, journal: j}
+	r := newRun(o, j)
 	if err := r.adopt(ctx); err != nil {
 		return nil, err
 	}

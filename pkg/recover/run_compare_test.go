@@ -12,7 +12,7 @@ import (
 // again.
 func TestInitialSwarmIsReadOnce(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
-	r := &run{o: RunOptions{Gather: GatherOptions{Key: s.Key}}, journal: &Journal{Aside: s.Dir + "-away"}}
+	r := newRun(RunOptions{Gather: GatherOptions{Key: s.Key}}, &Journal{Aside: s.Dir + "-away"})
 	if _, err := r.initialSwarm(); err == nil {
 		t.Error("no error without a log")
 	}

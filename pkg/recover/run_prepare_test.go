@@ -26,7 +26,7 @@ func preparation(t *testing.T, s *fixture.Swarm, o PlanOptions) (r *run, dst str
 	require.NoError(t, err)
 	p, err := NewPlan(&Evidence{Dir: s.Dir, Contents: verified.Contents}, o)
 	require.NoError(t, err)
-	return &run{o: RunOptions{Gather: GatherOptions{Key: s.Key}}, journal: &Journal{Plan: *p}}, filepath.Join(t.TempDir(), "new")
+	return newRun(RunOptions{Gather: GatherOptions{Key: s.Key}}, &Journal{Plan: *p}), filepath.Join(t.TempDir(), "new")
 }
 
 // prepared writes the new directory and checks that the old one is unchanged.

@@ -25,7 +25,7 @@ func revivalCase(t *testing.T, o PlanOptions) (*run, *fakeSwarm) {
 	opts.Progress = func(string) {}
 	j, err := newJournal(opts, planned(t, opts))
 	require.NoError(t, err)
-	r := &run{o: opts, journal: j}
+	r := newRun(opts, j)
 	for _, step := range []func(context.Context) error{r.stop, r.prepare, r.swap, r.start} {
 		require.NoError(t, step(t.Context()))
 	}

@@ -42,7 +42,7 @@ func aloneCase(t *testing.T, more ...string) (*run, *fakeSwarm) {
 	j := &Journal{Plan: Plan{Token: "token", Evidence: evidence, Steps: steps}, Done: []Done{{Step: 0}, {Step: 1}}, path: journalPath(state)}
 	o := s.options(state, PlanOptions{})
 	o.Progress = func(string) {}
-	return &run{o: o, journal: j}, s
+	return newRun(o, j), s
 }
 
 // The survivor crashed when m1 had a vote but no log.
@@ -126,7 +126,7 @@ func TestRestartWithoutThePromoted(t *testing.T) {
 func TestRollbackOfOnlyVoter(t *testing.T) {
 	bubble(t, "alone", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
-		r := &run{o: o, journal: j}
+		r := newRun(o, j)
 		verified := s.verified()
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
 		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, verified))
@@ -143,7 +143,7 @@ func TestRollbackOfOnlyVoter(t *testing.T) {
 func TestRollbackWhileBecomingOnlyVoter(t *testing.T) {
 	bubble(t, "killed", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
-		r := &run{o: o, journal: j}
+		r := newRun(o, j)
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
 		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.verified()))
 		require.NoError(t, r.replace(beside, dir))

@@ -15,7 +15,7 @@ func swapCase(t *testing.T) *run {
 	t.Helper()
 	s := &fakeSwarm{t: t, down: true}
 	dir := filepath.Join(t.TempDir(), "swarm")
-	r := &run{o: RunOptions{Control: s, Gather: GatherOptions{Prober: s, Survivor: s}}, journal: &Journal{Plan: Plan{Token: "tokentoken", Evidence: Evidence{Dir: dir}}}}
+	r := newRun(RunOptions{Control: s, Gather: GatherOptions{Prober: s, Survivor: s}}, &Journal{Plan: Plan{Token: "tokentoken", Evidence: Evidence{Dir: dir}}})
 	for path, was := range map[string]string{dir: "old", r.newDir(): "new"} {
 		require.NoError(t, os.Mkdir(path, 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(path, "was"), []byte(was), 0o600))
