@@ -203,7 +203,7 @@ func (r *run) explainMissingCA(err error, st Status) error {
 	return fmt.Errorf("%w: %w", ErrCAUnavailable, err)
 }
 
-func (r *run) namedManager(name string) (Manager, Daemon, error) {
+func (r *runState) namedManager(name string) (Manager, Daemon, error) {
 	for _, m := range r.plan().Evidence.Managers {
 		for _, d := range r.o.Gather.Managers {
 			if m.Name == name && d.Name == name {
@@ -302,7 +302,7 @@ func (r *run) removeUnreachablePeers(ctx context.Context) error {
 }
 
 // oldNode returns the node object from before the recovery, nil for a new host.
-func (r *run) oldNode(id string) (*api.Node, error) {
+func (r *runState) oldNode(id string) (*api.Node, error) {
 	if id == "" {
 		return nil, nil
 	}

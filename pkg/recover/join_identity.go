@@ -22,18 +22,18 @@ import (
 var errIDLost = errors.New("cannot keep its node ID")
 
 // keepsID reports whether the run still tries to keep a node ID.
-func (r *run) keepsID(id string) bool {
+func (r *runState) keepsID(id string) bool {
 	return r.plan().keeps(id) && !slices.Contains(r.journal.LostIDs, id)
 }
 
 // isCertified reports whether a dockerd with this node ID has it from this run, not from its old
 // directory.
-func (r *run) isCertified(id string) bool {
+func (r *runState) isCertified(id string) bool {
 	return r.keepsID(id) && slices.Contains(r.journal.Certified, id)
 }
 
 // joinsAs reports whether dockerd is joining, or has joined, as n with a certificate of this run.
-func (r *run) joinsAs(n Node, m Manager, st Status) bool {
+func (r *runState) joinsAs(n Node, m Manager, st Status) bool {
 	if n.ID != m.NodeID || !r.isCertified(n.ID) {
 		return false
 	}

@@ -92,7 +92,7 @@ func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
 }
 
 // knownToPlan reports whether the swarm had the node when the plan was made.
-func (r *run) knownToPlan(id string) (bool, error) {
+func (r *runState) knownToPlan(id string) (bool, error) {
 	if r.plan().serves() {
 		_, ok := r.plan().Evidence.Serving.node(id)
 		return ok, nil

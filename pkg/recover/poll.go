@@ -27,7 +27,7 @@ func poll(ctx context.Context, timeout time.Duration, what string, ask func() (b
 }
 
 // here returns the name of the host that runs the recovery.
-func (r *run) here() string {
+func (r *runState) here() string {
 	e := &r.plan().Evidence
 	return cmp.Or(e.Engine.Hostname, e.Hostname, "this host")
 }

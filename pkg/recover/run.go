@@ -40,9 +40,7 @@ type RunOptions struct {
 }
 
 type run struct {
-	o       RunOptions
-	journal *Journal
-	initial *initialSwarm // read on first use
+	*runState
 	// released are the node IDs of the managers whose agents have started their dockerd processes.
 	released []string
 	// late are the IDs of the workers whose replacement has failed in an earlier run.
@@ -54,9 +52,12 @@ type run struct {
 	asked time.Time
 }
 
-func newRun(o RunOptions, j *Journal) *run { return &run{o: o, journal: j} }
+func newRun(o RunOptions, j *Journal) *run {
+	r := &run{runState: &runState{o: o, journal: j}}
+	return r
+}
 
-func (r *run) plan() *Plan { return &r.journal.Plan }
+func (r *runState) plan() *Plan { return &r.journal.Plan }
 
 // Run carries out the plan that token confirms and returns its journal. It continues a plan that was
 // interrupted, and returns the journal of a finished one. Otherwise it gathers the evidence again,
@@ -196,9 +197,9 @@ func lockStateDir(ctx context.Context, stateDir string) (io.Closer, error) {
 	return durable.Lock(ctx, lockPath(stateDir))
 }
 
-func (r *run) newDir() string { return r.journal.newDir() }
+func (r *runState) newDir() string { return r.journal.newDir() }
 
-func (r *run) asideDir() string {
+func (r *runState) asideDir() string {
 	return fmt.Sprintf("%s.swarmdr-old-%s", r.plan().Evidence.Dir, r.plan().Token)
 }
 

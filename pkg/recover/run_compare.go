@@ -86,7 +86,7 @@ type initialSwarm struct {
 }
 
 // initialSwarm reads the old log on first use. After the swap that log no longer changes.
-func (r *run) initialSwarm() (*initialSwarm, error) {
+func (r *runState) initialSwarm() (*initialSwarm, error) {
 	if r.initial != nil {
 		return r.initial, nil
 	}
@@ -114,7 +114,7 @@ func (r *run) initialSwarm() (*initialSwarm, error) {
 }
 
 // initialState replays the directory that the recovery began with.
-func (r *run) initialState() (*raftlog.State, error) {
+func (r *runState) initialState() (*raftlog.State, error) {
 	verified, err := r.verifyFrom(r.origin())
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r.origin(), err)

@@ -12,7 +12,7 @@ type Lease interface {
 	Hold(ctx context.Context, through Daemon, host string, work func(context.Context) error) error
 }
 
-func (r *run) withLease(ctx context.Context, through Daemon, work func(context.Context) error) error {
+func (r *runState) withLease(ctx context.Context, through Daemon, work func(context.Context) error) error {
 	if r.o.Lease == nil {
 		return work(ctx)
 	}

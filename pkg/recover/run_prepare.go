@@ -57,7 +57,7 @@ func (r *run) prepareDir(src, dst string) error {
 }
 
 // verifyFrom verifies a directory. Damage in the log is accepted if the plan knows of it.
-func (r *run) verifyFrom(dir string) (*snapshot.VerifiedDir, error) {
+func (r *runState) verifyFrom(dir string) (*snapshot.VerifiedDir, error) {
 	if r.plan().Evidence.Damage == nil {
 		return snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	}
@@ -99,7 +99,7 @@ func (r *run) fetch(ctx context.Context) error {
 func (r *run) removeFetched() error { return durable.Remove(r.journal.fetchedDir()) }
 
 // source returns the directory that the new one is prepared from.
-func (r *run) source() string {
+func (r *runState) source() string {
 	if r.plan().Situation == AllLost {
 		return r.journal.fetchedDir()
 	}
@@ -107,7 +107,7 @@ func (r *run) source() string {
 }
 
 // origin returns the same directory after the swap.
-func (r *run) origin() string {
+func (r *runState) origin() string {
 	if r.plan().Situation == AllLost {
 		return r.journal.fetchedDir()
 	}

@@ -52,7 +52,7 @@ func (p Problem) kind() string {
 func (p Problem) NeedsRedirect() bool { return p.kind() == problemOldAddresses }
 
 // replaceProblems stores the result of a check in place of its earlier result, which isOld selects.
-func (r *run) replaceProblems(ctx context.Context, isOld func(Problem) bool, found ...Problem) error {
+func (r *runState) replaceProblems(ctx context.Context, isOld func(Problem) bool, found ...Problem) error {
 	problems := append(slices.DeleteFunc(slices.Clone(r.journal.Problems), isOld), found...)
 	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {
 		return err

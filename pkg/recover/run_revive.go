@@ -34,7 +34,7 @@ const (
 
 // loadTimeout returns the extra time that the survivor may take to load the contents of its
 // log.
-func (r *run) loadTimeout() time.Duration {
+func (r *runState) loadTimeout() time.Duration {
 	held := max(0, logBytes(r.plan().Evidence.Dir)-preallocatedSize)
 	return time.Duration(held/minLoadRate) * time.Second
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-func (r *run) rewinding(p *snapshot.VerifiedDir, dir string) Rewinding {
+func (r *runState) rewinding(p *snapshot.VerifiedDir, dir string) Rewinding {
 	return Rewinding{Source: os.DirFS(dir), Proof: p, Key: r.o.Gather.Key, Index: r.plan().Evidence.Rewind.Index}
 }
 

@@ -117,7 +117,7 @@ func (r *run) unlockHere(ctx context.Context) error {
 }
 
 // servesHere reports whether the plan relies on this host's manager.
-func (r *run) servesHere() bool {
+func (r *runState) servesHere() bool {
 	_, broken := r.brokenManager(r.plan().Evidence.Hostname)
 	return r.plan().serves() && !broken
 }
@@ -136,7 +136,7 @@ func (r *run) servingManagers() []NamedDaemon {
 	return all
 }
 
-func (r *run) brokenManager(hostname string) (Broken, bool) {
+func (r *runState) brokenManager(hostname string) (Broken, bool) {
 	return find(r.plan().Broken, func(b Broken) bool { return b.Hostname == hostname })
 }
 
@@ -176,4 +176,4 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 
 // isAside reports whether this recovery has renamed the directory. The name alone is not enough, as an
 // earlier recovery with the same token may have used it. The journal is written before the rename.
-func (r *run) isAside() bool { return r.journal.Aside != "" && pathExists(r.asideDir()) }
+func (r *runState) isAside() bool { return r.journal.Aside != "" && pathExists(r.asideDir()) }

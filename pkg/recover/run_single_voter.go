@@ -107,7 +107,7 @@ func (r *run) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Memb
 	return errors.Join(r.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
 }
 
-func (r *run) hasRejoined(name string) bool {
+func (r *runState) hasRejoined(name string) bool {
 	i := slices.IndexFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepRejoin && s.Target == name })
 	return i >= 0 && r.journal.IsDone(i)
 }
