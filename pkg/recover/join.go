@@ -82,7 +82,7 @@ func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 		if err := r.awaitVoter(ctx, m, d); err != nil || !r.plan().serves() {
 			return r.o.Gather.Survivor, err
 		}
-		manager, _, err := r.servingManager(ctx)
+		manager, _, err := r.view.servingManager(ctx)
 		return manager, err
 	})
 }
@@ -117,7 +117,7 @@ func (r *run) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status)
 	if join.Token, err = r.managerToken(ctx); err != nil {
 		return join, err
 	}
-	old, err := r.oldPlace(ctx, m.NodeID)
+	old, err := r.view.oldPlace(ctx, m.NodeID)
 	join.Availability = old.Availability // a drained node must not start tasks
 	return join, err
 }
@@ -125,7 +125,7 @@ func (r *run) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status)
 // managerToken returns errLeaderless if the dockerd that has just left was needed for the quorum: it
 // may have rejoined by itself just before.
 func (r *run) managerToken(ctx context.Context) (string, error) {
-	if err := r.pollNodes(ctx, r.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
+	if err := r.view.pollNodes(ctx, r.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
 	}
 	return r.joinToken(ctx, r.o.Gather.Survivor)
@@ -144,7 +144,7 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error)
 	if st.State == StateInactive {
 		return false, nil
 	}
-	_, nodes, err := r.listNodes(ctx)
+	_, nodes, err := r.view.listNodes(ctx)
 	serves := r.plan().serves()
 	if errors.Is(err, ErrTimeout) && !serves {
 		err = fmt.Errorf("%w: %w", errLeaderless, err)
@@ -174,13 +174,13 @@ func isNode(n Node, m Manager, st Status) bool {
 // awaitVoter waits until a manager participates, and unlocks it if necessary. With a Plan.JoinFault, it waits
 // for a ready worker.
 func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
-	all := r.members()
+	all := r.view.members()
 	j := joining{name: m.Name, daemon: d, isMember: func(n Node, st Status) bool { return isNode(n, m, st) }}
 	if r.plan().serves() { // the unlock key may be known only to the other managers
 		j.limitsErrors, j.isMember = true, func(Node, Status) bool { return true }
 		j.unlockKey = func(ctx context.Context, manager Survivor) (unlock.Key, error) { return manager.UnlockKey(ctx) }
 	} else { // the survivor may need the joining dockerd for its quorum, so the wait must go on without a leader
-		all.list = r.leaderWatch()
+		all.list = r.view.leaderWatch()
 		j.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return r.o.Gather.Key, nil }
 	}
 	if r.plan().JoinFault != "" {
@@ -254,26 +254,26 @@ func (r *run) replaceNode(ctx context.Context, name, oldID, newID string) error 
 	if newID == oldID {
 		return r.awaitRenewal(ctx, name, oldID)
 	}
-	old, err := r.oldPlace(ctx, oldID)
+	old, err := r.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
 	if old.Voter {
 		return fmt.Errorf("%s has joined, but its old node is a %s: %w", name, old.describeRole(), ErrEvidenceChanged)
 	}
-	return r.members().replace(ctx, old, newID)
+	return r.view.members().replace(ctx, old, newID)
 }
 
 // oldPlace returns what an old node hands over. After a loss of the quorum that comes from the old log,
 // because the node is removed first.
-func (r *run) oldPlace(ctx context.Context, id string) (Node, error) {
-	if r.plan().serves() {
-		_, nodes, err := r.listNodes(ctx)
+func (v *swarmView) oldPlace(ctx context.Context, id string) (Node, error) {
+	if v.plan().serves() {
+		_, nodes, err := v.listNodes(ctx)
 		n, _ := nodeByID(nodes, id)
 		n.ID = id
 		return n, err
 	}
-	old, err := r.oldNode(id)
+	old, err := v.oldNode(id)
 	if old == nil {
 		return Node{ID: id}, err
 	}
@@ -294,7 +294,7 @@ func (r *run) removeUnreachablePeers(ctx context.Context) error {
 		if r.plan().keeps(p.NodeID) || (p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID)) {
 			continue
 		}
-		if err := r.members().removeUnlessVoter(ctx, p.NodeID); err != nil {
+		if err := r.view.members().removeUnlessVoter(ctx, p.NodeID); err != nil {
 			return err
 		}
 	}

@@ -133,7 +133,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 // awaitListed returns the worker's node as soon as exactly one running node is listed.
 func (r *run) awaitListed(ctx context.Context, name string) (n Node, err error) {
 	err = poll(ctx, leaderTimeout, name+" is listed once", func() (bool, error) {
-		nodes, err := r.nodes(ctx)
+		nodes, err := r.view.nodes(ctx)
 		if err == nil {
 			n, err = workerNode(nodes, name, r.plan().Evidence.worker(name).NodeID)
 		}

@@ -60,7 +60,7 @@ func TestResolveDuplicates(t *testing.T) {
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Host: "10.0.0.101"}, {ID: "new-m1", Hostname: "m1", Addr: "10.0.0.101:2377", Manager: true, Voter: true}}
 		for _, reachable := range []bool{false, true} {
 			s.joined[1].Reachable = reachable
-			nodes, err := r.nodes(t.Context())
+			nodes, err := r.view.nodes(t.Context())
 			require.NoError(t, err)
 			if err := r.resolveDuplicates(t.Context(), nodes); errors.Is(err, errReopened) != reachable {
 				t.Errorf("reachable %v: %v", reachable, err)

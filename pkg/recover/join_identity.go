@@ -140,10 +140,10 @@ func clusterIn(dir string, key unlock.Key) (*api.Cluster, error) {
 // quorum depends on the vote, the swarm loses its leader, and restoreLeader takes over.
 func (r *run) vacate(ctx context.Context, id Identity) error {
 	var used stopwatch
-	return r.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
+	return r.view.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
 		n, listed := s.node(id.NodeID)
 		// The swarm lists a node as ready for 15 s after it has left.
-		inUse := (n.Ready && !id.IsOldNode) || r.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
+		inUse := (n.Ready && !id.IsOldNode) || r.view.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
 		switch {
 		case !listed:
 			return false, fmt.Errorf("%w: node %s was removed from the swarm", errIDLost, id.NodeID)
@@ -161,12 +161,12 @@ func (r *run) vacate(ctx context.Context, id Identity) error {
 }
 
 // pollSwarm is pollNodes for any situation.
-func (r *run) pollSwarm(ctx context.Context, what string, ask func(Survivor, *Serving) (bool, error)) error {
-	if !r.plan().serves() {
-		return r.pollNodes(ctx, what, func(nodes []Node) (bool, error) { return ask(r.o.Gather.Survivor, &Serving{Nodes: nodes}) })
+func (v *swarmView) pollSwarm(ctx context.Context, what string, ask func(Survivor, *Serving) (bool, error)) error {
+	if !v.plan().serves() {
+		return v.pollNodes(ctx, what, func(nodes []Node) (bool, error) { return ask(v.o.Gather.Survivor, &Serving{Nodes: nodes}) })
 	}
-	return poll(ctx, r.o.Wait, what, func() (bool, error) {
-		manager, s, err := r.servingManager(ctx)
+	return poll(ctx, v.o.Wait, what, func() (bool, error) {
+		manager, s, err := v.servingManager(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -175,9 +175,9 @@ func (r *run) pollSwarm(ctx context.Context, what string, ask func(Survivor, *Se
 }
 
 // answersAs returns the answer of a manager with that node ID at one of the addresses, or zero.
-func (r *run) answersAs(ctx context.Context, nodeID string, addrs ...string) Answer {
+func (v *swarmView) answersAs(ctx context.Context, nodeID string, addrs ...string) Answer {
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
-	a, _ := find(r.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
+	a, _ := find(v.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
 	return a
 }
 
@@ -190,13 +190,13 @@ func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
 	if !r.isCertified(nodeID) {
 		return nil
 	}
-	_, nodes, err := r.listNodes(ctx)
+	_, nodes, err := r.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}
 	n, _ := nodeByID(nodes, nodeID)
 	err = poll(ctx, renewalTimeout, name+" has renewed its certificate", func() (bool, error) {
-		a := r.answersAs(ctx, nodeID, n.Addr)
+		a := r.view.answersAs(ctx, nodeID, n.Addr)
 		return a.NodeID != "" && !nodedir.IsBootstrap(a.NotBefore, a.NotAfter, time.Now()), nil
 	})
 	if errors.Is(err, ErrTimeout) {

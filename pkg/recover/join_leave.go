@@ -43,7 +43,7 @@ func (r *run) followsAnother(ctx context.Context, d Daemon) bool {
 	if err != nil || i < 0 {
 		return false
 	}
-	ours, err := r.nodes(ctx)
+	ours, err := r.view.nodes(ctx)
 	return err != nil || !slices.ContainsFunc(ours, func(n Node) bool { return n.ID == nodes[i].ID && n.Leader })
 }
 
@@ -53,7 +53,7 @@ func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 	if st.ClusterID != "" || st.NodeID == "" || st.NodeID == m.NodeID {
 		return nil
 	}
-	nodes, err := r.nodes(ctx)
+	nodes, err := r.view.nodes(ctx)
 	if err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == st.NodeID }) {
 		return nil // it joined in a run that was killed
 	}

@@ -22,7 +22,7 @@ func (r *run) followHosts(ctx context.Context) error {
 		}
 	}
 	if own := e.Snapshot.OtherHost.NodeID; own != "" {
-		return r.members().handOver(ctx, Node{ID: own}, e.Contents.NodeID)
+		return r.view.members().handOver(ctx, Node{ID: own}, e.Contents.NodeID)
 	}
 	return nil
 }
@@ -41,9 +41,9 @@ func (r *run) relabel(ctx context.Context, name, oldID string) error {
 	if err != nil {
 		return err
 	}
-	old, err := r.oldPlace(ctx, oldID)
+	old, err := r.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
-	return r.members().handOver(ctx, old, st.NodeID)
+	return r.view.members().handOver(ctx, old, st.NodeID)
 }

@@ -25,7 +25,7 @@ func (r *run) promote(ctx context.Context, name string) error {
 // manager through which it joined.
 func (r *run) awaitPromoted(ctx context.Context, name string) error {
 	p := promotion{name: name, found: time.Now()}
-	err := r.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
+	err := r.view.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
 		return r.continuePromotion(ctx, &p, nodes)
 	})
 	return explainJoin(err, name, Join{Remote: r.plan().Address})
@@ -33,26 +33,26 @@ func (r *run) awaitPromoted(ctx context.Context, name string) error {
 
 // leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
 // there is no leader for longer than elections take, it returns errLeaderless.
-func (r *run) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
+func (v *swarmView) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
 	lastLeader := time.Now()
-	timeout := leaderTimeout + r.loadTimeout()
+	timeout := leaderTimeout + v.loadTimeout()
 	return func(ctx context.Context) (Survivor, *Serving, error) {
-		nodes, err := r.nodes(ctx)
+		nodes, err := v.nodes(ctx)
 		if err == nil {
 			lastLeader = time.Now()
-			return r.o.Gather.Survivor, &Serving{Nodes: nodes}, nil
+			return v.o.Gather.Survivor, &Serving{Nodes: nodes}, nil
 		}
 		if time.Since(lastLeader) > timeout {
-			return nil, nil, fmt.Errorf("%w: ask %s: %w", errLeaderless, r.here(), err)
+			return nil, nil, fmt.Errorf("%w: ask %s: %w", errLeaderless, v.here(), err)
 		}
-		return r.o.Gather.Survivor, nil, nil
+		return v.o.Gather.Survivor, nil, nil
 	}
 }
 
 // pollNodes polls with the nodes that the survivor lists, and may return errLeaderless.
-func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
-	list := r.leaderWatch()
-	return poll(ctx, r.o.Wait, what, func() (bool, error) {
+func (v *swarmView) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
+	list := v.leaderWatch()
+	return poll(ctx, v.o.Wait, what, func() (bool, error) {
 		_, s, err := list(ctx)
 		if s == nil {
 			return false, err
@@ -99,7 +99,7 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 	}
 	p.knownID = r.plan().Evidence.worker(p.name).NodeID
 	p.manager = r.o.Gather.Survivor
-	return r.members().continuePromotion(ctx, p, nodes)
+	return r.view.members().continuePromotion(ctx, p, nodes)
 }
 
 // continuePromotion reports whether the worker participates as a manager. It promotes the node if that
@@ -211,7 +211,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	e := &r.plan().Evidence
 	name := e.demoted(id)
 	if !e.awaitsDemoted(id) {
-		_, nodes, err := r.listNodes(ctx)
+		_, nodes, err := r.view.listNodes(ctx)
 		n, _ := nodeByID(nodes, id)
 		if n.Manager && !n.Voter && !e.Replaces(id) {
 			r.o.Progress(fmt.Sprintf("the swarm still lists the old node of %s. Remove it with `docker node rm --force %s`", name, id))
@@ -225,7 +225,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	isManager := false
 	help := r.demotedHelper(id)
 	var voting stopwatch
-	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
+	err := r.view.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		n, _ := nodeByID(nodes, id)
 		isManager = n.Manager
 		isVoting := n.Voter && n.Reachable
@@ -251,7 +251,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return r.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
+	return r.view.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
 		n, ok := nodeByID(nodes, id)
 		return !ok || (!n.Voter && !n.Manager), nil
 	})

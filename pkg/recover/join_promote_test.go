@@ -112,7 +112,7 @@ func TestPromoteAgain(t *testing.T) {
 			{time.Second, "demote "}, {repromoteDelay, "demote ,promote id-w"},
 		} {
 			time.Sleep(step.after)
-			nodes, err := r.nodes(t.Context())
+			nodes, err := r.view.nodes(t.Context())
 			require.NoError(t, err)
 			if _, err := r.continuePromotion(t.Context(), &p, nodes); err != nil {
 				t.Error(err)

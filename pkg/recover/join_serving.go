@@ -64,7 +64,7 @@ func (r *run) joinAsNew(ctx context.Context, hostname string) error {
 // prepareBroken returns the request with which a broken manager joins.
 func (r *run) prepareBroken(ctx context.Context, m Manager, d Daemon, st Status) (Join, error) {
 	b, _ := r.brokenManager(m.Name)
-	manager, s, err := r.servingManager(ctx)
+	manager, s, err := r.view.servingManager(ctx)
 	if err != nil {
 		return Join{}, err
 	}

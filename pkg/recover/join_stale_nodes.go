@@ -60,7 +60,7 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 	}
 	for _, id := range left {
 		r.o.Progress(fmt.Sprintf("removing node %s, left by an interrupted join", id))
-		if err := r.members().evict(ctx, id); err != nil {
+		if err := r.view.members().evict(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 
 // staleNodes returns the IDs of nodes that are left from failed joins and that the plan did not know.
 func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
-	_, nodes, err := r.listNodes(ctx)
+	_, nodes, err := r.view.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}

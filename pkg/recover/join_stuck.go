@@ -98,9 +98,9 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 
 // expel removes the vote of a dockerd and makes it leave. It removes its node unless the ID is kept.
 func (r *run) expel(ctx context.Context, name string, d Daemon, id string) error {
-	remove := r.members().evict
+	remove := r.view.members().evict
 	if r.keepsID(id) {
-		remove = r.members().removeVote
+		remove = r.view.members().removeVote
 	}
 	if err := remove(ctx, id); err != nil {
 		return err

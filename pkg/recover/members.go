@@ -26,15 +26,15 @@ type members struct {
 	demoted []Worker
 }
 
-func (r *run) members() members {
-	m := members{list: r.servingManager, wait: r.o.Wait, progress: r.o.Progress, demoted: r.plan().Evidence.Demoted}
-	if !r.plan().serves() {
-		m.list = r.survivorSwarm
+func (v *swarmView) members() members {
+	m := members{list: v.servingManager, wait: v.o.Wait, progress: v.o.Progress, demoted: v.plan().Evidence.Demoted}
+	if !v.plan().serves() {
+		m.list = v.survivorSwarm
 	}
-	if r.plan().Services != nil {
-		m.mayRewrite = r.plan().mayRewrite
+	if v.plan().Services != nil {
+		m.mayRewrite = v.plan().mayRewrite
 	}
-	for _, w := range r.plan().Evidence.NewWorkers {
+	for _, w := range v.plan().Evidence.NewWorkers {
 		if w.Status.State == StateInactive {
 			m.emptyHosts = append(m.emptyHosts, w.Host)
 		}
@@ -42,18 +42,18 @@ func (r *run) members() members {
 	return m
 }
 
-func (r *run) survivorSwarm(ctx context.Context) (Survivor, *Serving, error) {
+func (v *swarmView) survivorSwarm(ctx context.Context) (Survivor, *Serving, error) {
 	s := &Serving{}
-	err := poll(ctx, leaderTimeout, r.here()+" has a leader", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, v.here()+" has a leader", func() (bool, error) {
 		var listErr error
-		s.Nodes, listErr = r.nodes(ctx)
+		s.Nodes, listErr = v.nodes(ctx)
 		return listErr == nil, nil
 	})
-	return r.o.Gather.Survivor, s, err
+	return v.o.Gather.Survivor, s, err
 }
 
-func (r *run) listNodes(ctx context.Context) (Survivor, []Node, error) {
-	manager, s, err := r.members().list(ctx)
+func (v *swarmView) listNodes(ctx context.Context) (Survivor, []Node, error) {
+	manager, s, err := v.members().list(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -47,13 +47,12 @@ type run struct {
 	late []string
 	// setUps has the results of setUpTogether, by MappedHost.Option.
 	setUps map[string]error
-	// asked is when the joined managers were last checked for locks, or when the step
-	// began.
-	asked time.Time
+	view   *swarmView
 }
 
 func newRun(o RunOptions, j *Journal) *run {
 	r := &run{runState: &runState{o: o, journal: j}}
+	r.view = &swarmView{runState: r.runState}
 	return r
 }
 
@@ -130,11 +129,11 @@ func (r *run) runPlan(ctx context.Context) error {
 	if !r.plan().serves() {
 		return r.runSteps(ctx)
 	}
-	manager, _, err := r.servingManager(ctx)
+	manager, _, err := r.view.servingManager(ctx)
 	if err != nil {
 		return err
 	}
-	return r.nameStopped(ctx, r.withLease(ctx, manager, r.runSteps))
+	return r.view.nameStopped(ctx, r.withLease(ctx, manager, r.runSteps))
 }
 
 func (r *run) runSteps(ctx context.Context) error {
@@ -144,7 +143,7 @@ func (r *run) runSteps(ctx context.Context) error {
 			continue
 		}
 		r.o.Progress(fmt.Sprintf("[%d/%d] %s", i+1, len(steps), step.Text))
-		r.asked = time.Now()
+		r.view.beginStep()
 		err := r.journal.noteJoining(step)
 		if err == nil {
 			err = r.runStep(ctx, step)

@@ -33,7 +33,7 @@ func (r *run) correct(ctx context.Context, args []string) error {
 	if r.journal.isNew {
 		return nil
 	}
-	c := &correction{run: r}
+	c := &correction{runState: r.runState, view: r.view}
 	e := &r.plan().Evidence
 	var err error
 	for _, d := range r.o.Gather.Managers {
@@ -70,7 +70,8 @@ func (e *Evidence) isOwnNode(d NamedDaemon) bool {
 
 // correction changes the plan of a run, and has a note for each change.
 type correction struct {
-	*run
+	*runState
+	view  *swarmView
 	notes []string
 }
 
@@ -145,7 +146,7 @@ func (c *correction) refuseJoined(ctx context.Context, name string, h MappedHost
 	if step < 0 || !j.isNext(j.Plan.Steps[step]) {
 		return nil
 	}
-	_, nodes, err := c.listNodes(ctx)
+	_, nodes, err := c.view.listNodes(ctx)
 	addr := j.Plan.joinAddress(name)
 	if slices.ContainsFunc(nodes, func(n Node) bool {
 		isHost := n.Hostname == h.String() || (addr != nil && n.Addr == *addr)

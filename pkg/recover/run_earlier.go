@@ -48,7 +48,7 @@ func (r *run) holdForEarlierPlan(ctx context.Context, workerID string) error {
 	if services == nil || !services.Unchosen {
 		return nil
 	}
-	d, err := r.members().editor(ctx)
+	d, err := r.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}

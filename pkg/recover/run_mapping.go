@@ -64,7 +64,7 @@ func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
 	if h.Shares != nil {
 		err = r.share(ctx, nodeID, d)
 	} else {
-		_, err = r.members().replaceWorker(ctx, nodeID, d)
+		_, err = r.view.members().replaceWorker(ctx, nodeID, d)
 	}
 	return r.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
 }
@@ -74,7 +74,7 @@ func (r *run) renameHosts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.members().changeConstraints(ctx, r.plan().constraintChanges(func(h MappedHost) string {
+	return r.view.members().changeConstraints(ctx, r.plan().constraintChanges(func(h MappedHost) string {
 		joined, _ := find(hosts, func(j joinedHost) bool { return j.NodeID == h.NodeID && j.Option == h.Option })
 		return joined.now.Hostname
 	}))
@@ -86,12 +86,12 @@ func (r *run) share(ctx context.Context, oldID string, d NamedDaemon) error {
 	if err != nil {
 		return err
 	}
-	old, err := r.oldPlace(ctx, oldID)
+	old, err := r.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
 	old.Hostname = cmp.Or(old.Hostname, d.Name)
-	return r.members().share(ctx, old, st.NodeID)
+	return r.view.members().share(ctx, old, st.NodeID)
 }
 
 // restoreData records a Problem for each service whose restore fails. That service stays held.
@@ -109,7 +109,7 @@ func (r *run) restoreData(ctx context.Context) error {
 	for _, h := range hosts {
 		nodeIDs[h.NodeID] = h.now.NodeID
 	}
-	d, err := r.members().editor(ctx)
+	d, err := r.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (r *run) verifyNotDown(ctx context.Context) error {
 		if restartErr != nil && !errors.Is(restartErr, ErrTimeout) {
 			return restartErr
 		}
-		if _, nodes, err = r.listNodes(ctx); err != nil {
+		if _, nodes, err = r.view.listNodes(ctx); err != nil {
 			return errors.Join(restartErr, err)
 		}
 		// A manager that is back in raft but still down is a Problem. Any other timeout ends the run.
@@ -72,7 +72,7 @@ func (r *run) staysDown(n Node) bool { return n.Reachable && n.Down && r.plan().
 // awaitNotDown returns all nodes when no recovered manager is down, or after downTimeout.
 func (r *run) awaitNotDown(ctx context.Context) (manager Survivor, nodes []Node, err error) {
 	waited := poll(ctx, downTimeout, "no manager is down", func() (bool, error) {
-		manager, nodes, err = r.listNodes(ctx) // not bound by downTimeout, because an election can take longer
+		manager, nodes, err = r.view.listNodes(ctx) // not bound by downTimeout, because an election can take longer
 		return !slices.ContainsFunc(nodes, r.staysDown), err
 	})
 	return manager, nodes, cmp.Or(err, ignoreTimeout(waited))

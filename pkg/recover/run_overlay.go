@@ -45,7 +45,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 	if r.o.Overlay == nil || r.plan().Services == nil {
 		return nil
 	}
-	manager, nodes, err := r.listNodes(ctx)
+	manager, nodes, err := r.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (r *run) refuseRestart(ctx context.Context, n Node, here bool) error {
 			return err
 		}
 	}
-	_, nodes, err := r.listNodes(ctx)
+	_, nodes, err := r.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}

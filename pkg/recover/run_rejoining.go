@@ -59,7 +59,7 @@ func (r *run) awaitRejoined(ctx context.Context) (survivors []Node, err error) {
 
 // unnamedSurvivors returns the nodes of the peers that answered for the plan, unless they were removed or demoted since.
 func (r *run) unnamedSurvivors(ctx context.Context) (survivors []Node, err error) {
-	_, nodes, err := r.listNodes(ctx)
+	_, nodes, err := r.view.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}

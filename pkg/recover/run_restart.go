@@ -26,14 +26,14 @@ func (r *run) restartSurvivor(ctx context.Context) error {
 	if err := durable.Remove(r.newDir()); err != nil { // left by an interrupted dropOtherVoter
 		return err
 	}
-	err := r.awaitLeader(ctx, electionTimeout+r.loadTimeout())
+	err := r.view.awaitLeader(ctx, electionTimeout+r.loadTimeout())
 	if !errors.Is(err, ErrTimeout) {
 		return err
 	}
 	if err := r.restoreLeader(ctx, err); err != nil {
 		return err
 	}
-	if err := r.awaitLeader(ctx, leaderTimeout+r.loadTimeout()); err != nil {
+	if err := r.view.awaitLeader(ctx, leaderTimeout+r.loadTimeout()); err != nil {
 		return fmt.Errorf("%w: %w", ErrStillLeaderless, err)
 	}
 	return nil
@@ -46,9 +46,9 @@ func startIfDown(ctx context.Context, s Survivor, c Control) error {
 	return nil
 }
 
-func (r *run) awaitLeader(ctx context.Context, timeout time.Duration) error {
-	return poll(ctx, timeout, r.here()+" has a leader", func() (bool, error) {
-		nodes, err := r.nodes(ctx)
+func (v *swarmView) awaitLeader(ctx context.Context, timeout time.Duration) error {
+	return poll(ctx, timeout, v.here()+" has a leader", func() (bool, error) {
+		nodes, err := v.nodes(ctx)
 		return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader }), nil
 	})
 }
@@ -56,8 +56,8 @@ func (r *run) awaitLeader(ctx context.Context, timeout time.Duration) error {
 // nodes returns the nodes that the survivor lists. If there is no leader, dockerd processes may have
 // been restarted, so it unlocks those that are locked. For a moment the survivor may follow a manager
 // that has just joined and knows no nodes yet (seen on Docker 28.5.2); that is an error too.
-func (r *run) nodes(ctx context.Context) ([]Node, error) {
-	d := r.o.Gather.Survivor
+func (v *swarmView) nodes(ctx context.Context) ([]Node, error) {
+	d := v.o.Gather.Survivor
 	nodes, err := d.Nodes(ctx)
 	if err == nil && len(nodes) > 0 {
 		return nodes, nil
@@ -66,9 +66,9 @@ func (r *run) nodes(ctx context.Context) ([]Node, error) {
 		err = errors.New("the survivor lists no nodes")
 	}
 	if st, statusErr := d.Status(ctx); statusErr == nil && st.State == StateLocked {
-		return nil, errors.Join(err, d.Unlock(ctx, r.o.Gather.Key))
+		return nil, errors.Join(err, d.Unlock(ctx, v.o.Gather.Key))
 	}
-	r.unlockJoined(ctx)
+	v.unlockJoined(ctx)
 	return nil, err
 }
 
@@ -78,21 +78,21 @@ const unlockInterval = 10 * time.Second
 
 // unlockJoined unlocks managers that have joined and were restarted since. It does so
 // only in a step that waits for some time.
-func (r *run) unlockJoined(ctx context.Context) {
-	if time.Since(r.asked) < unlockInterval {
+func (v *swarmView) unlockJoined(ctx context.Context) {
+	if time.Since(v.asked) < unlockInterval {
 		return
 	}
-	r.asked = time.Now()
-	for _, m := range r.o.Gather.Managers {
-		if !r.hasRejoined(m.Name) {
+	v.asked = time.Now()
+	for _, m := range v.o.Gather.Managers {
+		if !v.hasRejoined(m.Name) {
 			continue
 		}
 		if st, err := m.Daemon.Status(ctx); err != nil || st.State != StateLocked {
 			continue
 		}
-		r.o.Progress(m.Name + " has restarted and is unlocked")
-		if err := m.Daemon.Unlock(ctx, r.o.Gather.Key); err != nil {
-			r.o.Progress(fmt.Sprintf("unlock %s: %v", m.Name, err))
+		v.o.Progress(m.Name + " has restarted and is unlocked")
+		if err := m.Daemon.Unlock(ctx, v.o.Gather.Key); err != nil {
+			v.o.Progress(fmt.Sprintf("unlock %s: %v", m.Name, err))
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // holdServices holds services in a swarm with a quorum.
 func (r *run) holdServices(ctx context.Context) error {
-	d, err := r.members().editor(ctx)
+	d, err := r.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (r *run) noteFirstStatus(name string, st Status) error {
 // findData labels each host of the recovery that has the data of a held service. By now every host
 // answers, even one that was down for the plan or has a new node ID.
 func (r *run) findData(ctx context.Context) error {
-	d, err := r.members().editor(ctx)
+	d, err := r.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (p *Plan) expectedTasks() map[string]int {
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
 func (r *run) checkServices(ctx context.Context) error {
-	d, err := r.members().editor(ctx)
+	d, err := r.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}

@@ -53,28 +53,28 @@ func (p *Plan) joins(id string) bool {
 // servingManager returns a working manager of a swarm with a quorum, and the swarm as it lists it. If
 // none answers because there is no leader, the locked manager of this host may be missing, so it is
 // unlocked.
-func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
+func (v *swarmView) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	var found Survivor
 	var seen *Serving
 	var unlockErr error
 	var asked []string
-	for _, d := range r.servingManagers() {
+	for _, d := range v.servingManagers() {
 		asked = append(asked, d.Name)
 	}
 	err := poll(ctx, leaderTimeout, strings.Join(asked, " or ")+" has a leader", func() (bool, error) {
-		for _, d := range r.servingManagers() {
-			if s := readStableServing(ctx, d, r.plan().Evidence.Serving.ClusterID); s != nil {
+		for _, d := range v.servingManagers() {
+			if s := readStableServing(ctx, d, v.plan().Evidence.Serving.ClusterID); s != nil {
 				seen = s
 				found = d.Daemon.(Survivor)
-				seen.Strays = r.plan().Evidence.Serving.Strays
+				seen.Strays = v.plan().Evidence.Serving.Strays
 				return true, nil
 			}
 		}
-		unlockErr = r.unlockHere(ctx)
+		unlockErr = v.unlockHere(ctx)
 		return false, nil
 	})
 	if err != nil {
-		return nil, nil, errors.Join(r.nameStopped(ctx, err), unlockErr)
+		return nil, nil, errors.Join(v.nameStopped(ctx, err), unlockErr)
 	}
 	return found, seen, nil
 }
@@ -83,14 +83,14 @@ var errManagerStopped = errors.New("no manager answers")
 
 // nameStopped adds to the error of a repair the managers that worked for the plan and no longer answer. Without a
 // quorum the swarm cannot list them, so their ports are probed.
-func (r *run) nameStopped(ctx context.Context, err error) error {
+func (v *swarmView) nameStopped(ctx context.Context, err error) error {
 	if err == nil || errors.Is(err, errManagerStopped) {
 		return err
 	}
 	var names []string
-	for _, n := range r.plan().Evidence.Serving.Nodes {
-		isNeeded := n.Voter && n.Reachable && !r.plan().joins(n.ID) && !r.plan().hasStep(StepDemote, n.ID)
-		if isNeeded && r.answersAs(ctx, n.ID, n.Addr).NodeID == "" {
+	for _, n := range v.plan().Evidence.Serving.Nodes {
+		isNeeded := n.Voter && n.Reachable && !v.plan().joins(n.ID) && !v.plan().hasStep(StepDemote, n.ID)
+		if isNeeded && v.answersAs(ctx, n.ID, n.Addr).NodeID == "" {
 			names = append(names, cmp.Or(n.Hostname, n.ID))
 		}
 	}
@@ -102,16 +102,16 @@ func (r *run) nameStopped(ctx context.Context, err error) error {
 
 // unlockHere unlocks this host's manager if its dockerd was restarted since the plan. It leaves a
 // broken manager alone.
-func (r *run) unlockHere(ctx context.Context) error {
-	if !r.servesHere() {
+func (v *swarmView) unlockHere(ctx context.Context) error {
+	if !v.servesHere() {
 		return nil
 	}
-	st, err := r.o.Gather.Survivor.Status(ctx)
+	st, err := v.o.Gather.Survivor.Status(ctx)
 	if err != nil || st.State != StateLocked {
 		return err
 	}
-	if err := r.o.Gather.Survivor.Unlock(ctx, r.o.Gather.Key); err != nil {
-		return fmt.Errorf("unlock %s: %w", r.plan().Evidence.Hostname, err)
+	if err := v.o.Gather.Survivor.Unlock(ctx, v.o.Gather.Key); err != nil {
+		return fmt.Errorf("unlock %s: %w", v.plan().Evidence.Hostname, err)
 	}
 	return nil
 }
@@ -122,14 +122,14 @@ func (r *runState) servesHere() bool {
 	return r.plan().serves() && !broken
 }
 
-func (r *run) servingManagers() []NamedDaemon {
+func (v *swarmView) servingManagers() []NamedDaemon {
 	var all []NamedDaemon
-	if r.servesHere() {
-		all = append(all, NamedDaemon{Name: r.plan().Evidence.Hostname, Daemon: r.o.Gather.Survivor})
+	if v.servesHere() {
+		all = append(all, NamedDaemon{Name: v.plan().Evidence.Hostname, Daemon: v.o.Gather.Survivor})
 	}
-	for _, d := range r.o.Gather.Managers {
+	for _, d := range v.o.Gather.Managers {
 		_, capable := d.Daemon.(Survivor)
-		if _, is := r.brokenManager(d.Name); !is && capable {
+		if _, is := v.brokenManager(d.Name); !is && capable {
 			all = append(all, d)
 		}
 	}
@@ -146,7 +146,7 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 	if r.isAside() {
 		return nil
 	}
-	_, s, err := r.servingManager(ctx)
+	_, s, err := r.view.servingManager(ctx)
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 			f.state["m1"], f.state["m2"] = state, StateLocked
 			r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2"})
 			require.NoError(t, r.restartSurvivor(t.Context()))
-			_, s, err := r.servingManager(t.Context())
+			_, s, err := r.view.servingManager(t.Context())
 			require.NoError(t, err)
 			if got := s.tally(); got != (tally{3, 2}) {
 				t.Errorf("%s", got)
@@ -116,7 +116,7 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 		f.state["m1"], f.state["m2"] = StateLocked, StateLocked
 		r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2"})
 		r.o.Gather.Key = unlock.Key{}
-		if _, _, err := r.servingManager(t.Context()); !errors.Is(err, ErrTimeout) || !errors.Is(err, unlock.ErrWrongKey) {
+		if _, _, err := r.view.servingManager(t.Context()); !errors.Is(err, ErrTimeout) || !errors.Is(err, unlock.ErrWrongKey) {
 			t.Errorf("%v", err)
 		}
 	})
@@ -125,7 +125,7 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 		f.state["m1"], f.state["m3"] = StateLocked, ""
 		r := f.run("m1", Broken{Hostname: "m1", NodeID: "id-m1", Here: true})
 		require.NoError(t, r.restartSurvivor(t.Context()))
-		if _, _, err := r.servingManager(t.Context()); !errors.Is(err, ErrTimeout) {
+		if _, _, err := r.view.servingManager(t.Context()); !errors.Is(err, ErrTimeout) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")

@@ -22,7 +22,7 @@ func (r *run) verifyRepair(ctx context.Context) error {
 		if err := r.awaitVoter(ctx, b.manager(), d); err != nil {
 			return err
 		}
-		manager, _, err := r.servingManager(ctx)
+		manager, _, err := r.view.servingManager(ctx)
 		if err != nil {
 			return err
 		}
@@ -30,7 +30,7 @@ func (r *run) verifyRepair(ctx context.Context) error {
 			return err
 		}
 	}
-	manager, s, err := r.servingManager(ctx)
+	manager, s, err := r.view.servingManager(ctx)
 	if err != nil {
 		return err
 	}

@@ -97,11 +97,11 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.verifyFailover(ctx) },
 
 	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.setAside(ctx, s.Target) },
-	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.members().demoteLost(ctx, s.Target) },
+	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.view.members().demoteLost(ctx, s.Target) },
 	StepLeave:         func(r *run, ctx context.Context, s Step) error { return r.leaveBroken(ctx, s.Target) },
 	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joinAsNew(ctx, s.Target) },
 	StepRestoreLabels: func(r *run, ctx context.Context, s Step) error { return r.finishJoin(ctx, s.Target) },
-	StepRemoveNode:    func(r *run, ctx context.Context, s Step) error { return r.members().removeGone(ctx, s.Target) },
+	StepRemoveNode:    func(r *run, ctx context.Context, s Step) error { return r.view.members().removeGone(ctx, s.Target) },
 	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.verifyRepair(ctx) },
 
 	StepSettle: func(r *run, ctx context.Context, s Step) error { return r.demoteAgain(ctx, s.Target) },

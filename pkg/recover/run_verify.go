@@ -50,12 +50,12 @@ func (r *run) awaitManagers(ctx context.Context) error {
 		promotions = append(promotions, promotion{name: name, found: time.Now()})
 	}
 	var nodes []Node
-	err := r.pollNodes(ctx, r.here()+" lists "+words.Count(want, "reachable manager", "reachable managers"), func(now []Node) (bool, error) {
+	err := r.view.pollNodes(ctx, r.here()+" lists "+words.Count(want, "reachable manager", "reachable managers"), func(now []Node) (bool, error) {
 		nodes = now
 		if tallyOf(nodes).reachable >= want {
 			return true, nil
 		}
-		r.unlockJoined(ctx)
+		r.view.unlockJoined(ctx)
 		for i := range promotions {
 			if _, err := r.continuePromotion(ctx, &promotions[i], nodes); err != nil {
 				return false, err
