@@ -101,7 +101,7 @@ func (r *run) dropDuplicate(ctx context.Context, worker string, voter raftlog.Me
 			return err
 		}
 	}
-	return errors.Join(r.becomeOnlyVoter(ctx, worker), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
+	return errors.Join(r.becomeOnlyVoter(ctx, worker), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
 }
 
 // replacePromotedNodes copies the labels of old node objects to workers that were

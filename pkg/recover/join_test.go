@@ -19,7 +19,7 @@ import (
 func rejoinCase(t *testing.T) (r *run, s *fakeSwarm, m1 *fakeDaemon) {
 	t.Helper()
 	r, s = revivalCase(t, PlanOptions{Method: Rebuild})
-	if err := r.revive(t.Context()); err != nil {
+	if err := r.dir.revive(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s.calls = nil
@@ -315,21 +315,21 @@ func TestCompare(t *testing.T) {
 		r, _, _ := rejoinCase(t)
 		messages := ""
 		r.o.Progress = func(text string) { messages = text }
-		if err := r.compare(t.Context()); err != nil || !strings.HasPrefix(messages, "all ") {
+		if err := r.dir.compare(t.Context()); err != nil || !strings.HasPrefix(messages, "all ") {
 			t.Errorf("%q, %v", messages, err)
 		}
 	})
 	bubble(t, "lost", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		r.o.Gather.Survivor = missingObjectSwarm{s}
-		err := r.compare(t.Context())
+		err := r.dir.compare(t.Context())
 		if !errors.Is(err, ErrObjectsMissing) || strings.Count(err.Error(), "secret ") != 2 || strings.Contains(err.Error(), "service ") {
 			t.Errorf("got %v", err)
 		}
 	})
 	bubble(t, "without the tail that was given up", func(t *testing.T) {
 		r, s := revivalCase(t, PlanOptions{Method: Rebuild, DiscardTail: true})
-		if err := errors.Join(r.revive(t.Context()), r.compare(t.Context())); err != nil {
+		if err := errors.Join(r.dir.revive(t.Context()), r.dir.compare(t.Context())); err != nil {
 			t.Error(err)
 		}
 		if s.verified().Contents.Objects["secret"] != 1 {

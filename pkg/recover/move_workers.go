@@ -36,7 +36,7 @@ func (e *Evidence) KeepsWorker(name string) bool {
 // compareAndRedirect redirects the workers before the managers join, because the swarm soon replaces the tasks of
 // an absent worker. The end of the run reports those that have not connected.
 func (r *run) compareAndRedirect(ctx context.Context) error {
-	if err := r.compare(ctx); err != nil {
+	if err := r.dir.compare(ctx); err != nil {
 		return err
 	}
 	p := r.plan()

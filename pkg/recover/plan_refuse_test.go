@@ -68,7 +68,7 @@ func TestDamagedLog(t *testing.T) {
 	}
 	r := newRun(RunOptions{Gather: o.Gather}, &Journal{Plan: *p})
 	dst := filepath.Join(t.TempDir(), "new")
-	require.NoError(t, r.prepareDir(s.swarm.Dir, dst))
+	require.NoError(t, r.dir.prepareDir(s.swarm.Dir, dst))
 	rebuilt := verifiedDirOf(t, dst, s.swarm.Key)
 	if changes := raftlog.Diff(before, rebuilt.State); len(changes) != 1 || changes[0].Object().Kind != raftlog.KindCluster {
 		t.Errorf("only the label of the timeline may differ: %v", changes)

@@ -48,11 +48,13 @@ type run struct {
 	// setUps has the results of setUpTogether, by MappedHost.Option.
 	setUps map[string]error
 	view   *swarmView
+	dir    *directory
 }
 
 func newRun(o RunOptions, j *Journal) *run {
 	r := &run{runState: &runState{o: o, journal: j}}
 	r.view = &swarmView{runState: r.runState}
+	r.dir = &directory{runState: r.runState, view: r.view}
 	return r
 }
 
@@ -203,18 +205,18 @@ func (r *runState) asideDir() string {
 }
 
 // stop stops dockerd, unless this process has already done so.
-func (r *run) stop(ctx context.Context) error {
-	if r.journal.down {
+func (d *directory) stop(ctx context.Context) error {
+	if d.journal.down {
 		return nil
 	}
-	err := r.o.Control.Stop(ctx)
-	r.journal.down = err == nil
+	err := d.o.Control.Stop(ctx)
+	d.journal.down = err == nil
 	return err
 }
 
-func (r *run) start(ctx context.Context) error {
-	r.journal.down = false
-	return r.o.Control.Start(ctx)
+func (d *directory) start(ctx context.Context) error {
+	d.journal.down = false
+	return d.o.Control.Start(ctx)
 }
 
 // startAgain starts the dockerd that was stopped, even if ctx is done.

@@ -17,12 +17,12 @@ import (
 // compare checks that the recovered swarm has every object of the log, and none in an
 // older version. New or newer objects are fine, because the swarm is in use. The version
 // is the raft index of the last change, so objects with the same version are identical.
-func (r *run) compare(ctx context.Context) error {
-	was, err := r.initialSwarm()
+func (d *directory) compare(ctx context.Context) error {
+	was, err := d.initialSwarm()
 	if err != nil {
 		return err
 	}
-	have, err := r.o.Gather.Survivor.Objects(ctx)
+	have, err := d.o.Gather.Survivor.Objects(ctx)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (r *run) compare(ctx context.Context) error {
 	for _, versions := range was.objects {
 		total += len(versions)
 	}
-	r.o.Progress(fmt.Sprintf("all %d objects are there, none older than in the log", total))
+	d.o.Progress(fmt.Sprintf("all %d objects are there, none older than in the log", total))
 	return nil
 }
 

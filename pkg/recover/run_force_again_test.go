@@ -70,7 +70,7 @@ func TestForceAgainKeepsWhatIsForced(t *testing.T) {
 		require.NoError(t, os.Rename(filepath.Join(alone, "raft"), filepath.Join(s.swarm.Dir, "raft")))
 		s.write(nodedir.SettingsFile, []byte("{}"))
 		s.state = StatePending
-		if err := r.revive(t.Context()); err != nil {
+		if err := r.dir.revive(t.Context()); err != nil {
 			t.Fatal(err, s.calls)
 		}
 		if got := strings.Join(s.calls, ", "); got != "stop, start" || len(r.journal.Placed) != 0 {

@@ -16,28 +16,28 @@ type GossipSuspecter interface {
 }
 
 // startRecovered runs StepStart. An unreachable worker does not delay dockerd.
-func (r *run) startRecovered(ctx context.Context) error {
+func (d *directory) startRecovered(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { r.suspectOldManagers(ctx) })
-	return fault.LeftDown(r.start(ctx))
+	wg.Go(func() { d.suspectOldManagers(ctx) })
+	return fault.LeftDown(d.start(ctx))
 }
 
 // suspectOldManagers keeps the workers from announcing the old managers to the new ones. A worker that has lost
 // most of its peers can need half a minute to notice. A dockerd that hears of another member at its own address
 // takes itself for the outdated one, and stays outside the gossip until it restarts (libnetwork networkdb,
 // purgeReincarnation; seen on 26.1.5).
-func (r *run) suspectOldManagers(ctx context.Context) {
-	suspecter, ok := r.o.Overlay.(GossipSuspecter)
-	e := &r.plan().Evidence
-	if !ok || r.plan().serves() || len(e.Workers) == 0 {
+func (d *directory) suspectOldManagers(ctx context.Context) {
+	suspecter, ok := d.o.Overlay.(GossipSuspecter)
+	e := &d.plan().Evidence
+	if !ok || d.plan().serves() || len(e.Workers) == 0 {
 		return
 	}
-	was, err := r.initialSwarm()
+	was, err := d.initialSwarm()
 	if err != nil { // the next step reports it
 		return
 	}
-	own, _, _ := net.SplitHostPort(r.plan().Address)
+	own, _, _ := net.SplitHostPort(d.plan().Address)
 	addrs := []string{own}
 	for _, p := range e.Peers {
 		host, _, _ := net.SplitHostPort(p.Addr)

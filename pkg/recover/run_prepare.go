@@ -15,14 +15,14 @@ import (
 
 // prepareDir writes the directory that will replace the survivor's, complete and durable,
 // to dst, which must not exist.
-func (r *run) prepareDir(src, dst string) error {
-	verified, err := r.verifyFrom(src)
+func (d *directory) prepareDir(src, dst string) error {
+	verified, err := d.verifyFrom(src)
 	if err != nil {
 		return err
 	}
-	p := r.plan()
+	p := d.plan()
 	if p.Situation == Rewound {
-		return r.prepareRewind(src, dst, verified)
+		return d.prepareRewind(src, dst, verified)
 	}
 	if was, c := p.Evidence.Contents, verified.Contents; p.followsLog() && c.NodeID == was.NodeID && c.Index >= was.Index && len(verified.State.Members) == 1 {
 		p.Evidence.Contents = c
@@ -46,9 +46,9 @@ func (r *run) prepareDir(src, dst string) error {
 	for _, w := range p.Evidence.Demoted {
 		dir.Repairs.Demoted = append(dir.Repairs.Demoted, w.NodeID)
 	}
-	if d := p.Evidence.Damage; d != nil {
-		dir.Index = d.Index
-		dir.Term = d.Term
+	if damage := p.Evidence.Damage; damage != nil {
+		dir.Index = damage.Index
+		dir.Term = damage.Term
 	}
 	if p.Method == Rebuild {
 		return dir.WriteRebuilt(dst)
@@ -74,19 +74,19 @@ func inode(path string) (uint64, error) {
 
 // fetch unpacks the snapshot beside the swarm directory, so that an interrupted run can continue
 // without the store.
-func (r *run) fetch(ctx context.Context) error {
-	dir := r.journal.fetchedDir()
+func (d *directory) fetch(ctx context.Context) error {
+	dir := d.journal.fetchedDir()
 	if _, err := inode(dir); err == nil {
 		return nil // CreateDir leaves a complete directory or none
 	}
-	if r.o.Gather.Snapshot == nil {
-		return fmt.Errorf("the plan restores snapshot %s, but the snapshot is %w", r.plan().Evidence.Snapshot.Name, ErrNotSpecified)
+	if d.o.Gather.Snapshot == nil {
+		return fmt.Errorf("the plan restores snapshot %s, but the snapshot is %w", d.plan().Evidence.Snapshot.Name, ErrNotSpecified)
 	}
-	m, opened, err := r.o.Gather.Snapshot.Open(ctx)
+	m, opened, err := d.o.Gather.Snapshot.Open(ctx)
 	if err != nil {
 		return err
 	}
-	if e := r.plan().Evidence; m.SealedSHA256 != e.Snapshot.SHA256 || m.Contents.Index != e.Contents.Index || m.Contents.Term != e.Contents.Term {
+	if e := d.plan().Evidence; m.SealedSHA256 != e.Snapshot.SHA256 || m.Contents.Index != e.Contents.Index || m.Contents.Term != e.Contents.Term {
 		return ErrEvidenceChanged
 	}
 	if err := durable.MkdirAll(filepath.Dir(dir)); err != nil {
@@ -96,7 +96,7 @@ func (r *run) fetch(ctx context.Context) error {
 }
 
 // removeFetched removes the unpacked snapshot, because it contains all secrets of the swarm.
-func (r *run) removeFetched() error { return durable.Remove(r.journal.fetchedDir()) }
+func (d *directory) removeFetched() error { return durable.Remove(d.journal.fetchedDir()) }
 
 // source returns the directory that the new one is prepared from.
 func (r *runState) source() string {

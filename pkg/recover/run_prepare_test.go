@@ -34,7 +34,7 @@ func prepared(t *testing.T, s *fixture.Swarm, o PlanOptions) string {
 	t.Helper()
 	before := fingerprint(t, s.Dir)
 	r, dst := preparation(t, s, o)
-	require.NoError(t, r.prepareDir(s.Dir, dst))
+	require.NoError(t, r.dir.prepareDir(s.Dir, dst))
 	if fingerprint(t, s.Dir) != before {
 		t.Error("the old directory was changed")
 	}
@@ -209,7 +209,7 @@ func TestPrepareRefuses(t *testing.T) {
 			s := fixture.Copy(t, fixture.Autolock)
 			r, dst := preparation(t, s, PlanOptions{})
 			c.change(r)
-			if err := r.prepareDir(s.Dir, dst); !errors.Is(err, c.want) {
+			if err := r.dir.prepareDir(s.Dir, dst); !errors.Is(err, c.want) {
 				t.Errorf("got %v", err)
 			}
 			if exists(dst, ".") {
@@ -220,7 +220,7 @@ func TestPrepareRefuses(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	r, dst := preparation(t, s, PlanOptions{})
 	require.NoError(t, os.Mkdir(dst, 0o700))
-	if err := r.prepareDir(s.Dir, dst); !errors.Is(err, fs.ErrExist) {
+	if err := r.dir.prepareDir(s.Dir, dst); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("into a directory that is there: %v", err)
 	}
 }

@@ -35,16 +35,16 @@ const answerTimeout = 5 * time.Second
 // refuseNewlyUnreachable refuses if a manager that answered for the plan is unreachable now. Another
 // recovery may be running on that manager, which would result in two swarms. During a rewind the
 // managers are unreachable because they have left.
-func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
-	e := &r.plan().Evidence
+func (d *directory) refuseNewlyUnreachable(ctx context.Context) error {
+	e := &d.plan().Evidence
 	names := []string{}
 	wasAlive := func(p *Peer) bool { return p.Alive && !e.isSelf(p.NodeID) }
-	if r.plan().Situation == Rewound || !slices.ContainsFunc(e.Elsewhere(), wasAlive) {
+	if d.plan().Situation == Rewound || !slices.ContainsFunc(e.Elsewhere(), wasAlive) {
 		return nil
 	}
 	err := poll(ctx, answerTimeout, "the managers that were running respond", func() (bool, error) {
 		names = nil
-		now := e.answering(ctx, r.o.Gather.Prober)
+		now := e.answering(ctx, d.o.Gather.Prober)
 		for _, p := range e.Elsewhere() {
 			if wasAlive(p) && !slices.ContainsFunc(now, func(n Peer) bool { return n.NodeID == p.NodeID }) {
 				names = append(names, p.Hostname)
@@ -67,21 +67,21 @@ func (e *Evidence) isSelf(nodeID string) bool {
 
 // refuseReturned checks, right before the directories are exchanged, that the unreachable
 // managers have not returned. Until now everything can be undone.
-func (r *run) refuseReturned(ctx context.Context) error {
-	e := &r.plan().Evidence
-	if r.plan().Situation == Rewound {
-		return r.refuseAnswering(ctx)
+func (d *directory) refuseReturned(ctx context.Context) error {
+	e := &d.plan().Evidence
+	if d.plan().Situation == Rewound {
+		return d.refuseAnswering(ctx)
 	}
-	if err := r.refuseOldHostAgain(ctx); err != nil {
+	if err := d.refuseOldHostAgain(ctx); err != nil {
 		return err
 	}
 	needed := e.majority()
-	if r.plan().Situation == QuorumLost {
+	if d.plan().Situation == QuorumLost {
 		needed-- // this manager completes the majority
 	}
 	var names []string
 	hasReturned := false
-	for i, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
+	for i, p := range e.probeAgain(ctx, d.o.Gather.Prober) {
 		if self := e.Contents.NodeID; e.Snapshot != nil && ((p.Alive && p.NodeID == self) || p.AnswersAs == self) {
 			return refuseSharedID(fmt.Sprintf("%s is running again, and %v. Stop the manager at %s", e.Hostname, ErrSharedID, p.Addr))
 		}

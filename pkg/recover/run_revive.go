@@ -41,17 +41,17 @@ func (r *runState) loadTimeout() time.Duration {
 
 // revive makes the survivor the leader of its swarm, in whatever state an interrupted run
 // left it.
-func (r *run) revive(ctx context.Context) error {
-	if err := durable.Remove(r.newDir()); err != nil { // left by an interrupted forceAgain
+func (d *directory) revive(ctx context.Context) error {
+	if err := durable.Remove(d.newDir()); err != nil { // left by an interrupted forceAgain
 		return err
 	}
-	v := &revival{run: r, timeout: leaderTimeout + r.loadTimeout()}
-	err := poll(ctx, v.timeout, r.here()+survivorLeads, func() (bool, error) { return v.advance(ctx) })
+	v := &revival{directory: d, timeout: leaderTimeout + d.loadTimeout()}
+	err := poll(ctx, v.timeout, d.here()+survivorLeads, func() (bool, error) { return v.advance(ctx) })
 	switch {
 	case errors.Is(err, ErrTimeout):
 		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // a single call timed out
-		return fmt.Errorf("wait until %s: %w after %v: %w", r.here()+survivorLeads, ErrTimeout, v.timeout, err)
+		return fmt.Errorf("wait until %s: %w after %v: %w", d.here()+survivorLeads, ErrTimeout, v.timeout, err)
 	}
 	return err
 }
@@ -65,7 +65,7 @@ const (
 )
 
 type revival struct {
-	*run
+	*directory
 	timeout time.Duration
 	last    Status
 	forced  bool
@@ -111,27 +111,26 @@ func unlockDaemon(ctx context.Context, d Daemon, key unlock.Key) error {
 }
 
 func (v *revival) force(ctx context.Context) error {
-	r := v.run
-	e := r.plan().Evidence
-	was, err := r.initialSwarm()
+	e := v.plan().Evidence
+	was, err := v.initialSwarm()
 	if err != nil {
 		return err
 	}
-	set, err := nodedir.ReadSettings(r.origin())
+	set, err := nodedir.ReadSettings(v.origin())
 	if err != nil {
 		return err
 	}
-	return r.o.Gather.Survivor.ForceNewCluster(ctx, ForceRequest{
+	return v.o.Gather.Survivor.ForceNewCluster(ctx, ForceRequest{
 		Listen: set.ListenAddr, Advertise: e.Contents.Address, DataPath: set.DataPathAddr,
 		Autolock: !was.key.IsZero(), ForceRotate: was.cluster.Spec.CAConfig.ForceRotate, Limit: v.timeout,
 	})
 }
 
-func (r *run) leads(ctx context.Context, st Status) bool {
+func (d *directory) leads(ctx context.Context, st Status) bool {
 	if !st.Control {
 		return false
 	}
-	nodes, err := r.o.Gather.Survivor.Nodes(ctx)
+	nodes, err := d.o.Gather.Survivor.Nodes(ctx)
 	return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader && n.ID == st.NodeID })
 }
 

@@ -26,7 +26,7 @@ func revivalCase(t *testing.T, o PlanOptions) (*run, *fakeSwarm) {
 	j, err := newJournal(opts, planned(t, opts))
 	require.NoError(t, err)
 	r := newRun(opts, j)
-	for _, step := range []func(context.Context) error{r.stop, r.prepare, r.swap, r.start} {
+	for _, step := range []func(context.Context) error{r.dir.stop, r.dir.prepare, r.dir.swap, r.dir.start} {
 		require.NoError(t, step(t.Context()))
 	}
 	s.calls = nil
@@ -119,7 +119,7 @@ func (s *fakeSwarm) setLogSize(bytes int64) {
 }
 
 func reviveLocked(t *testing.T, r *run) error {
-	if err := r.revive(t.Context()); err != nil {
+	if err := r.dir.revive(t.Context()); err != nil {
 		return err
 	}
 	return r.awaitLocked(t.Context())
@@ -168,7 +168,7 @@ func TestReviveFails(t *testing.T) {
 func TestForceRequest(t *testing.T) {
 	bubble(t, "request", func(t *testing.T) {
 		r, s := revivalCase(t, PlanOptions{Method: ForceNewCluster})
-		require.NoError(t, r.revive(t.Context()))
+		require.NoError(t, r.dir.revive(t.Context()))
 		if want := "force 10.99.0.13:2377 autolock=true"; fmt.Sprint(s.calls) != "["+want+"]" {
 			t.Errorf("calls %v", s.calls)
 		}

@@ -18,12 +18,12 @@ func (r *runState) rewinding(p *snapshot.VerifiedDir, dir string) Rewinding {
 // the plan. Changes that it makes by itself do not matter. But if the rewind would now
 // change other objects than the plan showed, prepareRewind refuses while that is still
 // possible.
-func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
-	planned := r.plan().Evidence
+func (d *directory) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
+	planned := d.plan().Evidence
 	if p.Contents.NodeID != planned.Contents.NodeID {
 		return ErrEvidenceChanged
 	}
-	w := r.rewinding(p, src)
+	w := d.rewinding(p, src)
 	then, err := w.State()
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	if !reflect.DeepEqual(changes, planned.Rewind.Changes) {
 		return ErrEvidenceChanged
 	}
-	repairs := r.plan().repairs()
+	repairs := d.plan().repairs()
 	if cluster, _ := p.State.Cluster(); cluster != nil { // the data is not rewound, so it keeps today's backups
 		repairs.Ancestors = workload.ParseLineage(cluster.Spec.Annotations.Labels).OrInitial()
 	}
@@ -68,7 +68,7 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 			return false, err
 		}
 		if st.State == StateInactive {
-			return r.isUnreachable(ctx, m.NodeID), nil
+			return r.dir.isUnreachable(ctx, m.NodeID), nil
 		}
 		if err := r.leave(ctx, name, d); err != nil {
 			return false, fmt.Errorf("make %s leave the swarm: %w", name, err)
@@ -78,21 +78,21 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 }
 
 // isUnreachable reports whether no manager of the swarm answers at that node's address.
-func (r *run) isUnreachable(ctx context.Context, nodeID string) bool {
-	p, ok := find(r.plan().Evidence.Peers, func(p Peer) bool { return p.NodeID == nodeID })
+func (d *directory) isUnreachable(ctx context.Context, nodeID string) bool {
+	p, ok := find(d.plan().Evidence.Peers, func(p Peer) bool { return p.NodeID == nodeID })
 	if !ok {
 		return true
 	}
 	p.Alive = false
-	p.setAnswer(r.o.Gather.Prober.Probe(ctx, []string{p.Addr})[0], r.plan().Evidence.Contents.ClusterID)
+	p.setAnswer(d.o.Gather.Prober.Probe(ctx, []string{p.Addr})[0], d.plan().Evidence.Contents.ClusterID)
 	return !p.Alive
 }
 
 // refuseAnswering checks, right before the directories are exchanged, that no manager still runs with
 // the changes that the rewind discards.
-func (r *run) refuseAnswering(ctx context.Context) error {
-	for _, p := range r.plan().Evidence.Peers {
-		if !r.isUnreachable(ctx, p.NodeID) {
+func (d *directory) refuseAnswering(ctx context.Context) error {
+	for _, p := range d.plan().Evidence.Peers {
+		if !d.isUnreachable(ctx, p.NodeID) {
 			return fmt.Errorf("%w: %s", ErrManagersRunning, p.Hostname)
 		}
 	}

@@ -141,37 +141,37 @@ func (r *runState) brokenManager(hostname string) (Broken, bool) {
 }
 
 // setAside stops dockerd and renames its directory. Nothing was changed before.
-func (r *run) setAside(ctx context.Context, hostname string) error {
-	b, _ := r.brokenManager(hostname)
-	if r.isAside() {
+func (d *directory) setAside(ctx context.Context, hostname string) error {
+	b, _ := d.brokenManager(hostname)
+	if d.isAside() {
 		return nil
 	}
-	_, s, err := r.view.servingManager(ctx)
+	_, s, err := d.view.servingManager(ctx)
 	if err != nil {
 		return err
 	}
 	if n, ok := s.node(b.NodeID); ok {
-		if was, _ := r.plan().Evidence.Serving.node(b.NodeID); n.Reachable && !was.Reachable {
+		if was, _ := d.plan().Evidence.Serving.node(b.NodeID); n.Reachable && !was.Reachable {
 			return fmt.Errorf("%s is reachable again: %w", hostname, ErrEvidenceChanged)
 		}
 		if err := s.refuseStop(n); err != nil {
 			return err
 		}
 	}
-	if err := r.o.Control.Stop(ctx); err != nil {
+	if err := d.o.Control.Stop(ctx); err != nil {
 		return err
 	}
-	if err := r.renameOldAside(); err != nil {
+	if err := d.renameOldAside(); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(r.plan().Evidence.Dir); errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Lstat(d.plan().Evidence.Dir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	r.journal.Aside = r.asideDir()
-	if err := r.journal.save(); err != nil {
+	d.journal.Aside = d.asideDir()
+	if err := d.journal.save(); err != nil {
 		return err
 	}
-	return durable.Rename(r.plan().Evidence.Dir, r.asideDir())
+	return durable.Rename(d.plan().Evidence.Dir, d.asideDir())
 }
 
 // isAside reports whether this recovery has renamed the directory. The name alone is not enough, as an

@@ -37,14 +37,14 @@ func asideCase(t *testing.T) *run {
 func TestSetAsideAgain(t *testing.T) {
 	for name, before := range map[string]func(r *run) error{
 		"at once":                     func(*run) error { return nil },
-		"killed after it made way":    func(r *run) error { return r.renameOldAside() },
-		"killed before it is renamed": func(r *run) error { r.journal.Aside = r.asideDir(); return r.renameOldAside() },
+		"killed after it made way":    func(r *run) error { return r.dir.renameOldAside() },
+		"killed before it is renamed": func(r *run) error { r.journal.Aside = r.asideDir(); return r.dir.renameOldAside() },
 	} {
 		bubble(t, name, func(t *testing.T) {
 			r := asideCase(t)
 			require.NoError(t, before(r))
 			for range 2 {
-				require.NoError(t, r.setAside(t.Context(), "m3"))
+				require.NoError(t, r.dir.setAside(t.Context(), "m3"))
 				wantWas(t, r.asideDir(), "new")
 			}
 			kept, err := filepath.Glob(r.asideDir() + "-*")

@@ -59,7 +59,7 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	case r.hasRejoined(m.Name): // two voters may need more than one election
 		return nil
 	}
-	return errors.Join(r.dropOtherVoter(ctx, m, d, st), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
+	return errors.Join(r.dropOtherVoter(ctx, m, d, st), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
 }
 
 func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
@@ -104,7 +104,7 @@ func (r *run) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Memb
 		r.o.Progress(s.Target + " has a vote but is unreachable from this host. Start and unlock its dockerd")
 		return nil
 	}
-	return errors.Join(r.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
+	return errors.Join(r.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
 }
 
 func (r *runState) hasRejoined(name string) bool {
@@ -128,7 +128,7 @@ func (r *run) dropOtherVoter(ctx context.Context, m Manager, d Daemon, st Status
 }
 
 func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
-	if err := r.stop(ctx); err != nil {
+	if err := r.dir.stop(ctx); err != nil {
 		return err
 	}
 	r.o.Progress("the survivor lost the quorum while " + without + " was joining. Making the survivor the only member again, with all its data")
@@ -141,12 +141,12 @@ func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
 	if err := nodedir.WriteSingleVoter(dir, beside, verified); err != nil {
 		return err
 	}
-	return r.replace(beside, dir)
+	return r.dir.replace(beside, dir)
 }
 
 // replace exchanges the directory in place for another one and removes the old one.
-func (r *run) replace(beside, dir string) error {
-	if err := r.journal.notePlaced(beside); err != nil {
+func (d *directory) replace(beside, dir string) error {
+	if err := d.journal.notePlaced(beside); err != nil {
 		return err
 	}
 	if err := durable.Exchange(beside, dir); err != nil {

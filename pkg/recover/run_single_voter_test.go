@@ -130,7 +130,7 @@ func TestRollbackOfOnlyVoter(t *testing.T) {
 		verified := s.verified()
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
 		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, verified))
-		require.NoError(t, r.replace(beside, dir))
+		require.NoError(t, r.dir.replace(beside, dir))
 		undone, err := rollback(t, s, j, o)
 		require.NoError(t, err)
 		if fingerprint(t, dir) != before || !pathExists(undone.Undo.Kept) {
@@ -146,7 +146,7 @@ func TestRollbackWhileBecomingOnlyVoter(t *testing.T) {
 		r := newRun(o, j)
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
 		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.verified()))
-		require.NoError(t, r.replace(beside, dir))
+		require.NoError(t, r.dir.replace(beside, dir))
 		placed, err := inode(dir)
 		require.NoError(t, err)
 		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.verified()))

@@ -80,23 +80,23 @@ func (s Step) isForServices() bool {
 // handlers run the steps. After an interruption at any point each can be called again, and
 // then does the rest.
 var handlers = map[StepKind]func(*run, context.Context, Step) error{
-	StepStop:        func(r *run, ctx context.Context, _ Step) error { return r.stop(ctx) },
-	StepPrepare:     func(r *run, ctx context.Context, _ Step) error { return r.prepare(ctx) },
-	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
-	StepStart:       func(r *run, ctx context.Context, _ Step) error { return r.startRecovered(ctx) },
-	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
+	StepStop:        func(r *run, ctx context.Context, _ Step) error { return r.dir.stop(ctx) },
+	StepPrepare:     func(r *run, ctx context.Context, _ Step) error { return r.dir.prepare(ctx) },
+	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.dir.swap(ctx) },
+	StepStart:       func(r *run, ctx context.Context, _ Step) error { return r.dir.startRecovered(ctx) },
+	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.dir.revive(ctx) },
 	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compareAndRedirect(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },
 	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.removeUnreachablePeers(ctx) },
 	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verify(ctx) },
-	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.fetch(ctx) },
-	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.removeFetched() },
+	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.dir.fetch(ctx) },
+	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.dir.removeFetched() },
 
 	StepPromote:   func(r *run, ctx context.Context, s Step) error { return r.promote(ctx, s.Target) },
 	StepRebalance: func(r *run, ctx context.Context, _ Step) error { return r.rebalance(ctx) },
 	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.verifyFailover(ctx) },
 
-	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.setAside(ctx, s.Target) },
+	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.dir.setAside(ctx, s.Target) },
 	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.view.members().demoteLost(ctx, s.Target) },
 	StepLeave:         func(r *run, ctx context.Context, s Step) error { return r.leaveBroken(ctx, s.Target) },
 	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joinAsNew(ctx, s.Target) },

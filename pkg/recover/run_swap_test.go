@@ -43,7 +43,7 @@ func TestSwapResumes(t *testing.T) {
 			r := swapCase(t)
 			require.NoError(t, before(r))
 			for range 2 {
-				require.NoError(t, r.swap(t.Context()))
+				require.NoError(t, r.dir.swap(t.Context()))
 				wantWas(t, r.plan().Evidence.Dir, "new")
 				wantWas(t, r.asideDir(), "old")
 				if exists(r.newDir(), ".") {
@@ -65,7 +65,7 @@ func wantWas(t *testing.T, dir, want string) {
 func TestSwapWithNothingPrepared(t *testing.T) {
 	r := swapCase(t)
 	require.NoError(t, durable.Remove(r.newDir()))
-	if err := r.swap(t.Context()); err == nil {
+	if err := r.dir.swap(t.Context()); err == nil {
 		t.Error("it succeeded")
 	}
 	wantWas(t, r.plan().Evidence.Dir, "old")
@@ -84,7 +84,7 @@ func TestUntouched(t *testing.T) {
 			t.Errorf("%s: %v", kind, !want)
 		}
 	}
-	require.NoError(t, r.swap(t.Context()))
+	require.NoError(t, r.dir.swap(t.Context()))
 	if r.untouched(Step{Kind: StepSwap}) {
 		t.Error("swapped and untouched")
 	}
