@@ -73,7 +73,7 @@ func TestLockedDemotedNodeIsUnlocked(t *testing.T) {
 			r.plan().Evidence.RunningWorkers = []Manager{{Name: "m3", NodeID: "id-m3", Status: Status{Hostname: "m3"}}}
 			r.o.Gather.Workers = []NamedDaemon{{Name: "m3", Daemon: fakeManager{f: f, name: "m3"}}}
 			c.change(r.plan())
-			require.NoError(t, r.demoteAgain(t.Context(), "id-m3"))
+			require.NoError(t, r.joiner.demoteAgain(t.Context(), "id-m3"))
 			f.wantCalls(t, c.calls)
 		})
 	}
@@ -93,7 +93,7 @@ func TestDemotedAndLostIsReplaced(t *testing.T) {
 	}
 	wantNoWait := func(t *testing.T, r *run) {
 		began := time.Now()
-		require.NoError(t, r.demoteAgain(t.Context(), "id-m3"))
+		require.NoError(t, r.joiner.demoteAgain(t.Context(), "id-m3"))
 		if took := time.Since(began); took >= r.o.Wait {
 			t.Errorf("waited %s for the lost node", took)
 		}

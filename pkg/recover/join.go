@@ -14,33 +14,43 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
+// joiner brings other hosts into the swarm. A join can cost the swarm its leader, and the repair makes a manager join
+// again, so it does both. In the journal, it writes Certified, LostIDs, Relabeled and Done.
+type joiner struct {
+	*runState
+	view *swarmView
+	dir  *directory
+	// released are the node IDs of the managers whose agents have started their dockerd processes.
+	released []string
+}
+
 // rejoin brings one manager back as a new raft member: it leaves the old swarm and joins
 // again. It never copies a raft directory. A member that a killed run left half joined
 // never leaves: it already is a voter, and without it there would be no quorum
 // (moby#30847).
-func (r *run) rejoin(ctx context.Context, name string) error {
-	m, d, err := r.namedManager(name)
+func (j *joiner) rejoin(ctx context.Context, name string) error {
+	m, d, err := j.namedManager(name)
 	if err != nil {
 		return err
 	}
-	if err := r.joinWithRetry(ctx, name, d, func() error { return r.joinOnce(ctx, m, d) }); err != nil {
+	if err := j.joinWithRetry(ctx, name, d, func() error { return j.joinOnce(ctx, m, d) }); err != nil {
 		return err
 	}
 	st, err := awaitNodeID(ctx, name, d)
 	if err != nil {
 		return err
 	}
-	if st.NodeID == m.NodeID && slices.Contains(r.plan().NewIDs, m.NodeID) {
-		r.o.Progress(name + " has rejoined by itself under its old node ID: removing that node")
-		if err := r.expel(ctx, name, d, st.NodeID); err != nil {
+	if st.NodeID == m.NodeID && slices.Contains(j.plan().NewIDs, m.NodeID) {
+		j.o.Progress(name + " has rejoined by itself under its old node ID: removing that node")
+		if err := j.expel(ctx, name, d, st.NodeID); err != nil {
 			return err
 		}
-		return r.rejoin(ctx, name)
+		return j.rejoin(ctx, name)
 	}
-	if err := r.replaceNode(ctx, name, m.NodeID, st.NodeID); err != nil {
+	if err := j.replaceNode(ctx, name, m.NodeID, st.NodeID); err != nil {
 		return err
 	}
-	return r.removeStaleNodes(ctx, Node{ID: st.NodeID, Hostname: name})
+	return j.removeStaleNodes(ctx, Node{ID: st.NodeID, Hostname: name})
 }
 
 // awaitNodeID returns the status of a dockerd that participates, once it reports its node ID. During
@@ -55,50 +65,50 @@ func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err err
 }
 
 // joinOnce joins the host, unless it has joined already, and waits until it has caught up.
-func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
-	st, err := r.awaitDaemon(ctx, m, d)
+func (j *joiner) joinOnce(ctx context.Context, m Manager, d Daemon) error {
+	st, err := j.awaitDaemon(ctx, m, d)
 	if err != nil {
 		return err
 	}
-	joined, err := r.hasJoined(ctx, m, st)
+	joined, err := j.hasJoined(ctx, m, st)
 	if err != nil {
 		return err
 	}
 	// A held dockerd may answer, for example after a reboot. Unless it is released, its agent would stop it.
-	if !joined && r.releaseHeld(ctx, m) {
-		if st, err = r.awaitDaemon(ctx, m, d); err != nil {
+	if !joined && j.releaseHeld(ctx, m) {
+		if st, err = j.awaitDaemon(ctx, m, d); err != nil {
 			return err
 		}
 	}
 	if !joined {
-		if err := r.join(ctx, m, d, st); err != nil {
+		if err := j.join(ctx, m, d, st); err != nil {
 			return err
 		}
 	}
-	if r.plan().JoinFault != "" { // a worker has no log
-		return r.awaitVoter(ctx, m, d)
+	if j.plan().JoinFault != "" { // a worker has no log
+		return j.awaitVoter(ctx, m, d)
 	}
-	return r.catchUp(ctx, m.Name, d, func() (Survivor, error) {
-		if err := r.awaitVoter(ctx, m, d); err != nil || !r.plan().serves() {
-			return r.o.Gather.Survivor, err
+	return j.catchUp(ctx, m.Name, d, func() (Survivor, error) {
+		if err := j.awaitVoter(ctx, m, d); err != nil || !j.plan().serves() {
+			return j.o.Gather.Survivor, err
 		}
-		manager, _, err := r.view.servingManager(ctx)
+		manager, _, err := j.view.servingManager(ctx)
 		return manager, err
 	})
 }
 
-func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
-	prepare := r.prepareRejoin
-	if r.plan().serves() {
-		prepare = r.prepareBroken
+func (j *joiner) join(ctx context.Context, m Manager, d Daemon, st Status) error {
+	prepare := j.prepareRejoin
+	if j.plan().serves() {
+		prepare = j.prepareBroken
 	}
-	id := r.plan().identity(m.NodeID)
-	id.IsOldNode = id.IsOldNode || (st.NodeID == m.NodeID && !r.plan().serves())
+	id := j.plan().identity(m.NodeID)
+	id.IsOldNode = id.IsOldNode || (st.NodeID == m.NodeID && !j.plan().serves())
 	join, err := prepare(ctx, m, d, st)
 	if err != nil {
 		return err
 	}
-	if err := r.prepareIdentity(ctx, id, d, join.Token); err != nil {
+	if err := j.prepareIdentity(ctx, id, d, join.Token); err != nil {
 		return err
 	}
 	if err := d.Join(ctx, join); err != nil {
@@ -108,55 +118,55 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 }
 
 // prepareRejoin makes a dockerd leave the lost swarm, and returns its request to join the recovered one.
-func (r *run) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status) (join Join, err error) {
-	if err := r.leaveLost(ctx, m, d, st); err != nil {
+func (j *joiner) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status) (join Join, err error) {
+	if err := j.leaveLost(ctx, m, d, st); err != nil {
 		return join, err
 	}
-	e := &r.plan().Evidence
-	join = Join{Remote: r.plan().Address, Advertise: m.Addr, Listen: e.listenAddr(m.NodeID, m.Addr), DataPath: e.dataPath(m.NodeID)}
-	if join.Token, err = r.managerToken(ctx); err != nil {
+	e := &j.plan().Evidence
+	join = Join{Remote: j.plan().Address, Advertise: m.Addr, Listen: e.listenAddr(m.NodeID, m.Addr), DataPath: e.dataPath(m.NodeID)}
+	if join.Token, err = j.managerToken(ctx); err != nil {
 		return join, err
 	}
-	old, err := r.view.oldPlace(ctx, m.NodeID)
+	old, err := j.view.oldPlace(ctx, m.NodeID)
 	join.Availability = old.Availability // a drained node must not start tasks
 	return join, err
 }
 
 // managerToken returns errLeaderless if the dockerd that has just left was needed for the quorum: it
 // may have rejoined by itself just before.
-func (r *run) managerToken(ctx context.Context) (string, error) {
-	if err := r.view.pollNodes(ctx, r.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
+func (j *joiner) managerToken(ctx context.Context) (string, error) {
+	if err := j.view.pollNodes(ctx, j.here()+" has a leader", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
 	}
-	return r.joinToken(ctx, r.o.Gather.Survivor)
+	return j.joinToken(ctx, j.o.Gather.Survivor)
 }
 
 // joinToken returns the token with which the host of a manager joins.
-func (r *run) joinToken(ctx context.Context, manager Survivor) (string, error) {
-	if r.plan().JoinFault != "" {
+func (j *joiner) joinToken(ctx context.Context, manager Survivor) (string, error) {
+	if j.plan().JoinFault != "" {
 		return workerToken(ctx, manager)
 	}
 	return manager.ManagerToken(ctx)
 }
 
 // hasJoined reports whether a dockerd has rejoined the swarm in its planned role.
-func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error) {
+func (j *joiner) hasJoined(ctx context.Context, m Manager, st Status) (bool, error) {
 	if st.State == StateInactive {
 		return false, nil
 	}
-	_, nodes, err := r.view.listNodes(ctx)
-	serves := r.plan().serves()
+	_, nodes, err := j.view.listNodes(ctx)
+	serves := j.plan().serves()
 	if errors.Is(err, ErrTimeout) && !serves {
 		err = fmt.Errorf("%w: %w", errLeaderless, err)
 	}
-	if err == nil && r.plan().JoinFault != "" {
+	if err == nil && j.plan().JoinFault != "" {
 		_, isListed := nodeByID(nodes, st.NodeID)
-		isOld, err := r.knownToPlan(st.NodeID)
+		isOld, err := j.knownToPlan(st.NodeID)
 		return isListed && !isOld && st.State != StateError, err
 	}
 	return slices.ContainsFunc(nodes, func(n Node) bool {
 		isBroken := serves && (!n.Manager || n.ID == m.NodeID) // in a swarm with a quorum, no manager rejoins by itself
-		return ((isNode(n, m, st) && !isBroken) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
+		return ((isNode(n, m, st) && !isBroken) || j.joinsAs(n, m, st)) && j.plan().duplicateOf(nodes, n) == ""
 	}), err
 }
 
@@ -173,28 +183,28 @@ func isNode(n Node, m Manager, st Status) bool {
 
 // awaitVoter waits until a manager participates, and unlocks it if necessary. With a Plan.JoinFault, it waits
 // for a ready worker.
-func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
-	all := r.view.members()
-	j := joining{name: m.Name, daemon: d, isMember: func(n Node, st Status) bool { return isNode(n, m, st) }}
-	if r.plan().serves() { // the unlock key may be known only to the other managers
-		j.limitsErrors, j.isMember = true, func(Node, Status) bool { return true }
-		j.unlockKey = func(ctx context.Context, manager Survivor) (unlock.Key, error) { return manager.UnlockKey(ctx) }
+func (j *joiner) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
+	all := j.view.members()
+	host := joining{name: m.Name, daemon: d, isMember: func(n Node, st Status) bool { return isNode(n, m, st) }}
+	if j.plan().serves() { // the unlock key may be known only to the other managers
+		host.limitsErrors, host.isMember = true, func(Node, Status) bool { return true }
+		host.unlockKey = func(ctx context.Context, manager Survivor) (unlock.Key, error) { return manager.UnlockKey(ctx) }
 	} else { // the survivor may need the joining dockerd for its quorum, so the wait must go on without a leader
-		all.list = r.view.leaderWatch()
-		j.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return r.o.Gather.Key, nil }
+		all.list = j.view.leaderWatch()
+		host.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return j.o.Gather.Key, nil }
 	}
-	if r.plan().JoinFault != "" {
-		j.isWorker = true
-		j.isMember = func(n Node, st Status) bool { return n.ID == st.NodeID }
+	if j.plan().JoinFault != "" {
+		host.isWorker = true
+		host.isMember = func(n Node, st Status) bool { return n.ID == st.NodeID }
 	}
-	st, err := all.awaitJoined(ctx, j)
-	return explainJoin(r.explainMissingCA(err, st), m.Name, Join{Remote: r.plan().Address, Advertise: m.Addr})
+	st, err := all.awaitJoined(ctx, host)
+	return explainJoin(j.explainMissingCA(err, st), m.Name, Join{Remote: j.plan().Address, Advertise: m.Addr})
 }
 
 // explainMissingCA adds ErrCAUnavailable to a timeout if dockerd still waits for a certificate from an
 // external CA.
-func (r *run) explainMissingCA(err error, st Status) error {
-	c := r.plan().Evidence.Certificate
+func (j *joiner) explainMissingCA(err error, st Status) error {
+	c := j.plan().Evidence.Certificate
 	usesExternalCA := c.ExternalCA || c.AsksOutside
 	awaitsCertificate := st.State == StatePending && st.NodeID == ""
 	if !errors.Is(err, ErrTimeout) || !usesExternalCA || !awaitsCertificate {
@@ -218,21 +228,21 @@ func (r *runState) namedManager(name string) (Manager, Daemon, error) {
 // attempt is a login.
 const retryInterval = time.Second
 
-func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, err error) {
+func (j *joiner) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, err error) {
 	var asked time.Time
 	var statusErr error
-	err = poll(ctx, r.o.Wait, "dockerd on "+m.Name+" answers", func() (bool, error) {
+	err = poll(ctx, j.o.Wait, "dockerd on "+m.Name+" answers", func() (bool, error) {
 		if st, statusErr = statusOf(ctx, d); statusErr == nil {
 			return st.State != StatePending || st.NodeID != "", nil
 		}
 		warned := !asked.IsZero()
 		if time.Since(asked) >= releaseInterval {
-			r.releaseHeld(ctx, m)
-			r.releaseForgotten(ctx, m)
+			j.releaseHeld(ctx, m)
+			j.releaseForgotten(ctx, m)
 			asked = time.Now()
 		}
 		if !warned {
-			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s. Start it now, but do not start any other manager (%v)", m.Name, statusErr))
+			j.o.Progress(fmt.Sprintf("waiting for dockerd on %s. Start it now, but do not start any other manager (%v)", m.Name, statusErr))
 		}
 		_ = await.Sleep(ctx, retryInterval) // the next call reports that ctx is done
 		return false, nil
@@ -241,27 +251,27 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 		err = fmt.Errorf("%w: %w", err, statusErr)
 	}
 	if err != nil {
-		return st, r.explainMissingCA(err, st)
+		return st, j.explainMissingCA(err, st)
 	}
-	return st, r.noteFirstStatus(m.Name, st)
+	return st, j.noteFirstStatus(m.Name, st)
 }
 
 // replaceNode gives the node of a manager that has joined the place of its old node, if it had one.
-func (r *run) replaceNode(ctx context.Context, name, oldID, newID string) error {
+func (j *joiner) replaceNode(ctx context.Context, name, oldID, newID string) error {
 	if oldID == "" {
 		return nil
 	}
 	if newID == oldID {
-		return r.awaitRenewal(ctx, name, oldID)
+		return j.awaitRenewal(ctx, name, oldID)
 	}
-	old, err := r.view.oldPlace(ctx, oldID)
+	old, err := j.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
 	if old.Voter {
 		return fmt.Errorf("%s has joined, but its old node is a %s: %w", name, old.describeRole(), ErrEvidenceChanged)
 	}
-	return r.view.members().replace(ctx, old, newID)
+	return j.view.members().replace(ctx, old, newID)
 }
 
 // oldPlace returns what an old node hands over. After a loss of the quorum that comes from the old log,
@@ -289,12 +299,12 @@ func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availabili
 // removeUnreachablePeers removes the node objects of old voters that were unreachable. It keeps those
 // that are voters again: a manager that was only partitioned rejoins by itself and needs its node
 // object for that. So does a manager that keeps its node ID.
-func (r *run) removeUnreachablePeers(ctx context.Context) error {
-	for _, p := range r.plan().Evidence.Peers {
-		if r.plan().keeps(p.NodeID) || (p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID)) {
+func (j *joiner) removeUnreachablePeers(ctx context.Context) error {
+	for _, p := range j.plan().Evidence.Peers {
+		if j.plan().keeps(p.NodeID) || (p.Alive && !slices.Contains(j.plan().NewIDs, p.NodeID)) {
 			continue
 		}
-		if err := r.view.members().removeUnlessVoter(ctx, p.NodeID); err != nil {
+		if err := j.view.members().removeUnlessVoter(ctx, p.NodeID); err != nil {
 			return err
 		}
 	}

@@ -26,10 +26,10 @@ const witnessTimeout = 30 * time.Second
 // catchUp waits until dockerd's own log contains a new write. awaitVoter waits until dockerd is a
 // reachable voter, and returns the dockerd that accepts writes. ErrStuck means that writes were
 // accepted and nothing shows that dockerd makes progress.
-func (r *run) catchUp(ctx context.Context, name string, d Daemon, awaitVoter func() (Survivor, error)) error {
+func (j *joiner) catchUp(ctx context.Context, name string, d Daemon, awaitVoter func() (Survivor, error)) error {
 	var witnessErr error
-	stall := stallDetector{timeout: r.stallTimeout()}
-	err := poll(ctx, r.o.Wait, name+" has caught up", func() (bool, error) {
+	stall := stallDetector{timeout: j.stallTimeout()}
+	err := poll(ctx, j.o.Wait, name+" has caught up", func() (bool, error) {
 		writer, err := awaitVoter()
 		if err != nil {
 			return false, err
@@ -37,7 +37,7 @@ func (r *run) catchUp(ctx context.Context, name string, d Daemon, awaitVoter fun
 		counted := &countedWriter{Survivor: writer}
 		began := time.Now()
 		witnessErr = awaitWriteWithin(ctx, witnessTimeout, name, d, counted)
-		if witnessErr != nil && stall.observe(counted.taken > 0, witnessErr, r.logEnd(ctx, name), time.Since(began)) {
+		if witnessErr != nil && stall.observe(counted.taken > 0, witnessErr, j.logEnd(ctx, name), time.Since(began)) {
 			return false, fmt.Errorf("%s: %w: its log has received no write in the last %s", name, ErrStuck, stall.elapsed.Round(time.Second))
 		}
 		return witnessErr == nil, nil
@@ -84,8 +84,8 @@ func (s *stallDetector) observe(taken bool, witnessErr error, end logEnd, took t
 // it.
 type logEnd struct{ term, index, commit uint64 }
 
-func (r *run) logEnd(ctx context.Context, name string) logEnd {
-	for _, d := range r.o.Gather.Managers {
+func (j *joiner) logEnd(ctx context.Context, name string) logEnd {
+	for _, d := range j.o.Gather.Managers {
 		if d.Name != name || d.Position == nil {
 			continue
 		}
@@ -98,8 +98,8 @@ func (r *run) logEnd(ctx context.Context, name string) logEnd {
 
 // stallTimeout returns how long a dockerd may show no progress: the time to send it the whole log. The
 // leader's log is about as large as the one on this host.
-func (r *run) stallTimeout() time.Duration {
-	bytes := max(logBytes(r.plan().Evidence.Dir), logBytes(r.asideDir()))
+func (j *joiner) stallTimeout() time.Duration {
+	bytes := max(logBytes(j.plan().Evidence.Dir), logBytes(j.asideDir()))
 	return max(stuckTimeout, witnessTimeout+time.Duration(bytes/minSendRate)*time.Second)
 }
 

@@ -109,7 +109,7 @@ func TestRejoinOfAStalledManager(t *testing.T) {
 			r, s, d := stalledCase(t)
 			c.make(r, s, d)
 			began := time.Now()
-			if err := r.rejoin(t.Context(), "m1"); !errors.Is(err, c.err) || errors.Is(err, ErrTimeout) {
+			if err := r.joiner.rejoin(t.Context(), "m1"); !errors.Is(err, c.err) || errors.Is(err, ErrTimeout) {
 				t.Errorf("%v, want %v", err, c.err)
 			}
 			if got := strings.Join(s.calls, ","); got != c.want {
@@ -137,7 +137,7 @@ func TestRejoinAfterAnotherJoinThatIsStuck(t *testing.T) {
 			}
 			return dropped(call, after)
 		}
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != joinedTwice {
@@ -171,7 +171,7 @@ func TestJoinAsNewOfAStalledManager(t *testing.T) {
 				r.o.Gather.Managers[i].Daemon = stalledManager{d.Daemon.(fakeManager)}
 			}
 		}
-		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
+		if err := r.joiner.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
@@ -198,7 +198,7 @@ func TestStallTimeout(t *testing.T) {
 			}
 		}
 		r := newRun(RunOptions{}, &Journal{Plan: Plan{Evidence: Evidence{Dir: dir}}})
-		if got := r.stallTimeout(); got != c.want {
+		if got := r.joiner.stallTimeout(); got != c.want {
 			t.Errorf("%d bytes: %s, want %s", c.bytes, got, c.want)
 		}
 	}

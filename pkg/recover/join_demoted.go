@@ -9,10 +9,10 @@ import (
 
 // demotedHelper returns a function to call repeatedly while a demoted node is absent. With autolock, a node that
 // still ran for the plan gets locked once it fails to reach a manager. The function needs the node's login.
-func (r *run) demotedHelper(id string) func(context.Context) error {
-	w, _ := find(r.plan().Evidence.RunningWorkers, func(w Manager) bool { return w.NodeID == id })
-	login, hasLogin := find(r.o.Gather.Workers, func(d NamedDaemon) bool { return d.Name == w.Name })
-	if !hasLogin || r.plan().JoinFault != "" { // with that fault, it must not join as a manager
+func (j *joiner) demotedHelper(id string) func(context.Context) error {
+	w, _ := find(j.plan().Evidence.RunningWorkers, func(w Manager) bool { return w.NodeID == id })
+	login, hasLogin := find(j.o.Gather.Workers, func(d NamedDaemon) bool { return d.Name == w.Name })
+	if !hasLogin || j.plan().JoinFault != "" { // with that fault, it must not join as a manager
 		return func(context.Context) error { return nil }
 	}
 
@@ -26,31 +26,31 @@ func (r *run) demotedHelper(id string) func(context.Context) error {
 		isStuck := failed.exceeds(st.State == StateError, errorTimeout)
 		if st.State == StateLocked && time.Since(unlocked) >= unlockInterval {
 			unlocked = time.Now()
-			isStuck = !r.tryUnlock(ctx, w.Hostname, login.Daemon)
+			isStuck = !j.tryUnlock(ctx, w.Hostname, login.Daemon)
 		}
-		hasLeft := st.State == StateInactive && slices.Contains(r.journal.Certified, id) // in an interrupted run
+		hasLeft := st.State == StateInactive && slices.Contains(j.journal.Certified, id) // in an interrupted run
 		if !isStuck && !hasLeft {
 			return nil
 		}
 		failed = stopwatch{}
-		return r.rejoinDemoted(ctx, w, login.Daemon)
+		return j.rejoinDemoted(ctx, w, login.Daemon)
 	}
 }
 
-func (r *run) tryUnlock(ctx context.Context, name string, d Daemon) bool {
-	r.o.Progress("unlocking " + name)
-	err := unlockDaemon(ctx, d, r.o.Gather.Key)
+func (j *joiner) tryUnlock(ctx context.Context, name string, d Daemon) bool {
+	j.o.Progress("unlocking " + name)
+	err := unlockDaemon(ctx, d, j.o.Gather.Key)
 	if err != nil {
-		r.o.Progress(fmt.Sprintf("unlock %s: %v", name, err))
+		j.o.Progress(fmt.Sprintf("unlock %s: %v", name, err))
 	}
 	return err == nil
 }
 
 // rejoinDemoted joins a demoted node as a manager under its node ID. An unlocked dockerd asks one of its old managers
 // at random. If that one is lost, dockerd stays in an error until it restarts or leaves.
-func (r *run) rejoinDemoted(ctx context.Context, w Manager, d Daemon) error {
-	p := r.plan()
-	cluster, err := r.signingCluster()
+func (j *joiner) rejoinDemoted(ctx context.Context, w Manager, d Daemon) error {
+	p := j.plan()
+	cluster, err := j.signingCluster()
 	if err != nil {
 		return err
 	}
@@ -58,18 +58,18 @@ func (r *run) rejoinDemoted(ctx context.Context, w Manager, d Daemon) error {
 	if !canWrite || !signsItself(cluster) { // it would lose its node ID, so the operator decides
 		return nil
 	}
-	token, err := r.managerToken(ctx)
+	token, err := j.managerToken(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.noteCertified(w.NodeID); err != nil {
+	if err := j.noteCertified(w.NodeID); err != nil {
 		return err
 	}
-	r.o.Progress(w.Hostname + " leaves the swarm and joins again. It keeps its node ID and its volumes")
+	j.o.Progress(w.Hostname + " leaves the swarm and joins again. It keeps its node ID and its volumes")
 	if err := d.Leave(ctx); err != nil {
 		return fmt.Errorf("make %s leave the swarm: %w", w.Hostname, err)
 	}
-	if err := r.certify(ctx, Identity{Name: w.Hostname, NodeID: w.NodeID, IsOldNode: true}, writer, token); err != nil {
+	if err := j.certify(ctx, Identity{Name: w.Hostname, NodeID: w.NodeID, IsOldNode: true}, writer, token); err != nil {
 		return fmt.Errorf("join %s: %w", w.Hostname, err)
 	}
 	join := Join{Remote: p.Address, Advertise: w.Status.withPort(p.Address), Token: token}

@@ -40,16 +40,16 @@ func (n Node) isVoteOf(other Node) bool {
 // leaves and joins as a new node, and the worker keeps the vote if it can. While the
 // quorum depends on that vote, resolveDuplicates waits. If the worker lost its log,
 // dropDuplicate handles it.
-func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
+func (j *joiner) resolveDuplicates(ctx context.Context, nodes []Node) error {
 	for _, n := range nodes {
-		worker := r.plan().duplicateOf(nodes, n)
+		worker := j.plan().duplicateOf(nodes, n)
 		if worker == "" || (&Serving{Nodes: nodes}).refuseRemoval(n) != nil {
 			continue
 		}
-		m := r.managerOf(ctx, n.ID)
+		m := j.managerOf(ctx, n.ID)
 		switch {
-		case r.hasRejoined(m):
-			if err := r.reopen(m, n.ID, worker); err != nil {
+		case j.hasRejoined(m):
+			if err := j.reopen(m, n.ID, worker); err != nil {
 				return err
 			}
 			return errReopened
@@ -61,8 +61,8 @@ func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 }
 
 // managerOf returns the named manager whose dockerd has that node ID, or an empty string.
-func (r *run) managerOf(ctx context.Context, id string) string {
-	for _, d := range r.o.Gather.Managers {
+func (j *joiner) managerOf(ctx context.Context, id string) string {
+	for _, d := range j.o.Gather.Managers {
 		if st, err := statusOf(ctx, d.Daemon); err == nil && st.NodeID == id {
 			return d.Name
 		}
@@ -70,16 +70,16 @@ func (r *run) managerOf(ctx context.Context, id string) string {
 	return ""
 }
 
-func (r *run) reopen(manager, nodeID, worker string) error {
-	r.o.Progress(fmt.Sprintf("%s received the certificate of %s when the leader was lost. Rejoining %s as a new node", worker, manager, manager))
-	if r.keepsID(nodeID) {
-		r.journal.LostIDs = append(r.journal.LostIDs, nodeID)
+func (j *joiner) reopen(manager, nodeID, worker string) error {
+	j.o.Progress(fmt.Sprintf("%s received the certificate of %s when the leader was lost. Rejoining %s as a new node", worker, manager, manager))
+	if j.keepsID(nodeID) {
+		j.journal.LostIDs = append(j.journal.LostIDs, nodeID)
 	}
-	r.journal.Done = slices.DeleteFunc(r.journal.Done, func(d Done) bool {
-		s := r.plan().Steps[d.Step]
+	j.journal.Done = slices.DeleteFunc(j.journal.Done, func(d Done) bool {
+		s := j.plan().Steps[d.Step]
 		return s.Kind == StepRejoin && s.Target == manager
 	})
-	return r.journal.save()
+	return j.journal.save()
 }
 
 // duplicateInLog does the same as duplicateOf for a swarm without a leader, from the log.
@@ -95,35 +95,35 @@ func (p *Plan) duplicateInLog(s *raftlog.State, voter raftlog.Member) (worker st
 
 // dropDuplicate makes the survivor the only member again. The survivor has every write that a swarm of
 // two has acknowledged. The worker has the other vote but no log for it.
-func (r *run) dropDuplicate(ctx context.Context, worker string, voter raftlog.Member) error {
-	if m := r.managerOf(ctx, voter.NodeID); m != "" { // it may already have left
-		if err := r.reopen(m, voter.NodeID, worker); err != nil {
+func (j *joiner) dropDuplicate(ctx context.Context, worker string, voter raftlog.Member) error {
+	if m := j.managerOf(ctx, voter.NodeID); m != "" { // it may already have left
+		if err := j.reopen(m, voter.NodeID, worker); err != nil {
 			return err
 		}
 	}
-	return errors.Join(r.becomeOnlyVoter(ctx, worker), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
+	return errors.Join(j.becomeOnlyVoter(ctx, worker), fault.LeftDown(j.dir.start(context.WithoutCancel(ctx))))
 }
 
 // replacePromotedNodes copies the labels of old node objects to workers that were
 // promoted as new nodes, and removes what is left of the old ones.
-func (r *run) replacePromotedNodes(ctx context.Context) error {
-	for _, name := range r.plan().promoted() {
-		n, err := r.awaitListed(ctx, name)
+func (j *joiner) replacePromotedNodes(ctx context.Context) error {
+	for _, name := range j.plan().promoted() {
+		n, err := j.awaitListed(ctx, name)
 		if err != nil {
 			return err
 		}
-		old := r.plan().Evidence.worker(name).NodeID
-		known, err := r.knownToPlan(n.ID)
+		old := j.plan().Evidence.worker(name).NodeID
+		known, err := j.knownToPlan(n.ID)
 		if err != nil {
 			return err
 		}
-		if (known && !slices.Contains(r.journal.LostIDs, n.ID)) || old == "" {
+		if (known && !slices.Contains(j.journal.LostIDs, n.ID)) || old == "" {
 			continue
 		}
-		if err := r.replaceNode(ctx, name, old, n.ID); err != nil {
+		if err := j.replaceNode(ctx, name, old, n.ID); err != nil {
 			return err
 		}
-		if err := r.removeStaleNodes(ctx, n); err != nil {
+		if err := j.removeStaleNodes(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -131,11 +131,11 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 }
 
 // awaitListed returns the worker's node as soon as exactly one running node is listed.
-func (r *run) awaitListed(ctx context.Context, name string) (n Node, err error) {
+func (j *joiner) awaitListed(ctx context.Context, name string) (n Node, err error) {
 	err = poll(ctx, leaderTimeout, name+" is listed once", func() (bool, error) {
-		nodes, err := r.view.nodes(ctx)
+		nodes, err := j.view.nodes(ctx)
 		if err == nil {
-			n, err = workerNode(nodes, name, r.plan().Evidence.worker(name).NodeID)
+			n, err = workerNode(nodes, name, j.plan().Evidence.worker(name).NodeID)
 		}
 		return err == nil && n.ID != "", nil
 	})

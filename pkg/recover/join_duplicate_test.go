@@ -62,7 +62,7 @@ func TestResolveDuplicates(t *testing.T) {
 			s.joined[1].Reachable = reachable
 			nodes, err := r.view.nodes(t.Context())
 			require.NoError(t, err)
-			if err := r.resolveDuplicates(t.Context(), nodes); errors.Is(err, errReopened) != reachable {
+			if err := r.joiner.resolveDuplicates(t.Context(), nodes); errors.Is(err, errReopened) != reachable {
 				t.Errorf("reachable %v: %v", reachable, err)
 			}
 		}
@@ -76,7 +76,7 @@ func TestDuplicateOfAnother(t *testing.T) {
 		r.journal.Plan.Steps = []Step{{Kind: StepPromote, Target: "w1"}}
 		m1.id, m1.state = "id-m1", StateActive
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Host: "10.0.0.101"}, {ID: "id-m1", Hostname: "m1", Addr: "10.0.0.101:2377", Manager: true, Voter: true, Reachable: true}}
-		if err := r.promote(t.Context(), "w1"); !errors.Is(err, ErrDuplicateNodeID) || errors.Is(err, errReopened) || !strings.Contains(err.Error(), "manager m1") {
+		if err := r.joiner.promote(t.Context(), "w1"); !errors.Is(err, ErrDuplicateNodeID) || errors.Is(err, errReopened) || !strings.Contains(err.Error(), "manager m1") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -91,7 +91,7 @@ func TestRestartWithoutDuplicate(t *testing.T) {
 		voter, err := otherVoter(s.verified())
 		require.NoError(t, err)
 		s.others["m1"].state, s.others["m1"].id = StatePending, voter.NodeID
-		require.NoError(t, r.restartSurvivor(t.Context()))
+		require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 		if got := strings.Join(s.calls, ","); got != "stop,start,unlock" || len(s.verified().State.Members) != 1 {
 			t.Errorf("calls %s, members %v", got, s.verified().State.Members)
 		}

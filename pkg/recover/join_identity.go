@@ -42,51 +42,51 @@ func (r *runState) joinsAs(n Node, m Manager, st Status) bool {
 
 // prepareIdentity decides the node ID under which a dockerd that is in no swarm will join. token is
 // the swarm's join token.
-func (r *run) prepareIdentity(ctx context.Context, id Identity, d Daemon, token string) error {
-	mayHaveCertificate := slices.Contains(r.journal.Certified, id.NodeID)
+func (j *joiner) prepareIdentity(ctx context.Context, id Identity, d Daemon, token string) error {
+	mayHaveCertificate := slices.Contains(j.journal.Certified, id.NodeID)
 	w, capable := d.(CertificateWriter)
-	if r.keepsID(id.NodeID) {
+	if j.keepsID(id.NodeID) {
 		err := fmt.Errorf("%w: the Docker client cannot write certificates", errIDLost)
 		if capable {
-			err = r.certify(ctx, id, w, token)
+			err = j.certify(ctx, id, w, token)
 		}
 		if !errors.Is(err, errIDLost) || ctx.Err() != nil {
 			return err
 		}
-		r.o.Progress(fmt.Sprintf("%s joins as a new node, because it %v", id.Name, err))
-		r.journal.LostIDs = append(r.journal.LostIDs, id.NodeID)
-		if err := r.journal.save(); err != nil {
+		j.o.Progress(fmt.Sprintf("%s joins as a new node, because it %v", id.Name, err))
+		j.journal.LostIDs = append(j.journal.LostIDs, id.NodeID)
+		if err := j.journal.save(); err != nil {
 			return err
 		}
 	}
-	if !capable || (!mayHaveCertificate && !slices.Contains(r.plan().NewIDs, id.NodeID)) {
+	if !capable || (!mayHaveCertificate && !slices.Contains(j.plan().NewIDs, id.NodeID)) {
 		return nil
 	}
 	// An interrupted run may have left a certificate, which dockerd would use.
 	if err := w.WriteCertificates(ctx, nil); err != nil {
-		r.o.Progress(fmt.Sprintf("could not check %s for a certificate from an interrupted run: %v", id.Name, err))
+		j.o.Progress(fmt.Sprintf("could not check %s for a certificate from an interrupted run: %v", id.Name, err))
 	}
 	return nil
 }
 
 // certify gives a dockerd a certificate for its old node ID. An error without errIDLost may be
 // temporary.
-func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, token string) error {
-	cluster, err := r.signingCluster()
+func (j *joiner) certify(ctx context.Context, id Identity, w CertificateWriter, token string) error {
+	cluster, err := j.signingCluster()
 	if err != nil {
 		return fmt.Errorf("%w: read the CA key: %w", errIDLost, err)
 	}
 	if caDigest(cluster.RootCA.JoinTokens.Manager) != caDigest(token) {
 		return fmt.Errorf("%w: the swarm's CA is no longer the one in this host's log", errIDLost)
 	}
-	if err := r.vacate(ctx, id); err != nil {
+	if err := j.vacate(ctx, id); err != nil {
 		return err
 	}
 	files, err := nodedir.Bootstrap(cluster, id.NodeID, time.Now())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errIDLost, err)
 	}
-	if err := r.noteCertified(id.NodeID); err != nil {
+	if err := j.noteCertified(id.NodeID); err != nil {
 		return err
 	}
 	err = w.WriteCertificates(ctx, files)
@@ -98,31 +98,31 @@ func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, tok
 	return err
 }
 
-func (r *run) noteCertified(id string) error {
-	if slices.Contains(r.journal.Certified, id) {
+func (j *joiner) noteCertified(id string) error {
+	if slices.Contains(j.journal.Certified, id) {
 		return nil
 	}
-	r.journal.Certified = append(r.journal.Certified, id)
-	return r.journal.save()
+	j.journal.Certified = append(j.journal.Certified, id)
+	return j.journal.save()
 }
 
 // caDigest returns the part of a join token, SWMTKN-1-DIGEST-SECRET, that identifies the root CA.
 func caDigest(token string) string { return token[:max(0, strings.LastIndex(token, "-"))] }
 
 // signingCluster returns the cluster object with the CA key.
-func (r *run) signingCluster() (*api.Cluster, error) {
-	if !r.plan().serves() {
-		was, err := r.initialSwarm()
+func (j *joiner) signingCluster() (*api.Cluster, error) {
+	if !j.plan().serves() {
+		was, err := j.initialSwarm()
 		if err != nil {
 			return nil, err
 		}
 		return was.cluster, nil
 	}
-	dir := r.plan().Evidence.Dir
-	if r.isAside() {
-		dir = r.asideDir()
+	dir := j.plan().Evidence.Dir
+	if j.isAside() {
+		dir = j.asideDir()
 	}
-	return clusterIn(dir, r.o.Gather.Key)
+	return clusterIn(dir, j.o.Gather.Key)
 }
 
 func clusterIn(dir string, key unlock.Key) (*api.Cluster, error) {
@@ -138,12 +138,12 @@ func clusterIn(dir string, key unlock.Key) (*api.Cluster, error) {
 // The ID has a vote if a join failed halfway, or if dockerd rejoined by itself just before it left. A
 // dockerd without a log must not inherit that vote: the leader would consider it up to date. If the
 // quorum depends on the vote, the swarm loses its leader, and restoreLeader takes over.
-func (r *run) vacate(ctx context.Context, id Identity) error {
+func (j *joiner) vacate(ctx context.Context, id Identity) error {
 	var used stopwatch
-	return r.view.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
+	return j.view.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
 		n, listed := s.node(id.NodeID)
 		// The swarm lists a node as ready for 15 s after it has left.
-		inUse := (n.Ready && !id.IsOldNode) || r.view.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
+		inUse := (n.Ready && !id.IsOldNode) || j.view.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
 		switch {
 		case !listed:
 			return false, fmt.Errorf("%w: node %s was removed from the swarm", errIDLost, id.NodeID)
@@ -186,21 +186,21 @@ const renewalTimeout = time.Minute
 
 // awaitRenewal waits until a manager has replaced the certificate of this run. dockerd writes its own
 // key with it, locked if autolock is on.
-func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
-	if !r.isCertified(nodeID) {
+func (j *joiner) awaitRenewal(ctx context.Context, name, nodeID string) error {
+	if !j.isCertified(nodeID) {
 		return nil
 	}
-	_, nodes, err := r.view.listNodes(ctx)
+	_, nodes, err := j.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}
 	n, _ := nodeByID(nodes, nodeID)
 	err = poll(ctx, renewalTimeout, name+" has renewed its certificate", func() (bool, error) {
-		a := r.view.answersAs(ctx, nodeID, n.Addr)
+		a := j.view.answersAs(ctx, nodeID, n.Addr)
 		return a.NodeID != "" && !nodedir.IsBootstrap(a.NotBefore, a.NotAfter, time.Now()), nil
 	})
 	if errors.Is(err, ErrTimeout) {
-		r.o.Progress(name + " has not yet renewed its temporary certificate, which expires in 24 hours. Check it with `swarmdr status`")
+		j.o.Progress(name + " has not yet renewed its temporary certificate, which expires in 24 hours. Check it with `swarmdr status`")
 	}
 	return ignoreTimeout(err)
 }

@@ -9,24 +9,24 @@ import (
 
 // leaveLost makes a dockerd leave the lost swarm. It refuses if dockerd is in another swarm, or its
 // swarm is not lost.
-func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) error {
+func (j *joiner) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) error {
 	if st.State == StateInactive {
 		return nil
 	}
-	if other := st.ClusterID; other != "" && other != r.plan().Evidence.Contents.ClusterID {
+	if other := st.ClusterID; other != "" && other != j.plan().Evidence.Contents.ClusterID {
 		return fmt.Errorf("%s is in swarm %s: %w", m.Name, other, ErrOtherSwarm)
 	}
 	if err := m.refuseUnexpected(st); err != nil {
 		return err
 	}
-	if err := r.refuseUnknown(ctx, m, st); err != nil {
+	if err := j.refuseUnknown(ctx, m, st); err != nil {
 		return err
 	}
-	if st.Control && r.followsAnother(ctx, d) {
+	if st.Control && j.followsAnother(ctx, d) {
 		return fmt.Errorf("%s follows another leader: %w", m.Name, ErrQuorumAlive)
 	}
-	r.o.Progress(m.Name + " is leaving the lost swarm")
-	err := r.leaveSwarm(ctx, m.Name, d, st)
+	j.o.Progress(m.Name + " is leaving the lost swarm")
+	err := j.leaveSwarm(ctx, m.Name, d, st)
 	if errors.Is(err, context.DeadlineExceeded) { // dockerd holds a lock while it is unlocked without a leader
 		err = fmt.Errorf("dockerd is not responding (restart it on that host, then retry): %w", err)
 	}
@@ -37,27 +37,27 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 }
 
 // followsAnother reports whether dockerd has a leader that does not lead the recovered swarm.
-func (r *run) followsAnother(ctx context.Context, d Daemon) bool {
+func (j *joiner) followsAnother(ctx context.Context, d Daemon) bool {
 	nodes, err := d.Nodes(ctx)
-	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Leader && n.ID != r.plan().Evidence.Contents.NodeID })
+	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Leader && n.ID != j.plan().Evidence.Contents.NodeID })
 	if err != nil || i < 0 {
 		return false
 	}
-	ours, err := r.view.nodes(ctx)
+	ours, err := j.view.nodes(ctx)
 	return err != nil || !slices.ContainsFunc(ours, func(n Node) bool { return n.ID == nodes[i].ID && n.Leader })
 }
 
 // refuseUnknown refuses a dockerd that reports no cluster, as workers do, if its node was never in the
 // lost swarm.
-func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
+func (j *joiner) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 	if st.ClusterID != "" || st.NodeID == "" || st.NodeID == m.NodeID {
 		return nil
 	}
-	nodes, err := r.view.nodes(ctx)
+	nodes, err := j.view.nodes(ctx)
 	if err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == st.NodeID }) {
 		return nil // it joined in a run that was killed
 	}
-	old, err := r.oldNode(st.NodeID)
+	old, err := j.oldNode(st.NodeID)
 	if err == nil && old == nil {
 		err = fmt.Errorf("%s is node %s, which was not in this swarm: %w", m.Name, st.NodeID, ErrOtherSwarm)
 	}
@@ -66,8 +66,8 @@ func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 
 // leaveSwarm makes a dockerd leave its swarm. It fails if dockerd's port is in use: such a dockerd
 // could not join, and would leave a node object behind when it tries.
-func (r *run) leaveSwarm(ctx context.Context, name string, d Daemon, st Status) error {
-	if err := r.leave(ctx, name, d); err != nil {
+func (j *joiner) leaveSwarm(ctx context.Context, name string, d Daemon, st Status) error {
+	if err := j.leave(ctx, name, d); err != nil {
 		return err
 	}
 	if st.PortHeld {
@@ -78,9 +78,9 @@ func (r *run) leaveSwarm(ctx context.Context, name string, d Daemon, st Status) 
 
 // leave notes a manager's containers first, because leaving disconnects them from all attachable networks
 // for good (moby, clearAttachableNetworks).
-func (r *run) leave(ctx context.Context, name string, d Daemon) error {
-	isNamed := slices.ContainsFunc(r.o.Gather.Managers, func(m NamedDaemon) bool { return m.Name == name })
-	if starter, ok := r.o.Overlay.(ContainerStarter); ok && isNamed {
+func (j *joiner) leave(ctx context.Context, name string, d Daemon) error {
+	isNamed := slices.ContainsFunc(j.o.Gather.Managers, func(m NamedDaemon) bool { return m.Name == name })
+	if starter, ok := j.o.Overlay.(ContainerStarter); ok && isNamed {
 		if err := starter.NoteContainers(ctx, name); err != nil {
 			return err
 		}

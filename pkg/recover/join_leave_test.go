@@ -24,10 +24,10 @@ func TestContainersAreNotedBeforeEachLeave(t *testing.T) {
 	m := Manager{Name: "m2", NodeID: "id-m2"}
 	st := Status{State: StateError}
 	for name, leave := range map[string]func(context.Context, *run, Daemon) error{
-		"lost":     func(ctx context.Context, r *run, d Daemon) error { return r.leaveLost(ctx, m, d, st) },
-		"broken":   func(ctx context.Context, r *run, _ Daemon) error { return r.leaveBroken(ctx, m.Name) },
-		"rewound":  func(ctx context.Context, r *run, _ Daemon) error { return r.leaveRewound(ctx, m.Name) },
-		"expelled": func(ctx context.Context, r *run, d Daemon) error { return r.expel(ctx, m.Name, d, "other") },
+		"lost":     func(ctx context.Context, r *run, d Daemon) error { return r.joiner.leaveLost(ctx, m, d, st) },
+		"broken":   func(ctx context.Context, r *run, _ Daemon) error { return r.joiner.leaveBroken(ctx, m.Name) },
+		"rewound":  func(ctx context.Context, r *run, _ Daemon) error { return r.joiner.leaveRewound(ctx, m.Name) },
+		"expelled": func(ctx context.Context, r *run, d Daemon) error { return r.joiner.expel(ctx, m.Name, d, "other") },
 	} {
 		bubble(t, name, func(t *testing.T) {
 			f := newFakeManagers(t)

@@ -7,22 +7,22 @@ import "context"
 //
 // The second rewrite produces the ID that the first one replaces, so the journal keeps a repeated
 // step from doing the first one again.
-func (r *run) followHosts(ctx context.Context) error {
-	e := &r.plan().Evidence
+func (j *joiner) followHosts(ctx context.Context) error {
+	e := &j.plan().Evidence
 	if e.Snapshot == nil || e.Snapshot.OtherHost == nil {
 		return nil
 	}
-	if m, named := e.snapshotHost(); named && !r.journal.Relabeled {
-		if err := r.relabel(ctx, m.Name, e.Contents.NodeID); err != nil {
+	if m, named := e.snapshotHost(); named && !j.journal.Relabeled {
+		if err := j.relabel(ctx, m.Name, e.Contents.NodeID); err != nil {
 			return err
 		}
-		r.journal.Relabeled = true
-		if err := r.journal.save(); err != nil {
+		j.journal.Relabeled = true
+		if err := j.journal.save(); err != nil {
 			return err
 		}
 	}
 	if own := e.Snapshot.OtherHost.NodeID; own != "" {
-		return r.view.members().handOver(ctx, Node{ID: own}, e.Contents.NodeID)
+		return j.view.members().handOver(ctx, Node{ID: own}, e.Contents.NodeID)
 	}
 	return nil
 }
@@ -32,8 +32,8 @@ func (e *Evidence) snapshotHost() (Manager, bool) {
 	return find(e.Managers, func(m Manager) bool { return m.NodeID == "" && e.Snapshot.Manager.hasName(m.Name) })
 }
 
-func (r *run) relabel(ctx context.Context, name, oldID string) error {
-	_, d, err := r.namedManager(name)
+func (j *joiner) relabel(ctx context.Context, name, oldID string) error {
+	_, d, err := j.namedManager(name)
 	if err != nil {
 		return err
 	}
@@ -41,9 +41,9 @@ func (r *run) relabel(ctx context.Context, name, oldID string) error {
 	if err != nil {
 		return err
 	}
-	old, err := r.view.oldPlace(ctx, oldID)
+	old, err := j.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
-	return r.view.members().handOver(ctx, old, st.NodeID)
+	return j.view.members().handOver(ctx, old, st.NodeID)
 }

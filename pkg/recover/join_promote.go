@@ -11,24 +11,24 @@ import (
 
 // promote makes a worker a manager and waits until it participates. The worker's own dockerd cannot be
 // reached from here. The only check is that the swarm accepts a write with the new voter.
-func (r *run) promote(ctx context.Context, name string) error {
-	if addrs := r.plan().NewAddresses(); len(addrs) > 0 {
-		r.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: `swarmdr recover worker --managers %s`", name, name, strings.Join(addrs, ",")))
+func (j *joiner) promote(ctx context.Context, name string) error {
+	if addrs := j.plan().NewAddresses(); len(addrs) > 0 {
+		j.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: `swarmdr recover worker --managers %s`", name, name, strings.Join(addrs, ",")))
 	}
-	survivor := r.o.Gather.Survivor
-	return r.catchUp(ctx, name, survivor, func() (Survivor, error) { return survivor, r.awaitPromoted(ctx, name) })
+	survivor := j.o.Gather.Survivor
+	return j.catchUp(ctx, name, survivor, func() (Survivor, error) { return survivor, j.awaitPromoted(ctx, name) })
 }
 
 // awaitPromoted promotes a worker once it has found the new managers. Before that it knows only the
 // old ones. If it dials a dead manager to join raft, its manager exits and comes up locked (Docker
 // 20.10.24, autolock). The same happens if its dockerd has run since it joined the swarm: it dials the
 // manager through which it joined.
-func (r *run) awaitPromoted(ctx context.Context, name string) error {
+func (j *joiner) awaitPromoted(ctx context.Context, name string) error {
 	p := promotion{name: name, found: time.Now()}
-	err := r.view.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
-		return r.continuePromotion(ctx, &p, nodes)
+	err := j.view.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
+		return j.continuePromotion(ctx, &p, nodes)
 	})
-	return explainJoin(err, name, Join{Remote: r.plan().Address})
+	return explainJoin(err, name, Join{Remote: j.plan().Address})
 }
 
 // leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
@@ -93,13 +93,13 @@ func (p *promotion) notFound(err error) error {
 	return fmt.Errorf("promote %s: %w", p.name, err)
 }
 
-func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
-	if err := r.resolveDuplicates(ctx, nodes); err != nil {
+func (j *joiner) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
+	if err := j.resolveDuplicates(ctx, nodes); err != nil {
 		return false, err
 	}
-	p.knownID = r.plan().Evidence.worker(p.name).NodeID
-	p.manager = r.o.Gather.Survivor
-	return r.view.members().continuePromotion(ctx, p, nodes)
+	p.knownID = j.plan().Evidence.worker(p.name).NodeID
+	p.manager = j.o.Gather.Survivor
+	return j.view.members().continuePromotion(ctx, p, nodes)
 }
 
 // continuePromotion reports whether the worker participates as a manager. It promotes the node if that
@@ -207,14 +207,14 @@ func (p *Plan) promoted() []string {
 // demoteAgain waits until a node reconnects as a manager, according to its certificate, and
 // then demotes it. A node that does not reconnect stays a manager. As a worker it would
 // endanger the quorum when it returns.
-func (r *run) demoteAgain(ctx context.Context, id string) error {
-	e := &r.plan().Evidence
+func (j *joiner) demoteAgain(ctx context.Context, id string) error {
+	e := &j.plan().Evidence
 	name := e.demoted(id)
 	if !e.awaitsDemoted(id) {
-		_, nodes, err := r.view.listNodes(ctx)
+		_, nodes, err := j.view.listNodes(ctx)
 		n, _ := nodeByID(nodes, id)
 		if n.Manager && !n.Voter && !e.Replaces(id) {
-			r.o.Progress(fmt.Sprintf("the swarm still lists the old node of %s. Remove it with `docker node rm --force %s`", name, id))
+			j.o.Progress(fmt.Sprintf("the swarm still lists the old node of %s. Remove it with `docker node rm --force %s`", name, id))
 		}
 		if err != nil || !n.Voter {
 			return err
@@ -223,9 +223,9 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 	began := time.Now()
 	warned := false
 	isManager := false
-	help := r.demotedHelper(id)
+	help := j.demotedHelper(id)
 	var voting stopwatch
-	err := r.view.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
+	err := j.view.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		n, _ := nodeByID(nodes, id)
 		isManager = n.Manager
 		isVoting := n.Voter && n.Reachable
@@ -237,21 +237,21 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 		}
 		if time.Since(began) > downTimeout && !warned {
 			warned = true
-			r.o.Progress(name + " is down. " + unlockAdvice)
+			j.o.Progress(name + " is down. " + unlockAdvice)
 		}
 		return false, help(ctx)
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
-		r.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))
+		j.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))
 		return nil
 	}
 	if err == nil && isManager { // the operator may have removed it
-		err = r.o.Gather.Survivor.Demote(ctx, id)
+		err = j.o.Gather.Survivor.Demote(ctx, id)
 	}
 	if err != nil {
 		return err
 	}
-	return r.view.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
+	return j.view.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
 		n, ok := nodeByID(nodes, id)
 		return !ok || (!n.Voter && !n.Manager), nil
 	})

@@ -17,7 +17,7 @@ func TestPromote(t *testing.T) {
 		s.after(20*time.Second, func() { s.joined[0].Ready = true })
 		begin := time.Now()
 		for range 2 {
-			if err := r.promote(t.Context(), "w1"); err != nil {
+			if err := r.joiner.promote(t.Context(), "w1"); err != nil {
 				t.Error(err)
 			}
 		}
@@ -31,20 +31,20 @@ func TestPromote(t *testing.T) {
 		r.journal.Plan.Address = "10.98.0.3:2377"
 		messages := ""
 		r.o.Progress = func(text string) { messages += text }
-		if err := r.promote(t.Context(), "w1"); err != nil || !strings.Contains(messages, "swarmdr recover worker --managers 10.98.0.3:2377") {
+		if err := r.joiner.promote(t.Context(), "w1"); err != nil || !strings.Contains(messages, "swarmdr recover worker --managers 10.98.0.3:2377") {
 			t.Errorf("reported %q, %v", messages, err)
 		}
 	})
 	bubble(t, "gone", func(t *testing.T) {
 		r, _, _ := rejoinCase(t)
-		if err := r.promote(t.Context(), "w1"); err == nil || errors.Is(err, ErrTimeout) {
+		if err := r.joiner.promote(t.Context(), "w1"); err == nil || errors.Is(err, ErrTimeout) {
 			t.Errorf("got %v", err)
 		}
 	})
 	bubble(t, "reinstalled", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "id-dead", Hostname: "w1", Down: true}, {ID: "id-w", Hostname: "w1", Ready: true}}
-		if err := r.promote(t.Context(), "w1"); err != nil {
+		if err := r.joiner.promote(t.Context(), "w1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != "promote id-w" {
@@ -54,10 +54,10 @@ func TestPromote(t *testing.T) {
 	bubble(t, "two of that name", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "id-1", Hostname: "w1", Ready: true}, {ID: "id-2", Hostname: "w1", Ready: true}}
-		if err := r.promote(t.Context(), "w1"); err == nil || errors.Is(err, ErrTimeout) || len(s.calls) > 0 {
+		if err := r.joiner.promote(t.Context(), "w1"); err == nil || errors.Is(err, ErrTimeout) || len(s.calls) > 0 {
 			t.Errorf("got %v, calls %v", err, s.calls)
 		}
-		if err := r.promote(t.Context(), "id-2"); err != nil {
+		if err := r.joiner.promote(t.Context(), "id-2"); err != nil {
 			t.Errorf("by id: %v", err)
 		}
 	})
@@ -81,7 +81,7 @@ func TestPromoteUnlocksTheOthers(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.promote(t.Context(), "w1"); err != nil {
+		if err := r.joiner.promote(t.Context(), "w1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != "promote id-w,unlock m1" {
@@ -114,7 +114,7 @@ func TestPromoteAgain(t *testing.T) {
 			time.Sleep(step.after)
 			nodes, err := r.view.nodes(t.Context())
 			require.NoError(t, err)
-			if _, err := r.continuePromotion(t.Context(), &p, nodes); err != nil {
+			if _, err := r.joiner.continuePromotion(t.Context(), &p, nodes); err != nil {
 				t.Error(err)
 			}
 			if got := strings.Join(s.calls, ","); got != step.calls {
@@ -136,7 +136,7 @@ func TestPromoteAgain(t *testing.T) {
 			r := newRun(RunOptions{Progress: func(text string) { messages = append(messages, text) }}, &Journal{})
 			p := promotion{name: "w1", since: time.Now().Add(-time.Hour), ready: c.nodes[len(c.nodes)-1].Ready}
 			for range 2 {
-				if done, err := r.continuePromotion(t.Context(), &p, c.nodes); done || err != nil {
+				if done, err := r.joiner.continuePromotion(t.Context(), &p, c.nodes); done || err != nil {
 					t.Errorf("%v, %v", done, err)
 				}
 			}
@@ -153,7 +153,7 @@ func TestPromotedUnderAnotherName(t *testing.T) {
 	r := newRun(RunOptions{Progress: func(string) {}}, &Journal{Plan: Plan{Evidence: e}})
 	p := promotion{name: "w1", found: time.Now()}
 	nodes := []Node{{ID: "id-w", Hostname: "m2", Manager: true, Ready: true}}
-	if done, err := r.continuePromotion(t.Context(), &p, nodes); done || err != nil {
+	if done, err := r.joiner.continuePromotion(t.Context(), &p, nodes); done || err != nil {
 		t.Errorf("%v, %v", done, err)
 	}
 }
@@ -178,7 +178,7 @@ func TestPromotedParticipates(t *testing.T) {
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Ready: true}}
 		then := time.Now().Add(40 * time.Second)
 		r.o.Gather.Survivor = fullUntil{s, then}
-		if err := r.promote(t.Context(), "w1"); err != nil || time.Now().Before(then) {
+		if err := r.joiner.promote(t.Context(), "w1"); err != nil || time.Now().Before(then) {
 			t.Errorf("%v, %s too early", err, time.Until(then))
 		}
 	})

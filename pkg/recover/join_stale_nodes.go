@@ -41,14 +41,14 @@ func (n Node) isFailedJoin(self Node) bool {
 // removeStaleNodes removes the node objects that failed joins of this recovery left. The
 // host is in the swarm as self by now. Nodes from before the plan stay. A node that gets
 // another name belongs to another join and stays too.
-func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
-	left, err := r.staleNodes(ctx, self)
+func (j *joiner) removeStaleNodes(ctx context.Context, self Node) error {
+	left, err := j.staleNodes(ctx, self)
 	if err != nil || len(left) == 0 {
 		return err
 	}
 	began := time.Now()
 	err = poll(ctx, leaderTimeout, "every node that joined with "+self.Hostname+" has a host name", func() (bool, error) {
-		now, err := r.staleNodes(ctx, self)
+		now, err := j.staleNodes(ctx, self)
 		if err != nil {
 			return false, err
 		}
@@ -59,8 +59,8 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 		return err
 	}
 	for _, id := range left {
-		r.o.Progress(fmt.Sprintf("removing node %s, left by an interrupted join", id))
-		if err := r.view.members().evict(ctx, id); err != nil {
+		j.o.Progress(fmt.Sprintf("removing node %s, left by an interrupted join", id))
+		if err := j.view.members().evict(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -68,8 +68,8 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 }
 
 // staleNodes returns the IDs of nodes that are left from failed joins and that the plan did not know.
-func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
-	_, nodes, err := r.view.listNodes(ctx)
+func (j *joiner) staleNodes(ctx context.Context, self Node) ([]string, error) {
+	_, nodes, err := j.view.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
 		if !n.isNameless() && !n.isFailedJoin(self) {
 			continue
 		}
-		known, err := r.knownToPlan(n.ID)
+		known, err := j.knownToPlan(n.ID)
 		if err != nil {
 			return nil, err
 		}

@@ -30,7 +30,7 @@ func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, namelessNode("half"))
 		began := time.Now()
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored+", remove half")
@@ -41,7 +41,7 @@ func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 	bubble(t, "left under its name", func(t *testing.T) {
 		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, Node{ID: "half", Manager: true, Ready: true, Hostname: "m2"})
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored+", remove half")
@@ -49,7 +49,7 @@ func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 	bubble(t, "left with a vote", func(t *testing.T) {
 		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, Node{ID: "half", Hostname: "m2", Manager: true, Voter: true, Down: true})
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored+", demote half, remove half")
@@ -58,7 +58,7 @@ func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 		f, r := rejoinedRun(t)
 		i := slices.IndexFunc(f.nodes, func(n Node) bool { return n.ID == "new-m2" })
 		f.nodes = append(f.nodes, Node{ID: "half", Addr: f.nodes[i].Addr, Manager: true, Voter: true, Down: true})
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored+", demote half, remove half")
@@ -67,7 +67,7 @@ func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes[:1], f.nodes[2:]...)
 		f.nodes = append(f.nodes, namelessNode("half"), namelessNode("quarter"))
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "remove half, remove quarter")
@@ -85,7 +85,7 @@ func TestFinishJoinLeavesOthersAlone(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			f, r := rejoinedRun(t)
 			f.nodes = append(f.nodes, node)
-			if err := r.finishJoin(t.Context(), "m2"); err != nil {
+			if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
 			f.wantCalls(t, labelsRestored)
@@ -95,7 +95,7 @@ func TestFinishJoinLeavesOthersAlone(t *testing.T) {
 		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, namelessNode("before"))
 		r.plan().Evidence.Serving.Nodes = append(r.plan().Evidence.Serving.Nodes, namelessNode("before"))
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored)
@@ -122,7 +122,7 @@ func TestFinishJoinLeavesAJoinUnderWayAlone(t *testing.T) {
 	bubble(t, "slow", func(t *testing.T) {
 		f, r := rejoinedRun(t)
 		r.o.Gather.Survivor = otherJoin{fakeManager{f: f, name: "m1"}, time.Now().Add(20 * time.Second)}
-		if err := r.finishJoin(t.Context(), "m2"); err != nil {
+		if err := r.joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, labelsRestored)
@@ -133,7 +133,7 @@ func TestRejoinRemovesWhatAJoinHasLeft(t *testing.T) {
 	bubble(t, "left", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = append(s.joined, namelessNode("half"))
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if !strings.Contains(strings.Join(s.gone, ","), "half") {
@@ -146,22 +146,22 @@ func TestRejoinRemovesWhatAJoinHasLeft(t *testing.T) {
 // node object.
 func TestPortHeld(t *testing.T) {
 	broken := Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}
-	for name, step := range map[string]func(*run, context.Context, string) error{
-		"leave": (*run).leaveBroken, "join": (*run).joinAsNew,
+	for name, step := range map[string]func(*joiner, context.Context, string) error{
+		"leave": (*joiner).leaveBroken, "join": (*joiner).joinAsNew,
 	} {
 		bubble(t, name, func(t *testing.T) {
 			f := newFakeManagers(t)
 			f.nodes[1].Voter, f.nodes[1].Down, f.state["m2"], f.portHeld = false, true, StateError, "m2"
 			r := f.run("m1", broken)
-			if err := step(r, t.Context(), "m2"); !errors.Is(err, ErrPortHeld) || !strings.Contains(err.Error(), "m2") {
+			if err := step(r.joiner, t.Context(), "m2"); !errors.Is(err, ErrPortHeld) || !strings.Contains(err.Error(), "m2") {
 				t.Errorf("%v", err)
 			}
 			f.wantCalls(t, "leave m2")
-			if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrPortHeld) {
+			if err := r.joiner.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrPortHeld) {
 				t.Errorf("without a restart: %v", err)
 			}
 			f.portHeld = "" // restarted
-			if err := r.joinAsNew(t.Context(), "m2"); err != nil {
+			if err := r.joiner.joinAsNew(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
 			f.wantCalls(t, "leave m2, join m2")

@@ -41,18 +41,18 @@ const joinErrorTimeout = 15 * time.Second
 // joinWithRetry joins a dockerd. It tries again if a killed run has just joined it, if dockerd
 // crashed, or if the join made the leader step down. If dockerd is stuck, it is evicted and joins once
 // more.
-func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join func() error) error {
+func (j *joiner) joinWithRetry(ctx context.Context, name string, d Daemon, join func() error) error {
 	err := join()
 	switch {
 	case errors.Is(err, ErrInSwarm), errors.Is(err, errJoinFailed):
 		err = join()
-	case errors.Is(err, errLeaderless), err != nil && !errors.Is(err, ErrTimeout) && r.hasCrashed(ctx, name, d):
-		err = r.joinAfterCrash(ctx, name, d, join)
+	case errors.Is(err, errLeaderless), err != nil && !errors.Is(err, ErrTimeout) && j.hasCrashed(ctx, name, d):
+		err = j.joinAfterCrash(ctx, name, d, join)
 	}
 	if !errors.Is(err, ErrStuck) {
 		return err
 	}
-	if err := r.evict(ctx, name, d); err != nil {
+	if err := j.evict(ctx, name, d); err != nil {
 		return err
 	}
 	return join()
@@ -61,22 +61,22 @@ func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join fun
 // hasCrashed reports whether dockerd crashed during a join; a slow dockerd does not count. Its host
 // restarts it. Docker 20.10.24 may panic if a host joins right after it left (libnetwork,
 // clusterAgentInit).
-func (r *run) hasCrashed(ctx context.Context, name string, d Daemon) bool {
+func (j *joiner) hasCrashed(ctx context.Context, name string, d Daemon) bool {
 	_, err := statusOf(ctx, d)
 	if err == nil || errors.Is(err, ErrTimeout) || ctx.Err() != nil {
 		return false
 	}
-	r.o.Progress(fmt.Sprintf("dockerd on %s exited during the join: %v", name, err))
+	j.o.Progress(fmt.Sprintf("dockerd on %s exited during the join: %v", name, err))
 	return true
 }
 
 // joinAfterCrash waits for dockerd and joins it again. dockerd may have a vote, and without it there
 // may be no leader.
-func (r *run) joinAfterCrash(ctx context.Context, name string, d Daemon, join func() error) error {
-	if _, err := r.awaitDaemon(ctx, Manager{Name: name}, d); err != nil {
+func (j *joiner) joinAfterCrash(ctx context.Context, name string, d Daemon, join func() error) error {
+	if _, err := j.awaitDaemon(ctx, Manager{Name: name}, d); err != nil {
 		return err
 	}
-	if err := r.restartSurvivor(ctx); err != nil {
+	if err := j.restartSurvivor(ctx); err != nil {
 		return err
 	}
 	return join()
@@ -84,26 +84,26 @@ func (r *run) joinAfterCrash(ctx context.Context, name string, d Daemon, join fu
 
 // evict removes a stuck voter from raft and makes its dockerd leave the swarm, so that it can join
 // again.
-func (r *run) evict(ctx context.Context, name string, d Daemon) error {
+func (j *joiner) evict(ctx context.Context, name string, d Daemon) error {
 	st, err := statusOf(ctx, d)
 	if err != nil {
 		return err
 	}
-	r.o.Progress(fmt.Sprintf("%s joined while the leader was lost and cannot participate in raft. Removing its vote and rejoining it", name))
-	if err := r.expel(ctx, name, d, st.NodeID); err != nil {
+	j.o.Progress(fmt.Sprintf("%s joined while the leader was lost and cannot participate in raft. Removing its vote and rejoining it", name))
+	if err := j.expel(ctx, name, d, st.NodeID); err != nil {
 		return fmt.Errorf("remove the vote of %s: %w", name, err)
 	}
 	return nil
 }
 
 // expel removes the vote of a dockerd and makes it leave. It removes its node unless the ID is kept.
-func (r *run) expel(ctx context.Context, name string, d Daemon, id string) error {
-	remove := r.view.members().evict
-	if r.keepsID(id) {
-		remove = r.view.members().removeVote
+func (j *joiner) expel(ctx context.Context, name string, d Daemon, id string) error {
+	remove := j.view.members().evict
+	if j.keepsID(id) {
+		remove = j.view.members().removeVote
 	}
 	if err := remove(ctx, id); err != nil {
 		return err
 	}
-	return r.leave(ctx, name, d)
+	return j.leave(ctx, name, d)
 }

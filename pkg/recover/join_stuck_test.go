@@ -53,7 +53,7 @@ func TestRejoinOfAStuckManager(t *testing.T) {
 		stuckOnce(s, m1)
 		r.o.Gather.Survivor = quickly(s)
 		began := time.Now()
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		want := "join m1,demote ,remove ,leave m1,join m1,dress new-m1 map[] active,remove m1"
@@ -116,7 +116,7 @@ func stuckCase(t *testing.T, up time.Time) (*fakeManagers, *run) {
 func TestJoinAsNewOfAStuckManager(t *testing.T) {
 	bubble(t, "once", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
-		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
+		if err := r.joiner.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
@@ -124,14 +124,14 @@ func TestJoinAsNewOfAStuckManager(t *testing.T) {
 	bubble(t, "again and again", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
 		f.joinsAs = StatePending
-		if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrStuck) {
+		if err := r.joiner.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrStuck) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
 	})
 	bubble(t, "slow", func(t *testing.T) {
 		f, r := stuckCase(t, time.Now().Add(stuckTimeout/2))
-		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
+		if err := r.joiner.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "")
@@ -139,7 +139,7 @@ func TestJoinAsNewOfAStuckManager(t *testing.T) {
 	bubble(t, "the others are no majority", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
 		f.state["m3"] = ""
-		if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrCostsQuorum) {
+		if err := r.joiner.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrCostsQuorum) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")

@@ -91,7 +91,7 @@ func TestRejoin(t *testing.T) {
 				m1.state = StateError // so that the survivor is asked
 				c.want = "leave m1," + c.want
 			}
-			if err := r.rejoin(t.Context(), "m1"); err != nil {
+			if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 				t.Error(err)
 			}
 			if got := strings.Join(s.calls, ","); got != c.want {
@@ -107,7 +107,7 @@ func TestRejoinBesideAStaleNode(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		s.joined = append(s.joined, Node{ID: "ghost", Hostname: "m1", Manager: true})
 		m1.state = StateLocked
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if s.count("leave m1") != 1 || s.count("join m1") != 1 {
@@ -129,7 +129,7 @@ func TestRejoinUnlocksTheSurvivor(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.rejoin(t.Context(), "m1"); err != nil || s.count("unlock") != 1 {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil || s.count("unlock") != 1 {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 	})
@@ -146,7 +146,7 @@ func TestRejoinAfterAnotherJoin(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != "join m1,dress new-m1 map[] active,remove m1" {
@@ -175,7 +175,7 @@ func TestRejoinAfterDockerdCrashes(t *testing.T) {
 				})
 				return errFault
 			}
-			if err := r.rejoin(t.Context(), "m1"); err != nil {
+			if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 				t.Error(err)
 			}
 			want := "join m1,join m1,dress new-m1 map[] active,remove m1"
@@ -199,7 +199,7 @@ func TestRejoinAfterAnAbandonedJoin(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != "join m1,leave m1,join m1,dress new-m1 map[] active,remove m1" {
@@ -222,7 +222,7 @@ func TestRejoinRemovesItsFirstVote(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if got := strings.Join(s.calls, ","); got != "join m1,dress new-m1 map[] active,remove m1,demote ,remove " { // it has no name
@@ -258,7 +258,7 @@ func TestRejoinRefuses(t *testing.T) {
 		bubble(t, c.name, func(t *testing.T) {
 			r, s, m1 := rejoinCase(t)
 			c.state(r, s, m1)
-			err := r.rejoin(t.Context(), "m1")
+			err := r.joiner.rejoin(t.Context(), "m1")
 			if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), "m1") && !errors.Is(err, errFault) {
 				t.Errorf("got %v", err)
 			}
@@ -277,7 +277,7 @@ func TestRejoinInstructsOnce(t *testing.T) {
 		r.o.Progress = func(text string) { messages = append(messages, text) }
 		m1.down = true
 		s.after(20*time.Second, func() { m1.down = false })
-		if err := r.rejoin(t.Context(), "m1"); err != nil {
+		if err := r.joiner.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
 		if len(messages) != 1 || !strings.Contains(messages[0], "dockerd on m1") {
@@ -291,7 +291,7 @@ func TestRemoveUnreachablePeers(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter(s.oldID("m1")) // it came back by itself
 		for range 2 {
-			if err := r.removeUnreachablePeers(t.Context()); err != nil {
+			if err := r.joiner.removeUnreachablePeers(t.Context()); err != nil {
 				t.Error(err)
 			}
 		}
@@ -304,7 +304,7 @@ func TestRemoveUnreachablePeers(t *testing.T) {
 		for i := range r.plan().Evidence.Peers {
 			r.plan().Evidence.Peers[i].Alive = true
 		}
-		if err := r.removeUnreachablePeers(t.Context()); err != nil || len(s.calls) > 0 {
+		if err := r.joiner.removeUnreachablePeers(t.Context()); err != nil || len(s.calls) > 0 {
 			t.Errorf("calls %v, %v", s.calls, err)
 		}
 	})
@@ -411,7 +411,7 @@ func TestRejoinKeepsTheDataPath(t *testing.T) {
 					p.Agent = &report
 				}
 			}
-			if err := r.rejoin(t.Context(), "m1"); err != nil || m1.join.DataPath != "10.1.0.1" || m1.join.Listen != at || m1.join.Availability != "drain" {
+			if err := r.joiner.rejoin(t.Context(), "m1"); err != nil || m1.join.DataPath != "10.1.0.1" || m1.join.Listen != at || m1.join.Availability != "drain" {
 				t.Errorf("joined with %+v, %v", m1.join, err)
 			}
 		})

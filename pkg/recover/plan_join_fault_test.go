@@ -87,7 +87,7 @@ func TestRejoinAsWorker(t *testing.T) {
 			return nil
 		}
 		for range 2 {
-			require.NoError(t, r.rejoin(t.Context(), "m1"))
+			require.NoError(t, r.joiner.rejoin(t.Context(), "m1"))
 		}
 		if m1.join.Token != "for workers" || s.count("join") != 1 || !slices.Contains(s.gone, s.oldID("m1")) {
 			t.Errorf("token %q, calls %v", m1.join.Token, s.calls)

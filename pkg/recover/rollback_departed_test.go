@@ -198,7 +198,7 @@ func TestRewindRefusesUnexpectedDaemon(t *testing.T) {
 	bubble(t, "stranger", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.state, m1.id = StatePending, "x"
-		if err := r.leaveRewound(t.Context(), "m1"); !errors.Is(err, ErrOtherSwarm) || len(s.calls) > 0 {
+		if err := r.joiner.leaveRewound(t.Context(), "m1"); !errors.Is(err, ErrOtherSwarm) || len(s.calls) > 0 {
 			t.Errorf("got %v after %v", err, s.calls)
 		}
 	})

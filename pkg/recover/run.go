@@ -41,20 +41,20 @@ type RunOptions struct {
 
 type run struct {
 	*runState
-	// released are the node IDs of the managers whose agents have started their dockerd processes.
-	released []string
 	// late are the IDs of the workers whose replacement has failed in an earlier run.
 	late []string
 	// setUps has the results of setUpTogether, by MappedHost.Option.
 	setUps map[string]error
 	view   *swarmView
 	dir    *directory
+	joiner *joiner
 }
 
 func newRun(o RunOptions, j *Journal) *run {
 	r := &run{runState: &runState{o: o, journal: j}}
 	r.view = &swarmView{runState: r.runState}
 	r.dir = &directory{runState: r.runState, view: r.view}
+	r.joiner = &joiner{runState: r.runState, view: r.view, dir: r.dir}
 	return r
 }
 
@@ -97,7 +97,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if err := r.adopt(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.restartSurvivor(ctx); err != nil {
+	if err := r.joiner.restartSurvivor(ctx); err != nil {
 		return j, fmt.Errorf("start the survivor: %w", err)
 	}
 	if err := r.correct(ctx, args); err != nil {
@@ -175,7 +175,7 @@ func (r *run) runStep(ctx context.Context, s Step) error {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("starting dockerd on this host before continuing (%v)", err))
-	if restartErr := r.restartSurvivor(ctx); restartErr != nil {
+	if restartErr := r.joiner.restartSurvivor(ctx); restartErr != nil {
 		return errors.Join(err, restartErr)
 	}
 	if !r.journal.isNext(s) {

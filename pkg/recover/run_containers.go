@@ -17,9 +17,9 @@ type ContainerStarter interface {
 	StartContainers(ctx context.Context, here string) ([]Problem, error)
 }
 
-func (r *run) noteContainers(ctx context.Context, nodeID string) error {
-	starter, ok := r.o.Overlay.(ContainerStarter)
-	m, isNamed := find(r.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+func (j *joiner) noteContainers(ctx context.Context, nodeID string) error {
+	starter, ok := j.o.Overlay.(ContainerStarter)
+	m, isNamed := find(j.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
 	if !ok || !isNamed {
 		return nil
 	}

@@ -43,7 +43,7 @@ type gossipCheck struct {
 }
 
 func (r *run) mergeGossip(ctx context.Context) (problems []Problem, ids []string, err error) {
-	return gossipCheck{r.o.Overlay, r.o.Gather.Survivor, r.signingCluster, r.o.Progress, r.journal.Problems}.merge(ctx)
+	return gossipCheck{r.o.Overlay, r.o.Gather.Survivor, r.joiner.signingCluster, r.o.Progress, r.journal.Problems}.merge(ctx)
 }
 
 // verifyGossip is for a swarm without services. A split would otherwise show only with the first overlay network.

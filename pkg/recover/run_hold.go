@@ -12,33 +12,33 @@ var errNoAgents = errors.New("no agents are reachable from this host")
 
 // hold asks a manager's agent to stop its dockerd. The agent's report that dockerd has exited confirms
 // it. hold also checks that the log has not grown meanwhile.
-func (r *run) hold(ctx context.Context, nodeID string) error {
-	if err := r.noteContainers(ctx, nodeID); err != nil {
+func (j *joiner) hold(ctx context.Context, nodeID string) error {
+	if err := j.noteContainers(ctx, nodeID); err != nil {
 		return err
 	}
-	p, err := r.peer(nodeID)
+	p, err := j.peer(nodeID)
 	if err != nil {
 		return err
 	}
-	if r.o.Gather.Agents == nil {
+	if j.o.Gather.Agents == nil {
 		return fmt.Errorf("%w: %s: %w", ErrNotFenced, p.Hostname, errNoAgents)
 	}
-	report, err := r.o.Gather.Agents.Hold(ctx, p, r.plan().Token)
+	report, err := j.o.Gather.Agents.Hold(ctx, p, j.plan().Token)
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Hostname, err)
 	}
 	if !report.Stopped || report.NodeID != nodeID {
 		return fmt.Errorf("%w: the agent on %s has not confirmed that dockerd is stopped", ErrNotFenced, p.Hostname)
 	}
-	newer, err := r.plan().Evidence.ahead([]Position{report}, r.o.Plan.Behind)
+	newer, err := j.plan().Evidence.ahead([]Position{report}, j.o.Plan.Behind)
 	if err == nil && len(newer) > 0 && !newer[0].Given {
 		err = fmt.Errorf("%w: %s", ErrBehind, newer[0])
 	}
 	return err
 }
 
-func (r *run) peer(nodeID string) (Peer, error) {
-	for _, p := range r.plan().Evidence.Elsewhere() {
+func (j *joiner) peer(nodeID string) (Peer, error) {
+	for _, p := range j.plan().Evidence.Elsewhere() {
 		if p.NodeID == nodeID {
 			return *p, nil
 		}
@@ -51,27 +51,27 @@ const releaseInterval = 5 * time.Second
 
 // releaseHeld asks the agent to start a dockerd that this recovery keeps stopped, and reports whether
 // it did. If the agent does not answer, the operator has to start dockerd.
-func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
-	if !r.journal.Plan.holds(m.NodeID) || slices.Contains(r.released, m.NodeID) {
+func (j *joiner) releaseHeld(ctx context.Context, m Manager) bool {
+	if !j.journal.Plan.holds(m.NodeID) || slices.Contains(j.released, m.NodeID) {
 		return false
 	}
-	r.o.Progress(fmt.Sprintf("asking the agent on %s to start dockerd", m.Name))
-	if err := r.journal.release(ctx, r.o.Gather.Agents, m.NodeID); err != nil {
-		r.o.Progress(fmt.Sprintf("the agent on %s could not start dockerd (%v). Run `swarmdr recover unfence` on %[1]s", m.Name, err))
+	j.o.Progress(fmt.Sprintf("asking the agent on %s to start dockerd", m.Name))
+	if err := j.journal.release(ctx, j.o.Gather.Agents, m.NodeID); err != nil {
+		j.o.Progress(fmt.Sprintf("the agent on %s could not start dockerd (%v). Run `swarmdr recover unfence` on %[1]s", m.Name, err))
 		return false
 	}
-	r.released = append(r.released, m.NodeID)
+	j.released = append(j.released, m.NodeID)
 	return true
 }
 
 // releaseForgotten starts a dockerd that an interrupted run kept stopped, if its agent was unreachable
 // when this plan was made.
-func (r *run) releaseForgotten(ctx context.Context, m Manager) {
-	p, err := r.peer(m.NodeID)
-	if err != nil || r.o.Gather.Agents == nil || r.plan().holds(m.NodeID) {
+func (j *joiner) releaseForgotten(ctx context.Context, m Manager) {
+	p, err := j.peer(m.NodeID)
+	if err != nil || j.o.Gather.Agents == nil || j.plan().holds(m.NodeID) {
 		return
 	}
-	_ = r.o.Gather.Agents.Release(ctx, p, r.plan().Token) // there may be no agent, or no hold
+	_ = j.o.Gather.Agents.Release(ctx, p, j.plan().Token) // there may be no agent, or no hold
 }
 
 // release starts dockerd on the managers that the recovery keeps stopped: on all, or on the given

@@ -368,11 +368,11 @@ func TestRejoinNamesTheCA(t *testing.T) {
 				}
 				return nil
 			}
-			err := r.rejoin(t.Context(), "m1")
+			err := r.joiner.rejoin(t.Context(), "m1")
 			if !errors.Is(err, ErrTimeout) || errors.Is(err, ErrCAUnavailable) != c.want {
 				t.Errorf("%v", err)
 			}
-			if err := r.rejoin(t.Context(), "m1"); errors.Is(err, ErrCAUnavailable) != c.want {
+			if err := r.joiner.rejoin(t.Context(), "m1"); errors.Is(err, ErrCAUnavailable) != c.want {
 				t.Errorf("again: %v", err)
 			}
 		})

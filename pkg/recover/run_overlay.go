@@ -200,7 +200,7 @@ func (r *run) restartHere(ctx context.Context, n Node) error {
 		return err
 	}
 	if r.plan().serves() { // the unlock key may be known only to the other managers
-		if err := r.awaitVoter(ctx, Manager{Name: n.Hostname}, r.o.Gather.Survivor); err != nil {
+		if err := r.joiner.awaitVoter(ctx, Manager{Name: n.Hostname}, r.o.Gather.Survivor); err != nil {
 			return err
 		}
 	}

@@ -177,7 +177,7 @@ func TestOverlayRestartFails(t *testing.T) {
 			t.Fatalf("got %v", err)
 		}
 		f.startErr = nil
-		require.NoError(t, r.restartSurvivor(t.Context()))
+		require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 		require.NoError(t, r.verifyRepair(t.Context()))
 		f.wantCalls(t, "stop, start, unlock m1")
 	})

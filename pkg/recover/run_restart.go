@@ -13,27 +13,27 @@ import (
 
 // restartSurvivor starts and unlocks the survivor if its host or dockerd went down after those steps
 // were done. Another manager may lead by now.
-func (r *run) restartSurvivor(ctx context.Context) error {
-	if (!r.journal.isDone(StepStart) && !r.servesHere()) || !r.journal.Recovered().IsZero() {
+func (j *joiner) restartSurvivor(ctx context.Context) error {
+	if (!j.journal.isDone(StepStart) && !j.servesHere()) || !j.journal.Recovered().IsZero() {
 		return nil
 	}
-	if err := startIfDown(ctx, r.o.Gather.Survivor, r.o.Control); err != nil {
+	if err := startIfDown(ctx, j.o.Gather.Survivor, j.o.Control); err != nil {
 		return err
 	}
-	if !r.journal.isDone(StepRevive) {
+	if !j.journal.isDone(StepRevive) {
 		return nil
 	}
-	if err := durable.Remove(r.newDir()); err != nil { // left by an interrupted dropOtherVoter
+	if err := durable.Remove(j.newDir()); err != nil { // left by an interrupted dropOtherVoter
 		return err
 	}
-	err := r.view.awaitLeader(ctx, electionTimeout+r.loadTimeout())
+	err := j.view.awaitLeader(ctx, electionTimeout+j.loadTimeout())
 	if !errors.Is(err, ErrTimeout) {
 		return err
 	}
-	if err := r.restoreLeader(ctx, err); err != nil {
+	if err := j.restoreLeader(ctx, err); err != nil {
 		return err
 	}
-	if err := r.view.awaitLeader(ctx, leaderTimeout+r.loadTimeout()); err != nil {
+	if err := j.view.awaitLeader(ctx, leaderTimeout+j.loadTimeout()); err != nil {
 		return fmt.Errorf("%w: %w", ErrStillLeaderless, err)
 	}
 	return nil

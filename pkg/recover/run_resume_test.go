@@ -20,7 +20,7 @@ func TestRejoinRefusesUnexpectedDaemons(t *testing.T) {
 	bubble(t, "locked", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.name, m1.state = "elsewhere", StateLocked
-		if err := r.rejoin(t.Context(), "m1"); !errors.Is(err, ErrOtherSwarm) || len(s.calls) > 0 {
+		if err := r.joiner.rejoin(t.Context(), "m1"); !errors.Is(err, ErrOtherSwarm) || len(s.calls) > 0 {
 			t.Errorf("%v after %v", err, s.calls)
 		}
 	})

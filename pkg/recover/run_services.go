@@ -28,14 +28,14 @@ func (r *run) holdServices(ctx context.Context) error {
 
 // noteFirstStatus completes the evidence about a host that did not answer for the plan. Once the host has joined,
 // nothing shows whether it has its old disk.
-func (r *run) noteFirstStatus(name string, st Status) error {
-	managers := r.plan().Evidence.Managers
+func (j *joiner) noteFirstStatus(name string, st Status) error {
+	managers := j.plan().Evidence.Managers
 	i := slices.IndexFunc(managers, func(m Manager) bool { return m.Name == name && m.Error != "" && m.Status.State == "" })
 	if i < 0 {
 		return nil
 	}
 	managers[i].Status = st
-	return r.journal.save()
+	return j.journal.save()
 }
 
 // findData labels each host of the recovery that has the data of a held service. By now every host
@@ -45,7 +45,7 @@ func (r *run) findData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.followHosts(ctx); err != nil {
+	if err := r.joiner.followHosts(ctx); err != nil {
 		return err
 	}
 	hosts, err := r.joinedHosts(ctx)

@@ -17,7 +17,7 @@ func TestReplaceBrokenNodeUnlocks(t *testing.T) {
 	bubble(t, "it has joined", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateLocked)
-		if err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).finishJoin(t.Context(), "m2"); err != nil {
+		if err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).joiner.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "unlock m2, dress new-m2 drain, remove id-m2")
@@ -25,7 +25,7 @@ func TestReplaceBrokenNodeUnlocks(t *testing.T) {
 	bubble(t, "it has not, and is left alone", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.nodes[1].Down, f.state["m2"] = true, StateLocked
-		err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).finishJoin(t.Context(), "m2")
+		err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).joiner.finishJoin(t.Context(), "m2")
 		if !errors.Is(err, ErrEvidenceChanged) {
 			t.Errorf("%v", err)
 		}
@@ -39,7 +39,7 @@ func TestJoinAsNewAfterAFailedOne(t *testing.T) {
 	bubble(t, "no member", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.nodes[1].Voter, f.nodes[1].Down, f.state["m2"] = false, true, StateError
-		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err != nil {
+		if err := f.run("m1", broken).joiner.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "leave m2, join m2")
@@ -48,7 +48,7 @@ func TestJoinAsNewAfterAFailedOne(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateError)
 		f.nodes[3].Hostname = ""
-		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); !errors.Is(err, errDockerdFailed) {
+		if err := f.run("m1", broken).joiner.joinAsNew(t.Context(), "m2"); !errors.Is(err, errDockerdFailed) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")
@@ -65,7 +65,7 @@ func TestJoinAsNewElsewhere(t *testing.T) {
 			r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "10.1.0.2:2377"})
 			e := &r.journal.Plan.Evidence
 			e.Serving.Nodes, e.Others = f.nodes, []Position{{NodeID: "id-m2", DataPath: path}}
-			if err := r.joinAsNew(t.Context(), "m2"); err != nil {
+			if err := r.joiner.joinAsNew(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
 			if f.join.Advertise != "10.1.0.2:2377" || f.join.DataPath != want {
@@ -84,7 +84,7 @@ func TestJoinAsNewUnlocks(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		begin := time.Now()
-		if err := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}).joinAsNew(ctx, "m2"); err != nil {
+		if err := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}).joiner.joinAsNew(ctx, "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "join m2, unlock m2")
@@ -102,7 +102,7 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 			f := newFakeManagers(t)
 			f.state["m1"], f.state["m2"] = state, StateLocked
 			r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2"})
-			require.NoError(t, r.restartSurvivor(t.Context()))
+			require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 			_, s, err := r.view.servingManager(t.Context())
 			require.NoError(t, err)
 			if got := s.tally(); got != (tally{3, 2}) {
@@ -124,7 +124,7 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 		f := newFakeManagers(t)
 		f.state["m1"], f.state["m3"] = StateLocked, ""
 		r := f.run("m1", Broken{Hostname: "m1", NodeID: "id-m1", Here: true})
-		require.NoError(t, r.restartSurvivor(t.Context()))
+		require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 		if _, _, err := r.view.servingManager(t.Context()); !errors.Is(err, ErrTimeout) {
 			t.Errorf("%v", err)
 		}
@@ -142,7 +142,7 @@ func TestRepairNamesTheStoppedManager(t *testing.T) {
 		r.plan().Evidence.Serving.Nodes, _ = f.list()
 		r.o.Gather.Prober = answersAt{"m1:2377", Answer{NodeID: "id-m1"}}
 		f.state["m2"] = StateLocked
-		err := r.awaitVoter(t.Context(), broken.manager(), fakeManager{f: f, name: "m3"})
+		err := r.joiner.awaitVoter(t.Context(), broken.manager(), fakeManager{f: f, name: "m3"})
 		if !errors.Is(err, ErrTimeout) || errors.Is(err, ErrJoinBlocked) || !strings.Contains(err.Error(), "no manager answers on m2. ") {
 			t.Errorf("got %v", err)
 		}

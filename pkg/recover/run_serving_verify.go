@@ -15,11 +15,11 @@ import (
 // recovery.
 func (r *run) verifyRepair(ctx context.Context) error {
 	for _, b := range r.plan().Broken {
-		d, err := r.daemonOf(b)
+		d, err := r.joiner.daemonOf(b)
 		if err != nil {
 			return err
 		}
-		if err := r.awaitVoter(ctx, b.manager(), d); err != nil {
+		if err := r.joiner.awaitVoter(ctx, b.manager(), d); err != nil {
 			return err
 		}
 		manager, _, err := r.view.servingManager(ctx)

@@ -24,29 +24,29 @@ var errVoterUnreachable = errors.New("its dockerd is unreachable")
 // restoreLeader restores a leader if none comes up by itself and only the survivor and
 // one more manager have a vote. The other one may be locked after a reboot, or have no
 // log.
-func (r *run) restoreLeader(ctx context.Context, cause error) error {
-	verified, err := snapshot.VerifyLiveDir(r.plan().Evidence.Dir, r.o.Gather.Key)
+func (j *joiner) restoreLeader(ctx context.Context, cause error) error {
+	verified, err := snapshot.VerifyLiveDir(j.plan().Evidence.Dir, j.o.Gather.Key)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
 	if n := len(verified.State.Members) - 1; n > 1 { // the others may have acknowledged a write that the survivor does not have
-		r.o.Progress(fmt.Sprintf("waiting for a leader: %s a vote. Start and unlock dockerd on %s", words.Count(n, "other manager has", "other managers have"), words.Plural(n, "that host", "those hosts")))
+		j.o.Progress(fmt.Sprintf("waiting for a leader: %s a vote. Start and unlock dockerd on %s", words.Count(n, "other manager has", "other managers have"), words.Plural(n, "that host", "those hosts")))
 		return nil
 	}
 	voter, err := otherVoter(verified)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	if first := r.firstJoinStep(); first.Kind == StepPromote && isWorker(verified.State, voter, first.Target) {
-		return r.dropPromotedWorker(ctx, first, voter)
+	if first := j.firstJoinStep(); first.Kind == StepPromote && isWorker(verified.State, voter, first.Target) {
+		return j.dropPromotedWorker(ctx, first, voter)
 	}
-	if s, ok := find(r.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID }); ok {
-		return r.dropPromotedWorker(ctx, s, voter)
+	if s, ok := find(j.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID }); ok {
+		return j.dropPromotedWorker(ctx, s, voter)
 	}
-	if worker := r.plan().duplicateInLog(verified.State, voter); worker != "" {
-		return r.dropDuplicate(ctx, worker, voter)
+	if worker := j.plan().duplicateInLog(verified.State, voter); worker != "" {
+		return j.dropDuplicate(ctx, worker, voter)
 	}
-	m, d, err := r.managerOfVoter(voter)
+	m, d, err := j.managerOfVoter(voter)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
@@ -54,12 +54,12 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	switch {
 	case err != nil:
 		return errors.Join(cause, fmt.Errorf("%s has a vote, but %w: %w", m.Name, errVoterUnreachable, err))
-	case r.hasRejoined(m.Name) && st.State == StateLocked:
-		return unlockDaemon(ctx, d, r.o.Gather.Key)
-	case r.hasRejoined(m.Name): // two voters may need more than one election
+	case j.hasRejoined(m.Name) && st.State == StateLocked:
+		return unlockDaemon(ctx, d, j.o.Gather.Key)
+	case j.hasRejoined(m.Name): // two voters may need more than one election
 		return nil
 	}
-	return errors.Join(r.dropOtherVoter(ctx, m, d, st), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
+	return errors.Join(j.dropOtherVoter(ctx, m, d, st), fault.LeftDown(j.dir.start(context.WithoutCancel(ctx))))
 }
 
 func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
@@ -72,22 +72,22 @@ func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
 
 // managerOfVoter returns the named manager that is that voter. If dockerd chose its address, it can
 // only be the first that joined.
-func (r *run) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
-	all := r.plan().Evidence.Managers
+func (j *joiner) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
+	all := j.plan().Evidence.Managers
 	i := slices.IndexFunc(all, func(m Manager) bool { return m.Addr == voter.Addr })
 	if i < 0 {
-		first := r.firstJoinStep()
+		first := j.firstJoinStep()
 		i = slices.IndexFunc(all, func(m Manager) bool { return m.Addr == "" && first.Kind == StepRejoin && m.Name == first.Target })
 	}
 	if i < 0 {
 		return Manager{}, nil, fmt.Errorf("the manager at %s has a vote, but its Docker host is %w", voter.Addr, ErrNotSpecified)
 	}
-	return r.namedManager(all[i].Name)
+	return j.namedManager(all[i].Name)
 }
 
 // firstJoinStep returns the step that adds the first of the other voters.
-func (r *run) firstJoinStep() Step {
-	first, _ := find(r.plan().Steps, Step.joins)
+func (j *joiner) firstJoinStep() Step {
+	first, _ := find(j.plan().Steps, Step.joins)
 	return first
 }
 
@@ -98,13 +98,13 @@ func isWorker(s *raftlog.State, voter raftlog.Member, name string) bool {
 
 // dropPromotedWorker handles a worker that was promoted before any other manager joined. Its dockerd
 // cannot be reached, but its port shows whether it became a manager.
-func (r *run) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Member) error {
-	answers := r.o.Gather.Prober.Probe(ctx, []string{voter.Addr})
-	if r.journal.IsDone(slices.Index(r.plan().Steps, s)) || answers[0].NodeID != "" {
-		r.o.Progress(s.Target + " has a vote but is unreachable from this host. Start and unlock its dockerd")
+func (j *joiner) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Member) error {
+	answers := j.o.Gather.Prober.Probe(ctx, []string{voter.Addr})
+	if j.journal.IsDone(slices.Index(j.plan().Steps, s)) || answers[0].NodeID != "" {
+		j.o.Progress(s.Target + " has a vote but is unreachable from this host. Start and unlock its dockerd")
 		return nil
 	}
-	return errors.Join(r.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(r.dir.start(context.WithoutCancel(ctx))))
+	return errors.Join(j.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(j.dir.start(context.WithoutCancel(ctx))))
 }
 
 func (r *runState) hasRejoined(name string) bool {
@@ -120,28 +120,28 @@ func (r *runState) hasRejoined(name string) bool {
 // elect a leader. Nothing was acknowledged without the survivor, so its log is complete.
 // The other manager leaves the swarm and joins again later. The step may be interrupted
 // anywhere: the directory in place is always complete.
-func (r *run) dropOtherVoter(ctx context.Context, m Manager, d Daemon, st Status) error {
-	if err := r.leaveLost(ctx, m, d, st); err != nil {
+func (j *joiner) dropOtherVoter(ctx context.Context, m Manager, d Daemon, st Status) error {
+	if err := j.leaveLost(ctx, m, d, st); err != nil {
 		return err
 	}
-	return r.becomeOnlyVoter(ctx, m.Name)
+	return j.becomeOnlyVoter(ctx, m.Name)
 }
 
-func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
-	if err := r.dir.stop(ctx); err != nil {
+func (j *joiner) becomeOnlyVoter(ctx context.Context, without string) error {
+	if err := j.dir.stop(ctx); err != nil {
 		return err
 	}
-	r.o.Progress("the survivor lost the quorum while " + without + " was joining. Making the survivor the only member again, with all its data")
-	dir := r.plan().Evidence.Dir
-	beside := r.newDir()
-	verified, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
+	j.o.Progress("the survivor lost the quorum while " + without + " was joining. Making the survivor the only member again, with all its data")
+	dir := j.plan().Evidence.Dir
+	beside := j.newDir()
+	verified, err := snapshot.VerifyDir(os.DirFS(dir), j.o.Gather.Key)
 	if err != nil {
 		return err
 	}
 	if err := nodedir.WriteSingleVoter(dir, beside, verified); err != nil {
 		return err
 	}
-	return r.dir.replace(beside, dir)
+	return j.dir.replace(beside, dir)
 }
 
 // replace exchanges the directory in place for another one and removes the old one.

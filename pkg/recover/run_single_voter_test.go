@@ -52,7 +52,7 @@ func TestRestartBecomesOnlyVoter(t *testing.T) {
 			r, s := aloneCase(t)
 			s.others["m1"].state = state
 			before := versionsByKind(s.verified().State)
-			require.NoError(t, r.restartSurvivor(t.Context()))
+			require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 			now := s.verified()
 			if len(now.State.Members) != 1 || now.State.Members[0].NodeID != now.Contents.NodeID {
 				t.Errorf("members %v", now.State.Members)
@@ -77,7 +77,7 @@ func TestRejoinBecomesOnlyVoter(t *testing.T) {
 		s.others["m1"].state = StateError
 		m, d, err := r.namedManager("m1")
 		require.NoError(t, err)
-		require.NoError(t, r.joinWithRetry(t.Context(), "m1", d, func() error { return r.joinOnce(t.Context(), m, d) }))
+		require.NoError(t, r.joiner.joinWithRetry(t.Context(), "m1", d, func() error { return r.joiner.joinOnce(t.Context(), m, d) }))
 		if got := strings.Join(s.calls, ","); got != "leave m1,stop,start,unlock,join m1" {
 			t.Errorf("calls %s", got)
 		}
@@ -90,7 +90,7 @@ func TestRestartBecomesOnlyVoterWithoutAddress(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Plan.Evidence.Managers = []Manager{{Name: "m2"}, {Name: "m1"}}
 		s.others["m1"].state = StatePending
-		require.NoError(t, r.restartSurvivor(t.Context()))
+		require.NoError(t, r.joiner.restartSurvivor(t.Context()))
 		if got := strings.Join(s.calls, ","); got != "leave m1,stop,start,unlock" || len(s.verified().State.Members) != 1 {
 			t.Errorf("calls %s", got)
 		}
@@ -114,7 +114,7 @@ func TestRestartWithoutThePromoted(t *testing.T) {
 			r.journal.Plan.Evidence.Managers = nil
 			r.journal.Plan.Steps[2].Kind = StepPromote
 			c.change(r, s)
-			err := r.restartSurvivor(t.Context())
+			err := r.joiner.restartSurvivor(t.Context())
 			if (err == nil) != c.alone || c.alone != (len(s.verified().State.Members) == 1) || !c.alone && len(s.calls) > 0 {
 				t.Errorf("%v, calls %v", err, s.calls)
 			}
@@ -168,7 +168,7 @@ func TestRestartRemovesWhatIsBeside(t *testing.T) {
 		r, s := aloneCase(t)
 		s.state = StateActive
 		require.NoError(t, os.MkdirAll(filepath.Join(r.newDir(), "raft"), 0o700))
-		if err := r.restartSurvivor(t.Context()); err != nil || len(s.calls) > 0 {
+		if err := r.joiner.restartSurvivor(t.Context()); err != nil || len(s.calls) > 0 {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 		if _, err := os.Stat(r.newDir()); !os.IsNotExist(err) {
@@ -189,7 +189,7 @@ func TestRestartUnlocksTheOther(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.restartSurvivor(t.Context()); err != nil || strings.Join(s.calls, ",") != "unlock m1" {
+		if err := r.joiner.restartSurvivor(t.Context()); err != nil || strings.Join(s.calls, ",") != "unlock m1" {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 	})
@@ -210,7 +210,7 @@ func TestRestartLeavesTheOther(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			r, s := aloneCase(t, c.more...)
 			c.state(r, s.others["m1"])
-			err := r.restartSurvivor(t.Context())
+			err := r.joiner.restartSurvivor(t.Context())
 			if !errors.Is(err, c.want) || len(s.calls) > 0 {
 				t.Errorf("%v, calls %v", err, s.calls)
 			}
@@ -225,7 +225,7 @@ func TestRestartAwaitsSlowElections(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Done = append(r.journal.Done, Done{Step: 2})
 		s.after(time.Minute, func() { s.state = StateActive })
-		if err := r.restartSurvivor(t.Context()); err != nil || len(s.calls) > 0 {
+		if err := r.joiner.restartSurvivor(t.Context()); err != nil || len(s.calls) > 0 {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 	})

@@ -23,10 +23,10 @@ func (r *run) verify(ctx context.Context) error {
 	if err := r.awaitManagers(ctx); err != nil {
 		return err
 	}
-	if err := r.replacePromotedNodes(ctx); err != nil {
+	if err := r.joiner.replacePromotedNodes(ctx); err != nil {
 		return err
 	}
-	if err := r.followHosts(ctx); err != nil {
+	if err := r.joiner.followHosts(ctx); err != nil {
 		return err
 	}
 	if err := r.verifyKey(ctx); err != nil {
@@ -57,7 +57,7 @@ func (r *run) awaitManagers(ctx context.Context) error {
 		}
 		r.view.unlockJoined(ctx)
 		for i := range promotions {
-			if _, err := r.continuePromotion(ctx, &promotions[i], nodes); err != nil {
+			if _, err := r.joiner.continuePromotion(ctx, &promotions[i], nodes); err != nil {
 				return false, err
 			}
 		}
