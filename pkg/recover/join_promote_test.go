@@ -186,12 +186,12 @@ func TestPromotedParticipates(t *testing.T) {
 		r, s := healthyCase(t, "")
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})
 		s.joined = append(s.joined, Node{ID: "id-w", Hostname: "w1", Manager: true, Ready: true})
-		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "on w1") {
+		if err := r.verifier.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "on w1") {
 			t.Errorf("without w1: %v", err)
 		}
 		w1 := &s.joined[len(s.joined)-1]
 		w1.Voter, w1.Reachable = true, true
-		if err := r.verify(t.Context()); err != nil {
+		if err := r.verifier.verify(t.Context()); err != nil {
 			t.Errorf("with w1: %v", err)
 		}
 	})

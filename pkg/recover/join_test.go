@@ -350,7 +350,7 @@ func (f missingObjectSwarm) Objects(ctx context.Context) (map[string]Versions, e
 func TestVerify(t *testing.T) {
 	bubble(t, "too few", func(t *testing.T) {
 		r, _, _ := rejoinCase(t)
-		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) {
+		if err := r.verifier.verify(t.Context()); !errors.Is(err, ErrTimeout) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -358,7 +358,7 @@ func TestVerify(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter("new-m1")
 		s.after(10*time.Second, func() { s.others["m2"].asVoter("new-m2") })
-		if err := r.verify(t.Context()); err != nil {
+		if err := r.verifier.verify(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -371,7 +371,7 @@ func TestVerify(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.write(nodecert.KeyFile, open)
-		if err := r.verify(t.Context()); !errors.Is(err, ErrObjectsMissing) {
+		if err := r.verifier.verify(t.Context()); !errors.Is(err, ErrObjectsMissing) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -383,7 +383,7 @@ func TestVerifyOfAnOnlyManager(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Plain)
 		r := newRun(s.options(t.TempDir(), PlanOptions{}), &Journal{Aside: s.swarm.Dir})
 		r.o.Progress = func(string) {}
-		if err := r.verify(t.Context()); err != nil {
+		if err := r.verifier.verify(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})

@@ -92,7 +92,7 @@ func TestRejoinAsWorker(t *testing.T) {
 		if m1.join.Token != "for workers" || s.count("join") != 1 || !slices.Contains(s.gone, s.oldID("m1")) {
 			t.Errorf("token %q, calls %v", m1.join.Token, s.calls)
 		}
-		require.NoError(t, r.awaitManagers(t.Context()))
-		require.NoError(t, r.verifyWrite(t.Context()))
+		require.NoError(t, r.verifier.awaitManagers(t.Context()))
+		require.NoError(t, r.verifier.verifyWrite(t.Context()))
 	})
 }

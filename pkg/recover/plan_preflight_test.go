@@ -30,14 +30,14 @@ func TestRefusedStop(t *testing.T) {
 	bubble(t, "failover", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		r.o.Control = fakeRefusal{s}
-		if err := r.verifyFailover(t.Context()); !errors.Is(err, errFault) || r.journal.LeaderStopped {
+		if err := r.verifier.verifyFailover(t.Context()); !errors.Is(err, errFault) || r.journal.LeaderStopped {
 			t.Errorf("%v, %+v", err, r.journal)
 		}
 	})
 	bubble(t, "overlay", func(t *testing.T) {
 		r, f := overlayCase(t, map[string]int{"m1": 1})
 		r.o.Control = fakeRefusal{f}
-		require.NoError(t, r.verifyOverlays(t.Context()))
+		require.NoError(t, r.verifier.verifyOverlays(t.Context()))
 		if p := r.journal.Problems; len(p) != 1 || !strings.Contains(p[0].Reason, errFault.Error()) {
 			t.Errorf("problems %+v", p)
 		}

@@ -44,10 +44,11 @@ type run struct {
 	// late are the IDs of the workers whose replacement has failed in an earlier run.
 	late []string
 	// setUps has the results of setUpTogether, by MappedHost.Option.
-	setUps map[string]error
-	view   *swarmView
-	dir    *directory
-	joiner *joiner
+	setUps   map[string]error
+	view     *swarmView
+	dir      *directory
+	joiner   *joiner
+	verifier *verifier
 }
 
 func newRun(o RunOptions, j *Journal) *run {
@@ -55,6 +56,7 @@ func newRun(o RunOptions, j *Journal) *run {
 	r.view = &swarmView{runState: r.runState}
 	r.dir = &directory{runState: r.runState, view: r.view}
 	r.joiner = &joiner{runState: r.runState, view: r.view, dir: r.dir}
+	r.verifier = &verifier{runState: r.runState, view: r.view, joiner: r.joiner}
 	return r
 }
 
@@ -109,7 +111,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 // finish runs the remaining steps. If the recovery had finished with problems, it looks again.
 func (r *run) finish(ctx context.Context) (err error) {
 	if !r.journal.Recovered().IsZero() && len(r.journal.Problems) > 0 {
-		if err = r.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
+		if err = r.verifier.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
 			err = r.checkServices(ctx)
 		}
 	}

@@ -24,7 +24,7 @@ func healthyCase(t *testing.T, leader string) (*run, *fakeSwarm) {
 func TestFailover(t *testing.T) {
 	bubble(t, "another leads", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
-		if err := r.verifyFailover(t.Context()); err != nil || !r.journal.LeaderStopped || r.journal.Unproven != "" {
+		if err := r.verifier.verifyFailover(t.Context()); err != nil || !r.journal.LeaderStopped || r.journal.Unproven != "" {
 			t.Errorf("%v, %+v", err, r.journal)
 		}
 		if got := strings.Join(s.calls, ","); !strings.HasPrefix(got, "stop,start") || s.down || s.state != StateActive {
@@ -33,7 +33,7 @@ func TestFailover(t *testing.T) {
 	})
 	bubble(t, "nobody leads", func(t *testing.T) {
 		r, s := healthyCase(t, "")
-		if err := r.verifyFailover(t.Context()); !errors.Is(err, ErrTimeout) {
+		if err := r.verifier.verifyFailover(t.Context()); !errors.Is(err, ErrTimeout) {
 			t.Errorf("got %v", err)
 		}
 		if s.down {
@@ -43,7 +43,7 @@ func TestFailover(t *testing.T) {
 	bubble(t, "after a run that was killed", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		s.down = true
-		if err := r.verifyFailover(t.Context()); err != nil || s.down {
+		if err := r.verifier.verifyFailover(t.Context()); err != nil || s.down {
 			t.Errorf("%v, down: %v", err, s.down)
 		}
 	})
@@ -52,21 +52,21 @@ func TestFailover(t *testing.T) {
 		s.joined = s.joined[:1]
 		s.state = StatePending
 		s.after(10*time.Second, func() { s.state = StateActive })
-		if err := r.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") {
+		if err := r.verifier.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 	})
 	bubble(t, "three of five", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		s.joined = append(s.joined, Node{ID: "id-4", Voter: true}, Node{ID: "id-5", Voter: true})
-		if err := r.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") || r.journal.Unproven == "" {
+		if err := r.verifier.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") || r.journal.Unproven == "" {
 			t.Errorf("%v, calls %v", err, s.calls)
 		}
 	})
 	bubble(t, "two managers", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		s.joined = s.joined[:1]
-		if err := r.verifyFailover(t.Context()); err != nil || len(s.calls) > 0 || r.journal.Unproven == "" {
+		if err := r.verifier.verifyFailover(t.Context()); err != nil || len(s.calls) > 0 || r.journal.Unproven == "" {
 			t.Errorf("%v, calls %v, unproven: %q", err, s.calls, r.journal.Unproven)
 		}
 	})
@@ -80,7 +80,7 @@ func TestFailoverOfAnotherLeader(t *testing.T) {
 			r, s := healthyCase(t, "new-m2")
 			s.joined[0].Leader = true
 			r.journal.LeaderStopped = stopped
-			if err := r.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") {
+			if err := r.verifier.verifyFailover(t.Context()); err != nil || slices.Contains(s.calls, "stop") {
 				t.Errorf("%v, calls %v", err, s.calls)
 			}
 			j, err := OpenJournal(r.o.StateDir)

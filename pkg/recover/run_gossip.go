@@ -42,20 +42,20 @@ type gossipCheck struct {
 	known []Problem
 }
 
-func (r *run) mergeGossip(ctx context.Context) (problems []Problem, ids []string, err error) {
-	return gossipCheck{r.o.Overlay, r.o.Gather.Survivor, r.joiner.signingCluster, r.o.Progress, r.journal.Problems}.merge(ctx)
+func (v *verifier) mergeGossip(ctx context.Context) (problems []Problem, ids []string, err error) {
+	return gossipCheck{v.o.Overlay, v.o.Gather.Survivor, v.joiner.signingCluster, v.o.Progress, v.journal.Problems}.merge(ctx)
 }
 
 // verifyGossip is for a swarm without services. A split would otherwise show only with the first overlay network.
-func (r *run) verifyGossip(ctx context.Context) error {
-	if !r.o.Gather.ProtectServices {
+func (v *verifier) verifyGossip(ctx context.Context) error {
+	if !v.o.Gather.ProtectServices {
 		return nil
 	}
-	split, _, err := r.mergeGossip(ctx)
+	split, _, err := v.mergeGossip(ctx)
 	if err != nil {
 		return err
 	}
-	return r.replaceProblems(ctx, hasKind(problemOutsideGossip), split...)
+	return v.replaceProblems(ctx, hasKind(problemOutsideGossip), split...)
 }
 
 // merge introduces the nodes outside the gossip to this manager, and returns a Problem for each

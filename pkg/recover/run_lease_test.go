@@ -37,7 +37,7 @@ func TestFailoverHasTheLease(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		r.journal.Plan.Evidence.Hostname = "m3"
 		r.o.Lease = fakeLease{note: func(text string) { s.calls = append(s.calls, text) }}
-		require.NoError(t, r.verifyFailover(t.Context()))
+		require.NoError(t, r.verifier.verifyFailover(t.Context()))
 		if n := len(s.calls); n < 4 || s.calls[0] != "lease of m3 through m3" || s.calls[1] != "stop" || s.calls[n-1] != "given back" || s.down {
 			t.Errorf("calls %q", s.calls)
 		}
@@ -45,7 +45,7 @@ func TestFailoverHasTheLease(t *testing.T) {
 	bubble(t, "held by another one", func(t *testing.T) {
 		r, s := healthyCase(t, "new-m2")
 		r.o.Lease = fakeLease{refuses: errHeld}
-		if err := r.verifyFailover(t.Context()); !errors.Is(err, errHeld) || slices.Contains(s.calls, "stop") {
+		if err := r.verifier.verifyFailover(t.Context()); !errors.Is(err, errHeld) || slices.Contains(s.calls, "stop") {
 			t.Errorf("%v, calls %q", err, s.calls)
 		}
 	})

@@ -39,7 +39,7 @@ func downCase(t *testing.T, down func(f *fakeOverlay, hostname string) bool) (*r
 
 func wantDown(t *testing.T, r *run, want ...string) {
 	t.Helper()
-	require.NoError(t, r.verifyNodes(t.Context()))
+	require.NoError(t, r.verifier.verifyNodes(t.Context()))
 	var got []string
 	for _, p := range r.journal.Problems {
 		got = append(got, p.Node)
@@ -87,7 +87,7 @@ func TestDownManagerDoesNotStart(t *testing.T) {
 	bubble(t, "the recovery does not finish", func(t *testing.T) {
 		r, f := downCase(t, func(_ *fakeOverlay, hostname string) bool { return hostname == "m1" })
 		f.startErr = errors.New("killed")
-		if err := r.verifyNodes(t.Context()); !errors.Is(err, ErrLeftDown) {
+		if err := r.verifier.verifyNodes(t.Context()); !errors.Is(err, ErrLeftDown) {
 			t.Errorf("got %v", err)
 		}
 	})

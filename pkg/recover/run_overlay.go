@@ -41,25 +41,25 @@ const (
 // Problem for each one that is left. Without a ServicePlan it does nothing, because a restart
 // could move a service away from its data. A finished recovery has released the services, so
 // it only checks.
-func (r *run) verifyOverlays(ctx context.Context) error {
-	if r.o.Overlay == nil || r.plan().Services == nil {
+func (v *verifier) verifyOverlays(ctx context.Context) error {
+	if v.o.Overlay == nil || v.plan().Services == nil {
 		return nil
 	}
-	manager, nodes, err := r.view.listNodes(ctx)
+	manager, nodes, err := v.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !v.plan().recovers(n) })
 	var problems []Problem
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr)
 	}
-	for i, closed := range r.o.Overlay.Closed(ctx, addrs) {
-		if !nodes[i].Reachable || (!closed && !r.keepsOldGossip(ctx, nodes[i])) {
+	for i, closed := range v.o.Overlay.Closed(ctx, addrs) {
+		if !nodes[i].Reachable || (!closed && !v.keepsOldGossip(ctx, nodes[i])) {
 			continue
 		}
-		reason, err := r.repairOverlay(ctx, manager, nodes[i])
+		reason, err := v.repairOverlay(ctx, manager, nodes[i])
 		if err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 				"Check that no firewall or other program blocks port 7946 on %s. %s", name, restartAdvice(name))})
 		}
 	}
-	return r.replaceProblems(ctx, r.isRechecked(problemNoOverlay, nodes), problems...)
+	return v.replaceProblems(ctx, v.isRechecked(problemNoOverlay, nodes), problems...)
 }
 
 // recovers reports whether a node is a manager that the recovery has started, joined or promoted.
@@ -79,18 +79,18 @@ func (p *Plan) recovers(n Node) bool {
 
 // repairOverlay returns the reason of a Problem if the node still has no overlay networks. It returns
 // an error only if ctx is done, or this host's manager has not returned.
-func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
-	own, here := r.daemonOfNode(ctx, n.ID)
+func (v *verifier) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
+	own, here := v.daemonOfNode(ctx, n.ID)
 	var fault string
 	works := func(ctx context.Context) bool {
-		if r.o.Overlay.Closed(ctx, []string{n.Addr})[0] {
+		if v.o.Overlay.Closed(ctx, []string{n.Addr})[0] {
 			fault = noOverlay
 			return closedHarmlessly(ctx, manager, own)
 		}
 		fault = outsideGossip
-		return !r.keepsOldGossip(ctx, n)
+		return !v.keepsOldGossip(ctx, n)
 	}
-	if !r.journal.Recovered().IsZero() {
+	if !v.journal.Recovered().IsZero() {
 		if works(ctx) {
 			return "", nil
 		}
@@ -98,19 +98,19 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 	}
 	restarted := false
 	restart := func(ctx context.Context) error {
-		if err := r.refuseRestart(ctx, n, here); err != nil {
+		if err := v.refuseRestart(ctx, n, here); err != nil {
 			return err
 		}
-		r.o.Progress(n.Hostname + " has no overlay networks: restarting its dockerd")
+		v.o.Progress(n.Hostname + " has no overlay networks: restarting its dockerd")
 		restarted = true
 		if !here {
-			return r.o.Overlay.Restart(ctx, n, r.plan().Token)
+			return v.o.Overlay.Restart(ctx, n, v.plan().Token)
 		}
-		fatal = r.restartHere(ctx, n)
+		fatal = v.restartHere(ctx, n)
 		return fatal
 	}
 	err := gossip.Repair(ctx, overlayRestarts, works, func(ctx context.Context) error {
-		return r.withRestartLease(ctx, manager, restart)
+		return v.withRestartLease(ctx, manager, restart)
 	})
 	if fatal == nil && restarted {
 		_ = await.Sleep(ctx, taskReportDelay) // ctx.Err is reported below
@@ -125,16 +125,16 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 // If dockerd needs over a second to announce that it leaves a swarm, its old gossip keeps the port until a restart
 // (libnetwork networkdb, clusterLeave; 20.10.24 and 26.1.5, but not 28.5.2). A finished recovery leaves this check
 // to mergeGossip, which waits for a manager that has just restarted.
-func (r *run) keepsOldGossip(ctx context.Context, n Node) bool {
-	merger, ok := r.o.Overlay.(GossipMerger)
-	if !ok || !r.journal.Recovered().IsZero() {
+func (v *verifier) keepsOldGossip(ctx context.Context, n Node) bool {
+	merger, ok := v.o.Overlay.(GossipMerger)
+	if !ok || !v.journal.Recovered().IsZero() {
 		return false
 	}
 	outside, _ := merger.Outside(ctx) // mergeGossip reports the error
 	if found, _ := nodeByID(outside, n.ID); !found.Ready {
 		return false
 	}
-	own, here := r.daemonOfNode(ctx, n.ID)
+	own, here := v.daemonOfNode(ctx, n.ID)
 	reporter, ok := own.(OverlayReporter)
 	if !ok || here { // this host's dockerd has been restarted
 		return false
@@ -158,8 +158,8 @@ func closedHarmlessly(ctx context.Context, manager, own Daemon) bool {
 }
 
 // daemonOfNode returns nil for a node that is neither this host nor a named one.
-func (r *run) daemonOfNode(ctx context.Context, id string) (d Daemon, here bool) {
-	for i, m := range append([]NamedDaemon{{Daemon: r.o.Gather.Survivor}}, r.o.Gather.Managers...) {
+func (v *verifier) daemonOfNode(ctx context.Context, id string) (d Daemon, here bool) {
+	for i, m := range append([]NamedDaemon{{Daemon: v.o.Gather.Survivor}}, v.o.Gather.Managers...) {
 		if st, err := m.Daemon.Status(ctx); err == nil && st.NodeID == id {
 			return m.Daemon, i == 0
 		}
@@ -169,19 +169,19 @@ func (r *run) daemonOfNode(ctx context.Context, id string) (d Daemon, here bool)
 
 // refuseRestart returns ErrCostsQuorum if the other managers need the node for their quorum. For
 // this host's node, it also checks that dockerd would start again.
-func (r *run) refuseRestart(ctx context.Context, n Node, here bool) error {
+func (v *verifier) refuseRestart(ctx context.Context, n Node, here bool) error {
 	if here {
-		if err := checkStop(ctx, r.o.Control); err != nil {
+		if err := checkStop(ctx, v.o.Control); err != nil {
 			return err
 		}
 	}
-	_, nodes, err := r.view.listNodes(ctx)
+	_, nodes, err := v.view.listNodes(ctx)
 	if err != nil {
 		return err
 	}
 	s := Serving{Nodes: nodes}
-	if r.plan().serves() {
-		s.Strays = r.plan().Evidence.Serving.Strays
+	if v.plan().serves() {
+		s.Strays = v.plan().Evidence.Serving.Strays
 	}
 	if s.tally().voters == 1 {
 		return nil
@@ -192,17 +192,17 @@ func (r *run) refuseRestart(ctx context.Context, n Node, here bool) error {
 
 // restartHere starts dockerd even if it did not stop cleanly. After a kill, restartSurvivor starts it,
 // and the step unlocks it.
-func (r *run) restartHere(ctx context.Context, n Node) error {
-	if err := r.o.Control.Stop(ctx); err != nil {
-		r.o.Progress(fmt.Sprintf("dockerd on %s did not stop cleanly: %v", n.Hostname, err))
+func (v *verifier) restartHere(ctx context.Context, n Node) error {
+	if err := v.o.Control.Stop(ctx); err != nil {
+		v.o.Progress(fmt.Sprintf("dockerd on %s did not stop cleanly: %v", n.Hostname, err))
 	}
-	if err := startAgain(ctx, r.o.Control); err != nil {
+	if err := startAgain(ctx, v.o.Control); err != nil {
 		return err
 	}
-	if r.plan().serves() { // the unlock key may be known only to the other managers
-		if err := r.joiner.awaitVoter(ctx, Manager{Name: n.Hostname}, r.o.Gather.Survivor); err != nil {
+	if v.plan().serves() { // the unlock key may be known only to the other managers
+		if err := v.joiner.awaitVoter(ctx, Manager{Name: n.Hostname}, v.o.Gather.Survivor); err != nil {
 			return err
 		}
 	}
-	return r.awaitSurvivorReady(ctx)
+	return v.awaitSurvivorReady(ctx)
 }

@@ -149,7 +149,7 @@ func TestVerifyOverlays(t *testing.T) {
 				c.change(r, f)
 			}
 			begin := time.Now()
-			require.NoError(t, r.verifyOverlays(t.Context()))
+			require.NoError(t, r.verifier.verifyOverlays(t.Context()))
 			f.wantCalls(t, c.calls)
 			if waited := time.Since(begin) > 0; waited != (c.waits || c.calls+c.problem != "") {
 				t.Errorf("it took %v", time.Since(begin))
@@ -173,12 +173,12 @@ func TestOverlayRestartFails(t *testing.T) {
 		r.plan().Steps, r.journal.Done = []Step{{Kind: StepStart}, {Kind: StepVerifyRepair}}, []Done{{Step: 0}}
 		r.o.Gather.Managers = append(r.o.Gather.Managers, NamedDaemon{Name: "m1", Daemon: r.o.Gather.Survivor})
 		f.startErr = errors.New("killed")
-		if err := r.verifyRepair(t.Context()); !errors.Is(err, ErrLeftDown) {
+		if err := r.verifier.verifyRepair(t.Context()); !errors.Is(err, ErrLeftDown) {
 			t.Fatalf("got %v", err)
 		}
 		f.startErr = nil
 		require.NoError(t, r.joiner.restartSurvivor(t.Context()))
-		require.NoError(t, r.verifyRepair(t.Context()))
+		require.NoError(t, r.verifier.verifyRepair(t.Context()))
 		f.wantCalls(t, "stop, start, unlock m1")
 	})
 }
@@ -189,7 +189,7 @@ func TestOverlaysOfAFinishedRecovery(t *testing.T) {
 		other := Problem{Node: "m2", Reason: "Something else."}
 		r.journal.Finished, r.journal.Problems = time.Now(), []Problem{other, {Node: "m2", Reason: noOverlay}}
 		want := func(when string, n int) {
-			require.NoError(t, r.verifyOverlays(t.Context()))
+			require.NoError(t, r.verifier.verifyOverlays(t.Context()))
 			if p := r.journal.Problems; len(p) != n || !slices.Contains(p, other) {
 				t.Errorf("%s: %+v", when, p)
 			}

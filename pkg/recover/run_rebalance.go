@@ -77,12 +77,12 @@ func Piles(services []Service, free []string) []Pile {
 	return piles
 }
 
-func (r *run) piles(ctx context.Context) ([]Pile, error) {
-	services, err := r.o.Gather.Survivor.Services(ctx)
+func (v *verifier) piles(ctx context.Context) ([]Pile, error) {
+	services, err := v.o.Gather.Survivor.Services(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := r.o.Gather.Survivor.Nodes(ctx)
+	nodes, err := v.o.Gather.Survivor.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -97,20 +97,20 @@ func (r *run) piles(ctx context.Context) ([]Pile, error) {
 
 // rebalance updates the services that pile up, one after the other. After an interruption
 // it finds the remaining ones.
-func (r *run) rebalance(ctx context.Context) error {
-	if err := r.awaitSettledTasks(ctx); err != nil {
+func (v *verifier) rebalance(ctx context.Context) error {
+	if err := v.awaitSettledTasks(ctx); err != nil {
 		return err
 	}
-	piles, err := r.piles(ctx)
+	piles, err := v.piles(ctx)
 	if err != nil {
 		return err
 	}
 	for _, p := range piles {
-		r.o.Progress(p.String() + ": updating it")
-		if err := r.o.Gather.Survivor.ForceUpdate(ctx, p.ID); err != nil {
+		v.o.Progress(p.String() + ": updating it")
+		if err := v.o.Gather.Survivor.ForceUpdate(ctx, p.ID); err != nil {
 			return fmt.Errorf("update service %s: %w", p.Name, err)
 		}
-		if err := r.awaitUpdate(ctx, p); err != nil {
+		if err := v.awaitUpdate(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -120,10 +120,10 @@ func (r *run) rebalance(ctx context.Context) error {
 // awaitSettledTasks waits until all tasks have run for a while. The tasks of a stopped manager are
 // listed as running until the swarm notices. If a service never converges, the others are spread
 // anyway.
-func (r *run) awaitSettledTasks(ctx context.Context) error {
+func (v *verifier) awaitSettledTasks(ctx context.Context) error {
 	var settled stopwatch
 	err := poll(ctx, settleTimeout, "all tasks are running", func() (bool, error) {
-		services, err := r.o.Gather.Survivor.Services(ctx) // fails during an election
+		services, err := v.o.Gather.Survivor.Services(ctx) // fails during an election
 		running := err == nil && !slices.ContainsFunc(services, func(s Service) bool { return s.Updating || s.Running() < s.Desired })
 		return settled.exceeds(running, settlePeriod), nil
 	})
@@ -132,10 +132,10 @@ func (r *run) awaitSettledTasks(ctx context.Context) error {
 
 // awaitUpdate waits until the update has ended. The update begins some time after the
 // request.
-func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
+func (v *verifier) awaitUpdate(ctx context.Context, p Pile) error {
 	asked := time.Now()
-	return poll(ctx, r.o.Wait, "service "+p.Name+" has converged", func() (bool, error) {
-		services, err := r.o.Gather.Survivor.Services(ctx)
+	return poll(ctx, v.o.Wait, "service "+p.Name+" has converged", func() (bool, error) {
+		services, err := v.o.Gather.Survivor.Services(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
 		}
@@ -144,7 +144,7 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 			return true, nil
 		}
 		if s.Ended != "" && s.Ended != updateCompleted {
-			r.o.Progress(fmt.Sprintf("the update of service %s ended in state %s. Run `docker service ps %s` to see why", p.Name, s.Ended, p.Name))
+			v.o.Progress(fmt.Sprintf("the update of service %s ended in state %s. Run `docker service ps %s` to see why", p.Name, s.Ended, p.Name))
 			return true, nil
 		}
 		over := s.Ended != "" || (!s.Updating && time.Since(asked) > updateStartTimeout)
@@ -153,13 +153,13 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 }
 
 // reportPiles names the services that pile up, if the plan does not rebalance them.
-func (r *run) reportPiles(ctx context.Context) error {
-	if slices.ContainsFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepRebalance }) {
+func (v *verifier) reportPiles(ctx context.Context) error {
+	if slices.ContainsFunc(v.plan().Steps, func(s Step) bool { return s.Kind == StepRebalance }) {
 		return nil
 	}
-	piles, err := r.piles(ctx)
+	piles, err := v.piles(ctx)
 	for _, p := range piles {
-		r.o.Progress(p.String() + ". To spread them, run `docker service update --force " + p.Name + "`")
+		v.o.Progress(p.String() + ". To spread them, run `docker service update --force " + p.Name + "`")
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func TestRebalance(t *testing.T) {
 			{ID: "3", Name: "three", Replicated: true, Desired: 2, Tasks: map[string]int{"a": 1, "b": 1}},
 		}
 		for range 2 {
-			if err := r.rebalance(t.Context()); err != nil {
+			if err := r.verifier.rebalance(t.Context()); err != nil {
 				t.Error(err)
 			}
 		}
@@ -72,14 +72,14 @@ func TestRebalance(t *testing.T) {
 		s.services = []Service{{ID: "1", Name: "one", Replicated: true, Desired: 99, Tasks: map[string]int{"a": 3}}}
 		var messages string
 		r.o.Progress = func(text string) { messages = text }
-		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended in state paused") {
+		if err := r.verifier.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended in state paused") {
 			t.Errorf("%v, reported %q", err, messages)
 		}
 	})
 	bubble(t, "no task is left to update", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.services = []Service{{ID: "1", Name: "one"}}
-		if err := r.awaitUpdate(t.Context(), Pile{ID: "1", Name: "one"}); err != nil {
+		if err := r.verifier.awaitUpdate(t.Context(), Pile{ID: "1", Name: "one"}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -87,7 +87,7 @@ func TestRebalance(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "a", Free: true}, {ID: "b", Free: true}}
 		s.services = []Service{{ID: "1", Name: "one", Replicated: true, Desired: 99, Tasks: map[string]int{"a": 3}}}
-		if err := r.rebalance(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "service one") {
+		if err := r.verifier.rebalance(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "service one") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -101,7 +101,7 @@ func TestVerifyReportsTasks(t *testing.T) {
 		var messages []string
 		r.o.Progress = func(text string) { messages = append(messages, text) }
 		begin := time.Now()
-		if err := r.awaitTasks(t.Context()); err != nil {
+		if err := r.verifier.awaitTasks(t.Context()); err != nil {
 			t.Error(err)
 		}
 		if !slices.Equal(messages, []string{"service web runs 2 of 4 tasks"}) {

@@ -15,18 +15,18 @@ const rejoinTimeout = 2 * time.Minute
 
 // verifyRejoined waits for the other survivors that the operator has not named. Such a manager learns that it has
 // lost its vote, discards its log and joins again. One that has not done so in time is a Problem.
-func (r *run) verifyRejoined(ctx context.Context) error {
-	if r.plan().Situation != QuorumLost || r.plan().moved() { // after a move, they know only the old address
+func (v *verifier) verifyRejoined(ctx context.Context) error {
+	if v.plan().Situation != QuorumLost || v.plan().moved() { // after a move, they know only the old address
 		return nil
 	}
-	survivors, err := r.awaitRejoined(ctx)
+	survivors, err := v.awaitRejoined(ctx)
 	if err != nil {
 		return err
 	}
 
 	if slices.ContainsFunc(survivors, func(n Node) bool { return n.Voter }) {
-		r.journal.Rejoined = true
-		if err := r.journal.save(); err != nil {
+		v.journal.Rejoined = true
+		if err := v.journal.save(); err != nil {
 			return err
 		}
 	}
@@ -39,17 +39,17 @@ func (r *run) verifyRejoined(ctx context.Context) error {
 			Remedy: fmt.Sprintf("Wait a minute, and repeat this command. If %s is still missing, `swarmdr status` there shows the cause.", name),
 		})
 	}
-	return r.replaceProblems(ctx, hasKind(problemNotRejoined), problems...)
+	return v.replaceProblems(ctx, hasKind(problemNotRejoined), problems...)
 }
 
 // awaitRejoined returns the unnamed survivors when all are reachable, or after rejoinTimeout.
-func (r *run) awaitRejoined(ctx context.Context) (survivors []Node, err error) {
+func (v *verifier) awaitRejoined(ctx context.Context) (survivors []Node, err error) {
 	isAnnounced := false
-	waited := poll(ctx, min(r.o.Wait, rejoinTimeout), "the other survivors have rejoined", func() (bool, error) {
-		survivors, err = r.unnamedSurvivors(ctx) // not bound by rejoinTimeout, because an election can take longer
+	waited := poll(ctx, min(v.o.Wait, rejoinTimeout), "the other survivors have rejoined", func() (bool, error) {
+		survivors, err = v.unnamedSurvivors(ctx) // not bound by rejoinTimeout, because an election can take longer
 		names := unreachableNames(survivors)
 		if len(names) > 0 && !isAnnounced {
-			r.o.Progress("waiting for " + words.List(names) + " to rejoin automatically, which can take a minute")
+			v.o.Progress("waiting for " + words.List(names) + " to rejoin automatically, which can take a minute")
 			isAnnounced = true
 		}
 		return len(names) == 0, err
@@ -58,12 +58,12 @@ func (r *run) awaitRejoined(ctx context.Context) (survivors []Node, err error) {
 }
 
 // unnamedSurvivors returns the nodes of the peers that answered for the plan, unless they were removed or demoted since.
-func (r *run) unnamedSurvivors(ctx context.Context) (survivors []Node, err error) {
-	_, nodes, err := r.view.listNodes(ctx)
+func (v *verifier) unnamedSurvivors(ctx context.Context) (survivors []Node, err error) {
+	_, nodes, err := v.view.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	e := &r.plan().Evidence
+	e := &v.plan().Evidence
 	for _, peer := range e.Peers {
 		if !peer.Alive || e.isNamed(peer.NodeID) {
 			continue

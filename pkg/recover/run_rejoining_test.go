@@ -43,12 +43,12 @@ func TestRunWaitsForAnUnnamedSurvivor(t *testing.T) {
 			r.plan().Address = c.address
 			r.plan().Evidence.Peers = []Peer{{NodeID: "id-m3", Hostname: "m3", Alive: c.alive}}
 
-			require.NoError(t, r.verifyNodes(t.Context()))
+			require.NoError(t, r.verifier.verifyNodes(t.Context()))
 			if waited := time.Since(began); waited.Truncate(5*time.Second) != c.waits || len(r.journal.Problems) != c.problems {
 				t.Errorf("waited %v, and found the problems %+v", waited, r.journal.Problems)
 			}
 
-			require.NoError(t, r.verifyNodes(t.Context()))
+			require.NoError(t, r.verifier.verifyNodes(t.Context()))
 			if len(r.journal.Problems) > 0 {
 				t.Errorf("a repeated run keeps the problems %+v", r.journal.Problems)
 			}

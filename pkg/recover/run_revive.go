@@ -136,14 +136,14 @@ func (d *directory) leads(ctx context.Context, st Status) bool {
 
 // awaitLocked waits until the node key is locked again. Other managers may join
 // meanwhile.
-func (r *run) awaitLocked(ctx context.Context) error {
-	return poll(ctx, leaderTimeout+r.loadTimeout(), r.here()+nodeKeyLocked, r.keyLocked)
+func (v *verifier) awaitLocked(ctx context.Context) error {
+	return poll(ctx, leaderTimeout+v.loadTimeout(), v.here()+nodeKeyLocked, v.keyLocked)
 }
 
 // keyLocked reports whether dockerd has encrypted the node key again. After a force-new-cluster that
 // takes about two seconds.
-func (r *run) keyLocked() (bool, error) {
-	file, err := textfile.Read(filepath.Join(r.plan().Evidence.Dir, nodecert.KeyFile))
+func (v *verifier) keyLocked() (bool, error) {
+	file, err := textfile.Read(filepath.Join(v.plan().Evidence.Dir, nodecert.KeyFile))
 	if err != nil {
 		return false, nil //nolint:nilerr // dockerd replaces the file
 	}

@@ -122,7 +122,7 @@ func reviveLocked(t *testing.T, r *run) error {
 	if err := r.dir.revive(t.Context()); err != nil {
 		return err
 	}
-	return r.awaitLocked(t.Context())
+	return r.verifier.awaitLocked(t.Context())
 }
 
 func TestReviveFails(t *testing.T) {

@@ -243,7 +243,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err := r.noteConnectedWorkers(nodes, excused); err != nil {
 		return err
 	}
-	split, restarting, err := r.mergeGossip(ctx)
+	split, restarting, err := r.verifier.mergeGossip(ctx)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	if r.plan().serves() {
 		return nil
 	}
-	return r.reportPiles(ctx)
+	return r.verifier.reportPiles(ctx)
 }
 
 // hasCheckedServices reports whether the plan checks the services, and no such step is left.

@@ -13,38 +13,38 @@ import (
 // verifyRepair checks that the managers which joined again participate, and that the swarm accepts a
 // write. If this host's manager was broken, it also checks that its new directory is usable for a
 // recovery.
-func (r *run) verifyRepair(ctx context.Context) error {
-	for _, b := range r.plan().Broken {
-		d, err := r.joiner.daemonOf(b)
+func (v *verifier) verifyRepair(ctx context.Context) error {
+	for _, b := range v.plan().Broken {
+		d, err := v.joiner.daemonOf(b)
 		if err != nil {
 			return err
 		}
-		if err := r.joiner.awaitVoter(ctx, b.manager(), d); err != nil {
+		if err := v.joiner.awaitVoter(ctx, b.manager(), d); err != nil {
 			return err
 		}
-		manager, _, err := r.view.servingManager(ctx)
+		manager, _, err := v.view.servingManager(ctx)
 		if err != nil {
 			return err
 		}
-		if err := r.verifyDir(ctx, b, manager); err != nil {
+		if err := v.verifyDir(ctx, b, manager); err != nil {
 			return err
 		}
 	}
-	manager, s, err := r.view.servingManager(ctx)
+	manager, s, err := v.view.servingManager(ctx)
 	if err != nil {
 		return err
 	}
 	if _, err := manager.WriteProof(ctx); err != nil {
 		return fmt.Errorf("write a config: %w", err)
 	}
-	r.o.Progress(s.tally().String() + ", and a write is accepted")
+	v.o.Progress(s.tally().String() + ", and a write is accepted")
 	if err := manager.RemoveProofs(ctx); err != nil {
 		return err
 	}
-	return r.verifyNodes(ctx)
+	return v.verifyNodes(ctx)
 }
 
-func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
+func (v *verifier) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 	if !b.Here {
 		return nil
 	}
@@ -53,8 +53,8 @@ func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 		return err
 	}
 	why := error(nil)
-	err = poll(ctx, r.o.Wait, "the new directory of "+b.Hostname+" passes verification", func() (bool, error) {
-		why = verifyAs(r.plan().Evidence.Dir, key)
+	err = poll(ctx, v.o.Wait, "the new directory of "+b.Hostname+" passes verification", func() (bool, error) {
+		why = verifyAs(v.plan().Evidence.Dir, key)
 		return why == nil, nil
 	})
 	if err != nil {

@@ -88,13 +88,13 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compareAndRedirect(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.joiner.rejoin(ctx, s.Target) },
 	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.joiner.removeUnreachablePeers(ctx) },
-	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verify(ctx) },
+	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verifier.verify(ctx) },
 	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.dir.fetch(ctx) },
 	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.dir.removeFetched() },
 
 	StepPromote:   func(r *run, ctx context.Context, s Step) error { return r.joiner.promote(ctx, s.Target) },
-	StepRebalance: func(r *run, ctx context.Context, _ Step) error { return r.rebalance(ctx) },
-	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.verifyFailover(ctx) },
+	StepRebalance: func(r *run, ctx context.Context, _ Step) error { return r.verifier.rebalance(ctx) },
+	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.verifier.verifyFailover(ctx) },
 
 	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.dir.setAside(ctx, s.Target) },
 	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.view.members().demoteLost(ctx, s.Target) },
@@ -102,7 +102,7 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joiner.joinAsNew(ctx, s.Target) },
 	StepRestoreLabels: func(r *run, ctx context.Context, s Step) error { return r.joiner.finishJoin(ctx, s.Target) },
 	StepRemoveNode:    func(r *run, ctx context.Context, s Step) error { return r.view.members().removeGone(ctx, s.Target) },
-	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.verifyRepair(ctx) },
+	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.verifier.verifyRepair(ctx) },
 
 	StepSettle: func(r *run, ctx context.Context, s Step) error { return r.joiner.demoteAgain(ctx, s.Target) },
 

@@ -11,6 +11,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
+// verifier checks that the recovered swarm works, and repairs what a restart can repair. In the journal, it writes
+// LeaderStopped, Unproven and Rejoined.
+type verifier struct {
+	*runState
+	view   *swarmView
+	joiner *joiner
+}
+
 // convergeTimeout bounds how long verify waits for tasks, convergeStallTimeout how long their number
 // may stay the same. Missing tasks are reported but are not an error: a manager cannot supply a
 // missing image or worker.
@@ -19,60 +27,60 @@ const (
 	convergeStallTimeout = 5 * time.Second
 )
 
-func (r *run) verify(ctx context.Context) error {
-	if err := r.awaitManagers(ctx); err != nil {
+func (v *verifier) verify(ctx context.Context) error {
+	if err := v.awaitManagers(ctx); err != nil {
 		return err
 	}
-	if err := r.joiner.replacePromotedNodes(ctx); err != nil {
+	if err := v.joiner.replacePromotedNodes(ctx); err != nil {
 		return err
 	}
-	if err := r.joiner.followHosts(ctx); err != nil {
+	if err := v.joiner.followHosts(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyKey(ctx); err != nil {
+	if err := v.verifyKey(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyWrite(ctx); err != nil {
+	if err := v.verifyWrite(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyNodes(ctx); err != nil || r.plan().Services != nil { // the last step looks at the tasks
+	if err := v.verifyNodes(ctx); err != nil || v.plan().Services != nil { // the last step looks at the tasks
 		return err
 	}
-	return r.awaitTasks(ctx)
+	return v.awaitTasks(ctx)
 }
 
 // awaitManagers waits until all managers of the plan participate, and otherwise names the
 // missing ones.
-func (r *run) awaitManagers(ctx context.Context) error {
-	want := 1 + len(r.plan().votingManagers()) + len(r.plan().promoted())
+func (v *verifier) awaitManagers(ctx context.Context) error {
+	want := 1 + len(v.plan().votingManagers()) + len(v.plan().promoted())
 	var promotions []promotion
-	for _, name := range r.plan().promoted() {
+	for _, name := range v.plan().promoted() {
 		promotions = append(promotions, promotion{name: name, found: time.Now()})
 	}
 	var nodes []Node
-	err := r.view.pollNodes(ctx, r.here()+" lists "+words.Count(want, "reachable manager", "reachable managers"), func(now []Node) (bool, error) {
+	err := v.view.pollNodes(ctx, v.here()+" lists "+words.Count(want, "reachable manager", "reachable managers"), func(now []Node) (bool, error) {
 		nodes = now
 		if tallyOf(nodes).reachable >= want {
 			return true, nil
 		}
-		r.view.unlockJoined(ctx)
+		v.view.unlockJoined(ctx)
 		for i := range promotions {
-			if _, err := r.joiner.continuePromotion(ctx, &promotions[i], nodes); err != nil {
+			if _, err := v.joiner.continuePromotion(ctx, &promotions[i], nodes); err != nil {
 				return false, err
 			}
 		}
 		return false, nil
 	})
-	if unreachable := r.absentManagers(nodes); errors.Is(err, ErrTimeout) && len(unreachable) > 0 {
+	if unreachable := v.absentManagers(nodes); errors.Is(err, ErrTimeout) && len(unreachable) > 0 {
 		return fmt.Errorf("%w. Start and unlock dockerd on %s, or restart it", err, words.List(unreachable))
 	}
 	return err
 }
 
 // absentManagers returns the names of the managers that do not participate.
-func (r *run) absentManagers(nodes []Node) []string {
+func (v *verifier) absentManagers(nodes []Node) []string {
 	var names []string
-	promoted := r.plan().promoted()
+	promoted := v.plan().promoted()
 	for _, n := range nodes {
 		wanted := slices.Contains(promoted, n.Hostname) || slices.Contains(promoted, n.ID)
 		if (n.Voter && !n.Reachable) || (wanted && !n.Voter) {
@@ -84,25 +92,25 @@ func (r *run) absentManagers(nodes []Node) []string {
 
 // verifyWrite checks that the swarm accepts a write, and that each manager that joined has
 // it, and so everything before it, in its own log.
-func (r *run) verifyWrite(ctx context.Context) error {
-	survivor := r.o.Gather.Survivor
-	if err := awaitWriteWithin(ctx, r.o.Wait, r.here(), survivor, survivor); err != nil {
+func (v *verifier) verifyWrite(ctx context.Context) error {
+	survivor := v.o.Gather.Survivor
+	if err := awaitWriteWithin(ctx, v.o.Wait, v.here(), survivor, survivor); err != nil {
 		return err
 	}
-	for _, m := range r.plan().votingManagers() {
-		_, d, err := r.namedManager(m.Name)
+	for _, m := range v.plan().votingManagers() {
+		_, d, err := v.namedManager(m.Name)
 		if err != nil {
 			return err
 		}
-		if err := awaitWriteWithin(ctx, r.o.Wait, m.Name, d, survivor); err != nil {
+		if err := awaitWriteWithin(ctx, v.o.Wait, m.Name, d, survivor); err != nil {
 			return err
 		}
 	}
-	text := "a write was accepted and seen by " + words.Count(1+len(r.plan().votingManagers()), "manager", "managers")
-	if names := r.plan().promoted(); len(names) > 0 {
+	text := "a write was accepted and seen by " + words.Count(1+len(v.plan().votingManagers()), "manager", "managers")
+	if names := v.plan().promoted(); len(names) > 0 {
 		text += ". Reachable, but not checked: " + words.List(names)
 	}
-	r.o.Progress(text)
+	v.o.Progress(text)
 	return nil
 }
 
@@ -121,12 +129,12 @@ func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d
 }
 
 // awaitTasks waits for the tasks and names the services that lack some.
-func (r *run) awaitTasks(ctx context.Context) error {
+func (v *verifier) awaitTasks(ctx context.Context) error {
 	var short []string
 	last := -1
 	since := time.Now()
 	err := poll(ctx, convergeTimeout, "the tasks are running", func() (bool, error) {
-		services, err := r.o.Gather.Survivor.Services(ctx)
+		services, err := v.o.Gather.Survivor.Services(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
 		}
@@ -141,9 +149,9 @@ func (r *run) awaitTasks(ctx context.Context) error {
 		return err
 	}
 	for _, text := range short {
-		r.o.Progress(text)
+		v.o.Progress(text)
 	}
-	return r.reportPiles(ctx)
+	return v.reportPiles(ctx)
 }
 
 // missingTasks names the services with too few running tasks, and counts all running
@@ -158,12 +166,12 @@ func missingTasks(services []Service) (short []string, running int) {
 	return short, running
 }
 
-func (r *run) verifyKey(ctx context.Context) error {
-	key, err := r.o.Gather.Survivor.UnlockKey(ctx)
+func (v *verifier) verifyKey(ctx context.Context) error {
+	key, err := v.o.Gather.Survivor.UnlockKey(ctx)
 	if err != nil {
 		return err
 	}
-	was, err := r.initialSwarm()
+	was, err := v.initialSwarm()
 	if err != nil {
 		return err
 	}
@@ -173,5 +181,5 @@ func (r *run) verifyKey(ctx context.Context) error {
 	if key.IsZero() {
 		return nil
 	}
-	return r.awaitLocked(ctx)
+	return v.awaitLocked(ctx)
 }
