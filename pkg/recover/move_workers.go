@@ -35,27 +35,27 @@ func (e *Evidence) KeepsWorker(name string) bool {
 
 // compareAndRedirect redirects the workers before the managers join, because the swarm soon replaces the tasks of
 // an absent worker. The end of the run reports those that have not connected.
-func (r *run) compareAndRedirect(ctx context.Context) error {
-	if err := r.dir.compare(ctx); err != nil {
+func (p *placer) compareAndRedirect(ctx context.Context) error {
+	if err := p.dir.compare(ctx); err != nil {
 		return err
 	}
-	p := r.plan()
-	redirector, ok := r.o.Overlay.(WorkerRedirector)
-	if !ok || !p.moved() {
+	plan := p.plan()
+	redirector, ok := p.o.Overlay.(WorkerRedirector)
+	if !ok || !plan.moved() {
 		return nil
 	}
-	workers := p.Evidence.RunningWorkers
+	workers := plan.Evidence.RunningWorkers
 	errs := make([]error, len(workers))
 	var wg sync.WaitGroup
 	for i, w := range workers {
-		r.o.Progress("redirecting worker " + w.Name + " to " + p.Address + ", which may take a minute")
-		wg.Go(func() { errs[i] = redirector.RedirectWorker(ctx, w.Name, []string{p.Address}) })
+		p.o.Progress("redirecting worker " + w.Name + " to " + plan.Address + ", which may take a minute")
+		wg.Go(func() { errs[i] = redirector.RedirectWorker(ctx, w.Name, []string{plan.Address}) })
 	}
 	wg.Wait()
 	for i, w := range workers {
 		if errs[i] != nil {
-			r.o.Progress(fmt.Sprintf("warning: redirect worker %s: %v", w.Name, errs[i]))
-		} else if err := r.noteRedirected(w.NodeID); err != nil {
+			p.o.Progress(fmt.Sprintf("warning: redirect worker %s: %v", w.Name, errs[i]))
+		} else if err := p.noteRedirected(w.NodeID); err != nil {
 			return err
 		}
 	}
@@ -63,8 +63,8 @@ func (r *run) compareAndRedirect(ctx context.Context) error {
 }
 
 // noteConnectedWorkers takes the nodes and the result of excuseWorkers.
-func (r *run) noteConnectedWorkers(nodes []workload.Node, excused []string) error {
-	if r.plan().serves() || !r.plan().moved() {
+func (p *placer) noteConnectedWorkers(nodes []workload.Node, excused []string) error {
+	if p.plan().serves() || !p.plan().moved() {
 		return nil
 	}
 	var ids []string
@@ -73,12 +73,12 @@ func (r *run) noteConnectedWorkers(nodes []workload.Node, excused []string) erro
 			ids = append(ids, n.ID)
 		}
 	}
-	return r.noteRedirected(ids...)
+	return p.noteRedirected(ids...)
 }
 
-func (r *run) noteRedirected(ids ...string) error {
-	all := slices.Concat(r.journal.Redirected, ids)
+func (p *placer) noteRedirected(ids ...string) error {
+	all := slices.Concat(p.journal.Redirected, ids)
 	slices.Sort(all)
-	r.journal.Redirected = slices.Compact(all)
-	return r.journal.save()
+	p.journal.Redirected = slices.Compact(all)
+	return p.journal.save()
 }

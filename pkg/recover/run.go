@@ -39,16 +39,14 @@ type RunOptions struct {
 	Progress func(text string)
 }
 
+// run resumes a recovery, corrects its plan, and gives each step to the layer that owns it.
 type run struct {
 	*runState
-	// late are the IDs of the workers whose replacement has failed in an earlier run.
-	late []string
-	// setUps has the results of setUpTogether, by MappedHost.Option.
-	setUps   map[string]error
 	view     *swarmView
 	dir      *directory
 	joiner   *joiner
 	verifier *verifier
+	placer   *placer
 }
 
 func newRun(o RunOptions, j *Journal) *run {
@@ -57,6 +55,7 @@ func newRun(o RunOptions, j *Journal) *run {
 	r.dir = &directory{runState: r.runState, view: r.view}
 	r.joiner = &joiner{runState: r.runState, view: r.view, dir: r.dir}
 	r.verifier = &verifier{runState: r.runState, view: r.view, joiner: r.joiner}
+	r.placer = &placer{runState: r.runState, view: r.view, dir: r.dir, joiner: r.joiner, verifier: r.verifier}
 	return r
 }
 
@@ -112,14 +111,14 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 func (r *run) finish(ctx context.Context) (err error) {
 	if !r.journal.Recovered().IsZero() && len(r.journal.Problems) > 0 {
 		if err = r.verifier.verifyNodes(ctx); err == nil && r.journal.hasCheckedServices() {
-			err = r.checkServices(ctx)
+			err = r.placer.checkServices(ctx)
 		}
 	}
 	if err == nil && r.journal.Finished.IsZero() {
 		err = r.runPlan(ctx)
 	}
 	if err == nil && r.plan().Services == nil { // otherwise checkServices does it
-		err = r.startContainers(ctx)
+		err = r.placer.startContainers(ctx)
 	}
 	if err == nil && len(r.journal.Problems) > 0 {
 		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)

@@ -26,17 +26,17 @@ func (j *joiner) noteContainers(ctx context.Context, nodeID string) error {
 	return starter.NoteContainers(ctx, m.Name)
 }
 
-func (r *run) startContainers(ctx context.Context) error {
-	starter, ok := r.o.Overlay.(ContainerStarter)
+func (p *placer) startContainers(ctx context.Context) error {
+	starter, ok := p.o.Overlay.(ContainerStarter)
 	if !ok {
 		return nil
 	}
-	stopped, err := starter.StartContainers(ctx, cmp.Or(r.plan().Evidence.Hostname, "this host"))
+	stopped, err := starter.StartContainers(ctx, cmp.Or(p.plan().Evidence.Hostname, "this host"))
 	if err != nil {
 		return err
 	}
 	for i := range stopped {
 		stopped[i].Kind = problemContainer
 	}
-	return r.replaceProblems(ctx, hasKind(problemContainer), stopped...)
+	return p.replaceProblems(ctx, hasKind(problemContainer), stopped...)
 }

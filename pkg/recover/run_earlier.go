@@ -43,12 +43,12 @@ func (r *run) adoptEarlier(ctx context.Context) error {
 
 // holdForEarlierPlan holds the services that had data on a lost worker, if adoptEarlier has added the step that replaces it.
 // That plan has taken the data for present, so the tasks would start on empty volumes as soon as the new host joins.
-func (r *run) holdForEarlierPlan(ctx context.Context, workerID string) error {
-	services := r.plan().Services
+func (p *placer) holdForEarlierPlan(ctx context.Context, workerID string) error {
+	services := p.plan().Services
 	if services == nil || !services.Unchosen {
 		return nil
 	}
-	d, err := r.view.members().editor(ctx)
+	d, err := p.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
@@ -65,8 +65,8 @@ func (r *run) holdForEarlierPlan(ctx context.Context, workerID string) error {
 		}
 		services.Guards = slices.DeleteFunc(services.Guards, func(old workload.Guard) bool { return old.ServiceID == g.ServiceID })
 		services.Guards = append(services.Guards, g)
-		r.late = append(r.late, workerID)
-		if err := r.journal.save(); err != nil {
+		p.late = append(p.late, workerID)
+		if err := p.journal.save(); err != nil {
 			return err
 		}
 		if err := data.Hold(ctx, d, g, func() error { return d.EditService(ctx, g.ServiceID, g.Apply) }); err != nil {

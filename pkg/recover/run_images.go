@@ -16,8 +16,8 @@ type ImageSwitcher interface {
 
 // switchImages reports whether it has updated a service. It is called after the wait for the services, so that
 // they keep their digests if the swarm's own registry returns.
-func (r *run) switchImages(ctx context.Context, model *workload.Model, short []workload.Shortfall) (updated bool) {
-	switcher, ok := r.o.Gather.Data.(ImageSwitcher)
+func (p *placer) switchImages(ctx context.Context, model *workload.Model, short []workload.Shortfall) (updated bool) {
+	switcher, ok := p.o.Gather.Data.(ImageSwitcher)
 	if !ok {
 		return false
 	}
@@ -25,9 +25,9 @@ func (r *run) switchImages(ctx context.Context, model *workload.Model, short []w
 		if f.Waits || !model.AwaitsImage(f.Service) {
 			continue
 		}
-		switched, err := switcher.SwitchImage(ctx, r.plan(), f.Service)
+		switched, err := switcher.SwitchImage(ctx, p.plan(), f.Service)
 		if err != nil {
-			r.o.Progress(fmt.Sprintf("warning: service %s cannot start on its restored image: %v", f.Service, err))
+			p.o.Progress(fmt.Sprintf("warning: service %s cannot start on its restored image: %v", f.Service, err))
 			continue
 		}
 		updated = updated || switched

@@ -20,12 +20,12 @@ type joinedHost struct {
 
 // joinedHosts returns the hosts of the mapping with their status. It omits the workers that could not be joined, or
 // whose step comes later.
-func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
-	for _, h := range r.plan().Mapping {
-		if h.Worker && (r.journal.hasFailedToReplace(h) || !r.journal.IsDone(slices.IndexFunc(r.plan().Steps, h.replaceStep().is))) {
+func (p *placer) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
+	for _, h := range p.plan().Mapping {
+		if h.Worker && (p.journal.hasFailedToReplace(h) || !p.journal.IsDone(slices.IndexFunc(p.plan().Steps, h.replaceStep().is))) {
 			continue
 		}
-		d, err := r.mappedDaemon(h)
+		d, err := p.mappedDaemon(h)
 		if err != nil {
 			return nil, err
 		}
@@ -38,8 +38,8 @@ func (r *run) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	return all, nil
 }
 
-func (r *run) mappedDaemon(h MappedHost) (NamedDaemon, error) {
-	d := r.o.Gather.daemonOf(h)
+func (p *placer) mappedDaemon(h MappedHost) (NamedDaemon, error) {
+	d := p.o.Gather.daemonOf(h)
 	if d.Daemon == nil || (h.Worker && d.Host != h.Host) {
 		return d, fmt.Errorf("the plan has the host %s for %s, but that is %w", h.Host, h.Option, ErrNotSpecified)
 	}
@@ -48,60 +48,60 @@ func (r *run) mappedDaemon(h MappedHost) (NamedDaemon, error) {
 
 // replaceWorker joins the host that replaces a lost worker. It records a failure as a Problem and lets the run
 // continue, because the rest of the swarm needs its data too.
-func (r *run) replaceWorker(ctx context.Context, nodeID string) error {
-	h, _ := r.plan().HostOf(nodeID)
-	d, err := r.mappedDaemon(h)
+func (p *placer) replaceWorker(ctx context.Context, nodeID string) error {
+	h, _ := p.plan().HostOf(nodeID)
+	d, err := p.mappedDaemon(h)
 	if err != nil {
 		return err
 	}
-	if r.journal.hasFailedToReplace(h) {
-		r.late = append(r.late, nodeID)
+	if p.journal.hasFailedToReplace(h) {
+		p.late = append(p.late, nodeID)
 	}
-	if err := r.holdForEarlierPlan(ctx, nodeID); err != nil {
+	if err := p.holdForEarlierPlan(ctx, nodeID); err != nil {
 		return err
 	}
 	d.Name = h.Name
 	if h.Shares != nil {
-		err = r.share(ctx, nodeID, d)
+		err = p.share(ctx, nodeID, d)
 	} else {
-		_, err = r.view.members().replaceWorker(ctx, nodeID, d)
+		_, err = p.view.members().replaceWorker(ctx, nodeID, d)
 	}
-	return r.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
+	return p.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
 }
 
-func (r *run) renameHosts(ctx context.Context) error {
-	hosts, err := r.joinedHosts(ctx)
+func (p *placer) renameHosts(ctx context.Context) error {
+	hosts, err := p.joinedHosts(ctx)
 	if err != nil {
 		return err
 	}
-	return r.view.members().changeConstraints(ctx, r.plan().constraintChanges(func(h MappedHost) string {
+	return p.view.members().changeConstraints(ctx, p.plan().constraintChanges(func(h MappedHost) string {
 		joined, _ := find(hosts, func(j joinedHost) bool { return j.NodeID == h.NodeID && j.Option == h.Option })
 		return joined.now.Hostname
 	}))
 }
 
 // share gives a host that has joined the place of one more node.
-func (r *run) share(ctx context.Context, oldID string, d NamedDaemon) error {
+func (p *placer) share(ctx context.Context, oldID string, d NamedDaemon) error {
 	st, err := statusOf(ctx, d.Daemon)
 	if err != nil {
 		return err
 	}
-	old, err := r.view.oldPlace(ctx, oldID)
+	old, err := p.view.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
 	old.Hostname = cmp.Or(old.Hostname, d.Name)
-	return r.view.members().share(ctx, old, st.NodeID)
+	return p.view.members().share(ctx, old, st.NodeID)
 }
 
 // restoreData records a Problem for each service whose restore fails. That service stays held.
-func (r *run) restoreData(ctx context.Context) error {
-	data := r.o.Gather.Data
-	p := r.plan()
+func (p *placer) restoreData(ctx context.Context) error {
+	data := p.o.Gather.Data
+	plan := p.plan()
 	if data == nil {
 		return fmt.Errorf("the plan restores data, but the backups are %w", ErrNotSpecified)
 	}
-	hosts, err := r.joinedHosts(ctx)
+	hosts, err := p.joinedHosts(ctx)
 	if err != nil {
 		return err
 	}
@@ -109,16 +109,16 @@ func (r *run) restoreData(ctx context.Context) error {
 	for _, h := range hosts {
 		nodeIDs[h.NodeID] = h.now.NodeID
 	}
-	d, err := r.view.members().editor(ctx)
+	d, err := p.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
 	var problems []Problem
-	restartDuring(ctx, d, p.expectedTasks(), func() { problems, err = data.Restore(ctx, p, nodeIDs) })
+	restartDuring(ctx, d, plan.expectedTasks(), func() { problems, err = data.Restore(ctx, plan, nodeIDs) })
 	if err != nil {
-		problems = append(problems, Problem{Node: p.Evidence.Hostname, Reason: p.describeFailedRestore(err)})
+		problems = append(problems, Problem{Node: plan.Evidence.Hostname, Reason: plan.describeFailedRestore(err)})
 	}
-	return r.replaceFailures(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
+	return p.replaceFailures(ctx, StepRestoreData, func(Problem) bool { return true }, problems...)
 }
 
 func (p *Plan) describeFailedRestore(err error) string {
@@ -134,36 +134,36 @@ func (p *Plan) describeFailedRestore(err error) string {
 
 // setUp sets up the backups on a host. A failure is an error only on this host, from which the others get their
 // settings. On other hosts it is a Problem.
-func (r *run) setUp(ctx context.Context, s Step) error {
-	h, _ := find(r.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
-	if r.o.SetUp == nil || r.journal.hasFailedToReplace(h) {
+func (p *placer) setUp(ctx context.Context, s Step) error {
+	h, _ := find(p.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
+	if p.o.SetUp == nil || p.journal.hasFailedToReplace(h) {
 		return nil
 	}
 	if h.IsHere() {
-		return r.o.SetUp(ctx, r.journal, h)
+		return p.o.SetUp(ctx, p.journal, h)
 	}
-	if _, hasRun := r.setUps[h.Option]; !hasRun {
-		r.setUpTogether(ctx, h)
+	if _, hasRun := p.setUps[h.Option]; !hasRun {
+		p.setUpTogether(ctx, h)
 	}
-	return r.noteFailure(ctx, StepSetUp, h, "It makes no backups yet", r.setUps[h.Option])
+	return p.noteFailure(ctx, StepSetUp, h, "It makes no backups yet", p.setUps[h.Option])
 }
 
 // setUpTogether sets up a host, and with RunOptions.ConcurrentSetUp all other hosts that are left.
-func (r *run) setUpTogether(ctx context.Context, next MappedHost) {
-	hosts := slices.DeleteFunc(slices.Clone(r.plan().Mapping), func(h MappedHost) bool {
-		i := slices.IndexFunc(r.plan().Steps, h.setUpStep().is)
-		isLeft := i >= 0 && !r.journal.IsDone(i) && !h.IsHere() && !r.journal.hasFailedToReplace(h)
-		return h.Option != next.Option && (!isLeft || !r.o.ConcurrentSetUp)
+func (p *placer) setUpTogether(ctx context.Context, next MappedHost) {
+	hosts := slices.DeleteFunc(slices.Clone(p.plan().Mapping), func(h MappedHost) bool {
+		i := slices.IndexFunc(p.plan().Steps, h.setUpStep().is)
+		isLeft := i >= 0 && !p.journal.IsDone(i) && !h.IsHere() && !p.journal.hasFailedToReplace(h)
+		return h.Option != next.Option && (!isLeft || !p.o.ConcurrentSetUp)
 	})
 	errs := make([]error, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
-		wg.Go(func() { errs[i] = r.o.SetUp(ctx, r.journal, h) })
+		wg.Go(func() { errs[i] = p.o.SetUp(ctx, p.journal, h) })
 	}
 	wg.Wait()
-	r.setUps = map[string]error{}
+	p.setUps = map[string]error{}
 	for i, h := range hosts {
-		r.setUps[h.Option] = errs[i]
+		p.setUps[h.Option] = errs[i]
 	}
 }
 
@@ -188,19 +188,19 @@ func (p *Plan) planSetUp(o PlanOptions, isDone func(step int) bool) {
 }
 
 // noteFailure records the result of a step for a host.
-func (r *run) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what string, err error) error {
+func (p *placer) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what string, err error) error {
 	var problems []Problem
 	if err != nil {
 		problems = []Problem{{Node: h.subject(), Reason: fmt.Sprintf("%s: %v.", what, err)}}
 	}
-	return r.replaceFailures(ctx, kind, func(p Problem) bool { return p.Node == h.subject() }, problems...)
+	return p.replaceFailures(ctx, kind, func(old Problem) bool { return old.Node == h.subject() }, problems...)
 }
 
-func (r *run) replaceFailures(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
+func (p *placer) replaceFailures(ctx context.Context, kind StepKind, isOld func(Problem) bool, problems ...Problem) error {
 	for i := range problems {
 		problems[i].Step, problems[i].Remedy = kind, cmp.Or(problems[i].Remedy, "Correct the cause, and repeat this command.")
 	}
-	return r.replaceProblems(ctx, func(p Problem) bool { return p.Step == kind && isOld(p) }, problems...)
+	return p.replaceProblems(ctx, func(old Problem) bool { return old.Step == kind && isOld(old) }, problems...)
 }
 
 func (j *Journal) hasFailedToReplace(h MappedHost) bool {

@@ -24,17 +24,17 @@ const reconnectTimeout = 2 * time.Minute
 
 // awaitReturningWorkers waits for the workers among nodes that are down although their dockerd runs, if a service
 // may need them. It reports whether one has connected.
-func (r *run) awaitReturningWorkers(ctx context.Context, d ServiceEditor, nodes []workload.Node, short []workload.Shortfall) bool {
-	prober, ok := r.o.Overlay.(GossipProber)
+func (p *placer) awaitReturningWorkers(ctx context.Context, d ServiceEditor, nodes []workload.Node, short []workload.Shortfall) bool {
+	prober, ok := p.o.Overlay.(GossipProber)
 	if !ok || !slices.ContainsFunc(short, func(f workload.Shortfall) bool { return !f.Waits }) {
 		return false
 	}
 	awaited := returningWorkers(ctx, prober, nodes)
 	count := len(awaited)
 	for _, n := range awaited {
-		r.o.Progress("waiting for worker " + n.Name() + ", which runs but has not found a manager yet")
+		p.o.Progress("waiting for worker " + n.Name() + ", which runs but has not found a manager yet")
 	}
-	deadline := time.Now().Add(min(r.o.Wait, reconnectTimeout))
+	deadline := time.Now().Add(min(p.o.Wait, reconnectTimeout))
 	for len(awaited) > 0 && time.Now().Before(deadline) && await.Sleep(ctx, servicesInterval) == nil {
 		swarm, _ := d.Workloads(ctx) // an election may be under way
 		awaited = slices.DeleteFunc(awaited, func(worker workload.Node) bool {

@@ -12,13 +12,26 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
+// placer restores the services, the workers and their data. In the journal, it writes Redirected.
+type placer struct {
+	*runState
+	view     *swarmView
+	dir      *directory
+	joiner   *joiner
+	verifier *verifier
+	// late are the IDs of the workers whose replacement has failed in an earlier run.
+	late []string
+	// setUps has the results of setUpTogether, by MappedHost.Option.
+	setUps map[string]error
+}
+
 // holdServices holds services in a swarm with a quorum.
-func (r *run) holdServices(ctx context.Context) error {
-	d, err := r.view.members().editor(ctx)
+func (p *placer) holdServices(ctx context.Context) error {
+	d, err := p.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
-	for _, g := range r.plan().guards() {
+	for _, g := range p.plan().guards() {
 		if err := data.Hold(ctx, d, g, func() error { return d.EditService(ctx, g.ServiceID, g.Apply) }); err != nil {
 			return err
 		}
@@ -40,37 +53,37 @@ func (j *joiner) noteFirstStatus(name string, st Status) error {
 
 // findData labels each host of the recovery that has the data of a held service. By now every host
 // answers, even one that was down for the plan or has a new node ID.
-func (r *run) findData(ctx context.Context) error {
-	d, err := r.view.members().editor(ctx)
+func (p *placer) findData(ctx context.Context) error {
+	d, err := p.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.joiner.followHosts(ctx); err != nil {
+	if err := p.joiner.followHosts(ctx); err != nil {
 		return err
 	}
-	hosts, err := r.joinedHosts(ctx)
+	hosts, err := p.joinedHosts(ctx)
 	if err != nil {
 		return err
 	}
 	for _, h := range hosts {
 		// The step is repeated for a worker that has joined late. Other hosts may have half of their data by then.
-		if !r.journal.Recovered().IsZero() && !slices.Contains(r.late, h.NodeID) {
+		if !p.journal.Recovered().IsZero() && !slices.Contains(p.late, h.NodeID) {
 			continue
 		}
-		if err := r.findDataOn(ctx, d, h); err != nil {
+		if err := p.findDataOn(ctx, d, h); err != nil {
 			return err
 		}
 	}
 	var ids []string
-	for _, g := range r.plan().guards() {
+	for _, g := range p.plan().guards() {
 		ids = append(ids, g.ServiceID)
 	}
 	return resubmit(ctx, d, ids...)
 }
 
-func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) error {
-	e := &r.plan().Evidence
-	fates := r.plan().Fates()
+func (p *placer) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) error {
+	e := &p.plan().Evidence
+	fates := p.plan().Fates()
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
 		return err
@@ -81,12 +94,12 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 	if host.isRemote {
 		host.dataRoot = h.now.DataRoot
 	}
-	for _, g := range r.plan().guards() {
+	for _, g := range p.plan().guards() {
 		for _, home := range g.Homes() {
 			if home.NodeID != h.NodeID && (h.NodeID != "" || home.Hostname != h.now.Hostname) {
 				continue
 			}
-			if r.plan().Services.Sharing.Omits(g.Service, home.NodeID) { // what the host has under that name is not its data
+			if p.plan().Services.Sharing.Omits(g.Service, home.NodeID) { // what the host has under that name is not its data
 				continue
 			}
 			renamed := h.now.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
@@ -115,7 +128,7 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) err
 				return err
 			}
 			if expectsBackup {
-				r.plan().noteKept(fate.Placed, workload.DescribeKept(h.now.Hostname, home.Data))
+				p.plan().noteKept(fate.Placed, workload.DescribeKept(h.now.Hostname, home.Data))
 			}
 			if h.now.NodeID == home.NodeID || e.swapsID(home.NodeID) {
 				continue
@@ -201,15 +214,15 @@ func (p *Plan) expectedTasks() map[string]int {
 
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
-func (r *run) checkServices(ctx context.Context) error {
-	d, err := r.view.members().editor(ctx)
+func (p *placer) checkServices(ctx context.Context) error {
+	d, err := p.view.members().editor(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.startContainers(ctx); err != nil { // a service may need one, such as a registry
+	if err := p.startContainers(ctx); err != nil { // a service may need one, such as a registry
 		return err
 	}
-	before := r.plan().expectedTasks()
+	before := p.plan().expectedTasks()
 	var excused []string
 	var workers []Problem
 	var nodes []workload.Node
@@ -219,35 +232,35 @@ func (r *run) checkServices(ctx context.Context) error {
 			return swarm, err
 		}
 		for i, n := range swarm.Nodes {
-			_, swarm.Nodes[i].Expected = slices.BinarySearch(r.plan().Services.GlobalNodes, n.ID)
+			_, swarm.Nodes[i].Expected = slices.BinarySearch(p.plan().Services.GlobalNodes, n.ID)
 		}
-		excused = r.plan().excuseWorkers(swarm.Nodes)
-		workers = r.plan().workerProblems(swarm, excused)
+		excused = p.plan().excuseWorkers(swarm.Nodes)
+		workers = p.plan().workerProblems(swarm, excused)
 		nodes = swarm.Nodes
 		return swarm, nil
 	}
-	wait := serviceWait{timeout: r.o.Wait, skipsBlocked: true}
-	for _, b := range r.plan().Services.Restores {
+	wait := serviceWait{timeout: p.o.Wait, skipsBlocked: true}
+	for _, b := range p.plan().Services.Restores {
 		wait.probation = max(wait.probation, b.Probation)
 	}
 	model, short, err := awaitServices(ctx, d, wait, before, read)
-	if err == nil && r.awaitReturningWorkers(ctx, d, nodes, short) {
+	if err == nil && p.awaitReturningWorkers(ctx, d, nodes, short) {
 		model, short, err = awaitServices(ctx, d, wait, before, read)
 	}
-	if err == nil && r.switchImages(ctx, model, short) {
+	if err == nil && p.switchImages(ctx, model, short) {
 		model, short, err = awaitServices(ctx, d, wait, before, read)
 	}
 	if err != nil {
 		return err
 	}
-	if err := r.noteConnectedWorkers(nodes, excused); err != nil {
+	if err := p.noteConnectedWorkers(nodes, excused); err != nil {
 		return err
 	}
-	split, restarting, err := r.verifier.mergeGossip(ctx)
+	split, restarting, err := p.verifier.mergeGossip(ctx)
 	if err != nil {
 		return err
 	}
-	end := outcome{plan: r.plan(), model: model, short: short, failed: r.journal.failedSteps(), unsettled: append(excused, restarting...)}
+	end := outcome{plan: p.plan(), model: model, short: short, failed: p.journal.failedSteps(), unsettled: append(excused, restarting...)}
 	problems, release := end.verdict()
 	if err := endSlowStarts(ctx, d, model, release...); err != nil {
 		return err
@@ -257,27 +270,27 @@ func (r *run) checkServices(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(r.plan().guards()) > 0 {
+	if len(p.plan().guards()) > 0 {
 		if err := removeUnusedLabels(ctx, d); err != nil {
 			return err
 		}
 	}
-	isOld := func(p Problem) bool {
-		return (p.Service != "" && p.Step == "") || slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, p.kind())
+	isOld := func(old Problem) bool {
+		return (old.Service != "" && old.Step == "") || slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.kind())
 	}
-	if err := r.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
+	if err := p.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
 		return err
 	}
 	switch {
-	case len(r.journal.Problems) == 0:
-		r.o.Progress(fmt.Sprintf("The services are back: %d of %s as before.", len(before), words.Count(len(before), "runs", "run")))
+	case len(p.journal.Problems) == 0:
+		p.o.Progress(fmt.Sprintf("The services are back: %d of %s as before.", len(before), words.Count(len(before), "runs", "run")))
 	case len(workers) == 0:
-		r.o.Progress(fmt.Sprintf("All tasks are running for %d of %s.", len(before)-len(short), words.Count(len(before), "service", "services")))
+		p.o.Progress(fmt.Sprintf("All tasks are running for %d of %s.", len(before)-len(short), words.Count(len(before), "service", "services")))
 	}
-	if r.plan().serves() {
+	if p.plan().serves() {
 		return nil
 	}
-	return r.verifier.reportPiles(ctx)
+	return p.verifier.reportPiles(ctx)
 }
 
 // hasCheckedServices reports whether the plan checks the services, and no such step is left.

@@ -249,7 +249,7 @@ func TestHoldInAServingSwarm(t *testing.T) {
 				fakeEditor
 			}{r.o.Gather.Survivor, fakeEditor{f, "m1"}}
 			for range 2 {
-				require.NoError(t, r.holdServices(t.Context()))
+				require.NoError(t, r.placer.holdServices(t.Context()))
 				f.want(t, "db", "on m3, label on m3, held")
 			}
 		})

@@ -85,7 +85,7 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.dir.swap(ctx) },
 	StepStart:       func(r *run, ctx context.Context, _ Step) error { return r.dir.startRecovered(ctx) },
 	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.dir.revive(ctx) },
-	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compareAndRedirect(ctx) },
+	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.placer.compareAndRedirect(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.joiner.rejoin(ctx, s.Target) },
 	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.joiner.removeUnreachablePeers(ctx) },
 	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verifier.verify(ctx) },
@@ -109,14 +109,14 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepHold:           func(r *run, ctx context.Context, s Step) error { return r.joiner.hold(ctx, s.Target) },
 	StepLeaveForRewind: func(r *run, ctx context.Context, s Step) error { return r.joiner.leaveRewound(ctx, s.Target) },
 
-	StepHoldServices: func(r *run, ctx context.Context, _ Step) error { return r.holdServices(ctx) },
-	StepFindData:     func(r *run, ctx context.Context, _ Step) error { return r.findData(ctx) },
-	StepServices:     func(r *run, ctx context.Context, _ Step) error { return r.checkServices(ctx) },
-	StepRenameHosts:  func(r *run, ctx context.Context, _ Step) error { return r.renameHosts(ctx) },
-	StepRestoreData:  func(r *run, ctx context.Context, _ Step) error { return r.restoreData(ctx) },
+	StepHoldServices: func(r *run, ctx context.Context, _ Step) error { return r.placer.holdServices(ctx) },
+	StepFindData:     func(r *run, ctx context.Context, _ Step) error { return r.placer.findData(ctx) },
+	StepServices:     func(r *run, ctx context.Context, _ Step) error { return r.placer.checkServices(ctx) },
+	StepRenameHosts:  func(r *run, ctx context.Context, _ Step) error { return r.placer.renameHosts(ctx) },
+	StepRestoreData:  func(r *run, ctx context.Context, _ Step) error { return r.placer.restoreData(ctx) },
 
-	StepReplaceWorker: func(r *run, ctx context.Context, s Step) error { return r.replaceWorker(ctx, s.Target) },
-	StepSetUp:         (*run).setUp,
+	StepReplaceWorker: func(r *run, ctx context.Context, s Step) error { return r.placer.replaceWorker(ctx, s.Target) },
+	StepSetUp:         func(r *run, ctx context.Context, s Step) error { return r.placer.setUp(ctx, s) },
 }
 
 // StepKinds returns all kinds of steps, sorted.
