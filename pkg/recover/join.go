@@ -213,17 +213,6 @@ func (j *joiner) explainMissingCA(err error, st Status) error {
 	return fmt.Errorf("%w: %w", ErrCAUnavailable, err)
 }
 
-func (r *runState) namedManager(name string) (Manager, Daemon, error) {
-	for _, m := range r.plan().Evidence.Managers {
-		for _, d := range r.o.Gather.Managers {
-			if m.Name == name && d.Name == name {
-				return m, d.Daemon, nil
-			}
-		}
-	}
-	return Manager{}, nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", name, ErrNotSpecified)
-}
-
 // retryInterval is the pause between two attempts to reach an unreachable dockerd. Over ssh each
 // attempt is a login.
 const retryInterval = time.Second
@@ -274,26 +263,6 @@ func (j *joiner) replaceNode(ctx context.Context, name, oldID, newID string) err
 	return j.view.members().replace(ctx, old, newID)
 }
 
-// oldPlace returns what an old node hands over. After a loss of the quorum that comes from the old log,
-// because the node is removed first.
-func (v *swarmView) oldPlace(ctx context.Context, id string) (Node, error) {
-	if v.plan().serves() {
-		_, nodes, err := v.listNodes(ctx)
-		n, _ := nodeByID(nodes, id)
-		n.ID = id
-		return n, err
-	}
-	old, err := v.oldNode(id)
-	if old == nil {
-		return Node{ID: id}, err
-	}
-	n := Node{ID: id, Labels: old.Spec.Annotations.Labels, Availability: availability(old)}
-	if old.Description != nil {
-		n.Hostname = old.Description.Hostname
-	}
-	return n, nil
-}
-
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
 
 // removeUnreachablePeers removes the node objects of old voters that were unreachable. It keeps those
@@ -311,14 +280,14 @@ func (j *joiner) removeUnreachablePeers(ctx context.Context) error {
 	return nil
 }
 
-// oldNode returns the node object from before the recovery, nil for a new host.
-func (r *runState) oldNode(id string) (*api.Node, error) {
-	if id == "" {
-		return nil, nil
+// noteFirstStatus completes the evidence about a host that did not answer for the plan. Once the host has joined,
+// nothing shows whether it has its old disk.
+func (j *joiner) noteFirstStatus(name string, st Status) error {
+	managers := j.plan().Evidence.Managers
+	i := slices.IndexFunc(managers, func(m Manager) bool { return m.Name == name && m.Error != "" && m.Status.State == "" })
+	if i < 0 {
+		return nil
 	}
-	was, err := r.initialSwarm()
-	if err != nil {
-		return nil, err
-	}
-	return was.nodes[id], nil
+	managers[i].Status = st
+	return j.journal.save()
 }

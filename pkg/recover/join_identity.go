@@ -21,25 +21,6 @@ import (
 // errIDLost is the cause when a manager gets a new ID although the plan kept the old one.
 var errIDLost = errors.New("cannot keep its node ID")
 
-// keepsID reports whether the run still tries to keep a node ID.
-func (r *runState) keepsID(id string) bool {
-	return r.plan().keeps(id) && !slices.Contains(r.journal.LostIDs, id)
-}
-
-// isCertified reports whether a dockerd with this node ID has it from this run, not from its old
-// directory.
-func (r *runState) isCertified(id string) bool {
-	return r.keepsID(id) && slices.Contains(r.journal.Certified, id)
-}
-
-// joinsAs reports whether dockerd is joining, or has joined, as n with a certificate of this run.
-func (r *runState) joinsAs(n Node, m Manager, st Status) bool {
-	if n.ID != m.NodeID || !r.isCertified(n.ID) {
-		return false
-	}
-	return isNode(n, m, st) || (n.Manager && st.NodeID == n.ID && st.State != StateError)
-}
-
 // prepareIdentity decides the node ID under which a dockerd that is in no swarm will join. token is
 // the swarm's join token.
 func (j *joiner) prepareIdentity(ctx context.Context, id Identity, d Daemon, token string) error {
@@ -158,27 +139,6 @@ func (j *joiner) vacate(ctx context.Context, id Identity) error {
 		}
 		return true, nil
 	})
-}
-
-// pollSwarm is pollNodes for any situation.
-func (v *swarmView) pollSwarm(ctx context.Context, what string, ask func(Survivor, *Serving) (bool, error)) error {
-	if !v.plan().serves() {
-		return v.pollNodes(ctx, what, func(nodes []Node) (bool, error) { return ask(v.o.Gather.Survivor, &Serving{Nodes: nodes}) })
-	}
-	return poll(ctx, v.o.Wait, what, func() (bool, error) {
-		manager, s, err := v.servingManager(ctx)
-		if err != nil {
-			return false, err
-		}
-		return ask(manager, s)
-	})
-}
-
-// answersAs returns the answer of a manager with that node ID at one of the addresses, or zero.
-func (v *swarmView) answersAs(ctx context.Context, nodeID string, addrs ...string) Answer {
-	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
-	a, _ := find(v.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
-	return a
 }
 
 // renewalTimeout allows for an election while dockerd renews its certificate.

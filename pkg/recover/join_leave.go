@@ -87,3 +87,35 @@ func (j *joiner) leave(ctx context.Context, name string, d Daemon) error {
 	}
 	return d.Leave(ctx)
 }
+
+// leaveRewound makes a manager leave the swarm that is rewound. It checks that dockerd is in no swarm
+// and that nothing answers on the manager's port. Without this manager the others may have no leader
+// for a while, and then answer late.
+func (j *joiner) leaveRewound(ctx context.Context, name string) error {
+	m, d, err := j.namedManager(name)
+	if err != nil {
+		return err
+	}
+	return poll(ctx, j.o.Wait, name+" has left", func() (bool, error) {
+		st, err := d.Status(ctx)
+		if err != nil {
+			return false, nil //nolint:nilerr // it answers once there is a leader
+		}
+		if other := st.ClusterID; other != "" && other != j.plan().Evidence.Contents.ClusterID {
+			return false, fmt.Errorf("%s is in swarm %s: %w", name, other, ErrOtherSwarm)
+		}
+		if st.ClusterID == "" && st.NodeID != "" && !j.plan().Evidence.wasVoter(st.NodeID) {
+			return false, fmt.Errorf("%s is node %s, which is not a manager of this swarm: %w", name, st.NodeID, ErrOtherSwarm)
+		}
+		if err := m.refuseUnexpected(st); err != nil {
+			return false, err
+		}
+		if st.State == StateInactive {
+			return j.dir.isUnreachable(ctx, m.NodeID), nil
+		}
+		if err := j.leave(ctx, name, d); err != nil {
+			return false, fmt.Errorf("make %s leave the swarm: %w", name, err)
+		}
+		return false, nil
+	})
+}

@@ -31,36 +31,6 @@ func (j *joiner) awaitPromoted(ctx context.Context, name string) error {
 	return explainJoin(err, name, Join{Remote: j.plan().Address})
 }
 
-// leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
-// there is no leader for longer than elections take, it returns errLeaderless.
-func (v *swarmView) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
-	lastLeader := time.Now()
-	timeout := leaderTimeout + v.loadTimeout()
-	return func(ctx context.Context) (Survivor, *Serving, error) {
-		nodes, err := v.nodes(ctx)
-		if err == nil {
-			lastLeader = time.Now()
-			return v.o.Gather.Survivor, &Serving{Nodes: nodes}, nil
-		}
-		if time.Since(lastLeader) > timeout {
-			return nil, nil, fmt.Errorf("%w: ask %s: %w", errLeaderless, v.here(), err)
-		}
-		return v.o.Gather.Survivor, nil, nil
-	}
-}
-
-// pollNodes polls with the nodes that the survivor lists, and may return errLeaderless.
-func (v *swarmView) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
-	list := v.leaderWatch()
-	return poll(ctx, v.o.Wait, what, func() (bool, error) {
-		_, s, err := list(ctx)
-		if s == nil {
-			return false, err
-		}
-		return ask(s.Nodes)
-	})
-}
-
 // repromoteDelay is the pause after a demotion. A node that is promoted before it notices the demotion
 // keeps its raft log, no manager admits it, and it cannot be demoted again (Docker 28.5.2). It asks
 // for its new certificate after 10 s, then after 15 s at most (swarmkit ca/renewer.go).

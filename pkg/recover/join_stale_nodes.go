@@ -90,13 +90,3 @@ func (j *joiner) staleNodes(ctx context.Context, self Node) ([]string, error) {
 	}
 	return ids, nil
 }
-
-// knownToPlan reports whether the swarm had the node when the plan was made.
-func (r *runState) knownToPlan(id string) (bool, error) {
-	if r.plan().serves() {
-		_, ok := r.plan().Evidence.Serving.node(id)
-		return ok, nil
-	}
-	old, err := r.oldNode(id)
-	return old != nil, err
-}

@@ -26,40 +26,6 @@ type members struct {
 	demoted []Worker
 }
 
-func (v *swarmView) members() members {
-	m := members{list: v.servingManager, wait: v.o.Wait, progress: v.o.Progress, demoted: v.plan().Evidence.Demoted}
-	if !v.plan().serves() {
-		m.list = v.survivorSwarm
-	}
-	if v.plan().Services != nil {
-		m.mayRewrite = v.plan().mayRewrite
-	}
-	for _, w := range v.plan().Evidence.NewWorkers {
-		if w.Status.State == StateInactive {
-			m.emptyHosts = append(m.emptyHosts, w.Host)
-		}
-	}
-	return m
-}
-
-func (v *swarmView) survivorSwarm(ctx context.Context) (Survivor, *Serving, error) {
-	s := &Serving{}
-	err := poll(ctx, leaderTimeout, v.here()+" has a leader", func() (bool, error) {
-		var listErr error
-		s.Nodes, listErr = v.nodes(ctx)
-		return listErr == nil, nil
-	})
-	return v.o.Gather.Survivor, s, err
-}
-
-func (v *swarmView) listNodes(ctx context.Context) (Survivor, []Node, error) {
-	manager, s, err := v.members().list(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	return manager, s.Nodes, nil
-}
-
 // demoteLost removes the vote of a manager once the leader has noticed that it is down. It refuses a
 // manager that stays reachable.
 func (m members) demoteLost(ctx context.Context, id string) error {
@@ -161,3 +127,7 @@ func describeNode(s *Serving, id string) string {
 	}
 	return "node " + id
 }
+
+// goneTimeout bounds how long the managers may take to notice that a node is gone. The heartbeat of a
+// worker expires after 15 s (swarmkit dispatcher.go: 5 s, three times), or later after an election.
+const goneTimeout = time.Minute

@@ -169,25 +169,6 @@ func (p Peer) refuseRunning() error {
 	return &multiError{text + ". Two copies of one manager would run the same services", []error{ErrStillRunning, ErrQuorumAlive, ErrRevivable}}
 }
 
-// refuseOldHostAgain repeats the check right before the directories are exchanged. From then on a
-// guard starts dockerd even if the run is killed.
-func (d *directory) refuseOldHostAgain(ctx context.Context) error {
-	p := d.plan()
-	old := p.Evidence.OldHost()
-	if old == nil || !p.moved() {
-		return nil
-	}
-	now := Peer{NodeID: old.NodeID, Hostname: old.Hostname, Addr: old.Addr}
-	if agents := d.o.Gather.Agents; agents != nil && !p.holds(old.NodeID) {
-		askCtx, cancel := context.WithTimeout(ctx, answerTimeout)
-		defer cancel()
-		a := agents.Ask(askCtx, []Peer{now})[0]
-		now.agentRuns = a.Err == nil || a.Runs
-	}
-	now.setAnswer(d.o.Gather.Prober.Probe(ctx, []string{now.Addr})[0], p.Evidence.Contents.ClusterID)
-	return now.refuseRunning()
-}
-
 // followsLog reports whether the plan keeps whatever the log has when dockerd stops. A sole manager at
 // a new address leads, and so keeps writing between the plan and the run.
 func (p *Plan) followsLog() bool {

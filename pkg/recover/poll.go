@@ -1,7 +1,6 @@
 package recover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,12 +23,6 @@ func poll(ctx context.Context, timeout time.Duration, what string, ask func() (b
 		return fmt.Errorf("wait until %s: %w", what, err)
 	}
 	return err
-}
-
-// here returns the name of the host that runs the recovery.
-func (r *runState) here() string {
-	e := &r.plan().Evidence
-	return cmp.Or(e.Engine.Hostname, e.Hostname, "this host")
 }
 
 // ignoreTimeout is for a wait after which the caller continues anyway.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
 // RunOptions configure the execution of a plan. Gather, Control, StateDir and Wait are required.
@@ -58,8 +57,6 @@ func newRun(o RunOptions, j *Journal) *run {
 	r.placer = &placer{runState: r.runState, view: r.view, dir: r.dir, joiner: r.joiner, verifier: r.verifier}
 	return r
 }
-
-func (r *runState) plan() *Plan { return &r.journal.Plan }
 
 // Run carries out the plan that token confirms and returns its journal. It continues a plan that was
 // interrupted, and returns the journal of a finished one. Otherwise it gathers the evidence again,
@@ -197,30 +194,4 @@ func lockStateDir(ctx context.Context, stateDir string) (io.Closer, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Abandon may hold the lock for a moment
 	defer cancel()
 	return durable.Lock(ctx, lockPath(stateDir))
-}
-
-func (r *runState) newDir() string { return r.journal.newDir() }
-
-func (r *runState) asideDir() string {
-	return fmt.Sprintf("%s.swarmdr-old-%s", r.plan().Evidence.Dir, r.plan().Token)
-}
-
-// stop stops dockerd, unless this process has already done so.
-func (d *directory) stop(ctx context.Context) error {
-	if d.journal.down {
-		return nil
-	}
-	err := d.o.Control.Stop(ctx)
-	d.journal.down = err == nil
-	return err
-}
-
-func (d *directory) start(ctx context.Context) error {
-	d.journal.down = false
-	return d.o.Control.Start(ctx)
-}
-
-// startAgain starts the dockerd that was stopped, even if ctx is done.
-func startAgain(ctx context.Context, c Control) error {
-	return fault.LeftDown(c.Start(context.WithoutCancel(ctx)))
 }

@@ -17,15 +17,6 @@ type ContainerStarter interface {
 	StartContainers(ctx context.Context, here string) ([]Problem, error)
 }
 
-func (j *joiner) noteContainers(ctx context.Context, nodeID string) error {
-	starter, ok := j.o.Overlay.(ContainerStarter)
-	m, isNamed := find(j.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
-	if !ok || !isNamed {
-		return nil
-	}
-	return starter.NoteContainers(ctx, m.Name)
-}
-
 func (p *placer) startContainers(ctx context.Context) error {
 	starter, ok := p.o.Overlay.(ContainerStarter)
 	if !ok {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
@@ -259,4 +260,29 @@ func (j *Journal) remap(at int, h MappedHost) {
 			j.Problems[i].Node = h.subject()
 		}
 	}
+}
+
+// adopt brings the journal of a recovery that is repeated up to date with the options.
+func (r *run) adopt(ctx context.Context) error {
+	j := r.journal
+	p := r.plan()
+	steps := len(p.Steps)
+	done := len(j.Done)
+	j.Checked = j.Recovered()
+	if p.Mapping == nil {
+		if err := r.adoptEarlier(ctx); err != nil {
+			return err
+		}
+	}
+	j.reopenFailed()
+	p.planSetUp(r.o.Plan, j.IsDone)
+	switch {
+	case len(p.Steps) == steps && len(j.Done) == done:
+		return nil
+	case len(j.Done) < len(p.Steps):
+		j.Finished = time.Time{}
+	case j.Finished.IsZero():
+		j.Finished = time.Now().UTC()
+	}
+	return j.save()
 }

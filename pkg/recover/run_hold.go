@@ -92,3 +92,12 @@ func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) e
 	}
 	return errors.Join(errs...)
 }
+
+func (j *joiner) noteContainers(ctx context.Context, nodeID string) error {
+	starter, ok := j.o.Overlay.(ContainerStarter)
+	m, isNamed := find(j.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+	if !ok || !isNamed {
+		return nil
+	}
+	return starter.NoteContainers(ctx, m.Name)
+}

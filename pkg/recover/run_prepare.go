@@ -10,7 +10,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // prepareDir writes the directory that will replace the survivor's, complete and durable,
@@ -56,14 +55,6 @@ func (d *directory) prepareDir(src, dst string) error {
 	return dir.WriteForced(dst)
 }
 
-// verifyFrom verifies a directory. Damage in the log is accepted if the plan knows of it.
-func (r *runState) verifyFrom(dir string) (*snapshot.VerifiedDir, error) {
-	if r.plan().Evidence.Damage == nil {
-		return snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
-	}
-	return snapshot.VerifyDamagedDir(os.DirFS(dir), r.o.Gather.Key)
-}
-
 func inode(path string) (uint64, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
@@ -97,19 +88,3 @@ func (d *directory) fetch(ctx context.Context) error {
 
 // removeFetched removes the unpacked snapshot, because it contains all secrets of the swarm.
 func (d *directory) removeFetched() error { return durable.Remove(d.journal.fetchedDir()) }
-
-// source returns the directory that the new one is prepared from.
-func (r *runState) source() string {
-	if r.plan().Situation == AllLost {
-		return r.journal.fetchedDir()
-	}
-	return r.plan().Evidence.Dir
-}
-
-// origin returns the same directory after the swap.
-func (r *runState) origin() string {
-	if r.plan().Situation == AllLost {
-		return r.journal.fetchedDir()
-	}
-	return r.journal.Aside
-}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
@@ -44,57 +43,6 @@ func startIfDown(ctx context.Context, s Survivor, c Control) error {
 		return fault.LeftDown(c.Start(ctx))
 	}
 	return nil
-}
-
-func (v *swarmView) awaitLeader(ctx context.Context, timeout time.Duration) error {
-	return poll(ctx, timeout, v.here()+" has a leader", func() (bool, error) {
-		nodes, err := v.nodes(ctx)
-		return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader }), nil
-	})
-}
-
-// nodes returns the nodes that the survivor lists. If there is no leader, dockerd processes may have
-// been restarted, so it unlocks those that are locked. For a moment the survivor may follow a manager
-// that has just joined and knows no nodes yet (seen on Docker 28.5.2); that is an error too.
-func (v *swarmView) nodes(ctx context.Context) ([]Node, error) {
-	d := v.o.Gather.Survivor
-	nodes, err := d.Nodes(ctx)
-	if err == nil && len(nodes) > 0 {
-		return nodes, nil
-	}
-	if err == nil {
-		err = errors.New("the survivor lists no nodes")
-	}
-	if st, statusErr := d.Status(ctx); statusErr == nil && st.State == StateLocked {
-		return nil, errors.Join(err, d.Unlock(ctx, v.o.Gather.Key))
-	}
-	v.unlockJoined(ctx)
-	return nil, err
-}
-
-// unlockInterval is longer than most elections. A dockerd without a leader takes seconds to report its
-// state.
-const unlockInterval = 10 * time.Second
-
-// unlockJoined unlocks managers that have joined and were restarted since. It does so
-// only in a step that waits for some time.
-func (v *swarmView) unlockJoined(ctx context.Context) {
-	if time.Since(v.asked) < unlockInterval {
-		return
-	}
-	v.asked = time.Now()
-	for _, m := range v.o.Gather.Managers {
-		if !v.hasRejoined(m.Name) {
-			continue
-		}
-		if st, err := m.Daemon.Status(ctx); err != nil || st.State != StateLocked {
-			continue
-		}
-		v.o.Progress(m.Name + " has restarted and is unlocked")
-		if err := m.Daemon.Unlock(ctx, v.o.Gather.Key); err != nil {
-			v.o.Progress(fmt.Sprintf("unlock %s: %v", m.Name, err))
-		}
-	}
 }
 
 // isDone reports whether the plan has such a step and it is finished.

@@ -95,3 +95,22 @@ func (d *directory) refuseReturned(ctx context.Context) error {
 	}
 	return fmt.Errorf("%w: %s %s reachable again", ErrQuorumAlive, words.List(names), words.Plural(len(names), "is", "are"))
 }
+
+// refuseOldHostAgain repeats the check right before the directories are exchanged. From then on a
+// guard starts dockerd even if the run is killed.
+func (d *directory) refuseOldHostAgain(ctx context.Context) error {
+	p := d.plan()
+	old := p.Evidence.OldHost()
+	if old == nil || !p.moved() {
+		return nil
+	}
+	now := Peer{NodeID: old.NodeID, Hostname: old.Hostname, Addr: old.Addr}
+	if agents := d.o.Gather.Agents; agents != nil && !p.holds(old.NodeID) {
+		askCtx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		a := agents.Ask(askCtx, []Peer{now})[0]
+		now.agentRuns = a.Err == nil || a.Runs
+	}
+	now.setAnswer(d.o.Gather.Prober.Probe(ctx, []string{now.Addr})[0], p.Evidence.Contents.ClusterID)
+	return now.refuseRunning()
+}

@@ -5,39 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
-
-const (
-	// leaderTimeout bounds how long the survivor may take to lead. An election timeout is at
-	// most 20 s (swarmkit raft.go: 10 ticks of 1 s, doubled).
-	leaderTimeout = 90 * time.Second
-	// minLoadRate is the lowest rate, in bytes a second, at which a dockerd loads its log. It is a
-	// seventh of the measured rate: Docker 28.5.2 took 135 s on two busy cores to load 240 MB with
-	// 96,192 tasks and to check all tasks as the new leader.
-	minLoadRate = 256 << 10
-	// preallocatedSize is the size of the last file of a log, which dockerd allocates in advance.
-	preallocatedSize = 64 << 20
-)
-
-// loadTimeout returns the extra time that the survivor may take to load the contents of its
-// log.
-func (r *runState) loadTimeout() time.Duration {
-	held := max(0, logBytes(r.plan().Evidence.Dir)-preallocatedSize)
-	return time.Duration(held/minLoadRate) * time.Second
-}
 
 // revive makes the survivor the leader of its swarm, in whatever state an interrupted run
 // left it.
@@ -132,23 +110,6 @@ func (d *directory) leads(ctx context.Context, st Status) bool {
 	}
 	nodes, err := d.o.Gather.Survivor.Nodes(ctx)
 	return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader && n.ID == st.NodeID })
-}
-
-// awaitLocked waits until the node key is locked again. Other managers may join
-// meanwhile.
-func (v *verifier) awaitLocked(ctx context.Context) error {
-	return poll(ctx, leaderTimeout+v.loadTimeout(), v.here()+nodeKeyLocked, v.keyLocked)
-}
-
-// keyLocked reports whether dockerd has encrypted the node key again. After a force-new-cluster that
-// takes about two seconds.
-func (v *verifier) keyLocked() (bool, error) {
-	file, err := textfile.Read(filepath.Join(v.plan().Evidence.Dir, nodecert.KeyFile))
-	if err != nil {
-		return false, nil //nolint:nilerr // dockerd replaces the file
-	}
-	info, err := unlock.InspectNodeKey(file)
-	return err == nil && info.Locked, nil
 }
 
 // forceAgain repeats a force-new-cluster during which dockerd crashed, once.

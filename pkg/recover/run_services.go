@@ -39,18 +39,6 @@ func (p *placer) holdServices(ctx context.Context) error {
 	return nil
 }
 
-// noteFirstStatus completes the evidence about a host that did not answer for the plan. Once the host has joined,
-// nothing shows whether it has its old disk.
-func (j *joiner) noteFirstStatus(name string, st Status) error {
-	managers := j.plan().Evidence.Managers
-	i := slices.IndexFunc(managers, func(m Manager) bool { return m.Name == name && m.Error != "" && m.Status.State == "" })
-	if i < 0 {
-		return nil
-	}
-	managers[i].Status = st
-	return j.journal.save()
-}
-
 // findData labels each host of the recovery that has the data of a held service. By now every host
 // answers, even one that was down for the plan or has a new node ID.
 func (p *placer) findData(ctx context.Context) error {

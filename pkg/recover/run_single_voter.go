@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
@@ -107,11 +106,6 @@ func (j *joiner) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.M
 	return errors.Join(j.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(j.dir.start(context.WithoutCancel(ctx))))
 }
 
-func (r *runState) hasRejoined(name string) bool {
-	i := slices.IndexFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepRejoin && s.Target == name })
-	return i >= 0 && r.journal.IsDone(i)
-}
-
 // dropOtherVoter makes the survivor the only member again.
 //
 // It is needed if the survivor crashes right after it has given the first of the others a
@@ -142,26 +136,4 @@ func (j *joiner) becomeOnlyVoter(ctx context.Context, without string) error {
 		return err
 	}
 	return j.dir.replace(beside, dir)
-}
-
-// replace exchanges the directory in place for another one and removes the old one.
-func (d *directory) replace(beside, dir string) error {
-	if err := d.journal.notePlaced(beside); err != nil {
-		return err
-	}
-	if err := durable.Exchange(beside, dir); err != nil {
-		return err
-	}
-	return durable.Remove(beside)
-}
-
-// notePlaced records a directory in the journal before it is put in place. The earlier
-// ones stay recorded, because a kill may come in between.
-func (j *Journal) notePlaced(dir string) error {
-	ino, err := inode(dir)
-	if err != nil {
-		return err
-	}
-	j.Placed = append(j.Placed, ino)
-	return j.save()
 }

@@ -5,10 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // verifier checks that the recovered swarm works, and repairs what a restart can repair. In the journal, it writes
@@ -182,4 +186,21 @@ func (v *verifier) verifyKey(ctx context.Context) error {
 		return nil
 	}
 	return v.awaitLocked(ctx)
+}
+
+// awaitLocked waits until the node key is locked again. Other managers may join
+// meanwhile.
+func (v *verifier) awaitLocked(ctx context.Context) error {
+	return poll(ctx, leaderTimeout+v.loadTimeout(), v.here()+nodeKeyLocked, v.keyLocked)
+}
+
+// keyLocked reports whether dockerd has encrypted the node key again. After a force-new-cluster that
+// takes about two seconds.
+func (v *verifier) keyLocked() (bool, error) {
+	file, err := textfile.Read(filepath.Join(v.plan().Evidence.Dir, nodecert.KeyFile))
+	if err != nil {
+		return false, nil //nolint:nilerr // dockerd replaces the file
+	}
+	info, err := unlock.InspectNodeKey(file)
+	return err == nil && info.Locked, nil
 }
