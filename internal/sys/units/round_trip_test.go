@@ -142,7 +142,7 @@ func TestRoundTripCoversAllPrinters(t *testing.T) {
 	exempt := []string{
 		"internal/agent/schedule/entry.go", "internal/cli/quorum_nagios.go", "internal/docker/lease/claim.go", "internal/docker/lease/holder.go",
 		"internal/config/warn.go", "internal/ops/restore/retire_plan.go", "internal/store/kit/file.go", "internal/store/s3/lock.go", "pkg/delta/name.go",
-		"pkg/raftlog/internal/wire/known.go", "pkg/recover/journal.go", "pkg/recover/rollback.go", "pkg/recover/run_swap.go",
+		"pkg/raftlog/internal/wire/known.go", "pkg/recover/journal.go", "pkg/recover/rollback.go", "pkg/recover/directory_swap.go",
 		"pkg/snapshot/name.go", "pkg/snapshot/retention.go", "pkg/snapshot/retention_policy.go",
 		"internal/ops/volume/node/restore_place.go", "internal/docker/sandbox/cgroup.go", "internal/store/volumes/backup.go",
 	}
