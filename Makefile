@@ -85,11 +85,13 @@ suite:
 	$(GO) build -buildvcs=false -o $(BIN)/suite ./internal/dev/suite
 
 # Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
-# Then the quick tests that use restic run again, with a current restic in place of Debian's, even after a failure.
-WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes ./internal/dev/e2e/data
+# The subject data uses a current restic, and the rest uses Debian's. Then the quick tests of WITH_RESTIC run again with
+# the other one, even after a failure.
+DATA        := ./internal/dev/e2e/data
+WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes $(DATA)
 e2e: suite setup $(NFPM)
 	$(RUN) SWARMDR_TIER=e2e $(SUITE) -p 2 -parallel 4 -timeout 120m \
-		$(if $(ALL_PACKAGES),-restic-dir $(SERVERS) -restic-packages '$(WITH_RESTIC)') $(IN)
+		-restic-dir $(SERVERS) -restic-packages '$(WITH_RESTIC)' -current-restic $(DATA) $(IN)
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
 # data and a store on NFS and SMB, and requests through the routing mesh after two recoveries.

@@ -198,12 +198,21 @@ func (f *Fixture) Succeed(node, line string) string {
 	return out
 }
 
+// shellPath includes the restic that the run has chosen.
+func (f *Fixture) shellPath() string {
+	dirs := []string{f.Dir, filepath.Dir(Exe), "/usr/local/bin"}
+	if restic, err := exec.LookPath("restic"); err == nil {
+		dirs = append(dirs, filepath.Dir(restic))
+	}
+	return strings.Join(append(dirs, "/usr/bin:/bin:/usr/sbin:/sbin"), ":")
+}
+
 // Shell runs a line on a host, in the fixture's directory, and returns its stdout and exit code.
 func (f *Fixture) Shell(node, line string) (string, int) {
 	f.Helper()
 	cmd := f.Node(node).Command(f.Context(), "bash", "-c", line)
 	cmd.Dir = f.Dir
-	cmd.Env = append(append(cmd.Env, f.Env...), strings.Join([]string{"PATH=" + f.Dir, filepath.Dir(Exe), "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"}, ":"))
+	cmd.Env = append(append(cmd.Env, f.Env...), "PATH="+f.shellPath())
 	var out, stderr strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {

@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 )
 
 // version identifies the tested source.
@@ -23,15 +23,20 @@ func (v version) String() string {
 	return fmt.Sprintf("%.8s", v.Commit)
 }
 
-// checkout has a Git index of its own, so that it stages nothing for the user.
+// checkout has a Git index of its own, so that it stages nothing for the user. The index keeps the files as they were
+// when the run began.
 type checkout struct {
-	mu    sync.Mutex
-	index string
+	index  string
+	source version
 }
 
 func openCheckout(scratch string) (*checkout, error) {
 	c := &checkout{index: filepath.Join(scratch, "git-index")}
 	_, err := c.git("read-tree", "HEAD")
+	if err != nil {
+		return nil, err
+	}
+	c.source, err = c.version()
 	return c, err
 }
 
@@ -42,8 +47,6 @@ func (c *checkout) git(args ...string) (string, error) {
 }
 
 func (c *checkout) version() (version, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if _, err := c.git("add", "--all"); err != nil {
 		return version{}, err
 	}
@@ -56,7 +59,24 @@ func (c *checkout) version() (version, error) {
 	return version{commit, tree, tree != committed}, err
 }
 
-// since returns the IDs of the commits from first to HEAD, and of their trees.
+// refuseChanged fails if a file was written since the run began. It compares the files' times, because an edit may have been
+// compiled and then undone.
+func (c *checkout) refuseChanged() error {
+	written, err := c.git("diff-files", "--name-only")
+	if err != nil {
+		return err
+	}
+	added, err := c.git("ls-files", "--others", "--exclude-standard")
+	if err != nil {
+		return err
+	}
+	if name, _, _ := strings.Cut(cmp.Or(written, added), "\n"); name != "" {
+		return fmt.Errorf("%s has changed during the run, so no further result counts: repeat the call", name)
+	}
+	return nil
+}
+
+// since returns the IDs of the trees of the commits from first to HEAD.
 func (c *checkout) since(first string) ([]string, error) {
 	if first == "" {
 		return nil, nil
@@ -64,6 +84,6 @@ func (c *checkout) since(first string) ([]string, error) {
 	if _, err := c.git("merge-base", "--is-ancestor", first, "HEAD"); err != nil {
 		return nil, fmt.Errorf("find %s among the ancestors of HEAD: %w", first, err)
 	}
-	ids, err := c.git("log", "--format=%H %T", "HEAD", "--not", first+"^@")
+	ids, err := c.git("log", "--format=%T", "HEAD", "--not", first+"^@")
 	return strings.Fields(ids), err
 }

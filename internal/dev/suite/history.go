@@ -41,10 +41,6 @@ type history struct {
 }
 
 func openHistory(o options, c *checkout) (*history, error) {
-	now, err := c.version()
-	if err != nil {
-		return nil, err
-	}
 	earlier, err := c.since(o.since)
 	if err != nil {
 		return nil, err
@@ -62,10 +58,11 @@ func openHistory(o options, c *checkout) (*history, error) {
 		data = nil
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	return &history{results: selectResults(data, now.Tree, earlier), file: file, partial: partial}, err
+	return &history{results: selectResults(data, c.source.Tree, earlier), file: file, partial: partial}, err
 }
 
-// selectResults puts the results of the tree after those of the earlier commits and trees.
+// selectResults puts the results of the tree after those of the earlier trees. The commit of a result proves nothing,
+// because the test may have run on uncommitted changes that were discarded.
 func selectResults(data []byte, tree string, earlier []string) map[key][]result {
 	var old, current []result
 	for line := range bytes.Lines(data) {
@@ -74,7 +71,7 @@ func selectResults(data []byte, tree string, earlier []string) map[key][]result 
 		case json.Unmarshal(line, &r) != nil: // truncated by a crash or a full disk
 		case r.Tree == tree:
 			current = append(current, r)
-		case slices.Contains(earlier, r.Commit) || slices.Contains(earlier, r.Tree):
+		case slices.Contains(earlier, r.Tree):
 			old = append(old, r)
 		}
 	}

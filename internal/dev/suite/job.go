@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,13 +19,9 @@ func (r *runner) runJob(ctx context.Context, j job) error {
 	if len(done) == len(j.tests) {
 		return nil
 	}
-	source, err := r.checkout.version() // the checkout may change during a run
-	if err != nil {
-		return err
-	}
 	began := time.Now()
 	logs := filepath.Join(r.results, began.UTC().Format("0102-150405-")+r.scratch.id, j.Pass+"-"+filepath.Base(j.Package))
-	rec := &recorder{job: j, source: source, logs: logs, add: r.history.add, out: r.out, running: map[string]*progress{}}
+	rec := &recorder{job: j, source: r.checkout.source, logs: logs, add: r.add, out: r.out, running: map[string]*progress{}}
 	if err := rec.follow(ctx, r.goTest(ctx, j, done)); err != nil {
 		return err
 	}
@@ -32,12 +29,32 @@ func (r *runner) runJob(ctx context.Context, j job) error {
 	return nil
 }
 
+// add checks the checkout for each result, because tests read documents and build programs long after their package has started.
+func (r *runner) add(res result) error {
+	if err := r.checkout.refuseChanged(); err != nil {
+		return err
+	}
+	return r.history.add(res)
+}
+
+// usesCurrentRestic gives the second pass of a package the restic that its first pass lacks.
+func (o options) usesCurrentRestic(j job) bool {
+	prefersCurrent := slices.Contains(strings.Fields(o.currentResticPackages), j.Package)
+	if j.Pass == resticPass {
+		return !prefersCurrent
+	}
+	return prefersCurrent
+}
+
 func (r *runner) goTest(ctx context.Context, j job, done []string) *exec.Cmd {
 	env := append(os.Environ(), "TMPDIR="+r.scratch.dir, tier.RunVariable+"="+r.scratch.id)
 	parallel := r.parallel
 	if j.Pass == resticPass {
-		env = append(env, tier.Variable+"=", "PATH="+r.resticDir+":"+os.Getenv("PATH"))
+		env = append(env, tier.Variable+"=")
 		parallel = min(parallel, 3) // as in make test
+	}
+	if r.usesCurrentRestic(j) {
+		env = append(env, "PATH="+r.resticDir+":"+os.Getenv("PATH"))
 	}
 	cmd := isolated(ctx, r.goCommand, "test", "-json", "-vet=off", "-count=1", fmt.Sprint("-parallel=", parallel),
 		"-timeout="+r.timeout.String(), "-run="+r.only, "-skip=^("+strings.Join(done, "|")+")$", j.Package)

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// resticPass is the quick tier with a current restic.
+// resticPass is the quick tier with the other restic; see usesCurrentRestic.
 const resticPass = "restic"
 
 // job is one call of go test.
@@ -29,7 +29,7 @@ type job struct {
 func (j job) name(test string) string {
 	name := strings.TrimSpace(j.Package + " " + test)
 	if j.Pass == resticPass {
-		return name + " (current restic)"
+		return name + " (other restic)"
 	}
 	return name
 }
@@ -53,7 +53,10 @@ func listJobs(o options) ([]job, error) {
 		return nil, fmt.Errorf("find a current restic: %w", err)
 	}
 	more, err := listPass(o, resticPass, strings.Fields(o.resticPackages))
-	return append(jobs, more...), err
+	isUnselected := func(extra job) bool {
+		return !slices.ContainsFunc(jobs, func(j job) bool { return j.Package == extra.Package })
+	}
+	return slices.Concat(jobs, slices.DeleteFunc(more, isUnselected)), err
 }
 
 func listPass(o options, pass string, packages []string) ([]job, error) {

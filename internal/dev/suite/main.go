@@ -21,6 +21,7 @@ import (
 type options struct {
 	goCommand, results, only, since string
 	resticDir, resticPackages       string
+	currentResticPackages           string
 	again                           bool
 	jobs, parallel                  int
 	timeout                         time.Duration
@@ -36,7 +37,8 @@ func parseOptions(args []string) options {
 	flags.StringVar(&o.since, "since", "", "also count the results of this commit and of later ones")
 	flags.BoolVar(&o.again, "again", false, "ignore earlier results")
 	flags.StringVar(&o.resticDir, "restic-dir", "", "the directory of a current restic")
-	flags.StringVar(&o.resticPackages, "restic-packages", "", "the packages whose quick tests also run with that restic")
+	flags.StringVar(&o.resticPackages, "restic-packages", "", "the packages whose quick tests also run with the other restic")
+	flags.StringVar(&o.currentResticPackages, "current-restic", "", "those of them whose own tier runs with the current restic")
 	flags.IntVar(&o.jobs, "p", 1, "how many packages run at a time")
 	flags.IntVar(&o.parallel, "parallel", 1, "as for go test")
 	flags.DurationVar(&o.timeout, "timeout", 2*time.Hour, "for each package")

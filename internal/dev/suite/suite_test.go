@@ -96,6 +96,44 @@ func TestSince(t *testing.T) {
 	wantRun(t, "", "-since HEAD~", true, allPassed, "1 from ", "Passed after a change")
 }
 
+func TestChangeDuringTheRunRecordsNoPass(t *testing.T) {
+	for _, fault := range []string{"edit", "undone edit"} {
+		t.Run(fault, func(t *testing.T) {
+			enterProbe(t)
+			wantRun(t, fault, "-run Fault", false, "0 passed, 0 failed, 0 missing, 1 not run")
+			require.NoError(t, os.RemoveAll("added"))
+			wantRun(t, "fail", "-run Fault", false, "wrong bytes")
+		})
+	}
+}
+
+func TestSinceIgnoresDiscardedEdits(t *testing.T) {
+	enterProbe(t)
+	require.WriteFile(t, "change", "1")
+	wantRun(t, "", "", true)
+	require.NoError(t, os.Remove("change"))
+	wantRun(t, "fail", "-since HEAD", false, "wrong bytes")
+}
+
+// The two programs named restic are fakes that print which one they are.
+func TestEachPassHasItsRestic(t *testing.T) {
+	for flags, texts := range map[string][]string{
+		"":                  {`tier "e2e" has oldest`, `tier "" has current`},
+		"-current-restic .": {`tier "e2e" has current`, `tier "" has oldest`},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			enterProbe(t)
+			dirs := map[string]string{"oldest": t.TempDir(), "current": t.TempDir()}
+			for name, dir := range dirs {
+				require.NoError(t, os.WriteFile(filepath.Join(dir, "restic"), []byte("#!/bin/sh\necho "+name), 0o755))
+			}
+			t.Setenv("PATH", dirs["oldest"]+":"+os.Getenv("PATH"))
+			t.Setenv(tier.Variable, "e2e")
+			wantRun(t, "restic", "-run Fault -restic-packages . -restic-dir "+dirs["current"]+" "+flags, false, texts...)
+		})
+	}
+}
+
 func TestOnlyAbandonedScratchIsRemoved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	live, err := newScratch(t.Context())

@@ -38,6 +38,13 @@ func TestFault(t *testing.T) {
 			t.Skip("NOT TESTED, missing: a tape")
 		case "panic":
 			panic("no tape")
+		case "edit":
+			exec.Command("sh", "-c", "echo new >added").Run()
+		case "undone edit":
+			exec.Command("sh", "-c", "sleep 1; cp go.mod .git/mod; echo >>go.mod; cat .git/mod >go.mod").Run()
+		case "restic":
+			out, _ := exec.Command("restic").Output()
+			t.Errorf("tier %q has %s", os.Getenv("SWARMDR_TIER"), out)
 		case "timeout":
 			time.Sleep(time.Hour)
 		}
