@@ -132,10 +132,12 @@ func finishRecoveryOf(t *testing.T, commit string) {
 
 // finishWithHold requires that far is held when its new host joins. Otherwise its task would race with the restore.
 func finishWithHold(v *e2e.VolumeRig, run []string) {
+	sawJoin := false
 	said, err := v.RunWatching("m1", run, func(line string, _ *os.Process) {
 		if !strings.Contains(line, "joining w1") {
 			return
 		}
+		sawJoin = true
 		if _, held := v.HoldOf("far"); !held {
 			v.Error("service far is not held when w1 joins")
 		}
@@ -143,4 +145,7 @@ func finishWithHold(v *e2e.VolumeRig, run []string) {
 	v.WantNoPassword(said)
 	v.Log(said)
 	v.Check(err)
+	if !sawJoin {
+		v.Error("the run did not report that w1 joins, so the hold was not checked")
+	}
 }

@@ -39,6 +39,19 @@ var losses = []loss{
 	{name: "a majority for good", slots: []int{1, 2}, noHosts: true},
 }
 
+// go test does not fail if a pattern selects no subtest.
+func TestMakeLossesSelectsItsRows(t *testing.T) {
+	selection := regexp.MustCompile(`-run 'TestLosses/\((.+?)\)'`).FindStringSubmatch(e2e.Document(t, "Makefile"))
+	if selection == nil {
+		t.Fatal("make losses selects no rows of TestLosses")
+	}
+	for name := range strings.SplitSeq(selection[1], "|") {
+		if !slices.ContainsFunc(losses, func(l loss) bool { return strings.ReplaceAll(l.name, " ", "_") == name }) {
+			t.Errorf("make losses selects %s, but TestLosses has no such row", name)
+		}
+	}
+}
+
 func (l loss) isTotal() bool { return slices.Contains(l.slots, 0) }
 
 func (l loss) restartsSurvivor() bool { return !l.isTotal() && len(l.slots) > 1 }
