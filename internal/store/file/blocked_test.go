@@ -46,7 +46,7 @@ func TestAbandonedChangesAreHarmless(t *testing.T) {
 		"put": func(ctx context.Context) error { return putText(ctx, s, "torn", nas.SwitchOff) },
 		"delete": func(ctx context.Context) error {
 			nas.SwitchOff()
-			// With cached attributes, the first call to block would be the unlink itself, which nobody can take back.
+			// The attributes expire, so the removal blocks before its unlink.
 			time.Sleep(1200 * time.Millisecond)
 			return s.Delete(ctx, "kept")
 		},
@@ -60,6 +60,29 @@ func TestAbandonedChangesAreHarmless(t *testing.T) {
 		if names, err := listNames(t.Context(), s); !slices.Equal(names, []string{"kept"}) {
 			t.Errorf("%s: the store has %q: %v", name, names, err)
 		}
+	}
+}
+
+// With cached attributes, the first call to block is the unlink itself, which nobody can take back.
+func TestLateRemovalSparesANewObject(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	nas := nastest.Start(t)
+	s := New(nas.Dir)
+	require.NoError(t, putText(t.Context(), s, "again", func() {}))
+	ctx, cancel := context.WithCancel(t.Context())
+	time.AfterFunc(2*time.Second, cancel)
+	nas.SwitchOff()
+	if err := s.Delete(ctx, "again"); !errors.Is(err, mounts.ErrBlocked) {
+		t.Fatalf("got the error %v", err)
+	}
+
+	time.AfterFunc(time.Second, nas.SwitchOn)
+	// The object still exists if a busy machine has let the attributes expire.
+	if err := putText(t.Context(), s, "again", func() {}); !errors.Is(err, snapshot.ErrExist) {
+		require.NoError(t, err)
+	}
+	if names, err := listNames(t.Context(), s); !slices.Equal(names, []string{"again"}) {
+		t.Errorf("the store has %q: %v", names, err)
 	}
 }
 
