@@ -20,8 +20,18 @@
 // [NewUndelete] and [RunUndelete] restore deleted objects into a running swarm.
 // [RedirectWorker] points a worker at managers that have moved.
 //
-// Files are named by phase: gather_ collects evidence, plan_ decides, run_ carries out the
-// steps, join_ brings the other managers back, and rollback_ undoes a recovery. Below
-// internal/, undelete restores deleted objects, worker redirects workers to new addresses,
-// and nodedir writes swarm directories.
+// Files are named by phase: gather_ collects evidence, plan_ decides, and rollback_ undoes a
+// recovery. [Run] has seven layers, each a type with its own files. A layer calls only those
+// above it in this list, and all but the first through a named field:
+//
+//   - runState (state_) answers questions about the plan and its progress.
+//   - swarmView (view_) reads and awaits the live swarm.
+//   - directory (directory_) stops dockerd, replaces its directory, and starts it.
+//   - joiner (join_) brings other hosts in.
+//   - verifier (verify_) checks that the swarm works.
+//   - placer (place_) restores services, workers and data.
+//   - run (run_) resumes a recovery, and gives each step to its layer.
+//
+// Below internal/, undelete restores deleted objects, worker redirects workers to new
+// addresses, and nodedir writes swarm directories.
 package recover
