@@ -63,7 +63,27 @@ func restoreWithoutRoot(v *e2e.VolumeRig, path string) (restored string) {
 }
 
 func runbookWorkerLost(t *testing.T) {
-	r, v, files := newDataRunbook(t, "worker-lost", "w1", lab.Options{Managers: 1, Workers: 1})
+	r, v, files := loseWorker(t, "worker-lost")
+	r.Follow()
+	v.WantFiles(v.VolumeDir("w1", "files"), files)
+	v.WantReleased("files", "w1")
+}
+
+// runbookRecover follows the commands, which are for a lost worker. TestLosses types the answers of the
+// dialogue, and TestLostTerminal continues a run.
+func runbookRecover(t *testing.T) {
+	r, v, files := loseWorker(t, "recover")
+	status := r.At("Confirm the problem", "swarmdr status")
+	status.Code, status.Said = 1, []string{"swarmdr recover plan", "swarmdr runbook worker-lost"}
+	setsUp(r)
+	r.Follow()
+	v.WantFiles(v.VolumeDir("w1", "files"), files)
+	v.WantReleased("files", "w1")
+}
+
+// loseWorker backs up the service files on w1, and replaces w1 by an empty host. It returns the lost files.
+func loseWorker(t *testing.T, runbook string) (*e2e.Runbook, *e2e.VolumeRig, map[string]string) {
+	r, v, files := newDataRunbook(t, runbook, "w1", lab.Options{Managers: 1, Workers: 1})
 	a := v.Agents()
 	a.StartAgent("w1")
 	v.Must("volume", "backup")
@@ -74,9 +94,7 @@ func runbookWorkerLost(t *testing.T) {
 	v.Start("w1")
 	symptom(r, "m1", "swarmdr status", normalizeText("The worker w1 is down, and has the data of files."))
 	r.Words["WORKER"], r.Words["NEWHOST"] = "w1", v.Node("w1").DockerHost()
-	r.Follow()
-	v.WantFiles(v.VolumeDir("w1", "files"), files)
-	v.WantReleased("files", "w1")
+	return r, v, files
 }
 
 // runbookServiceHeld kills a restore of one service, and holds another one whose data is in place.

@@ -38,6 +38,7 @@ func runbookTests() map[string]func(*testing.T) {
 		"only-server":          runbookOnlyServer,
 		"quorum-lost":          runbookQuorumLost,
 		"ransomware":           runbookRansomware,
+		"recover":              runbookRecover,
 		"rehearsal":            runbookRehearsal,
 		"replace-host":         runbookReplaceHost,
 		"service-held":         runbookServiceHeld,
