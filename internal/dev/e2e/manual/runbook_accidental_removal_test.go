@@ -42,7 +42,9 @@ func runbookAccidentalRemoval(t *testing.T) {
 	r.At("Confirm the problem", "swarmdr log show").Said = []string{"service web: removed", "secret password: removed"}
 	r.At("Confirm the problem", "swarmdr log diff").Said = []string{"2 removed"}
 	r.At("Confirm the problem", "swarmdr snapshot list").Said = []string{r.Words["SNAPSHOT"]}
-	r.At("Confirm the problem", "swarmdr recover undelete").Said = []string{"create  secret   password", "create  service  web"}
+	planned := []string{"create  secret   password", "create  service  web"}
+	r.At("Confirm the problem", "swarmdr recover undelete").Said = planned
+	r.At("What to do", "swarmdr recover undelete --stack").Said = planned
 	done := r.At("What to do", "swarmdr recover undelete --at INDEX --service SERVICE --confirm")
 	done.Said = []string{"created  secret   password", "created  service  web"}
 	done.After = func() {
