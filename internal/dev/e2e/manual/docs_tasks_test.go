@@ -20,12 +20,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestEverydayTasks sets up a swarm with the commands of docs/install.md, and follows the tasks of
-// docs/everyday.md from the arrival of a node to its removal. The service has no backup labels.
+// TestEverydayTasks sets up a swarm with the commands of docs/install.md and the Ansible example, and follows
+// the tasks of docs/everyday.md from the arrival of a node to its removal. The service has no backup labels.
 func TestEverydayTasks(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newTaskReader(t)
-	ansible := regexp.MustCompile(`ansible.builtin.command: (.*)`).FindAllStringSubmatch(e2e.Document(t, "docs/install.md"), -1)
+	ansible := regexp.MustCompile(`ansible.builtin.command: (.*)`).FindAllStringSubmatch(e2e.Document(t, "docs/install-other.md"), -1)
 	r.Succeed("m1", r.Fill(ansible[0][1]))
 	if !strings.Contains(r.Read(r.Config), "name: volumes") {
 		t.Error("the Ansible example schedules no backups of the data")

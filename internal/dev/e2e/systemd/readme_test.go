@@ -112,7 +112,7 @@ func TestSetupWithoutPackage(t *testing.T) {
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1", "--autolock")
 	out, _ := h.run("/root/bin/swarmdr", "setup")
 	wantContains(t, out, "copy swarmdr to /usr/local/bin")
-	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[0])...)
+	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install-other.md", "Without a package"), "sh")[0])...)
 	out, _ = h.run("swarmdr", "setup", "--store", "file:///tmp/backup")
 	wantContains(t, out, "sandbox hides /tmp")
 
@@ -132,7 +132,7 @@ func TestSetupWithoutPackage(t *testing.T) {
 
 	const signingKey = "/var/lib/swarmdr/state/signing.key"
 	h.follow(t, "test -e "+signingKey, "touch "+engine.SudoRuleFile)
-	for _, block := range codeBlocks(documentSection(t, "docs/install.md", "Uninstall"), "sh") {
+	for _, block := range codeBlocks(documentSection(t, "docs/install-other.md", "Uninstall"), "sh") {
 		h.follow(t, commandLines(block)...)
 	}
 	h.follow(t, "test ! -e "+signingKey, "test ! -e "+engine.SudoRuleFile)
