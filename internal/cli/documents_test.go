@@ -57,7 +57,7 @@ var cliTopics = map[string]string{
 	"backup":    "[Backups](backups.md)",
 	"config":    "[Configuration](config.md)",
 	"drill":     "[Drills](drills.md)",
-	"key":       "[Everyday tasks](everyday.md#keep-the-unlock-key)",
+	"key":       "[Autolock](autolock.md)",
 	"kit":       "[Recovery kit](kit.md)",
 	"lab":       "[Lab](lab.md)",
 	"log":       "[Raft log](raft-log.md), [times](times.md)",

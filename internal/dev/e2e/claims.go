@@ -28,7 +28,7 @@ func Claims() []Claim {
 		{"docs/backups.md", "Add a second store", "", "TestSecondStore"},
 		{"docs/everyday.md", "", "", "TestEverydayTasks"},
 		{"docs/raft-log.md", "", "", "TestEverydayDocument"},
-		{"docs/everyday.md", "Keep the unlock key", "", "TestEverydayDocument"},
+		{"docs/autolock.md", "", "", "TestEverydayDocument"},
 		{"docs/data.md", "", "", "TestDataGuide"},
 		{"docs/drills.md", "", "", "TestDataGuide"},
 		{"docs/services.md", "", "", "TestDataGuide"},

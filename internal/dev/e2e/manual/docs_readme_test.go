@@ -66,7 +66,7 @@ func newcomer(r *e2e.Reader) {
 	}
 }
 
-// TestEverydayDocument follows docs/raft-log.md, and the section of docs/everyday.md about the unlock key.
+// TestEverydayDocument follows docs/autolock.md and docs/raft-log.md.
 func TestEverydayDocument(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := e2e.NewReader(t, lab.Options{Managers: 1, Autolock: true}, "m1")
