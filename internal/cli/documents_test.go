@@ -69,9 +69,9 @@ var cliTopics = map[string]string{
 	"services":  "[Services](services.md)",
 	"setup":     "[Install](install.md)",
 	"ship":      "[Shipping](shipping.md)",
-	"snapshot":  "[Backups](backups.md#stores)",
+	"snapshot":  "[Backups](backups.md#manage-snapshots)",
 	"status":    "[Findings](findings.md)",
-	"store":     "[Buckets](buckets.md)",
+	"store":     "[Stores](stores.md), [buckets](buckets.md)",
 	"volume":    "[Volumes](volumes.md)",
 }
 

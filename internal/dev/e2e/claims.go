@@ -25,7 +25,7 @@ func Claims() []Claim {
 		{"docs/autopilot.md", "", "", "TestAutopilotDocument"},
 		{"docs/backups.md", "", "", "TestBackupsDocument"},
 		{"docs/backups.md", "A backup by hand", "", "TestBackupByHand"},
-		{"docs/backups.md", "Add a second store", "", "TestSecondStore"},
+		{"docs/stores.md", "Add a second store", "", "TestSecondStore"},
 		{"docs/everyday.md", "", "", "TestEverydayTasks"},
 		{"docs/raft-log.md", "", "", "TestEverydayDocument"},
 		{"docs/autolock.md", "", "", "TestEverydayDocument"},

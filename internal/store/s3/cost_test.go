@@ -99,9 +99,10 @@ func TestExpireStopsAtLockedDeltas(t *testing.T) {
 
 // MinIO lets a client set the time of a version, and applies the rule when it lists versions.
 func TestDocumentedLifecycleRule(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/shipping.md")
+	page, err := os.ReadFile("../../../docs/buckets.md")
 	require.NoError(t, err)
-	_, text, _ := strings.Cut(string(page), "```json\n")
+	_, section, _ := strings.Cut(string(page), "\n## Buckets with versions\n")
+	_, text, _ := strings.Cut(section, "```json\n")
 	var rule lifecycle.Configuration
 	require.NoError(t, json.NewDecoder(strings.NewReader(text)).Decode(&rule))
 

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestSecondStore follows "Add a second store" of docs/backups.md, and then restores without the first store.
+// TestSecondStore follows "Add a second store" of docs/stores.md, and then restores without the first store.
 func TestSecondStore(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newPolicyRig(t)

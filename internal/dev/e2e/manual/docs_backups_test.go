@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestBackupsDocument runs the configuration and the commands of docs/backups.md on a manager with a
-// directory and a real bucket. Site-specific values are replaced.
+// TestBackupsDocument runs the configuration of docs/stores.md and the commands of docs/backups.md on a manager
+// with a directory and a real bucket. Site-specific values are replaced.
 func TestBackupsDocument(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	b := e2e.NewBucket(t)
@@ -24,7 +24,7 @@ func TestBackupsDocument(t *testing.T) {
 		"/etc/swarmdr/s3-credentials", b.Configured("credentials_file"), "swarmdr/m1+VERIFIER", verifier,
 		"/mnt/backup", filepath.Join(b.Dir, "mnt"), "age1...", b.Recipient,
 	)
-	example := e2e.Blocks(e2e.Document(t, "docs/backups.md"), "yaml")
+	example := e2e.Blocks(e2e.Document(t, "docs/stores.md"), "yaml")
 	if len(example) != 1 {
 		t.Fatalf("%d configurations in the document", len(example))
 	}

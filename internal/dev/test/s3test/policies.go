@@ -12,24 +12,24 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// Policies are the policies of the manual, for the prefix prod of a test bucket.
+// Policies are the policies of docs/buckets.md, for the prefix prod of a test bucket.
 type Policies struct {
-	Default, DefaultWithLock string // docs/buckets.md
-	Manager, Expire, Reader  string // docs/backups.md
-	ManagerWithData, Worker  string // docs/volumes.md; Worker has the placeholder CLUSTER
+	Default, DefaultWithLock string
+	Manager, Expire, Reader  string
+	ManagerWithData, Worker  string // Worker has the placeholder CLUSTER
 }
 
-// ReadPolicies takes the policies from the text of the documents in the directory docs.
+// ReadPolicies takes the policies from the text of buckets.md in the directory docs.
 func ReadPolicies(t testing.TB, docs, bucket string) Policies {
 	t.Helper()
-	read := func(name string) string {
-		text, err := os.ReadFile(filepath.Join(docs, name))
-		require.NoError(t, err)
-		return strings.ReplaceAll(string(text), "swarm-backups", bucket)
-	}
-	table := read("buckets.md")
-	roles := jsonBlocks(t, read("backups.md"), 3)
-	data := jsonBlocks(t, read("volumes.md"), 2)
+	text, err := os.ReadFile(filepath.Join(docs, "buckets.md"))
+	require.NoError(t, err)
+	page := strings.ReplaceAll(string(text), "swarm-backups", bucket)
+	table := sectionOf(t, page, "What the bucket needs")
+	roles := jsonBlocks(t, sectionOf(t, page, "Who may do what in a bucket"), 3)
+	data := jsonBlocks(t, sectionOf(t, page, "Keys of managers that back up data"), 1)
+	worker := jsonBlocks(t, sectionOf(t, page, "Keys of workers"), 1)
+	jsonBlocks(t, page, 6) // with the lifecycle rule; a further policy would be untested
 	plain := policyOf(
 		statementOf(t, table, `\*\*denied\*\* on all objects`, "Deny", bucket+"/*"),
 		statementOf(t, table, "the bucket", "Allow", bucket),
@@ -40,9 +40,19 @@ func ReadPolicies(t testing.TB, docs, bucket string) Policies {
 		Manager:         roles[0],
 		Expire:          withActions(roles[0], roles[1]),
 		Reader:          withActions(roles[0], roles[2]),
-		ManagerWithData: withStatement(roles[0], data[1]),
-		Worker:          data[0],
+		ManagerWithData: withStatement(roles[0], data[0]),
+		Worker:          worker[0],
 	}
+}
+
+func sectionOf(t testing.TB, page, title string) string {
+	t.Helper()
+	_, section, found := strings.Cut(page, "\n## "+title+"\n")
+	if !found {
+		t.Fatalf("the document has no section %q", title)
+	}
+	section, _, _ = strings.Cut(section, "\n## ")
+	return section
 }
 
 func jsonBlocks(t testing.TB, text string, want int) (blocks []string) {
