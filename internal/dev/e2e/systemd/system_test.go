@@ -94,7 +94,7 @@ func saveProcessorTime(t *testing.T, root string) {
 	}
 }
 
-// TestCurrentSystem checks that the other tests run on what docs/compatibility.md says, and logs the versions.
+// TestCurrentSystem checks that the other tests run on what internal/dev/README.md says, and logs the versions.
 func TestCurrentSystem(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
