@@ -28,6 +28,8 @@ var _ recovery.CertificateWriter = Daemon{}
 
 // WriteCertificates implements recovery.CertificateWriter. The API can write to a host only
 // through a container. This one has an empty image and is never started.
+//
+// dockerd joins under the node ID of a valid certificate in its swarm directory, so the host keeps that ID.
 func (d Daemon) WriteCertificates(ctx context.Context, files map[string][]byte) error {
 	st, err := d.Status(ctx)
 	if err != nil {

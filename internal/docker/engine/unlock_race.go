@@ -27,6 +27,8 @@ const raceTimeout = 5 * time.Second
 // 20.10 to 29). A restart repairs that, but needs another unlock, and on a busy host five in a row have
 // failed. Between the two steps dockerd opens state.json, so a lease on that file holds it there until
 // the listener is gone. If any of this fails, the unlock proceeds without it.
+//
+// The fault is rare if the data root is on a disk, and usual on tmpfs.
 func (c *Client) avoidOverlayRace(ctx context.Context) (done func()) {
 	file := c.leaseRemotes(ctx)
 	if file == nil {

@@ -13,6 +13,13 @@ import (
 // rollbackPanic is in raft's panic about a log that lacks entries which this member has acknowledged.
 const rollbackPanic = "tocommit("
 
+// rolledBack needs dockerd's panic, because the disk does not show a VM rollback. The log is intact and merely
+// shorter, like the log of any manager that was down for a while. Only the leader knows how far that log once
+// reached, in memory, and no API exposes this.
+//
+// If the leader's first append is rejected before a heartbeat arrives, the manager catches up normally. The only
+// other evidence is rare: another manager's vote for it in a term above its own, which the next raft snapshot
+// drops. A plan based on log length would therefore remove managers that can recover by themselves.
 func (e Evidence) rolledBack() *Cause {
 	evidence := e.quote(rollbackPanic)
 	if e.State == Locked { // systemd has restarted dockerd, which crashes again once it is unlocked

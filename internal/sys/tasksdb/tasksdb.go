@@ -1,5 +1,6 @@
 // Package tasksdb checks worker/tasks.db, the bbolt file in which dockerd caches the tasks of its
-// node. dockerd crashes on a damaged file, and creates a new one if there is none. [Check] also works
+// node. dockerd crashes at every start on a damaged file, such as one with zeroed pages, and creates a
+// new one if there is none. [Check] also works
 // on dockerd's other databases.
 //
 // The package reads the pages itself, because bbolt waits for dockerd's lock and panics on damage. The
