@@ -74,7 +74,7 @@ func runbookWorkerLost(t *testing.T) {
 func runbookRecover(t *testing.T) {
 	r, v, files := loseWorker(t, "recover")
 	status := r.At("Confirm the problem", "swarmdr status")
-	status.Code, status.Said = 1, []string{"swarmdr recover plan", "swarmdr runbook worker-lost"}
+	status.Code, status.Said = 1, []string{"The worker w1 is down"}
 	setsUp(r)
 	r.Follow()
 	v.WantFiles(v.VolumeDir("w1", "files"), files)
