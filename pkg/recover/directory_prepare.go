@@ -23,10 +23,11 @@ func (d *directory) prepareDir(src, dst string) error {
 	if p.Situation == Rewound {
 		return d.prepareRewind(src, dst, verified)
 	}
-	if was, c := p.Evidence.Contents, verified.Contents; p.followsLog() && c.NodeID == was.NodeID && c.Index >= was.Index && len(verified.State.Members) == 1 {
-		p.Evidence.Contents = c
-	}
 	c := verified.Contents
+	continuesPlan := c.NodeID == p.Evidence.Contents.NodeID && c.Index >= p.Evidence.Contents.Index
+	if p.followsLog() && continuesPlan && len(verified.State.Members) == 1 {
+		p.Evidence.Contents = c // the sole manager has kept writing since the plan
+	}
 	planned := p.Evidence.Contents
 	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != p.Evidence.sourceNodeID() {
 		return ErrEvidenceChanged
@@ -77,7 +78,10 @@ func (d *directory) fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if e := d.plan().Evidence; m.SealedSHA256 != e.Snapshot.SHA256 || m.Contents.Index != e.Contents.Index || m.Contents.Term != e.Contents.Term {
+	e := d.plan().Evidence
+	isSameFile := m.SealedSHA256 == e.Snapshot.SHA256
+	isSameLog := m.Contents.Index == e.Contents.Index && m.Contents.Term == e.Contents.Term
+	if !isSameFile || !isSameLog {
 		return ErrEvidenceChanged
 	}
 	if err := durable.MkdirAll(filepath.Dir(dir)); err != nil {

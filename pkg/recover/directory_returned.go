@@ -82,7 +82,9 @@ func (d *directory) refuseReturned(ctx context.Context) error {
 	var names []string
 	hasReturned := false
 	for i, p := range e.probeAgain(ctx, d.o.Gather.Prober) {
-		if self := e.Contents.NodeID; e.Snapshot != nil && ((p.Alive && p.NodeID == self) || p.AnswersAs == self) {
+		self := e.Contents.NodeID
+		hasOurID := (p.Alive && p.NodeID == self) || p.AnswersAs == self
+		if e.Snapshot != nil && hasOurID { // a snapshot gives this host the ID of the manager that it is from
 			return refuseSharedID(fmt.Sprintf("%s is running again, and %v. Stop the manager at %s", e.Hostname, ErrSharedID, p.Addr))
 		}
 		if p.Alive {

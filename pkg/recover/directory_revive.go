@@ -119,8 +119,11 @@ func (d *directory) leads(ctx context.Context, st Status) bool {
 // was acknowledged since, so the copy is made again from the old directory. forceAgain may be
 // interrupted anywhere: the directory in place is always complete.
 func (v *revival) forceAgain(ctx context.Context) error {
-	if v.plan().Method != ForceNewCluster || v.again || !v.stalled.exceeds(true, electionTimeout+v.loadTimeout()) {
+	if v.plan().Method != ForceNewCluster || v.again {
 		return nil
+	}
+	if !v.stalled.exceeds(true, electionTimeout+v.loadTimeout()) {
+		return nil // dockerd may still be loading its log
 	}
 	v.again = true
 	v.forced = false

@@ -166,7 +166,8 @@ func (j *joiner) hasJoined(ctx context.Context, m Manager, st Status) (bool, err
 	}
 	return slices.ContainsFunc(nodes, func(n Node) bool {
 		isBroken := serves && (!n.Manager || n.ID == m.NodeID) // in a swarm with a quorum, no manager rejoins by itself
-		return ((isNode(n, m, st) && !isBroken) || j.joinsAs(n, m, st)) && j.plan().duplicateOf(nodes, n) == ""
+		hasItsRole := (isNode(n, m, st) && !isBroken) || j.joinsAs(n, m, st)
+		return hasItsRole && j.plan().duplicateOf(nodes, n) == ""
 	}), err
 }
 

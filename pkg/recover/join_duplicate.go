@@ -117,8 +117,11 @@ func (j *joiner) replacePromotedNodes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if (known && !slices.Contains(j.journal.LostIDs, n.ID)) || old == "" {
-			continue
+		if old == "" {
+			continue // there is no earlier node to replace
+		}
+		if known && !slices.Contains(j.journal.LostIDs, n.ID) {
+			continue // the worker has kept its node
 		}
 		if err := j.replaceNode(ctx, name, old, n.ID); err != nil {
 			return err

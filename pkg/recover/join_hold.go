@@ -79,7 +79,8 @@ func (j *joiner) releaseForgotten(ctx context.Context, m Manager) {
 func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) error {
 	var errs []error
 	for _, p := range j.Plan.Evidence.Elsewhere() {
-		if !j.Plan.holds(p.NodeID) || (len(nodes) > 0 && !slices.Contains(nodes, p.NodeID)) {
+		isSelected := len(nodes) == 0 || slices.Contains(nodes, p.NodeID)
+		if !isSelected || !j.Plan.holds(p.NodeID) {
 			continue
 		}
 		err := errNoAgents

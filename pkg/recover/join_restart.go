@@ -13,8 +13,11 @@ import (
 // restartSurvivor starts and unlocks the survivor if its host or dockerd went down after those steps
 // were done. Another manager may lead by now.
 func (j *joiner) restartSurvivor(ctx context.Context) error {
-	if (!j.journal.isDone(StepStart) && !j.servesHere()) || !j.journal.Recovered().IsZero() {
-		return nil
+	if !j.journal.Recovered().IsZero() {
+		return nil // the remaining steps do not rebuild managers
+	}
+	if !j.journal.isDone(StepStart) && !j.servesHere() {
+		return nil // the plan has not needed this dockerd yet
 	}
 	if err := startIfDown(ctx, j.o.Gather.Survivor, j.o.Control); err != nil {
 		return err

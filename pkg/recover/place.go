@@ -84,7 +84,8 @@ func (p *placer) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) 
 	}
 	for _, g := range p.plan().guards() {
 		for _, home := range g.Homes() {
-			if home.NodeID != h.NodeID && (h.NodeID != "" || home.Hostname != h.now.Hostname) {
+			hasItsName := h.NodeID == "" && home.Hostname == h.now.Hostname // only without a node ID does the name decide
+			if home.NodeID != h.NodeID && !hasItsName {
 				continue
 			}
 			if p.plan().Services.Sharing.Omits(g.Service, home.NodeID) { // what the host has under that name is not its data
@@ -156,7 +157,8 @@ const oldAddresses = "The node has not connected to the managers at their new ad
 // declare them down and restart their containers.
 func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
 	addrs := p.NewAddresses()
-	if p.serves() || !p.moved() || slices.ContainsFunc(p.Evidence.Peers, func(old Peer) bool { return slices.Contains(addrs, old.Addr) }) {
+	keepsAddress := func(old Peer) bool { return slices.Contains(addrs, old.Addr) }
+	if p.serves() || !p.moved() || slices.ContainsFunc(p.Evidence.Peers, keepsAddress) {
 		return nil // the workers find a manager at its old address
 	}
 	for i, n := range nodes {
@@ -264,7 +266,10 @@ func (p *placer) checkServices(ctx context.Context) error {
 		}
 	}
 	isOld := func(old Problem) bool {
-		return (old.Service != "" && old.Step == "") || slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.kind())
+		if old.Service != "" && old.Step == "" {
+			return true // the tasks of the service were just checked again
+		}
+		return slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.kind())
 	}
 	if err := p.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
 		return err

@@ -21,7 +21,9 @@ type joinedHost struct {
 // whose step comes later.
 func (p *placer) joinedHosts(ctx context.Context) (all []joinedHost, err error) {
 	for _, h := range p.plan().Mapping {
-		if h.Worker && (p.journal.hasFailedToReplace(h) || !p.journal.IsDone(slices.IndexFunc(p.plan().Steps, h.replaceStep().is))) {
+		step := slices.IndexFunc(p.plan().Steps, h.replaceStep().is)
+		isReplaced := p.journal.IsDone(step) && !p.journal.hasFailedToReplace(h)
+		if h.Worker && !isReplaced {
 			continue
 		}
 		d, err := p.mappedDaemon(h)
@@ -150,9 +152,13 @@ func (p *placer) setUp(ctx context.Context, s Step) error {
 // setUpTogether sets up a host, and with RunOptions.ConcurrentSetUp all other hosts that are left.
 func (p *placer) setUpTogether(ctx context.Context, next MappedHost) {
 	hosts := slices.DeleteFunc(slices.Clone(p.plan().Mapping), func(h MappedHost) bool {
-		i := slices.IndexFunc(p.plan().Steps, h.setUpStep().is)
-		isLeft := i >= 0 && !p.journal.IsDone(i) && !h.IsHere() && !p.journal.hasFailedToReplace(h)
-		return h.Option != next.Option && (!isLeft || !p.o.ConcurrentSetUp)
+		if h.Option == next.Option {
+			return false
+		}
+		step := slices.IndexFunc(p.plan().Steps, h.setUpStep().is)
+		isDue := step >= 0 && !p.journal.IsDone(step)
+		isOtherMember := !h.IsHere() && !p.journal.hasFailedToReplace(h)
+		return !p.o.ConcurrentSetUp || !isDue || !isOtherMember
 	})
 	errs := make([]error, len(hosts))
 	var wg sync.WaitGroup

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Abandon removes the files of a recovery that was killed before it changed anything. They may include
@@ -94,5 +95,6 @@ func (r *run) untouched(s Step) bool {
 	if s.Kind == StepAside {
 		return !r.isAside()
 	}
-	return s.Kind == StepHold || s.Kind == StepStop || s.Kind == StepFetch || s.Kind == StepPrepare || s.Kind == StepLeaveForRewind
+	beforeSwap := []StepKind{StepHold, StepStop, StepFetch, StepPrepare, StepLeaveForRewind}
+	return slices.Contains(beforeSwap, s.Kind)
 }

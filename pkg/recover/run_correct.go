@@ -141,11 +141,12 @@ func (c *correction) refuseJoined(ctx context.Context, name string, h MappedHost
 	j := c.journal
 	joined := refuseChange("the planned host for %s has joined the swarm already", name)
 	step := slices.IndexFunc(j.Plan.Steps, func(s Step) bool { return s.joinsManager(name) || s.is(h.replaceStep()) })
-	if (j.IsDone(step) || !j.Recovered().IsZero()) && !j.hasFailedToReplace(h) {
+	isPast := j.IsDone(step) || !j.Recovered().IsZero()
+	if isPast && !j.hasFailedToReplace(h) {
 		return joined
 	}
 	if step < 0 || !j.isNext(j.Plan.Steps[step]) {
-		return nil
+		return nil // no run has begun this join
 	}
 	_, nodes, err := c.view.listNodes(ctx)
 	addr := j.Plan.joinAddress(name)

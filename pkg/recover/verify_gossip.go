@@ -154,7 +154,8 @@ func (j *Journal) checkGossip(ctx context.Context, o RollbackOptions) (err error
 		_ = poll(ctx, electionTimeout, "the swarm has a leader", func() (bool, error) { // GossipChecked stays false after a timeout
 			st, err := o.Survivor.Status(ctx)
 			leads = err == nil && st.Control && hasLeader(ctx, o.Survivor)
-			return leads || (err == nil && st.State != StatePending && st.State != StateActive), nil
+			cannotLead := err == nil && st.State != StatePending && st.State != StateActive
+			return leads || cannotLead, nil
 		})
 	}
 	if !leads {

@@ -107,8 +107,8 @@ func (v *verifier) withRestartLease(ctx context.Context, manager Daemon, restart
 // isRechecked selects the problems of one kind, except for an unreachable manager, which cannot be checked.
 func (v *verifier) isRechecked(kind string, nodes []Node) func(Problem) bool {
 	return func(p Problem) bool {
-		return p.kind() == kind &&
-			!slices.ContainsFunc(nodes, func(n Node) bool { return n.Hostname == p.Node && v.plan().recovers(n) && !n.Reachable })
+		isUnreachable := func(n Node) bool { return n.Hostname == p.Node && v.plan().recovers(n) && !n.Reachable }
+		return p.kind() == kind && !slices.ContainsFunc(nodes, isUnreachable)
 	}
 }
 

@@ -56,7 +56,10 @@ func (v *verifier) verifyOverlays(ctx context.Context) error {
 		addrs = append(addrs, n.Addr)
 	}
 	for i, closed := range v.o.Overlay.Closed(ctx, addrs) {
-		if !nodes[i].Reachable || (!closed && !v.keepsOldGossip(ctx, nodes[i])) {
+		if !nodes[i].Reachable {
+			continue // its port proves nothing
+		}
+		if !closed && !v.keepsOldGossip(ctx, nodes[i]) {
 			continue
 		}
 		reason, err := v.repairOverlay(ctx, manager, nodes[i])
