@@ -188,7 +188,10 @@ func TestAdviceForAFullStore(t *testing.T) {
 	for name, storeFlags := range map[string]func(r *unattendedRig, disk string) string{
 		"directory":          func(_ *unattendedRig, disk string) string { return "--store file://" + disk },
 		"beside another one": func(r *unattendedRig, disk string) string { return "--store " + r.Store() + " --store file://" + disk },
-		"bucket":             bucketOn,
+		"bucket with the oldest restic": func(r *unattendedRig, disk string) string {
+			r.Succeed("m1", "ln -sf /usr/bin/restic restic")
+			return bucketOn(r, disk)
+		},
 		"bucket with a current restic": func(r *unattendedRig, disk string) string {
 			r.Succeed("m1", "ln -sf "+nodetest.CurrentRestic(r)+" restic")
 			return bucketOn(r, disk)

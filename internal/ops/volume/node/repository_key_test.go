@@ -48,10 +48,11 @@ func (r *keyRig) keys() (slow, fast []string) {
 	return slow, fast
 }
 
-func (r *keyRig) wantKeys(slow, fast int) {
+// wantFastKeys also requires that the slow key is still there.
+func (r *keyRig) wantFastKeys(fast int) {
 	r.Helper()
-	if gotSlow, gotFast := r.keys(); len(gotSlow) != slow || len(gotFast) != fast {
-		r.Fatalf("got the keys %q and %q, want %d and %d", gotSlow, gotFast, slow, fast)
+	if gotSlow, gotFast := r.keys(); len(gotSlow) != 1 || len(gotFast) != fast {
+		r.Fatalf("got the keys %q and %q, want 1 and %d", gotSlow, gotFast, fast)
 	}
 }
 
@@ -80,7 +81,7 @@ func TestEitherKeyIsEnough(t *testing.T) {
 				t.Run(which+" key "+name, func(t *testing.T) {
 					r := newKeyRig(t, program, "")
 					first := r.backUpRows("first")
-					r.wantKeys(1, 1)
+					r.wantFastKeys(1)
 					harm(t, slices.Concat(r.keys())[i])
 
 					r.want(r.restoreElsewhere(first), files{"rows": "first"})
@@ -112,7 +113,7 @@ func TestTwoBackupsAddOneKey(t *testing.T) {
 		}
 		backups.Wait()
 		r.restoreElsewhere(r.backUpRows("later"))
-		r.wantKeys(1, 1)
+		r.wantFastKeys(1)
 		_, fast := r.keys()
 		const backupsAndRestores = 4
 		if got := r.countCalls("--key-hint " + filepath.Base(fast[0])); got < backupsAndRestores || r.countCalls("masterkey") != 2 {
@@ -125,7 +126,7 @@ func TestUnprovenKeyIsNotStored(t *testing.T) {
 	r := newKeyRig(t, "restic", `case "$*" in *new-key*) exit 1;; esac`)
 	r.backUpRows("first")
 	r.want(r.restoreElsewhere(r.backUpRows("last")), files{"rows": "last"})
-	r.wantKeys(1, 0)
+	r.wantFastKeys(0)
 	if got := r.countCalls("new-key"); got != 1 {
 		t.Errorf("it has made %d attempts within a day", got)
 	}
@@ -137,5 +138,5 @@ func TestChosenPasswordKeepsItsSlowKey(t *testing.T) {
 	require.NoError(t, err)
 	require.WriteFile(t, filepath.Join(dir, "volume.key"), "correct horse battery staple\n")
 	r.backUpRows("first")
-	r.wantKeys(1, 0)
+	r.wantFastKeys(0)
 }
