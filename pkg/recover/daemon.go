@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
+
+	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -229,3 +232,5 @@ type AgentAnswer struct {
 	// Runs means that an agent is running although Err is set.
 	Runs bool
 }
+
+func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }

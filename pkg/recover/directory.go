@@ -11,7 +11,7 @@ import (
 )
 
 // directory stops this host's dockerd, replaces its swarm directory, and starts it. In the journal, it writes Prepared,
-// Aside, Placed and down.
+// Aside, Placed, down, and the contents of a log that the plan follows.
 type directory struct {
 	*runState
 	view *swarmView

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 
+	"github.com/moby/swarmkit/v2/api"
+
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
@@ -50,4 +52,13 @@ func (d *directory) suspectOldManagers(ctx context.Context) {
 		}
 	}
 	wg.Wait()
+}
+
+func gossipKeys(cluster *api.Cluster) (keys [][]byte) {
+	for _, k := range cluster.NetworkBootstrapKeys {
+		if k.Subsystem == "networking:gossip" {
+			keys = append(keys, k.Key)
+		}
+	}
+	return keys
 }

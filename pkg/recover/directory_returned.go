@@ -84,7 +84,7 @@ func (d *directory) refuseReturned(ctx context.Context) error {
 	for i, p := range e.probeAgain(ctx, d.o.Gather.Prober) {
 		self := e.Contents.NodeID
 		hasOurID := (p.Alive && p.NodeID == self) || p.AnswersAs == self
-		if e.Snapshot != nil && hasOurID { // a snapshot gives this host the ID of the manager that it is from
+		if e.Snapshot != nil && hasOurID { // with a snapshot, this host takes the ID of a lost manager
 			return refuseSharedID(fmt.Sprintf("%s is running again, and %v. Stop the manager at %s", e.Hostname, ErrSharedID, p.Addr))
 		}
 		if p.Alive {

@@ -272,3 +272,8 @@ func (e *Evidence) alive() []string {
 
 // majority returns the number of voters that form a quorum.
 func (e *Evidence) majority() int { return quorum.Majority(len(e.Peers) + 1) }
+
+// wasVoter reports whether the node was a voter when the recovery was planned.
+func (e *Evidence) wasVoter(nodeID string) bool {
+	return nodeID == e.Contents.NodeID || slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == nodeID })
+}

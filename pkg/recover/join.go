@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -171,17 +168,6 @@ func (j *joiner) hasJoined(ctx context.Context, m Manager, st Status) (bool, err
 	}), err
 }
 
-// isNode reports whether n is the node of this dockerd. That node has a new node ID, or its old one
-// and a vote if it rejoined by itself. The old ID without a vote is only a remnant of the lost
-// manager. A locked dockerd does not report its ID; then the host name decides, or the address,
-// because the name appears last.
-func isNode(n Node, m Manager, st Status) bool {
-	if st.NodeID == "" {
-		return n.Voter && (n.Hostname == m.Name || (n.Addr != "" && n.Addr == m.Addr))
-	}
-	return n.Manager && n.ID == st.NodeID && (n.ID != m.NodeID || n.Voter)
-}
-
 // awaitVoter waits until a manager participates, and unlocks it if necessary. With a Plan.JoinFault, it waits
 // for a ready worker.
 func (j *joiner) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
@@ -263,8 +249,6 @@ func (j *joiner) replaceNode(ctx context.Context, name, oldID, newID string) err
 	}
 	return j.view.members().replace(ctx, old, newID)
 }
-
-func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
 
 // removeUnreachablePeers removes the node objects of old voters that were unreachable. It keeps those
 // that are voters again: a manager that was only partitioned rejoins by itself and needs its node

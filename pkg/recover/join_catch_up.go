@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 )
 
@@ -103,17 +100,16 @@ func (j *joiner) stallTimeout() time.Duration {
 	return max(stuckTimeout, witnessTimeout+time.Duration(bytes/minSendRate)*time.Second)
 }
 
-// logBytes returns the size of the log in a swarm directory, 0 if there is none. The real
-// size is smaller, as the last file is mostly empty.
-func logBytes(dir string) int64 {
-	var total int64
-	for _, pattern := range []string{"raft/*/*.snap", "raft/*/*.wal"} {
-		files, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
-		for _, name := range files {
-			if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
-				total += info.Size()
-			}
-		}
+// awaitWriteWithin removes its test writes afterwards, if the swarm still accepts writes.
+func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d Daemon, writer Survivor) error {
+	bounded, cancel := context.WithTimeoutCause(ctx, timeout, ErrTimeout)
+	defer cancel()
+	err := d.Witness(bounded, writer.WriteProof)
+	if cause := context.Cause(bounded); err != nil && cause != nil && !errors.Is(err, cause) {
+		err = fmt.Errorf("%w: %w", cause, err)
 	}
-	return total
+	if err != nil {
+		err = fmt.Errorf("wait until %s has replicated a new write: %w", name, err)
+	}
+	return errors.Join(err, writer.RemoveProofs(ctx))
 }

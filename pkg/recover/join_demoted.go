@@ -9,6 +9,7 @@ import (
 
 // demotedHelper returns a function to call repeatedly while a demoted node is absent. With autolock, a node that
 // still ran for the plan gets locked once it fails to reach a manager. The function needs the node's login.
+// A node that was already locked for the plan leaves instead, and joins as a worker with its data.
 func (j *joiner) demotedHelper(id string) func(context.Context) error {
 	w, _ := find(j.plan().Evidence.RunningWorkers, func(w Manager) bool { return w.NodeID == id })
 	login, hasLogin := find(j.o.Gather.Workers, func(d NamedDaemon) bool { return d.Name == w.Name })

@@ -17,7 +17,7 @@ func (j *joiner) restartSurvivor(ctx context.Context) error {
 		return nil // the remaining steps do not rebuild managers
 	}
 	if !j.journal.isDone(StepStart) && !j.servesHere() {
-		return nil // the plan has not needed this dockerd yet
+		return nil // until StepStart, the plan may keep dockerd stopped
 	}
 	if err := startIfDown(ctx, j.o.Gather.Survivor, j.o.Control); err != nil {
 		return err

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Journal is the record of one recovery on disk. It is written before the first change and after each
@@ -218,4 +221,19 @@ func (j *Journal) remove() error {
 		return err
 	}
 	return durable.Remove(j.path)
+}
+
+// hasUnexpectedVoters reports whether the log in place has voters that the recovery does not know,
+// because somebody joined them manually. An unreadable log counts as having none.
+func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
+	verified, err := snapshot.VerifyLiveDir(j.Plan.Evidence.Dir, key)
+	return err == nil && j.Plan.hasUnexpectedVoters(verified)
+}
+
+// hasUnexpectedVoters recognizes a manager that rejoined under its old node ID by its new raft ID.
+func (p *Plan) hasUnexpectedVoters(dir *snapshot.VerifiedDir) bool {
+	return slices.ContainsFunc(dir.State.Members, func(m raftlog.Member) bool {
+		id := p.identity(m.NodeID)
+		return !p.Evidence.wasVoter(m.NodeID) || (id.Keeps && id.RaftID != m.RaftID)
+	})
 }

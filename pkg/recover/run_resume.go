@@ -11,9 +11,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // resume returns the journal of the recovery with that token, or begins the recovery. If an earlier
@@ -173,24 +170,4 @@ func (j *Journal) isGone() bool {
 		return true
 	}
 	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodecert.CertFile)) && pathExists(filepath.Join(dir, "raft")))
-}
-
-// hasUnexpectedVoters reports whether the log in place has voters that the recovery does not know,
-// because somebody joined them manually. An unreadable log counts as having none.
-func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
-	verified, err := snapshot.VerifyLiveDir(j.Plan.Evidence.Dir, key)
-	return err == nil && j.Plan.hasUnexpectedVoters(verified)
-}
-
-// hasUnexpectedVoters recognizes a manager that rejoined under its old node ID by its new raft ID.
-func (p *Plan) hasUnexpectedVoters(dir *snapshot.VerifiedDir) bool {
-	return slices.ContainsFunc(dir.State.Members, func(m raftlog.Member) bool {
-		id := p.identity(m.NodeID)
-		return !p.Evidence.wasVoter(m.NodeID) || (id.Keeps && id.RaftID != m.RaftID)
-	})
-}
-
-// wasVoter reports whether the node was a voter when the recovery was planned.
-func (e *Evidence) wasVoter(nodeID string) bool {
-	return nodeID == e.Contents.NodeID || slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == nodeID })
 }

@@ -3,6 +3,9 @@ package recover
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -83,4 +86,19 @@ const (
 func (r *runState) loadTimeout() time.Duration {
 	held := max(0, logBytes(r.plan().Evidence.Dir)-preallocatedSize)
 	return time.Duration(held/minLoadRate) * time.Second
+}
+
+// logBytes returns the size of the log in a swarm directory, 0 if there is none. The real
+// size is smaller, as the last file is mostly empty.
+func logBytes(dir string) int64 {
+	var total int64
+	for _, pattern := range []string{"raft/*/*.snap", "raft/*/*.wal"} {
+		files, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
+		for _, name := range files {
+			if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
+				total += info.Size()
+			}
+		}
+	}
+	return total
 }

@@ -51,3 +51,14 @@ func (r *runState) hasRejoined(name string) bool {
 	i := slices.IndexFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepRejoin && s.Target == name })
 	return i >= 0 && r.journal.IsDone(i)
 }
+
+// isNode reports whether n is the node of this dockerd. That node has a new node ID, or its old one
+// and a vote if it rejoined by itself. The old ID without a vote is only a remnant of the lost
+// manager. A locked dockerd does not report its ID; then the host name decides, or the address,
+// because the name appears last.
+func isNode(n Node, m Manager, st Status) bool {
+	if st.NodeID == "" {
+		return n.Voter && (n.Hostname == m.Name || (n.Addr != "" && n.Addr == m.Addr))
+	}
+	return n.Manager && n.ID == st.NodeID && (n.ID != m.NodeID || n.Voter)
+}

@@ -118,20 +118,6 @@ func (v *verifier) verifyWrite(ctx context.Context) error {
 	return nil
 }
 
-// awaitWriteWithin removes its test writes afterwards, if the swarm still accepts writes.
-func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d Daemon, writer Survivor) error {
-	bounded, cancel := context.WithTimeoutCause(ctx, timeout, ErrTimeout)
-	defer cancel()
-	err := d.Witness(bounded, writer.WriteProof)
-	if cause := context.Cause(bounded); err != nil && cause != nil && !errors.Is(err, cause) {
-		err = fmt.Errorf("%w: %w", cause, err)
-	}
-	if err != nil {
-		err = fmt.Errorf("wait until %s has replicated a new write: %w", name, err)
-	}
-	return errors.Join(err, writer.RemoveProofs(ctx))
-}
-
 // awaitTasks waits for the tasks and names the services that lack some.
 func (v *verifier) awaitTasks(ctx context.Context) error {
 	var short []string

@@ -117,15 +117,6 @@ func (c gossipCheck) keys() ([][]byte, error) {
 	return gossipKeys(cluster), nil
 }
 
-func gossipKeys(cluster *api.Cluster) (keys [][]byte) {
-	for _, k := range cluster.NetworkBootstrapKeys {
-		if k.Subsystem == "networking:gossip" {
-			keys = append(keys, k.Key)
-		}
-	}
-	return keys
-}
-
 func (c gossipCheck) problem(ctx context.Context, n Node, failure error) Problem {
 	p := Problem{Kind: problemOutsideGossip, Node: n.Hostname, Reason: outsideGossip, Remedy: fmt.Sprintf("Check that 7946/tcp and 7946/udp are open between %s and the managers. ", n.Hostname)}
 	nodes, _ := c.manager.Nodes(ctx) // the advice is useful without the address too
