@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // version identifies the tested source.
@@ -28,6 +29,7 @@ func (v version) String() string {
 type checkout struct {
 	index  string
 	source version
+	dirs   map[string]time.Time // when an entry was last added or removed
 }
 
 func openCheckout(scratch string) (*checkout, error) {
@@ -36,8 +38,28 @@ func openCheckout(scratch string) (*checkout, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.source, err = c.version()
+	if c.source, err = c.version(); err != nil {
+		return nil, err
+	}
+	c.dirs, err = c.directoryTimes()
 	return c, err
+}
+
+// directoryTimes omits the top directory, in which make creates bin and dist.
+func (c *checkout) directoryTimes() (map[string]time.Time, error) {
+	names, err := c.git("ls-tree", "-r", "-d", "-z", "--name-only", c.source.Tree)
+	if err != nil {
+		return nil, err
+	}
+	times := map[string]time.Time{}
+	for name := range strings.FieldsFuncSeq(names, func(r rune) bool { return r == 0 }) {
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, err
+		}
+		times[name] = info.ModTime()
+	}
+	return times, nil
 }
 
 func (c *checkout) git(args ...string) (string, error) {
@@ -59,8 +81,8 @@ func (c *checkout) version() (version, error) {
 	return version{commit, tree, tree != committed}, err
 }
 
-// refuseChanged fails if a file was written since the run began. It compares the files' times, because an edit may have been
-// compiled and then undone.
+// refuseChanged fails if a file was written since the run began. It compares the times of files and directories, because an
+// edit or a new file may have been compiled and then undone.
 func (c *checkout) refuseChanged() error {
 	written, err := c.git("diff-files", "--name-only")
 	if err != nil {
@@ -71,9 +93,18 @@ func (c *checkout) refuseChanged() error {
 		return err
 	}
 	if name, _, _ := strings.Cut(cmp.Or(written, added), "\n"); name != "" {
-		return fmt.Errorf("%s has changed during the run, so no further result counts: repeat the call", name)
+		return changed(name)
+	}
+	for name, began := range c.dirs {
+		if info, err := os.Stat(name); err != nil || !info.ModTime().Equal(began) {
+			return changed(name)
+		}
 	}
 	return nil
+}
+
+func changed(name string) error {
+	return fmt.Errorf("%s has changed during the run, so no further result counts: repeat the call, and write nothing into the checkout meanwhile", name)
 }
 
 // since returns the IDs of the trees of the commits from first to HEAD.

@@ -97,9 +97,11 @@ func TestSince(t *testing.T) {
 }
 
 func TestChangeDuringTheRunRecordsNoPass(t *testing.T) {
-	for _, fault := range []string{"edit", "undone edit"} {
+	for _, fault := range []string{"edit", "undone edit", "removed file"} {
 		t.Run(fault, func(t *testing.T) {
 			enterProbe(t)
+			require.NoError(t, os.Mkdir("below", 0o755))
+			require.WriteFile(t, "below/kept", "")
 			wantRun(t, fault, "-run Fault", false, "0 passed, 0 failed, 0 missing, 1 not run")
 			require.NoError(t, os.RemoveAll("added"))
 			wantRun(t, "fail", "-run Fault", false, "wrong bytes")

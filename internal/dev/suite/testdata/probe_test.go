@@ -42,6 +42,8 @@ func TestFault(t *testing.T) {
 			exec.Command("sh", "-c", "echo new >added").Run()
 		case "undone edit":
 			exec.Command("sh", "-c", "sleep 1; cp go.mod .git/mod; echo >>go.mod; cat .git/mod >go.mod").Run()
+		case "removed file":
+			exec.Command("sh", "-c", "echo new >below/added; rm below/added").Run()
 		case "restic":
 			out, _ := exec.Command("restic").Output()
 			t.Errorf("tier %q has %s", os.Getenv("SWARMDR_TIER"), out)
