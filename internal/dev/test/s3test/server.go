@@ -122,7 +122,7 @@ func VersityGWIn(t testing.TB, dir string) *Server {
 	return s
 }
 
-// Rclone starts `rclone serve s3` with the flags of docs/buckets.md. It reaches Dir through a second
+// Rclone starts `rclone serve s3` with the flags of docs/rclone.md. It reaches Dir through a second
 // rclone that serves the protocol "sftp" or "webdav", or directly with "local".
 func Rclone(t testing.TB, protocol string) *Server {
 	t.Helper()
