@@ -57,9 +57,11 @@ func testCreationInterrupted(v *e2e.VolumeRig) {
 	v.Must("volume", "backup")
 	repository := filepath.Join(v.StoreDir(), backups(v, "first")[0].Repository)
 	v.Succeed("m1", "cd "+repository+" && rm config && find data index snapshots -type f -delete")
+	old, _ := filepath.Glob(repository + "/keys/*")
 	v.Must("volume", "backup")
-	if keys, _ := filepath.Glob(repository + "/keys/*"); len(keys) != 1 {
-		v.Errorf("the repository has %d keys, want 1", len(keys))
+	keys, _ := filepath.Glob(repository + "/keys/*")
+	if len(keys) != 2 || slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(old, key) }) {
+		v.Errorf("the repository has the keys %q, want a slow and a fast one in place of %q", keys, old)
 	}
 
 	v.Succeed("m1", "rm "+repository+"/config")
