@@ -69,7 +69,7 @@ func (s *sentry) mayBeRewound(managers []health.Member) bool {
 	if seen.Before(s.started) || time.Since(seen) > rewindTimeout {
 		return false
 	}
-	if id, _ := standing.Node(s.a.dir); id == "" && len(s.a.roster.Peers()) > 1 {
+	if standing.HasLeft(s.a.dir) && len(s.a.roster.Peers()) > 1 {
 		return true
 	}
 	if slices.ContainsFunc(managers, func(m health.Member) bool { return m.Local != nil && m.Local.Rewinding }) {

@@ -7,6 +7,8 @@ package standing
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -89,6 +91,12 @@ func Node(dir string) (id string, isWorker bool) {
 		return "", false
 	}
 	return chain[0].Subject.CommonName, slices.Contains(chain[0].Subject.OrganizationalUnit, nodecert.WorkerRole)
+}
+
+// HasLeft reports whether a swarm directory has no certificate. An unreadable one, as on a failed disk, proves no departure.
+func HasLeft(dir string) bool {
+	_, err := nodecert.ReadFS(os.DirFS(dir), nodecert.CertFile)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func readFile[T any](stateDir, name string) T {
