@@ -11,8 +11,8 @@ import (
 var triedRemedyRows = []aliveRow{
 	{
 		name: "left by force", data: 1, starts: []int{1, 0}, cause: leaveAndJoin, check: wantNoFinding,
-		wants:   []string{"m2 has joined again, and the old entry", "No loss is known", "The services are back: 3 of 3"},
-		forbids: []string{"Start m2", "m2 is unreachable", "The data of", "DATA FROM BACKUPS", "services release"},
+		wants:   []string{"m2 has joined again, and the old entry", "Possibly the data of replicated", "The services are back: 3 of 3"},
+		forbids: []string{"Start m2", "m2 is unreachable", "The data of", "DATA FROM BACKUPS", "services release", "volume restore replicated"},
 	},
 	{
 		name: "reinstalled and joined", data: 1, starts: []int{0}, cause: reinstallAndJoin, losesVolume: true,
