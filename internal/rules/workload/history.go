@@ -13,7 +13,7 @@ func (m *Model) HasRunOn(serviceName, nodeID string) bool {
 		return false
 	}
 	hasRun := func(t slot) bool { return t.home == nodeID || slices.Contains(t.earlier, nodeID) }
-	return slices.ContainsFunc(s.slots, hasRun) || slices.Contains(s.stoppedOn, nodeID)
+	return slices.ContainsFunc(s.slots, hasRun) || (len(s.data) > 0 && slices.Contains(s.stoppedOn, nodeID))
 }
 
 // HasStoppedSince reports whether a task of the service with this name has run on a node until after a time.

@@ -134,7 +134,7 @@ func newService(spec Service, tasks []*Task) *service {
 		nodes := ranOn[t.Slot]
 		switch {
 		case !t.wanted():
-			if s.Global && len(s.data) > 0 && t.started() {
+			if s.Global && t.started() {
 				s.stoppedOn = append(s.stoppedOn, t.NodeID)
 			}
 		case len(nodes) == 0:

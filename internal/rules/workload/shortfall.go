@@ -58,6 +58,27 @@ func (m *Model) absentNodes(s *service) (names []string) {
 	return names
 }
 
+// countRetries counts the nodes on which Swarm is about to replace a rejected task of a global service. Such a task
+// has no slot, although the rejection lasts for the whole restart delay.
+func (m *Model) countRetries(s *service) (n int) {
+	seen := map[string]bool{}
+	for _, t := range s.slots {
+		seen[t.NodeID] = true
+	}
+	for _, t := range s.tasks { // the newest first
+		i, exists := m.byID[t.NodeID]
+		if seen[t.NodeID] || !exists {
+			continue
+		}
+		seen[t.NodeID] = true
+		isRetried := t.State == "rejected" && (t.Desired == "ready" || t.Desired == "running")
+		if isRetried && m.nodes[i].Ready && s.matches(&m.nodes[i]) {
+			n++
+		}
+	}
+	return n
+}
+
 // slotKey identifies a replica. An update that starts the new task first runs two tasks for it.
 type slotKey struct {
 	slot   int
@@ -114,6 +135,7 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		replicas, state := m.countTasks(s, &f)
 		wanted := s.Replicas
 		if s.Global {
+			replicas += m.countRetries(s)
 			wanted = max(1, replicas+max(len(m.awaited(s)), len(m.absentNodes(s))))
 		}
 		f.Expected = min(expected[s.ID], wanted)
@@ -302,12 +324,25 @@ func (m *Model) Requirements() map[string][]Requirement {
 		if s.Image == "" || strings.Contains(s.Image, "@") {
 			continue
 		}
-		listed := map[string]bool{}
-		for _, t := range s.slots {
-			if id := cmp.Or(t.NodeID, t.home); id != "" && !listed[id] {
-				byNode[id], listed[id] = append(byNode[id], Requirement{s.Name, Data{Image, s.Image}}), true
-			}
+		for id := range m.taskNodes(s) {
+			byNode[id] = append(byNode[id], Requirement{s.Name, Data{Image, s.Image}})
 		}
 	}
 	return byNode
+}
+
+// taskNodes returns the IDs of the nodes that have a task of a service, or get one when they are back.
+func (m *Model) taskNodes(s *service) map[string]bool {
+	ids := map[string]bool{}
+	for _, t := range s.slots {
+		ids[cmp.Or(t.NodeID, t.home)] = true
+	}
+	for _, t := range s.abandoned {
+		ids[t.NodeID] = true
+	}
+	for _, n := range m.idleHomes(s) {
+		ids[n.ID] = true
+	}
+	delete(ids, "")
+	return ids
 }

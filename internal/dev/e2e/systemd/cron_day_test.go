@@ -275,8 +275,10 @@ func (c *cronRig) replaceManager(t *testing.T) {
 	c.installPrograms(t, c.hosts[2])
 	require.WriteFile(t, first.path(kitPath), c.kit)
 	flags := " --kit " + kitPath + " --manager m3=ssh://root@10.0.0.3"
+	first.await(t, "Swarm has ended the global task of m3", "! docker service ps --filter desired-state=running logs | grep -w m3")
 	first.await(t, "m3 is missed", "swarmdr recover plan"+flags)
 	screen := c.recover(t, flags)
+	c.hosts[2].follow(t, "docker ps --quiet --filter name=logs | grep .")
 	first.follow(t, "rm "+kitPath)
 	c.wantCron(t, screen, 2)
 	first.follow(t, "! systemctl cat swarmdr")
