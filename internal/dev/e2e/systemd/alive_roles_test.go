@@ -54,10 +54,14 @@ func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
 // loseAllAfterDemotion leaves only the host without a log, so only a backup has the newest secret.
 // It returns while m3 tries to join as a manager, and so answers on the managers' port.
 func loseAllAfterDemotion(t *testing.T, s *aliveSwarm) {
+	const certificates = "/var/lib/docker/swarm/certificates"
 	third := s.hosts[2]
+	// The certificate of a worker may follow the loss of the log within a moment, so m3 cannot save it until it is cut off.
+	third.must(t, "mount", "-o", "bind,ro", certificates, certificates)
 	s.hosts[0].follow(t, "swarmdr agent run hot", "docker node demote m3")
 	third.await(t, "m3 has no log", "! test -e /var/lib/docker/swarm/raft/wal-v3-encrypted")
-	s.cutOff(t, 2) // before m3 gets the certificate of a worker
+	s.cutOff(t, 2)
+	third.must(t, "umount", "--lazy", certificates)
 	s.switchOff(t, 1)
 	s.reinstall(t, 0)
 	s.reconnect(t, 2)
