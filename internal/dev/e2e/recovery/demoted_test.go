@@ -110,6 +110,8 @@ func demoting(f *e2e.Fixture) situation {
 		return slices.ContainsFunc(f.Nodes(survivor), func(n swarm.Node) bool { return n.ID == id && n.ManagerStatus == nil })
 	})
 	f.Kill(gone)
+	// A plan would wait half a minute for this, and the demoted manager gets locked about as soon after it continues.
+	f.WaitFor(survivor+" has no leader", func() bool { return !f.HasLeader(survivor) })
 	f.Check(syscall.Kill(f.Node(demoted).PID(), syscall.SIGCONT))
 	return situation{host: survivor, flags: []string{"--fenced", gone}, end: func() {
 		f.WantReady(survivor, demoted)
