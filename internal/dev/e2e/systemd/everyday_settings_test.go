@@ -9,7 +9,10 @@ const longerRetention = "within: 30d"
 
 var configEdited = everydayRow{
 	name: "26 configuration edited", cause: editConfig, alarm: "m2", isOnlyAlarm: true,
-	first: content{names: []string{"m2", "volumes.retention.within", "systemctl reload swarmdr"}, never: []string{"m3"}},
+	first: content{
+		names: []string{"m2", "volumes.retention.within", "systemctl reload swarmdr"},
+		never: []string{"agents? on m3|(to|for|and) m3"}, // m3 may send the alarm
+	},
 	look: func(t *testing.T, s *everydaySwarm) {
 		content{names: []string{"systemctl reload swarmdr"}, never: []string{"good"}}.check(t, "config check", s.hosts[m2].follow(t, "swarmdr config check"))
 		if strings.Contains(s.hosts[m2].follow(t, "cat /var/lib/swarmdr/state/agent.yaml"), longerRetention) {
