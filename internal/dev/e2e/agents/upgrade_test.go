@@ -21,7 +21,7 @@ import (
 func TestUpgrade(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2", "982b1626"} {
+	for _, commit := range []string{"d41151aa", "ad237dbe", "71f07f49", "123fe1a0", "340655fe", "1fb436d2", "982b1626", "8909fc07"} {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }
@@ -40,7 +40,7 @@ func upgradeFrom(t *testing.T, commit string) {
 	a.StartAgent(hosts...)
 	v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
 	v.CreateService("far", "--constraint node.hostname==w1 --label swarmdr.backup.pause=true "+lab.TaskImage)
-	knowsShares := slices.Contains([]string{"340655fe", "1fb436d2", "982b1626"}, commit)
+	knowsShares := slices.Contains([]string{"340655fe", "1fb436d2", "982b1626", "8909fc07"}, commit)
 	if knowsShares {
 		v.Succeed("w1", "mkdir "+share+"/site && echo old >"+share+"/site/page")
 		v.CreateBare("site", "--constraint node.hostname==w1 --mount type=bind,dst=/site,src="+share+"/site "+lab.TaskImage)
@@ -88,7 +88,7 @@ func upgradeFrom(t *testing.T, commit string) {
 func TestUpgradeDuringRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe", "1fb436d2", "982b1626"} {
+	for _, commit := range []string{"d41151aa", "123fe1a0", "340655fe", "1fb436d2", "982b1626", "8909fc07"} {
 		t.Run(commit, func(t *testing.T) { finishRecoveryOf(t, commit) })
 	}
 }
@@ -96,7 +96,7 @@ func TestUpgradeDuringRecovery(t *testing.T) {
 func finishRecoveryOf(t *testing.T, commit string) {
 	old := labtest.BuildRelease(t, commit)
 	steps := []string{"swap in", "compare every object", "restoring volume"}
-	if commit == "1fb436d2" || commit == "982b1626" { // they restore services concurrently, and release each by itself
+	if slices.Contains([]string{"1fb436d2", "982b1626", "8909fc07"}, commit) { // they restore services concurrently, and release each by itself
 		steps = append(steps, "into place")
 	}
 	for _, step := range steps {
@@ -132,6 +132,7 @@ func finishRecoveryOf(t *testing.T, commit string) {
 
 // finishWithHold requires that far is held when its new host joins. Otherwise its task would race with the restore.
 func finishWithHold(v *e2e.VolumeRig, run []string) {
+	mustJoin := strings.TrimSpace(v.Succeed("w1", "docker info --format '{{.Swarm.LocalNodeState}}'")) == "inactive"
 	sawJoin := false
 	said, err := v.RunWatching("m1", run, func(line string, _ *os.Process) {
 		if !strings.Contains(line, "joining w1") {
@@ -145,7 +146,7 @@ func finishWithHold(v *e2e.VolumeRig, run []string) {
 	v.WantNoPassword(said)
 	v.Log(said)
 	v.Check(err)
-	if !sawJoin {
+	if mustJoin && !sawJoin {
 		v.Error("the run did not report that w1 joins, so the hold was not checked")
 	}
 }
