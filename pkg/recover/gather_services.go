@@ -116,10 +116,13 @@ func (e *Evidence) idleData(h inspector) (needs []workload.Requirement) {
 // addOrphanedImages adds the images of managers that do not return. This host is the only host that is
 // certain to be available for their tasks.
 func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[string][]workload.Requirement) []workload.Requirement {
+	services := e.services.Services()
 	for _, p := range e.Peers {
 		isGone := e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && !e.Replaces(p.NodeID)
 		for _, r := range byNode[p.NodeID] {
-			if isGone && r.Kind == workload.Image && !slices.Contains(own, r) {
+			s, _ := find(services, func(s workload.Service) bool { return s.Name == r.Service })
+			mayMove := isGone && !s.Global
+			if mayMove && r.Kind == workload.Image && !slices.Contains(own, r) {
 				own = append(own, r)
 			}
 		}

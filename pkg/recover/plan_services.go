@@ -63,8 +63,10 @@ func (p *Plan) planServices() {
 	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool {
 		return !slices.ContainsFunc(g.Homes(), disturbed) || p.mayFailOver(g)
 	})
+	leaves := func(id string) bool { return p.removes(id) && !p.getsOwnHost(id) && p.successorOf(id) == "" }
 	p.Services = &ServicePlan{
-		Guards: guards, Stranded: model.Unmatched(slices.Concat(promotions, p.demotions(), p.departures())...).Stranded, Running: model.Running(),
+		Guards: guards, Stranded: model.Unmatched(slices.Concat(promotions, p.demotions(), p.departures())...).Stranded,
+		Running:     model.RunningAfter(leaves, p.getsOwnHost),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
 	p.Services.Model = model
@@ -136,6 +138,12 @@ func (p *Plan) removes(id string) bool {
 		return p.hasStep(StepRemoveNode, id)
 	}
 	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
+}
+
+// getsOwnHost reports whether a host takes the place of this node alone.
+func (p *Plan) getsOwnHost(id string) bool {
+	h, isMapped := p.HostOf(id)
+	return isMapped && h.Shares == nil
 }
 
 // disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum that

@@ -112,8 +112,7 @@ func newService(spec Service, tasks []*Task) *service {
 	hasNewer := map[int]bool{}
 	isReplicatedWithData := len(s.data) > 0 && !s.Global && !s.Job
 	for _, t := range tasks {
-		missedShutdown := t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned")
-		if isReplicatedWithData && !hasNewer[t.Slot] && missedShutdown {
+		if isReplicatedWithData && !hasNewer[t.Slot] && t.missedShutdown() {
 			s.abandoned = append(s.abandoned, t)
 		}
 		hasNewer[t.Slot] = true

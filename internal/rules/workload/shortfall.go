@@ -26,6 +26,33 @@ func (m *Model) Running() map[string]int {
 	return counts
 }
 
+// RunningAfter is Running for the end of a recovery. A global service loses its task on a node that leaves. It gets
+// back the task that Swarm has ended on a node that is down, if that node returns.
+func (m *Model) RunningAfter(leaves, returns func(nodeID string) bool) map[string]int {
+	counts := m.Running()
+	for _, s := range m.services {
+		if !s.Global || s.Job {
+			continue
+		}
+		nodes := map[string]bool{}
+		for _, t := range s.slots {
+			if t.State == "running" && !leaves(t.NodeID) {
+				nodes[t.NodeID] = true
+			}
+		}
+		for _, n := range m.idleHomes(s) {
+			wasRunning := func(t *Task) bool { return t.NodeID == n.ID && t.missedShutdown() }
+			if returns(n.ID) && slices.ContainsFunc(s.tasks, wasRunning) {
+				nodes[n.ID] = true
+			}
+		}
+		if len(nodes) > 0 { // a service that loses all its tasks is still checked
+			counts[s.ID] = len(nodes)
+		}
+	}
+	return counts
+}
+
 // GlobalNodes returns the IDs of the nodes that run a task of a global service.
 func (m *Model) GlobalNodes() []string {
 	ids := map[string]bool{}

@@ -154,6 +154,11 @@ func (t Task) wanted() bool {
 	return t.Desired == "running" || t.Desired == "ready" || t.Desired == "complete"
 }
 
+// missedShutdown reports whether the task was running when its node went down.
+func (t Task) missedShutdown() bool {
+	return t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned")
+}
+
 // started reports whether the task may have written data on its node.
 func (t Task) started() bool {
 	switch t.State {

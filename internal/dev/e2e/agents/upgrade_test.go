@@ -116,6 +116,8 @@ func finishRecoveryOf(t *testing.T, commit string) {
 			for _, node := range []string{"w1", "m1"} {
 				v.Succeed(node, "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force near far")
 			}
+			v.Stop("w1") // on a busy host, Docker 20.10 keeps the gossip of the swarm that it has left
+			v.Start("w1")
 			flags := append(v.SnapshotFlags(), "--worker", "w1="+v.Node("w1").DockerHost())
 			run := e2e.RecoverRun(v.Plan("m1", flags).Token, flags)
 			v.KillAt(step, e2e.TheCommand, run...)
