@@ -62,6 +62,7 @@ func TestEverydayTasks(t *testing.T) {
 	r.Befores["swarmdr volume backup"] = func() { r.agents.EndAgent("w1", syscall.SIGTERM) }
 	r.followSection("Remove a node")
 	r.SetUp("m1", "--single-manager")
+	r.restartAgent()
 	r.AwaitStatusOf("m1", "no warning", e2e.Status.IsGreen)
 
 	r.followSection("Remove a stack")
