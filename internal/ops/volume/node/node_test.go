@@ -433,6 +433,8 @@ func TestSurvey(t *testing.T) {
 			{Data: bind(r.Binds), Path: r.Binds, OnHost: true, Empty: true},
 		},
 		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Plain: []string{"/data/sub"}, Stale: []string{"/bound"}}},
+
+		HasKinds: true,
 	}
 	// The same host gives the same digest each time, and another host gives another.
 	want.Machine = r.must(node.Request{Op: node.Survey}).Machine
