@@ -38,7 +38,7 @@ func parseOptions(args []string) options {
 	flags.BoolVar(&o.again, "again", false, "ignore earlier results")
 	flags.StringVar(&o.resticDir, "restic-dir", "", "the directory of a current restic")
 	flags.StringVar(&o.resticPackages, "restic-packages", "", "the packages whose quick tests also run with the other restic")
-	flags.StringVar(&o.currentResticPackages, "current-restic", "", "those of them whose own tier runs with the current restic")
+	flags.StringVar(&o.currentResticPackages, "current-restic", "", "the packages whose end-to-end tests run with the current restic")
 	flags.IntVar(&o.jobs, "p", 1, "how many packages run at a time")
 	flags.IntVar(&o.parallel, "parallel", 1, "as for go test")
 	flags.DurationVar(&o.timeout, "timeout", 2*time.Hour, "for each package")
