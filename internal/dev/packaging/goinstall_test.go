@@ -34,12 +34,16 @@ func TestGoInstall(t *testing.T) {
 
 	line := regexp.MustCompile(`(?m)^.* go install .*$`).FindString(read(t, "../../../README.md"))
 	local := t.TempDir()
+	clone := checkout(t) // Go does not find the commit of a linked work tree
+	list(t, "git", "-C", clone, "init")
+	list(t, "git", "-C", clone, "add", "--all")
+	list(t, "git", "-C", clone, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--no-gpg-sign", "--message", "test")
 	cmd := exec.Command("sh", "-c", strings.Replace(line, "/usr/local/bin", local, 1))
-	cmd.Dir, cmd.Env = "../../..", append(os.Environ(), "GOFLAGS=-pgo=off")
+	cmd.Dir, cmd.Env = clone, append(os.Environ(), "GOFLAGS=-pgo=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", line, err, out)
 	}
-	commit := list(t, "git", "rev-parse", "HEAD")[0][:12]
+	commit := list(t, "git", "-C", clone, "rev-parse", "HEAD")[0][:12]
 	if got := list(t, filepath.Join(local, "swarmdr"), "version")[0]; !strings.Contains(got, commit) {
 		t.Errorf("the program identifies itself as %q, without the commit %s", got, commit)
 	}
