@@ -140,10 +140,10 @@ func (p *Plan) removes(id string) bool {
 	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
 }
 
-// getsOwnHost reports whether a host takes the place of this node alone.
+// getsOwnHost reports whether a host takes the place of this node alone, and is no other node already.
 func (p *Plan) getsOwnHost(id string) bool {
 	h, isMapped := p.HostOf(id)
-	return isMapped && h.Shares == nil
+	return isMapped && h.Shares == nil && !h.Member
 }
 
 // disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum that

@@ -48,14 +48,14 @@ func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
 		}
 		w.Lineage = workload.ParseLineage(cluster.Swarm.Spec.Labels)
 		w.Read = time.Now()
-		w.Tasks, err = c.workloadTasks(ctx, w.Services)
+		w.Tasks, err = c.workloadTasks(ctx, w.Services, w.Nodes)
 		return err
 	})
 	return w, err
 }
 
 // workloadTasks leaves out most tasks that have ended, because they are the bulk of a large swarm.
-func (c *Client) workloadTasks(ctx context.Context, services []workload.Service) ([]workload.Task, error) {
+func (c *Client) workloadTasks(ctx context.Context, services []workload.Service, nodes []workload.Node) ([]workload.Task, error) {
 	byID := map[string]workload.Task{}
 	list := func(filter string, values ...string) error {
 		if len(values) == 0 {
@@ -63,12 +63,7 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 		}
 		tasks, err := c.api.TaskList(ctx, client.TaskListOptions{Filters: make(client.Filters).Add(filter, values...)})
 		for _, t := range tasks.Items {
-			byID[t.ID] = workload.Task{
-				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
-				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
-				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "", Restarts: t.Spec.ForceUpdate,
-				Changed: stateChanged(t), Placement: &workload.Placement{Constraints: cmp.Or(t.Spec.Placement, &swarm.Placement{}).Constraints},
-			}
+			byID[t.ID] = workloadTask(t)
 		}
 		return err
 	}
@@ -102,7 +97,50 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 	if err := list("service", mayBeFailing...); err != nil && !cerrdefs.IsNotFound(err) {
 		return nil, err
 	}
+	left, err := c.globalTasksLeft(ctx, services, nodes)
+	if err != nil && !cerrdefs.IsNotFound(err) {
+		return nil, err
+	}
+	for _, t := range left {
+		byID[t.ID] = t
+	}
 	return slices.Collect(maps.Values(byID)), nil
+}
+
+// globalTasksLeft returns the tasks of global services that were running when their nodes went down. No other task
+// replaces them, so only they show what such a node ran.
+func (c *Client) globalTasksLeft(ctx context.Context, services []workload.Service, nodes []workload.Node) ([]workload.Task, error) {
+	filters := make(client.Filters)
+	for _, s := range services {
+		if s.Global && !s.Job {
+			filters.Add("service", s.ID)
+		}
+	}
+	for _, n := range nodes {
+		if !n.Ready {
+			filters.Add("node", n.ID)
+		}
+	}
+	if len(filters["service"]) == 0 || len(filters["node"]) == 0 {
+		return nil, nil
+	}
+	tasks, err := c.api.TaskList(ctx, client.TaskListOptions{Filters: filters})
+	var left []workload.Task
+	for _, item := range tasks.Items {
+		if t := workloadTask(item); t.MissedShutdown() {
+			left = append(left, t)
+		}
+	}
+	return left, err
+}
+
+func workloadTask(t swarm.Task) workload.Task {
+	return workload.Task{
+		ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
+		State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
+		HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "", Restarts: t.Spec.ForceUpdate,
+		Changed: stateChanged(t), Placement: &workload.Placement{Constraints: cmp.Or(t.Spec.Placement, &swarm.Placement{}).Constraints},
+	}
 }
 
 // stateChanged limits the time of a task's status, which follows the clock of its node, by the times of the managers.

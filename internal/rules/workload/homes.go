@@ -74,11 +74,16 @@ func (m *Model) idleHomes(s *service) []*node {
 		all = m.labeled(hold)
 	}
 	for _, id := range s.stoppedOn {
-		if i, ok := m.byID[id]; ok && !m.nodes[i].Ready && m.nodes[i].Availability != Drain && s.matches(&m.nodes[i]) {
+		if i, ok := m.byID[id]; ok && s.awaitsReturnOf(&m.nodes[i]) {
 			all = append(all, &m.nodes[i])
 		}
 	}
 	return all
+}
+
+// awaitsReturnOf reports whether a node is down, and may run the service when it is back.
+func (s *service) awaitsReturnOf(n *node) bool {
+	return !n.Ready && n.Availability != Drain && s.matches(n)
 }
 
 func (m *Model) labeled(h Hold) (nodes []*node) {

@@ -112,7 +112,7 @@ func newService(spec Service, tasks []*Task) *service {
 	hasNewer := map[int]bool{}
 	isReplicatedWithData := len(s.data) > 0 && !s.Global && !s.Job
 	for _, t := range tasks {
-		if isReplicatedWithData && !hasNewer[t.Slot] && t.missedShutdown() {
+		if isReplicatedWithData && !hasNewer[t.Slot] && t.MissedShutdown() {
 			s.abandoned = append(s.abandoned, t)
 		}
 		hasNewer[t.Slot] = true

@@ -27,7 +27,7 @@ func (m *Model) Running() map[string]int {
 }
 
 // RunningAfter is Running for the end of a recovery. A global service loses its task on a node that leaves. It gets
-// back the task that Swarm has ended on a node that is down, if that node returns.
+// back the task that Swarm has ended on a node that is down, if that node returns. A node that returns paused gets no task.
 func (m *Model) RunningAfter(leaves, returns func(nodeID string) bool) map[string]int {
 	counts := m.Running()
 	for _, s := range m.services {
@@ -41,9 +41,14 @@ func (m *Model) RunningAfter(leaves, returns func(nodeID string) bool) map[strin
 			}
 		}
 		for _, n := range m.idleHomes(s) {
-			wasRunning := func(t *Task) bool { return t.NodeID == n.ID && t.missedShutdown() }
+			wasRunning := func(t *Task) bool { return t.NodeID == n.ID && t.MissedShutdown() }
 			if returns(n.ID) && slices.ContainsFunc(s.tasks, wasRunning) {
 				nodes[n.ID] = true
+			}
+		}
+		for _, n := range m.nodes {
+			if returns(n.ID) && n.IsInactive() {
+				delete(nodes, n.ID)
 			}
 		}
 		if len(nodes) > 0 { // a service that loses all its tasks is still checked
@@ -74,8 +79,8 @@ func (m *Model) absentNodes(s *service) (names []string) {
 	}
 	for i := range m.nodes {
 		n := &m.nodes[i]
-		isAbsent := n.Expected && !n.Ready && n.Availability != Drain
-		if !isAbsent || !s.matches(n) || !m.hasHost(Home{NodeID: n.ID, Hostname: n.Hostname}) {
+		isAbsent := n.Expected && s.awaitsReturnOf(n)
+		if !isAbsent || !m.hasHost(Home{NodeID: n.ID, Hostname: n.Hostname}) {
 			continue
 		}
 		if !slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == n.ID }) {
@@ -369,6 +374,11 @@ func (m *Model) taskNodes(s *service) map[string]bool {
 	}
 	for _, n := range m.idleHomes(s) {
 		ids[n.ID] = true
+	}
+	for i := range m.nodes { // the history is no guide, because Swarm deletes the tasks of a node that is down for a day
+		if n := &m.nodes[i]; s.Global && s.awaitsReturnOf(n) {
+			ids[n.ID] = true
+		}
 	}
 	delete(ids, "")
 	return ids

@@ -154,8 +154,8 @@ func (t Task) wanted() bool {
 	return t.Desired == "running" || t.Desired == "ready" || t.Desired == "complete"
 }
 
-// missedShutdown reports whether the task was running when its node went down.
-func (t Task) missedShutdown() bool {
+// MissedShutdown reports whether the task was running when its node went down.
+func (t Task) MissedShutdown() bool {
 	return t.Desired == "shutdown" && (t.State == "running" || t.State == "orphaned")
 }
 
