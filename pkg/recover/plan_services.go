@@ -63,10 +63,11 @@ func (p *Plan) planServices() {
 	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool {
 		return !slices.ContainsFunc(g.Homes(), disturbed) || p.mayFailOver(g)
 	})
-	leaves := func(id string) bool { return p.removes(id) && !p.getsOwnHost(id) && p.successorOf(id) == "" }
+	places := p.places()
+	leaves := func(id string) bool { return p.removes(id) && places[id] == "" && p.successorOf(id) == "" }
 	p.Services = &ServicePlan{
 		Guards: guards, Stranded: model.Unmatched(slices.Concat(promotions, p.demotions(), p.departures())...).Stranded,
-		Running:     model.RunningAfter(leaves, p.getsOwnHost),
+		Running:     model.RunningAfter(leaves, places),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
 	p.Services.Model = model
@@ -140,10 +141,20 @@ func (p *Plan) removes(id string) bool {
 	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
 }
 
-// getsOwnHost reports whether a host takes the place of this node alone, and is no other node already.
-func (p *Plan) getsOwnHost(id string) bool {
-	h, isMapped := p.HostOf(id)
-	return isMapped && h.Shares == nil && !h.Member
+// places returns the nodes that get a host for themselves alone. The value is the same ID, unless the host is another node already.
+func (p *Plan) places() map[string]string {
+	ids := map[string]string{}
+	for _, h := range p.Mapping {
+		if h.NodeID != "" && h.Shares == nil {
+			ids[h.NodeID] = h.NodeID
+		}
+	}
+	for _, w := range p.Evidence.NewWorkers {
+		if ids[w.NodeID] != "" {
+			ids[w.NodeID] = cmp.Or(w.Status.NodeID, w.NodeID)
+		}
+	}
+	return ids
 }
 
 // disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum that

@@ -58,9 +58,9 @@ func (w *world) holdLine(t *testing.T, out io.Writer, words []string) {
 		w.printShortfalls(out, m, args)
 	case "unguarded":
 		fmt.Fprintln(out, strings.Join(m.Unguarded(func(h workload.Home) bool { return slices.Contains(args, h.Hostname) }), "\n"))
-	case "after": // the first node leaves, and the second returns
-		is := func(name string) func(string) bool { return func(id string) bool { return id == "id-"+name } }
-		fmt.Fprintln(out, "running:", m.RunningAfter(is(args[0]), is(args[1])))
+	case "after": // the first node leaves, and the last one takes the place of the second
+		leaves := func(id string) bool { return id == "id-"+args[0] }
+		fmt.Fprintln(out, "running:", m.RunningAfter(leaves, map[string]string{"id-" + args[1]: "id-" + args[len(args)-1]}))
 	case "running":
 		fmt.Fprintln(out, "running:", m.Running())
 	case "unmatched":

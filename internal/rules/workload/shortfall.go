@@ -27,8 +27,10 @@ func (m *Model) Running() map[string]int {
 }
 
 // RunningAfter is Running for the end of a recovery. A global service loses its task on a node that leaves. It gets
-// back the task that Swarm has ended on a node that is down, if that node returns. A node that returns paused gets no task.
-func (m *Model) RunningAfter(leaves, returns func(nodeID string) bool) map[string]int {
+// back the task that Swarm has ended on a node that is down, if a host takes the place of that node.
+//
+// places has the nodes that get a host. Its values are the present node IDs of those hosts, and for a new host the key.
+func (m *Model) RunningAfter(leaves func(nodeID string) bool, places map[string]string) map[string]int {
 	counts := m.Running()
 	for _, s := range m.services {
 		if !s.Global || s.Job {
@@ -37,18 +39,18 @@ func (m *Model) RunningAfter(leaves, returns func(nodeID string) bool) map[strin
 		nodes := map[string]bool{}
 		for _, t := range s.slots {
 			if t.State == "running" && !leaves(t.NodeID) {
-				nodes[t.NodeID] = true
+				nodes[cmp.Or(places[t.NodeID], t.NodeID)] = true
 			}
 		}
 		for _, n := range m.idleHomes(s) {
 			wasRunning := func(t *Task) bool { return t.NodeID == n.ID && t.MissedShutdown() }
-			if returns(n.ID) && slices.ContainsFunc(s.tasks, wasRunning) {
-				nodes[n.ID] = true
+			if places[n.ID] != "" && slices.ContainsFunc(s.tasks, wasRunning) {
+				nodes[places[n.ID]] = true
 			}
 		}
-		for _, n := range m.nodes {
-			if returns(n.ID) && n.IsInactive() {
-				delete(nodes, n.ID)
+		for _, id := range places {
+			if i, exists := m.byID[id]; exists && m.nodes[i].IsInactive() { // no task starts there
+				delete(nodes, id)
 			}
 		}
 		if len(nodes) > 0 { // a service that loses all its tasks is still checked

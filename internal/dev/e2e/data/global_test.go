@@ -15,6 +15,12 @@ import (
 // TestGlobalServiceWithoutItsImage replaces a worker that is down. The service has no data, and no backup has its image.
 func TestGlobalServiceWithoutItsImage(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	t.Parallel()
+	t.Run("empty host", func(t *testing.T) { replaceWithoutImage(t, false) })
+	t.Run("joined by hand", func(t *testing.T) { replaceWithoutImage(t, true) })
+}
+
+func replaceWithoutImage(t *testing.T, joinsByHand bool) {
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
 	const load = "docker tag " + lab.TaskImage + " probe:1"
 	runsOnBoth := func() bool { return slices.Equal(v.RunningOn("probe"), []string{"m1", "w1"}) }
@@ -29,6 +35,11 @@ func TestGlobalServiceWithoutItsImage(t *testing.T) {
 	v.Start("w1")
 	v.Succeed("w1", "docker ps --all --quiet | xargs -r docker rm --force; docker rmi probe:1")
 	v.WaitFor("w1 is down", func() bool { return !v.Ready("m1", "w1") })
+	if joinsByHand {
+		v.Succeed("m1", "docker swarm join-token worker | grep 'docker swarm join' >join")
+		v.Succeed("w1", "sh join")
+		v.WaitFor("the new w1 is ready", func() bool { return v.Ready("m1", "w1") })
+	}
 	<-settled
 
 	flags := []string{"--no-setup", "--worker", "w1=" + v.Node("w1").DockerHost()}
