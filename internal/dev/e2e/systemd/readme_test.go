@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -157,7 +158,7 @@ func (h agentHost) page(t *testing.T, path string) string {
 func (h agentHost) follow(t *testing.T, lines ...string) (said string) {
 	t.Helper()
 	for _, line := range lines {
-		out, err := h.run("bash", "-c", "cd && "+line)
+		out, err := h.runInTurn(t, line)
 		t.Logf("$ %s\n%s", line, out)
 		// status warns until every manager has its agent.
 		if code := exitCode(t, err); code != 0 && (line != "swarmdr status" || code != 1) {
@@ -166,6 +167,19 @@ func (h agentHost) follow(t *testing.T, lines ...string) (said string) {
 		said += out + "\n"
 	}
 	return said
+}
+
+// runInTurn runs a line in root's home. The agent's schedules follow the real clock, so it waits for one that is running, as the hint says.
+func (h agentHost) runInTurn(t *testing.T, line string) (out string, err error) {
+	t.Helper()
+	if !strings.HasPrefix(line, "swarmdr agent run ") {
+		return h.run("bash", "-c", "cd && "+line)
+	}
+	require.Poll(t, time.Second, time.Second, "the agent accepts "+line, func() bool {
+		out, err = h.run("bash", "-c", "cd && "+line)
+		return err == nil || !strings.Contains(out, rpc.ErrBusy.Error())
+	})
+	return out, err
 }
 
 func wantContains(t *testing.T, text string, words ...string) {
