@@ -61,7 +61,7 @@ func openHistory(o options, c *checkout) (*history, error) {
 	return &history{results: selectResults(data, c.source.Tree, earlier), file: file, partial: partial}, err
 }
 
-// selectResults puts the results of the tree after those of the earlier trees. The commit of a result is no evidence,
+// selectResults puts the results of the tree after those of the earlier trees. It ignores the commit of a result,
 // because the test may have run on uncommitted changes that were discarded.
 func selectResults(data []byte, tree string, earlier []string) map[key][]result {
 	var old, current []result
