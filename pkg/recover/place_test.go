@@ -294,3 +294,23 @@ func TestDisconnectedWorkersWithTasksAreProblems(t *testing.T) {
 		t.Errorf("problems of %v", nodes)
 	}
 }
+
+func TestPlaces(t *testing.T) {
+	for name, c := range map[string]struct {
+		host   Status
+		shares *SharedHost
+		want   string
+	}{
+		"a new host":                 {host: Status{Hostname: "new"}, want: "id-w1"},
+		"a host that joined by hand": {host: Status{Hostname: "w1", NodeID: "id-new"}, want: "id-new"},
+		"another worker":             {host: Status{Hostname: "w2", NodeID: "id-w2"}},
+		"a shared host":              {host: Status{Hostname: "m1", NodeID: "id-m1"}, shares: &SharedHost{}},
+	} {
+		var p Plan
+		p.Evidence.NewWorkers = []Manager{{Name: "w1", Host: "ssh://host", NodeID: "id-w1", Hostname: "w1", Status: c.host, Shares: c.shares}}
+		p.Mapping = p.mapping()
+		if got := p.places()["id-w1"]; got != c.want {
+			t.Errorf("%s: the global tasks of w1 are expected on %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -141,17 +141,21 @@ func (p *Plan) removes(id string) bool {
 	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
 }
 
-// places returns the nodes that get a host for themselves alone. The value is the same ID, unless the host is another node already.
+// places returns the nodes that get a host for themselves alone, in the form of [workload.Model.RunningAfter].
+//
+// A member with another name is left out. It has its own global tasks, and a recovery does not repair those that did
+// not run before.
 func (p *Plan) places() map[string]string {
 	ids := map[string]string{}
 	for _, h := range p.Mapping {
-		if h.NodeID != "" && h.Shares == nil {
-			ids[h.NodeID] = h.NodeID
+		if h.NodeID == "" || h.Shares != nil {
+			continue
 		}
-	}
-	for _, w := range p.Evidence.NewWorkers {
-		if ids[w.NodeID] != "" {
-			ids[w.NodeID] = cmp.Or(w.Status.NodeID, w.NodeID)
+		switch {
+		case !h.Member:
+			ids[h.NodeID] = h.NodeID
+		case h.Hostname == h.Name: // the replacement has joined by hand
+			ids[h.NodeID] = p.Evidence.managerOf(h).Status.NodeID
 		}
 	}
 	return ids

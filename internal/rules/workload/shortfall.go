@@ -29,7 +29,8 @@ func (m *Model) Running() map[string]int {
 // RunningAfter is Running for the end of a recovery. A global service loses its task on a node that leaves. It gets
 // back the task that Swarm has ended on a node that is down, if a host takes the place of that node.
 //
-// places has the nodes that get a host. Its values are the present node IDs of those hosts, and for a new host the key.
+// places maps the ID of each node that gets a host to the node ID that this host has now. A host that has not joined
+// yet stands under the ID of the node that it replaces.
 func (m *Model) RunningAfter(leaves func(nodeID string) bool, places map[string]string) map[string]int {
 	counts := m.Running()
 	for _, s := range m.services {
