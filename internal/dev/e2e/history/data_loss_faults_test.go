@@ -97,13 +97,10 @@ func (s *shippers) loseBucket(leader, follower string) {
 	begin := time.Now()
 	s.compactLog(leader)
 	s.ReportOf(follower, "a late store", func(r health.Report) bool { return strings.Contains(fmt.Sprint(r.Quorum.Findings), "shipping-late") })
-	const age = "he oldest unshipped write is"
-	s.WaitFor("quorum names the age", func() bool { // on a busy machine, the agent can miss agent.ReportTimeout
-		said, _, _ := s.Try(follower, "quorum")
-		return strings.Contains(said, age)
-	})
-	for _, text := range []string{s.ReadStatus(follower).Findings(), s.Get(follower, "/")} {
-		if !strings.Contains(text, age) {
+	said, _, _ := s.Try(follower, "quorum")
+	status := s.ReadStatus(follower).Findings()
+	for _, text := range []string{said, status, s.Get(follower, "/")} {
+		if !strings.Contains(text, "he oldest unshipped write is") {
 			s.Errorf("no age in\n%s", text)
 		}
 	}
