@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -20,13 +21,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // This file reads the state of this host's agent for commands.
 
 const (
-	// ReportTimeout is enough for the local agent to answer, since it has its report ready.
-	ReportTimeout = 200 * time.Millisecond
+	// ReportTimeout is enough for the local agent to answer on a busy host, since it has its report ready.
+	// Only a running agent can cause a wait: without one, the connection fails at once.
+	ReportTimeout = 2 * time.Second
 	// maxReportAge is how long an agent's report is valid. Agents check every 15 s.
 	maxReportAge = time.Minute
 	// journalTimeout bounds the read of the autopilot's journal, which hangs without a leader.
@@ -42,7 +45,8 @@ var (
 // ReadRecords returns the report of this host's agent, if it answers within the timeout, and the last
 // drill. It logs read errors.
 func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) health.Records {
-	r := health.Records{Agent: recentReport(ctx, cfg.Agent.Socket, timeout), CheckNodes: volume.CheckNodes}
+	r := health.Records{CheckNodes: volume.CheckNodes}
+	r.Agent, r.AgentErr = recentReport(ctx, cfg.Agent, timeout)
 	r.Drill, r.DrillErr = drill.Last(cfg.StateDir)
 	if r.HasAgent() {
 		return r
@@ -56,13 +60,14 @@ func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) 
 
 // KnownDrills returns what this host's agent knows of the drills on all managers, or nil.
 func KnownDrills(ctx context.Context, cfg config.Config) *health.Drill {
-	return recentReport(ctx, cfg.Agent.Socket, ReportTimeout).Drill
+	report, _ := recentReport(ctx, cfg.Agent, ReportTimeout) // zero after an error
+	return report.Drill
 }
 
 // FindUnloaded returns nil unless this host's agent has started with the file at path, and runs with other settings.
 func FindUnloaded(ctx context.Context, cfg config.Config, path string) *health.UnloadedConfig {
-	const timeout = 2 * time.Second
-	u := recentReport(ctx, cfg.Agent.Socket, timeout).Local.Unloaded
+	report, _ := recentReport(ctx, cfg.Agent, ReportTimeout) // zero after an error
+	u := report.Local.Unloaded
 	if u == nil {
 		return nil
 	}
@@ -80,24 +85,31 @@ func requestReport(ctx context.Context, path string) (health.Report, error) {
 	return socket.Report(ctx)
 }
 
-// recentReport returns a zero report if no agent has a recent one.
-func recentReport(ctx context.Context, path string, timeout time.Duration) health.Report {
+// recentReport returns a zero report if no agent has a recent one. It returns an error only if an agent
+// runs and seems to hang, so that its findings are unknown.
+func recentReport(ctx context.Context, agent config.Agent, timeout time.Duration) (health.Report, error) {
+	begin := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	report, err := requestReport(ctx, path)
+	report, err := requestReport(ctx, agent.Socket)
+	age := time.Since(report.At)
 	hostname, hostnameErr := os.Hostname()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, context.DeadlineExceeded):
+		return health.Report{}, fmt.Errorf("it has not answered within %s", units.Age(time.Since(begin)))
 	case err != nil:
 		slog.Info("the agent does not answer", "err", err)
-	case time.Since(report.At) > maxReportAge:
-		slog.Info("the agent's report is old", "at", report.At)
 	case hostnameErr != nil || report.Local.Hostname != hostname: // the hosts of a lab share the socket
 		slog.Info("the agent belongs to another host", "host", report.Local.Hostname)
+	case age > time.Duration(agent.Interval)+maxReportAge:
+		return health.Report{}, fmt.Errorf("it has not completed a check for %s", units.Age(age))
+	case age > maxReportAge: // the next check may not be due yet
+		slog.Info("the agent's report is old", "at", report.At)
 	default:
-		return report
+		return report, nil
 	}
-	return health.Report{}
+	return health.Report{}, nil
 }
 
 // drillAge returns the age of the last good drill on this host. It is unknown if one manager

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -44,27 +45,48 @@ func serveReport(t *testing.T, r health.Report) string {
 func TestRecentReport(t *testing.T) {
 	host, err := os.Hostname()
 	require.NoError(t, err)
-	fresh := health.Report{At: time.Now(), Local: health.Local{Hostname: host}, Quorum: health.Quorum{Managers: []health.Member{{NodeID: "n2", AgentError: "gone"}}}}
-	if r := recentReport(t.Context(), serveReport(t, fresh), time.Minute); len(r.Quorum.Managers) != 1 {
-		t.Errorf("%+v", r)
+	serve := func(host string, age time.Duration) string {
+		return serveReport(t, health.Report{At: time.Now().Add(-age), Local: health.Local{Hostname: host}})
 	}
-	old := fresh
-	old.At = time.Now().Add(-maxReportAge - time.Second)
-	other := fresh
-	other.Local.Hostname = "elsewhere"
-	for name, path := range map[string]string{"old": serveReport(t, old), "other": serveReport(t, other), "none": filepath.Join(t.TempDir(), "none.sock")} {
-		if r := recentReport(t.Context(), path, time.Minute); !r.At.IsZero() {
-			t.Errorf("%s: %+v", name, r)
+	for name, c := range map[string]struct {
+		socket           string
+		interval         time.Duration
+		isRecent, isHung bool
+	}{
+		"fresh":               {socket: serve(host, 0), isRecent: true},
+		"old":                 {socket: serve(host, 2*time.Minute), interval: 15 * time.Second, isHung: true},
+		"old, and not due":    {socket: serve(host, 2*time.Minute), interval: 5 * time.Minute},
+		"of another host":     {socket: serve("elsewhere", 0)},
+		"old, of another one": {socket: serve("elsewhere", time.Hour)},
+		"none":                {socket: filepath.Join(t.TempDir(), "none.sock")},
+	} {
+		r, err := recentReport(t.Context(), config.Agent{Socket: c.socket, Interval: config.Duration(c.interval)}, time.Minute)
+		if r.At.IsZero() == c.isRecent || (err != nil) != c.isHung {
+			t.Errorf("%s: a report of %v, and the error %v", name, r.At, err)
 		}
 	}
 }
 
-// The quorum command waits for the agent and then for a check. A fifth of the 2 s stated in its help
-// must remain for its other work.
+// A stopped process still accepts connections. A killed one leaves a socket that refuses them.
+func TestOnlyARunningAgentHangs(t *testing.T) {
+	agent := config.Agent{Socket: filepath.Join(t.TempDir(), "agent.sock")}
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: agent.Socket})
+	require.NoError(t, err)
+	listener.SetUnlinkOnClose(false)
+	if _, err := recentReport(t.Context(), agent, 10*time.Millisecond); err == nil {
+		t.Error("an agent that does not answer counts as none")
+	}
+	require.NoError(t, listener.Close())
+	_, err = recentReport(t.Context(), agent, time.Minute)
+	require.NoError(t, err)
+}
+
+// A fifth of the 2 s stated in the help of the quorum command must remain after its check, for the
+// local agent's reply and its other work.
 func TestQuorumTimeouts(t *testing.T) {
 	const promised = 2 * time.Second
-	if waits := ReportTimeout + health.DefaultTimeout; waits > promised*4/5 {
-		t.Errorf("it may wait for %v of %v", waits, promised)
+	if health.DefaultTimeout > promised*4/5 {
+		t.Errorf("it may wait for %v of %v", health.DefaultTimeout, promised)
 	}
 }
 

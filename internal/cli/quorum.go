@@ -52,7 +52,8 @@ and more than 16 reachable managers, N is a lower bound.
 
 This takes less than 2 s however many managers are unreachable, unless the log is
 very large. If a majority answers but has no leader, swarmdr waits up to 5 s for
-one.
+one. If the agent on this manager is slow, swarmdr waits up to 2 s for it, and then
+warns.
 
 If this manager is not working, or would not work after a restart, the output shows
 the cause, the evidence and the least invasive fix, as status does. Collecting the

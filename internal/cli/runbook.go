@@ -19,8 +19,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// runbookTimeout bounds the search for the names of the swarm: the runbook is needed at once.
-const runbookTimeout = 2 * time.Second
+const (
+	// runbookTimeout bounds the search for the names of the swarm: the runbook is needed at once.
+	runbookTimeout = 2 * time.Second
+	// runbookAgentTimeout is the local agent's share. The names do not depend on its report.
+	runbookAgentTimeout = runbookTimeout / 10
+)
 
 type runbookOptions struct {
 	hostOptions
@@ -96,7 +100,7 @@ func printRunbook(ctx context.Context, s *terminal.Streams, o *runbookOptions, n
 	}
 	defer h.Close()
 	deadline := time.Now().Add(runbookTimeout)
-	q, err := health.QuorumBy(ctx, deadline, h, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+	q, err := health.QuorumBy(ctx, deadline, h, agent.ReadRecords(ctx, h.Config, runbookAgentTimeout))
 	if err != nil {
 		slog.Info("the names of this swarm are not known", "err", err)
 	}

@@ -84,6 +84,8 @@ type Options struct {
 	// AskAgents returns the replies of the managers' agents by node ID, without the agents that fail. If there are
 	// Reported replies, it only renews those of the managers that have become unreachable.
 	AskAgents func(ctx context.Context) map[string]Local
+	// AgentErr is Records.AgentErr. It causes a warning, because the inputs from that agent are missing.
+	AgentErr error
 	// Callers is Local.Callers.
 	Callers map[string]string
 	// If the API does not answer, LastLease is used until it expires.

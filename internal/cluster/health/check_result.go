@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 func (f *survey) result(o Options) Result {
@@ -32,6 +33,10 @@ func (f *survey) result(o Options) Result {
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
 		f.annotateVoter(i, o.ZoneLabel)
+		if v := &f.view.Voters[i]; v.ID == f.self && o.AgentErr != nil {
+			v.AgentError = o.AgentErr.Error()
+			v.AgentRemedy = remedy.RunAfter("If that lasts", remedy.Cmd("systemctl restart swarmdr"))
+		}
 	}
 	AddPeerFacts(f.view, f.peerReplies)
 	f.view.Self = f.self

@@ -32,6 +32,8 @@ const (
 type Records struct {
 	// Agent is the report of the local agent. Without a recent one, it has at most Schedules and Scheduler.
 	Agent Report
+	// AgentErr is set if the local agent runs, but has not supplied a recent report.
+	AgentErr error
 	// Drill is the last drill on this host or, with Kit, in the stores. It is nil if none is known.
 	Drill    *Drill
 	DrillErr error
@@ -102,7 +104,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
 		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens, PageError: report.Local.PageError, PatchedEngine: c.host.Config.PatchedEngine,
-		Data: report.Data.requested(report.Schedules, false), FsyncSlowFor: report.Local.FsyncSlowFor, Callers: report.Local.Callers,
+		Data: report.Data.requested(report.Schedules, false), FsyncSlowFor: report.Local.FsyncSlowFor, Callers: report.Local.Callers, AgentErr: records.AgentErr,
 		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {

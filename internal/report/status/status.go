@@ -44,6 +44,8 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		s.Schedules = nil
 	}
 	if scheduled && !agent && r.Scheduler == health.ByAgent {
+		// Without an agent, the check can only have found this manager's own agent silent.
+		all = slices.DeleteFunc(all, func(f quorum.Finding) bool { return f.Code == quorum.CodeAgent })
 		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run")
 	}
 	s.Problems = quorum.WorstFirst(all)

@@ -75,7 +75,7 @@ type Voter struct {
 	Successor string
 	// NotBefore and NotAfter are the validity of the certificate on its port.
 	NotBefore, NotAfter time.Time
-	// Facts come from its agent. If they are nil, AgentError may have the reason.
+	// Facts come from its agent. If they are nil, AgentError may have the reason. The observer can have both.
 	Facts      *Facts
 	AgentError string
 	// AgentRemedy says what to do about AgentError, if that is known.

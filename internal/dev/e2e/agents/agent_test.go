@@ -35,6 +35,7 @@ func testAgent(t *testing.T, c e2e.SwarmCase) {
 		{"reload", testReload},
 		{"all", testBackupAll},
 		{"killed", testKilledCold},
+		{"slow", testSlowAgent},
 		{"quorum lost", testAgentWithoutQuorum},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.test(a.With(t)) }) {
@@ -175,6 +176,41 @@ func testKilledCold(a e2e.Agents) {
 	if run, err := a.RunSchedule(name, "cold"); err != nil || run.Exit != 0 {
 		a.Errorf("the next run: %+v, %v", run, err)
 	}
+}
+
+// testSlowAgent: quorum waits for a slow local agent. If it must continue without one, it warns.
+func testSlowAgent(a e2e.Agents) {
+	tier.Need(a, tier.E2E)
+	a.ReportOf("m1", "the replies of all agents", hasAllReplies)
+	agent := a.Running["m1"].Cmd.Process
+	resume := func() { signal(a, []int{agent.Pid}, syscall.SIGCONT) }
+	defer resume()
+	check := func() (q health.Quorum, code int) {
+		out, _, code := a.Try("m1", "quorum", "-o", "json")
+		a.Decode(out, &q)
+		return q, code
+	}
+	isSilent := func(f quorum.Finding) bool { return f.Code == quorum.CodeAgent && f.Subject == "m1" }
+
+	a.Check(agent.Signal(syscall.SIGSTOP))
+	time.AfterFunc(time.Second, resume)
+	if q, _ := check(); !hasAllReplies(health.Report{Quorum: q}) || slices.ContainsFunc(q.Findings, isSilent) {
+		a.Errorf("with a slow agent: %+v", q)
+	}
+
+	a.Check(agent.Signal(syscall.SIGSTOP))
+	if q, code := check(); code != 1 || !q.HasQuorum || !slices.ContainsFunc(q.Findings, isSilent) {
+		a.Errorf("with an agent that hangs: exit %d, %+v", code, q)
+	}
+	problems := a.ReadStatus("m1").Problems
+	isDown := func(f quorum.Finding) bool { return f.Code == quorum.CodeAgentDown }
+	if !slices.ContainsFunc(problems, isDown) || slices.ContainsFunc(problems, isSilent) {
+		a.Errorf("status must name the agent once: %+v", problems)
+	}
+}
+
+func hasAllReplies(r health.Report) bool {
+	return len(r.Quorum.Managers) == 3 && !slices.ContainsFunc(r.Quorum.Managers, func(m health.Member) bool { return m.Local == nil })
 }
 
 // signal ignores processes that have exited, such as a short check of the store.
