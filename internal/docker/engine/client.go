@@ -22,6 +22,7 @@ import (
 	"github.com/docker/go-connections/tlsconfig"
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
@@ -54,11 +55,12 @@ type TLS struct {
 
 // Client is one dockerd's API. It may be used concurrently.
 type Client struct {
-	api        tolerantAPI
-	host       string
-	negotiated atomic.Bool
-	offline    error                       // see Offline
-	stopped    func(context.Context) error // see ConnectLocal
+	api         tolerantAPI
+	host        string
+	negotiated  atomic.Bool
+	negotiating *semaphore.Weighted         // see negotiate
+	offline     error                       // see Offline
+	stopped     func(context.Context) error // see ConnectLocal
 }
 
 // Connect makes a client for a docker host URL:
@@ -90,7 +92,7 @@ func Connect(host string, opts Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
 	}
-	return &Client{api: api, host: host}, nil
+	return &Client{api: api, host: host, negotiating: semaphore.NewWeighted(1)}, nil
 }
 
 // ConnectLocal is Connect for a dockerd whose unix socket systemd may hold. Before each new connection
@@ -244,7 +246,16 @@ func query[O, R any](ctx context.Context, c *Client, verb string, method func(co
 	return result, err
 }
 
+// negotiate lets one caller at a time into the library, whose own lock ignores the context. If dockerd hangs,
+// a call with a short timeout would wait there until a call with a long one has ended.
 func (c *Client) negotiate(ctx context.Context) error {
+	if c.negotiated.Load() {
+		return nil
+	}
+	if err := c.negotiating.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer c.negotiating.Release(1)
 	if c.negotiated.Load() {
 		return nil
 	}

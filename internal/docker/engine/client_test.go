@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -262,5 +263,31 @@ func TestUnresponsiveSocket(t *testing.T) {
 	}
 	if err == nil || err.Error() != "unlock manager: no answer from dockerd: context deadline exceeded" {
 		t.Errorf("unlock: %v", err)
+	}
+}
+
+// The first call negotiates the API version. If dockerd hangs, a concurrent call must keep its own timeout.
+func TestNegotiationDelaysNoOtherCall(t *testing.T) {
+	socket := filepath.Join(require.TempDir(t), "sock")
+	l, err := net.Listen("unix", socket)
+	require.NoError(t, err)
+	defer l.Close()
+	c := connect(t, "unix://"+socket, engine.Options{})
+	long, stop := context.WithTimeout(t.Context(), 10*time.Second)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop()
+	wg.Go(func() { _, _ = c.Quorum(long) }) // ends with stop
+	conn, err := l.Accept()
+	require.NoError(t, err)
+	defer conn.Close()
+
+	short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if _, err := c.Status(short); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("status: %v", err)
+	}
+	if long.Err() != nil {
+		t.Error("the short call has waited for the long one")
 	}
 }
