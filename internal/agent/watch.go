@@ -79,13 +79,13 @@ func shrinkHeap() {
 // waitForNextCheck aligns the checks of all agents, so that one inspection of a manager
 // answers all its peers.
 func (w *watcher) waitForNextCheck(ctx context.Context) {
-	timer := time.NewTimer(w.untilNextCheck(time.Now()))
-	defer timer.Stop()
+	begin := time.Now()
 	for {
+		due := begin.Add(w.untilNextCheck(begin)) // a reload may have changed the interval
 		select {
 		case <-ctx.Done():
 			return
-		case <-timer.C:
+		case <-time.After(time.Until(due)):
 			return
 		case <-w.woken:
 			w.publish()
