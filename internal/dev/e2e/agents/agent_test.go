@@ -35,6 +35,7 @@ func testAgent(t *testing.T, c e2e.SwarmCase) {
 		{"reload", testReload},
 		{"all", testBackupAll},
 		{"killed", testKilledCold},
+		{"interval", testReloadedInterval},
 		{"slow", testSlowAgent},
 		{"quorum lost", testAgentWithoutQuorum},
 	} {
@@ -132,6 +133,20 @@ func testReload(a e2e.Agents) {
 		a.Errorf("exit code %d after SIGTERM", code)
 	}
 	a.StartAgent("m1")
+}
+
+// testReloadedInterval: a shorter interval applies without waiting for the end of the long one.
+func testReloadedInterval(a e2e.Agents) {
+	tier.Need(a, tier.E2E)
+	path := a.Node("m2").ConfigFile()
+	usual := a.Read(path)
+	a.EndAgent("m2", syscall.SIGTERM)
+	a.Write(path, strings.Replace(usual, "agent:\n", "agent:\n    interval: 1h\n", 1))
+	a.StartAgent("m2")
+	first := a.Report("m2").At
+	a.Write(path, usual)
+	a.Check(a.Running["m2"].Cmd.Process.Signal(syscall.SIGHUP))
+	a.ReportOf("m2", "a second check", func(r health.Report) bool { return r.At.After(first) })
 }
 
 // testBackupAll runs a rolling backup of all managers through their agents.
