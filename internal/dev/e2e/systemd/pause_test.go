@@ -48,11 +48,12 @@ while test -e /root/$name.closed; do
 done
 `
 
+const backupUnits = "'swarmdr-volume-*'"
+
 // testPauseInDeadlock lets the pause of a scheduled backup hit the start of a health check, which deadlocks Docker 20.10.
 // The backup, its guard and the agent must each be able to resume the task.
 func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 	const (
-		unit    = "'swarmdr-volume-*'"
 		volume  = "/var/lib/docker/volumes/files"
 		counter = volume + "/_data/counter"
 	)
@@ -74,26 +75,12 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 		"echo THAWED >$d/freezer.state || echo 0 >$d/cgroup.freeze; done 2>/dev/null; "
 	var duringPause string
 	for _, c := range []struct{ name, action string }{
-		{"the backup is killed", "systemctl kill --signal KILL --kill-who=main " + unit},
-		{"its guard is killed too", "systemctl kill --signal KILL " + unit},
-		{"both are killed between the thaw and the unpause", thaw + "systemctl kill --signal KILL " + unit},
+		{"the backup is killed", "systemctl kill --signal KILL --kill-who=main " + backupUnits},
+		{"its guard is killed too", "systemctl kill --signal KILL " + backupUnits},
+		{"both are killed between the thaw and the unpause", thaw + "systemctl kill --signal KILL " + backupUnits},
 		{"the backup goes on", "rm cp.closed"},
 	} {
-		h.await(t, "no unit is left over", "! systemctl list-units --no-legend "+unit+" | grep .")
-		h.await(t, "no copy is left over", "! ls -d "+volume+"/.swarmdr-staged*")
-		h.follow(t, "rm -f cp.waits && touch cp.closed")
-		pauseLock, err := durable.Lock(t.Context(), h.path("/var/lib/swarmdr/state/volume-paused.lock"))
-		require.NoError(t, err)
-		result := make(chan error, 1)
-		go func() {
-			_, err := h.run("swarmdr", "agent", "run", "volumes")
-			result <- err
-		}()
-		h.await(t, "the backup is ready to pause", "ls -d "+volume+"/.swarmdr-staged*")
-		release := e2e.HoldHealthCheck(t, etc)
-		require.NoError(t, pauseLock.Close())
-		h.await(t, "the task is paused", "test -e /root/cp.waits")
-		release()
+		result := h.pauseDuringHealthCheck(t, volume, etc)
 		h.follow(t, "timeout 3 docker inspect "+id+"; test $? = 124")
 
 		duringPause = h.must(t, "cat", counter)
@@ -116,4 +103,40 @@ func (h agentHost) testPauseInDeadlock(t *testing.T, swarmdr string) {
 	if restored != duringPause {
 		t.Errorf("the restored counter of %d bytes differs from the %d bytes during the last pause", len(restored), len(duringPause))
 	}
+}
+
+// pauseDuringHealthCheck starts a backup, and returns once its pause has hit the start of a health check.
+// If the agent inspects the container just before the pause, dockerd delays the pause until the check has started.
+// That backup shows nothing, so another one follows.
+func (h agentHost) pauseDuringHealthCheck(t *testing.T, volume, etc string) <-chan error {
+	t.Helper()
+	const attempts = 3
+	for range attempts {
+		h.await(t, "no unit is left over", "! systemctl list-units --no-legend "+backupUnits+" | grep .")
+		h.await(t, "no copy is left over", "! ls -d "+volume+"/.swarmdr-staged*")
+		h.follow(t, "rm -f cp.waits && touch cp.closed")
+		pauseLock, err := durable.Lock(t.Context(), h.path("/var/lib/swarmdr/state/volume-paused.lock"))
+		require.NoError(t, err)
+		result := make(chan error, 1)
+		go func() {
+			_, err := h.run("swarmdr", "agent", "run", "volumes")
+			result <- err
+		}()
+		h.await(t, "the backup is ready to pause", "ls -d "+volume+"/.swarmdr-staged*")
+		release := e2e.HoldHealthCheck(t, etc)
+		require.NoError(t, pauseLock.Close())
+		isPaused := within(e2e.MaxUnpause, 200*time.Millisecond, func() bool {
+			_, err := os.Stat(h.path("/root/cp.waits"))
+			return err == nil
+		})
+		release()
+		if isPaused {
+			return result
+		}
+		t.Log("the pause has waited for the health check")
+		h.follow(t, "rm cp.closed")
+		require.NoError(t, <-result)
+	}
+	t.Fatalf("none of %d pauses has hit the health check", attempts)
+	return nil
 }
