@@ -31,6 +31,7 @@ import (
 //	unmatched CHANGE NODE       is like "if"
 //	next SERVICE SLOT NODE...   replaces the task of a slot; "also" keeps the old one
 //	found SERVICE NODE [OLD]    gives a node the label, in place of the node OLD
+//	restore SERVICE NODE OLD    begins a restore on a node, of the data of the node OLD
 //	down NODE, gone NODE        change a node, as does "rename NODE NAME"
 //	reap                        deletes the tasks that have ended
 func (w *world) holdLine(t *testing.T, out io.Writer, words []string) {
@@ -85,6 +86,8 @@ func (w *world) change(t *testing.T, verb string, args []string) {
 		if len(args) > 2 {
 			w.service(args[0]).MoveHome("id-"+args[2], "id-"+args[1])
 		}
+	case "restore":
+		w.service(args[0]).BeginRestore(workload.Restoring{From: "id-" + args[2], To: "id-" + args[1]})
 	case "down":
 		w.node(args[0]).Ready = false
 	case "gone":

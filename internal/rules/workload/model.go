@@ -119,7 +119,8 @@ func newService(spec Service, tasks []*Task) *service {
 		if !t.wasStoppedByConstraint() {
 			s.lastError = cmp.Or(s.lastError, t.Error)
 		}
-		if len(s.data) > 0 && !s.Global && t.started() && !slices.Contains(ranOn[t.Slot], t.NodeID) {
+		hasWritten := len(s.data) > 0 && t.started() && !spec.isStrayOfRestore(t)
+		if hasWritten && !s.Global && !slices.Contains(ranOn[t.Slot], t.NodeID) {
 			ranOn[t.Slot] = append(ranOn[t.Slot], t.NodeID)
 			if s.lastStart == nil {
 				s.lastStart = map[string]time.Time{}

@@ -25,6 +25,18 @@ func (h Hold) IsRestoring(nodeID string) bool {
 	return slices.ContainsFunc(h.Restoring, func(r Restoring) bool { return r.From == nodeID || r.To == nodeID })
 }
 
+// isStrayOfRestore reports whether a task has ended without a container on the node that an unfinished restore fills
+// in place of another. Swarm can assign a task to a joining node just after a hold has replaced that task.
+//
+// Elsewhere, such a task may have written data: it looks the same if it ran while its node was cut off.
+func (s Service) isStrayOfRestore(t *Task) bool {
+	if t.State != "shutdown" || t.HasContainer {
+		return false
+	}
+	hold, _ := s.Hold()
+	return slices.ContainsFunc(hold.Restoring, func(r Restoring) bool { return r.To == t.NodeID && r.From != r.To })
+}
+
 // IsMissing reports whether a node is among the Missing homes.
 func (h Hold) IsMissing(nodeID string) bool {
 	return slices.ContainsFunc(h.Missing, func(m Home) bool { return m.NodeID == nodeID })

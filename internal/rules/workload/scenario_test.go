@@ -168,7 +168,10 @@ func (w *world) addTasks(service string, slot int, history []string) {
 		if node == "-" {
 			task.NodeID, task.State, task.Error = "", "pending", "no suitable node"
 		}
+		task.HasContainer = task.State == "running" || task.State == "shutdown"
 		switch state {
+		case "withdrawn":
+			task.State = "shutdown"
 		case "evicted":
 			task.State, task.HasContainer = "rejected", true
 		case "rejected":
