@@ -101,25 +101,12 @@ func finishRecoveryOf(t *testing.T, commit string) {
 	}
 	for _, step := range steps {
 		t.Run(step, func(t *testing.T) {
-			v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
-			v.Programs = map[string]string{"m1": old, "w1": old}
-			v.Configure("")
-			a := v.Agents()
-			a.StartAgent("w1")
+			v, a := startOldPair(t, old)
 			v.CreateService("near", "--constraint node.hostname==m1 "+lab.TaskImage)
 			v.CreateService("far", "--constraint node.hostname==w1 "+lab.TaskImage)
 			near, far := v.VolumeDir("m1", "near"), v.VolumeDir("w1", "far")
 			wantNear, wantFar := v.Fill(near), v.Fill(far)
-			v.Must("volume", "backup")
-			v.Must("backup", "--mode", "hot")
-			a.EndAgent("w1", syscall.SIGTERM)
-			for _, node := range []string{"w1", "m1"} {
-				v.Succeed(node, "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force near far")
-			}
-			v.Stop("w1") // on a busy host, Docker 20.10 keeps the gossip of the swarm that it has left
-			v.Start("w1")
-			flags := append(v.SnapshotFlags(), "--worker", "w1="+v.Node("w1").DockerHost())
-			run := e2e.RecoverRun(v.Plan("m1", flags).Token, flags)
+			run := backUpAndLosePair(v, a)
 			v.KillAt(step, e2e.TheCommand, run...)
 
 			v.Programs = nil
@@ -130,6 +117,52 @@ func finishRecoveryOf(t *testing.T, commit string) {
 			v.WantReleased("far", "w1")
 		})
 	}
+}
+
+// TestUpgradeDuringLoad kills a recovery of commit d41151aa while it loads a dump on a new worker. The service then
+// has a task on the new node, although its hold still waits for the old one.
+func TestUpgradeDuringLoad(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v, a := startOldPair(t, labtest.BuildRelease(t, "d41151aa"))
+	v.ImportShellImage()
+	v.Succeed("m1", "docker save swarmdr/shell:1 | docker --host "+v.Node("w1").DockerHost()+" load")
+	dump := "--label 'swarmdr.backup.dump=cat /data/rows' --label 'swarmdr.backup.restore=echo half >/data/rows; sleep 3; cat >/data/rows' "
+	v.CreateService("far", dump+"--constraint node.hostname==w1 "+e2e.ShellImage)
+	rows := v.VolumeDir("w1", "far") + "/rows"
+	v.Write(rows, "all rows")
+	run := backUpAndLosePair(v, a)
+	v.KillAt("loading the dump", e2e.TheCommand, run...)
+
+	v.Programs = nil
+	finishWithHold(v, run)
+	if got := v.Read(rows); got != "all rows" {
+		t.Errorf("the volume has %q", got)
+	}
+	v.WantReleased("far", "w1")
+}
+
+// startOldPair starts a manager and a worker that run the program old.
+func startOldPair(t *testing.T, old string) (*e2e.VolumeRig, *e2e.Agents) {
+	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
+	v.Programs = map[string]string{"m1": old, "w1": old}
+	v.Configure("")
+	a := v.Agents()
+	a.StartAgent("w1")
+	return v, a
+}
+
+// backUpAndLosePair returns the arguments of the recovery of both hosts.
+func backUpAndLosePair(v *e2e.VolumeRig, a *e2e.Agents) []string {
+	v.Must("volume", "backup")
+	v.Must("backup", "--mode", "hot")
+	a.EndAgent("w1", syscall.SIGTERM)
+	for _, node := range []string{"w1", "m1"} {
+		v.Succeed(node, "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm --force near far")
+	}
+	v.Stop("w1") // on a busy host, Docker 20.10 keeps the gossip of the swarm that it has left
+	v.Start("w1")
+	flags := append(v.SnapshotFlags(), "--worker", "w1="+v.Node("w1").DockerHost())
+	return e2e.RecoverRun(v.Plan("m1", flags).Token, flags)
 }
 
 // finishWithHold requires that far is held when its new host joins. Otherwise its task would race with the restore.
