@@ -2,6 +2,7 @@ package recovery_test
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,9 +86,18 @@ func establish(t *testing.T, o lab.Options) (f *e2e.Fixture, leader string, othe
 }
 
 // restartWorker restarts a worker, so that it no longer depends on the manager that it joined through.
+//
+// It waits until the gossip has noticed the kill. A dockerd that hears of its own predecessor takes itself for the
+// outdated member, and stays outside the gossip (moby/libnetwork#2256; seen on 20.10.24).
 func restartWorker(f *e2e.Fixture, manager, worker string) {
 	f.Helper()
+	isPeer := func() bool {
+		peers := f.Succeed(manager, "docker network inspect ingress --format '{{range .Peers}}{{println .IP}}{{end}}'")
+		return slices.Contains(strings.Fields(peers), f.Node(worker).Address.String())
+	}
+	f.WaitFor(worker+" is a gossip peer", isPeer)
 	f.Kill(worker)
+	f.WaitFor(worker+" is no gossip peer", func() bool { return !isPeer() })
 	f.Start(worker)
 	f.WantReady(manager, worker)
 }
