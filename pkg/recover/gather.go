@@ -145,9 +145,6 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	if e.Tail, err = tailEntries(verified); err != nil {
 		return nil, err
 	}
-	if e.Demoted, err = e.recentlyDemoted(verified.Log.Entries(verified.Log.RaftSnapshot().Index + 1)); err != nil {
-		return nil, err
-	}
 	if o.RewindTo != nil {
 		if err := e.readRewind(verified, o.Key, *o.RewindTo); err != nil {
 			return nil, err
@@ -157,6 +154,9 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	e.queryOthers(ctx, o)
+	if e.Demoted, err = e.recentlyDemoted(verified.Log.Entries(verified.Log.RaftSnapshot().Index + 1)); err != nil {
+		return nil, err
+	}
 	if len(e.alive()) >= e.majority() && e.Origin == nil {
 		e.findServing(ctx, o)
 	}

@@ -16,6 +16,9 @@ import (
 //
 // The node object alone does not show this. Its Certificate.Role changes as soon as the node asks for a
 // certificate, and it then looks like any worker that renews its own.
+//
+// A node that the log lists as down is left out, so that the run does not wait for a lost host. The log cannot
+// show that it has returned since the quorum was lost, so queryOthers must have looked for it.
 func (e *Evidence) recentlyDemoted(entries iter.Seq2[raftlog.Entry, error]) ([]Worker, error) {
 	var nodes []*api.Node
 	history := demotions{}
@@ -40,7 +43,8 @@ func (e *Evidence) recentlyDemoted(entries iter.Seq2[raftlog.Entry, error]) ([]W
 	for _, n := range nodes {
 		d := history[n.ID]
 		isDown := n.Status.State == api.NodeStatus_DOWN && !d.wasUp
-		if d.wasManager && !isDown && !d.isCompleteAt(lastWrite) {
+		isLost := isDown && e.seen[n.ID].IP == ""
+		if d.wasManager && !isLost && !d.isCompleteAt(lastWrite) {
 			all = append(all, Worker{n.ID, e.hostname(n.ID), e.zone(n.ID)})
 		}
 	}

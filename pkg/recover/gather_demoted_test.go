@@ -10,6 +10,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -53,6 +54,35 @@ func TestDemotedAtEachEntry(t *testing.T) {
 	}
 	if !seen[api.IssuanceStateRenew] || !seen[api.IssuanceStateIssued] {
 		t.Errorf("the recording lacks the request for a worker's certificate, or its answer: %v", seen)
+	}
+}
+
+// m3 is demoted while it is down, so it never gets the certificate of a worker.
+func TestDemotedWhileDown(t *testing.T) {
+	recorded, err := snapshot.VerifyDir(os.DirFS("testdata/demoted"), unlock.Key{})
+	require.NoError(t, err)
+	nodes := recorded.State.OfKind(raftlog.KindNode)
+	m3, _ := find(nodes, func(o raftlog.Object) bool { return o.Name == "m3" })
+	down, err := m3.Edit(recorded.State.Index+1, func(o api.StoreObject) {
+		n := o.(*api.Node)
+		n.Certificate.Role = api.NodeRoleManager
+		n.Status.State = api.NodeStatus_DOWN
+	})
+	require.NoError(t, err)
+	require.NoError(t, recorded.State.Put(down))
+
+	for name, c := range map[string]struct {
+		seen reach.Sighting
+		want []Worker
+	}{
+		"silent":   {},
+		"returned": {reach.Sighting{IP: "192.0.2.3"}, []Worker{{NodeID: m3.ID, Hostname: "m3"}}},
+	} {
+		e := &Evidence{state: recorded.State, seen: map[string]reach.Sighting{m3.ID: c.seen}}
+		got, err := e.recentlyDemoted(func(func(raftlog.Entry, error) bool) {})
+		if err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, %v, want %v", name, got, err, c.want)
+		}
 	}
 }
 

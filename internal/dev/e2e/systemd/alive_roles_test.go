@@ -38,13 +38,15 @@ func promoteAfterFounderLeft(t *testing.T, s *aliveSwarm) {
 	s.seeStatus(t, 1, "w1 has the manager role")
 }
 
-// loseManagerAfterDemotion leaves m3 to ask m1, through which it has joined, for its vote again.
+// loseManagerAfterDemotion leaves m3 to ask m1, through which it has joined, for its vote again. The log lists
+// m3 as down, so only its agent shows that it runs.
 func loseManagerAfterDemotion(t *testing.T, s *aliveSwarm) {
 	const signal = "systemctl kill --kill-whom=main docker.service --signal="
 	s.hosts[2].follow(t, signal+"STOP") // or it may get the certificate of a worker at once
 	s.hosts[0].await(t, "m3 is demoted", "docker node demote m3")
 	s.hosts[1].await(t, "m3 has no vote", "docker node ls | grep ' m3 ' | grep -vE 'Leader|eachable'")
 	time.Sleep(6 * time.Second) // until the leader has changed its role
+	s.hosts[1].await(t, "m3 is down", "docker node ls | grep ' m3 .*Down'")
 	s.switchOff(t, 0)
 	s.hosts[2].follow(t, signal+"CONT")
 	time.Sleep(answerDelay)
