@@ -35,7 +35,11 @@ func TestHealthCheckWaitsForReplay(t *testing.T) {
 		return v.Succeed("m1", "docker service inspect --format '{{json .Spec.Labels}} {{json .Spec.UpdateConfig}} {{json .Spec.TaskTemplate.ContainerSpec.Healthcheck}}' db && "+
 			"docker inspect --format '{{json .Config.Healthcheck}} {{.State.Health.Status}}' "+e2e.ContainerOf("db"))
 	}
-	original := settings()
+	var original string
+	v.WaitFor("a health check to pass after the pause", func() bool {
+		original = settings()
+		return strings.HasSuffix(original, " healthy\n")
+	})
 	wantReplayed := func(after string) {
 		t.Helper()
 		if got := settings(); got != original {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -60,6 +61,11 @@ func testDemotedWithLogin(t *testing.T, c e2e.SwarmCase, asksLost bool) {
 	askedID := f.NodeID(asked)
 
 	s := demoting(f)
+	// dockerd does not report its status while it stops its manager, and a plan would ask to be repeated.
+	f.WaitFor(demoted+" has stopped its manager", func() bool {
+		info, err := f.Client(demoted).Info(f.Context(), client.InfoOptions{})
+		return err == nil && !info.Info.Swarm.ControlAvailable
+	})
 	flags := append(s.flags, "--worker", demoted+"="+f.Node(demoted).DockerHost())
 	run := append([]string{"recover", "run", "--confirm", f.Plan(s.host, flags).Token}, flags...)
 	said, err := f.RunWatching(s.host, run, func(line string, _ *os.Process) {
