@@ -154,7 +154,8 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	e.queryOthers(ctx, o)
-	if e.Demoted, err = e.recentlyDemoted(verified.Log.Entries(verified.Log.RaftSnapshot().Index + 1)); err != nil {
+	entries := verified.Log.Entries(verified.Log.RaftSnapshot().Index + 1)
+	if e.Demoted, err = e.recentlyDemoted(ctx, o.Agents, entries); err != nil {
 		return nil, err
 	}
 	if len(e.alive()) >= e.majority() && e.Origin == nil {

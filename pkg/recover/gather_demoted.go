@@ -1,6 +1,8 @@
 package recover
 
 import (
+	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -16,10 +18,7 @@ import (
 //
 // The node object alone does not show this. Its Certificate.Role changes as soon as the node asks for a
 // certificate, and it then looks like any worker that renews its own.
-//
-// A node that the log lists as down is left out, so that the run does not wait for a lost host. The log cannot
-// show that it has returned since the quorum was lost, so queryOthers must have looked for it.
-func (e *Evidence) recentlyDemoted(entries iter.Seq2[raftlog.Entry, error]) ([]Worker, error) {
+func (e *Evidence) recentlyDemoted(ctx context.Context, agents Agents, entries iter.Seq2[raftlog.Entry, error]) ([]Worker, error) {
 	var nodes []*api.Node
 	history := demotions{}
 	for _, o := range e.state.OfKind(raftlog.KindNode) {
@@ -42,13 +41,26 @@ func (e *Evidence) recentlyDemoted(entries iter.Seq2[raftlog.Entry, error]) ([]W
 	var all []Worker
 	for _, n := range nodes {
 		d := history[n.ID]
+		if !d.wasManager || d.isCompleteAt(lastWrite) {
+			continue
+		}
 		isDown := n.Status.State == api.NodeStatus_DOWN && !d.wasUp
-		isLost := isDown && e.seen[n.ID].IP == ""
-		if d.wasManager && !isLost && !d.isCompleteAt(lastWrite) {
+		if !isDown || e.hasDroppedLog(ctx, agents, n.ID) {
 			all = append(all, Worker{n.ID, e.hostname(n.ID), e.zone(n.ID)})
 		}
 	}
 	return all, nil
+}
+
+// hasDroppedLog reports whether a node that the log lists as down has returned, and has learned that it has no vote.
+// A run must not wait for one that still has its log: its dockerd may be stopped for good, and its agent refuses
+// to unlock it after a recovery. Only a node that queryOthers has seen is asked, because a lost host takes long to fail.
+func (e *Evidence) hasDroppedLog(ctx context.Context, agents Agents, id string) bool {
+	n, isListed := find(e.nonVoters, func(n nonVoter) bool { return n.NodeID == id })
+	if !isListed || e.seen[id].IP == "" {
+		return false
+	}
+	return errors.Is(agents.Ask(ctx, []Peer{n.Peer})[0].Err, raftlog.ErrWorkerDir)
 }
 
 // awaitsDemoted reports whether a demoted node may reconnect. That is not expected if a host takes its place, or if

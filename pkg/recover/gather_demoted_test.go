@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -39,7 +40,7 @@ func TestDemotedAtEachEntry(t *testing.T) {
 			seen[m3.Certificate.Status.State] = m3.Certificate.Role == api.NodeRoleWorker
 		}
 		for _, commit := range []uint64{last - 1, last} {
-			got, err := (&Evidence{state: state}).recentlyDemoted(func(yield func(raftlog.Entry, error) bool) {
+			got, err := (&Evidence{state: state}).recentlyDemoted(t.Context(), nil, func(yield func(raftlog.Entry, error) bool) {
 				for entry, err := range log.Entries(1) {
 					entry.Committed = entry.Index <= commit
 					if entry.Index > last || !yield(entry, err) {
@@ -71,19 +72,33 @@ func TestDemotedWhileDown(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, recorded.State.Put(down))
 
+	runs := map[string]reach.Sighting{m3.ID: {IP: "192.0.2.3"}}
 	for name, c := range map[string]struct {
-		seen reach.Sighting
-		want []Worker
+		seen  map[string]reach.Sighting
+		agent Agents
+		want  []Worker
 	}{
-		"silent":   {},
-		"returned": {reach.Sighting{IP: "192.0.2.3"}, []Worker{{NodeID: m3.ID, Hostname: "m3"}}},
+		"silent":             {},
+		"with its log":       {runs, answeringAgent{}, nil},
+		"with another error": {runs, answeringAgent{err: os.ErrPermission}, nil},
+		"without a log":      {runs, answeringAgent{err: raftlog.ErrWorkerDir}, []Worker{{NodeID: m3.ID, Hostname: "m3"}}},
 	} {
-		e := &Evidence{state: recorded.State, seen: map[string]reach.Sighting{m3.ID: c.seen}}
-		got, err := e.recentlyDemoted(func(func(raftlog.Entry, error) bool) {})
+		e := &Evidence{state: recorded.State, seen: c.seen}
+		e.nonVoters = e.readNonVoters()
+		got, err := e.recentlyDemoted(t.Context(), c.agent, func(func(raftlog.Entry, error) bool) {})
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, %v, want %v", name, got, err, c.want)
 		}
 	}
+}
+
+type answeringAgent struct {
+	Agents
+	err error
+}
+
+func (a answeringAgent) Ask(context.Context, []Peer) []AgentAnswer {
+	return []AgentAnswer{{Err: a.err}}
 }
 
 func TestLockedDemotedNodeIsUnlocked(t *testing.T) {
