@@ -109,6 +109,34 @@ func TestPruneDuringDump(t *testing.T) {
 	}
 }
 
+// A script lets the first download of a real restic fail after a prune. It leaves what such a download does: both names of a
+// file, which is right only in part.
+func TestRepeatedRestoreOfAHardLink(t *testing.T) {
+	current := currentRestic(t)
+	r := newRepository(t)
+	r.Program = current
+	source, target := t.TempDir(), t.TempDir()
+	film := make([]byte, 24<<20)
+	_, _ = rand.Read(film)
+	require.WriteFile(t, source+"/film", string(film))
+	require.NoError(t, os.Link(source+"/film", source+"/second-name"))
+	stored, err := r.Backup(t.Context(), restic.Files{Paths: []string{source}}, "test")
+	require.NoError(t, err)
+
+	expired := fmt.Sprintf("%s/index/%064d", r.String(), 0)
+	require.WriteFile(t, expired, "")
+	r.Program.Path = script(t, fmt.Sprintf(`case " $* " in *' restore '*) if rm %s 2>/dev/null; then
+	%s "$@" && dd if=/dev/zero of=%s/film bs=1M count=1 conv=notrunc status=none; exit 1
+fi;; esac
+exec %[2]s "$@"`, expired, current.Path, target+source))
+	require.NoError(t, r.Restore(t.Context(), stored.ID, nil, target, false))
+	for _, name := range []string{"/film", "/second-name"} {
+		if got, err := os.ReadFile(target + source + name); !bytes.Equal(got, film) {
+			t.Errorf("%s differs from its backup: %v", name, err)
+		}
+	}
+}
+
 // slowReader stands for a database that builds an index before it reads the end of its dump.
 type slowReader struct{ got bytes.Buffer }
 

@@ -28,7 +28,8 @@ var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "sys
 func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	hasBegun := false
 	return r.despitePrune(ctx, func(ctx context.Context, r *Repository) error {
-		if hasBegun && !r.Program.atLeast("0.17") { // later versions keep what is right, and replace links and special files
+		// Over a partial download, restic 0.17.0 to 0.19.1 zeroes parts of a hard-linked file, and exits with 0 (restic#22085).
+		if hasBegun {
 			if err := removeContents(dir); err != nil {
 				return err
 			}
