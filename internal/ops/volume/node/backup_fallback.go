@@ -113,8 +113,8 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 			// Every fallback needs a live copy.
 		case chosen == readerLock:
 			in.lockSQLite(ctx)
-		case chosen > changedFiles && mayRepeat && in.mayGainFromUpload(chosen):
-			// A second upload is shorter, and so leaves fewer changes.
+		case chosen > changedFiles && mayRepeat:
+			// A second upload is shorter, and so leaves fewer changes. It also finds what has moved during the first one.
 		case chosen > readerLock && errors.Is(cause, errCannotStage) && in.hasDatabase():
 			return in.pauseForUpload(ctx, cause)
 		case chosen == nothingFits && cause != nil:
@@ -140,14 +140,6 @@ func (in *instant) pauseWithFallbacks(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// mayGainFromUpload reports whether fewer changes could make a fallback fit that is better than the chosen one.
-func (in *instant) mayGainFromUpload(chosen fallback) bool {
-	if chosen > allDatabases && in.hasDatabase() {
-		return true
-	}
-	return estimateListing(in.roots, func(*liveCopy, string) bool { return false }) <= in.limit()
 }
 
 func doesNotFit(err error) bool {

@@ -123,6 +123,23 @@ func TestInstantHasWhatTheUploadMissed(t *testing.T) {
 	}
 }
 
+// A directory moves past restic during a long upload, and no listing fits into the pause.
+func TestLongUploadHasWhatHasMoved(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newRig(t, 1)
+	dir := r.startOn("ext4")
+	r.write(dir, files{"queue/order/1": "paid", "queue/next": "open", "archive/old": "done"})
+	program, err := os.ReadFile(r.Host.Config.Volumes.Restic)
+	require.NoError(t, err)
+	move := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *' backup '*' %s') if mv %[1]s/queue/order %[1]s/..; then restic \"$@\"; sleep 11; exec mv %[1]s/../order %[1]s/archive; fi;; esac\n", dir)
+	require.NoError(t, exec.Command("sh", "-c", `printf %s "$1" >"$0"`, r.Host.Config.Volumes.Restic, move+string(program)).Run())
+
+	request := instantOf(bind(dir))
+	request.MayStayLive = true
+	request.Timeout = time.Nanosecond
+	r.want(r.restoreElsewhere(r.must(request).Copies[0]), files{"archive/order/1": "paid", "queue/next": "open", "archive/old": "done"})
+}
+
 func TestOptionalInstant(t *testing.T) {
 	r := newRig(t, 1)
 	dir := r.startOn("ext4")
