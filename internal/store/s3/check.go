@@ -23,7 +23,7 @@ const (
 // until the lock expires. In a versioned bucket, old versions of its test objects may stay. It
 // always probes the server, and caches the result.
 func (s *Store) Check(ctx context.Context) snapshot.Report {
-	c := &check{s: s, unlocked: s.withoutLocks(), ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
+	c := &check{s: s, unlocked: s.WithoutLocks(), ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
 	for _, step := range []func() bool{
 		c.reachable, c.credentials, c.clock, c.versioning, c.features, c.object, c.multipart, c.checksum, c.conditions, c.readRange, c.listings, c.lock,
 	} {

@@ -64,8 +64,8 @@ func (s *Store) lock(ctx context.Context, key string, until time.Time) error {
 	return err
 }
 
-// withoutLocks returns a copy of the store that does not lock new objects.
-func (s *Store) withoutLocks() *Store {
+// WithoutLocks returns a copy of the store that does not lock new objects.
+func (s *Store) WithoutLocks() *Store {
 	unlocked := *s
 	unlocked.o.LockFor = 0
 	return &unlocked

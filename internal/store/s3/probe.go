@@ -78,7 +78,7 @@ func maybeUnsupported(err error) bool {
 
 // testUpload returns an upload of one byte that will not be locked.
 func (s *Store) testUpload(ctx context.Context, key string, f features) *upload {
-	u := s.withoutLocks().newUpload(ctx, key)
+	u := s.WithoutLocks().newUpload(ctx, key)
 	u.features, u.buf, u.size = f, []byte("x"), 1
 	return u
 }

@@ -42,7 +42,7 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 		return err
 	}
 	if snapshot.IsMarker(name) { // it must stay removable
-		s = s.withoutLocks()
+		s = s.WithoutLocks()
 	}
 	u := s.newUpload(ctx, key)
 	defer u.release()

@@ -13,7 +13,7 @@ type Raw struct{ s *Store }
 
 // Raw shares the connections, the credentials and the bandwidth limits of the store.
 func (s *Store) Raw() Raw {
-	raw := s.withoutLocks()
+	raw := s.WithoutLocks()
 	raw.sse = nil
 	return Raw{raw}
 }

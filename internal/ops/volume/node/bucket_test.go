@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
@@ -21,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -136,4 +138,41 @@ func (r *rig) useBucketOf(server *s3test.Server, bucket string, before func(*htt
 	}))
 	r.Cleanup(proxy.Close)
 	r.Host.Config.Stores = []config.Store{{URL: "s3://" + bucket, Endpoint: proxy.URL, CredentialsFile: server.CredentialsFile}}
+}
+
+// TestRepositoryAfterAnEmptiedBucket removes all that the bucket does not protect.
+func TestRepositoryAfterAnEmptiedBucket(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	for name, isKeyLocked := range map[string]bool{"new key": false, "key that 103ffecc has locked": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 0)
+			server := s3test.MinIO(t)
+			r.useBucketOf(server, server.LockBucket(t), func(*http.Request) {})
+			r.Host.Config.Stores[0].LockMode = "governance"
+			r.Host.Config.Stores[0].LockFor = config.Duration(time.Hour)
+			r.start("app", nil)
+			first := r.backUpRows("first")
+
+			store := r.firstStore().(*s3.Store)
+			key, _, err := volumes.FindKey(t.Context(), store, first.Repository)
+			if err != nil || !key.IsFast {
+				t.Fatalf("got the key %+v and %v", key, err)
+			}
+			if isKeyLocked {
+				require.NoError(t, store.Lock(t.Context(), first.Repository+"/keys/"+key.ID, time.Now().Add(2*time.Hour)))
+			}
+			for object, err := range store.List(t.Context(), first.Repository) {
+				require.NoError(t, err)
+				if err := store.Delete(t.Context(), object.Name); err != nil && !isKeyLocked {
+					t.Errorf("an object of the repository stays: %v", err)
+				}
+			}
+
+			second, third := r.backUpRows("second"), r.backUpRows("third")
+			if second.Repository != third.Repository || (second.Repository != first.Repository) != isKeyLocked {
+				t.Errorf("got the repositories %s, %s and %s", first.Repository, second.Repository, third.Repository)
+			}
+			r.want(r.restoreElsewhere(second), files{"rows": "second"})
+		})
+	}
 }

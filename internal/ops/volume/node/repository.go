@@ -109,6 +109,15 @@ func (r *repository) checkConfig(ctx context.Context) error {
 	return fmt.Errorf("%w: %s has no config file", restic.ErrDamaged, r.Path)
 }
 
+// withoutLocks returns the store for the objects that swarmdr adds to a repository. restic does not lock its own objects, so a
+// locked one could outlast them.
+func (r *repository) withoutLocks() snapshot.Store {
+	if r.Bucket == nil {
+		return r.store
+	}
+	return r.Bucket.WithoutLocks()
+}
+
 func (b *backup) initOnce(ctx context.Context, r *repository) error {
 	if r.exists {
 		return nil
@@ -118,14 +127,33 @@ func (b *backup) initOnce(ctx context.Context, r *repository) error {
 		return err
 	}
 	defer lock.Close()
-	err = r.create(ctx, func() error {
+	if err := b.initialize(ctx, r); !errors.Is(err, errLockedKey) {
+		return err
+	}
+
+	// restic creates no repository beside a key, so the next path is used.
+	if err := volumes.MarkDamaged(ctx, r.store, r.Path, errLockedKey); err != nil {
+		return err
+	}
+	next, err := b.openRepository(ctx, r.store, r.Password)
+	if err != nil {
+		return err
+	}
+	*r = *next
+	return b.initialize(ctx, r)
+}
+
+var errLockedKey = fmt.Errorf("%w: only a locked key file is left of it", restic.ErrDamaged)
+
+func (b *backup) initialize(ctx context.Context, r *repository) error {
+	err := r.create(ctx, func() error {
 		b.step("creating the repository in %s", r.store.URL())
 		return r.Init(ctx)
 	})
 	if _, isDirectory := r.store.(*file.Store); err == nil || isDirectory || errors.Is(err, restic.ErrDamaged) {
 		return err
 	}
-	if uploadErr := r.create(ctx, func() error { return initByUpload(ctx, r.store, *r.Repository) }); uploadErr != nil {
+	if uploadErr := r.create(ctx, func() error { return initByUpload(ctx, r.withoutLocks(), *r.Repository) }); uploadErr != nil {
 		return errors.Join(err, uploadErr)
 	}
 	return nil
@@ -143,6 +171,9 @@ func (r *repository) create(ctx context.Context, initialize func() error) (err e
 	for old, err := range r.store.List(ctx, r.Path+keyDir) {
 		if err == nil {
 			err = r.store.Delete(ctx, old.Name)
+		}
+		if errors.Is(err, snapshot.ErrLocked) {
+			return errLockedKey
 		}
 		if err != nil {
 			return err

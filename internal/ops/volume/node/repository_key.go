@@ -79,7 +79,7 @@ func (b *backup) addFastKey(ctx context.Context, r *repository) (volumes.Key, er
 		return volumes.Key{}, err
 	}
 	defer durable.Remove(scratch) //nolint:errcheck // it has only encrypted files, and the next attempt removes it
-	return volumes.AddFastKey(ctx, r.store, r.Repository, scratch)
+	return volumes.AddFastKey(ctx, r.withoutLocks(), r.Repository, scratch)
 }
 
 // reportDamagedKeys does not give up the repository, because one intact key is enough.
