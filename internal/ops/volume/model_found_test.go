@@ -56,6 +56,8 @@ type foundCase struct {
 	arrival
 	// isBind and isReadOnly describe /data, as far as the arrival allows.
 	isBind, isReadOnly bool
+	// mayShrink exempts /data from the comparison of backups.
+	mayShrink bool
 	// keepsNodeID applies to a recovery.
 	keepsNodeID bool
 }
@@ -67,7 +69,8 @@ func TestFoundRules(t *testing.T) {
 	for _, a := range arrivals {
 		tests[string(a)] = foundCase{arrival: a, isBind: true, keepsNodeID: true}.run
 	}
-	for _, a := range []arrival{placeholder, newerFiles} {
+	for _, a := range []arrival{placeholder, newerFiles, sameFiles, sameSize, oldDirectory} {
+		tests[string(a)+", may shrink"] = foundCase{arrival: a, isBind: true, mayShrink: true}.run
 		tests[string(a)+", read-only"] = foundCase{arrival: a, isBind: true, isReadOnly: true}.run
 	}
 	tests["other files in a read-only volume"] = foundCase{arrival: sameSize, isReadOnly: true}.run
@@ -78,7 +81,7 @@ func TestFoundRules(t *testing.T) {
 // randomFoundCase has a random stream of its own, so it does not change the history of a seed.
 func randomFoundCase(seed uint64) foundCase {
 	m := &model{random: rand.New(rand.NewPCG(seed, 3))}
-	return foundCase{arrival: pick(m, arrivals...), isBind: m.oneIn(2), isReadOnly: m.oneIn(3), keepsNodeID: m.oneIn(2)}
+	return foundCase{arrival: pick(m, arrivals...), isBind: m.oneIn(2), isReadOnly: m.oneIn(3), keepsNodeID: m.oneIn(2), mayShrink: m.oneIn(3)}
 }
 
 // foundModel knows the true bytes. Data that is not the old data must be reported, and all other data must not be doubted.
@@ -141,6 +144,9 @@ func (m *foundModel) loseHost(edits ...func(*recovery.Plan)) func() []recovery.P
 
 func (m *foundModel) checkNewHost() {
 	m.deployWithData()
+	if m.mayShrink {
+		m.edit("app", func(s *workload.Service) { s.Labels = labels("=true", ".compare.except=/data") })
+	}
 	m.backUp("")
 	old, _ := m.dirs()
 	disk := m.nodes["n1"].Binds + ".old"
@@ -165,8 +171,7 @@ func (m *foundModel) checkNewHost() {
 	m.want(uploads, photos)
 
 	isOldData := slices.Contains([]arrival{sameFiles, copiedFiles, oldDirectory, redisDirectory}, m.arrival)
-	mayBeProvisioned := m.isReadOnly && m.isBind
-	mustReport := m.arrival == placeholder || (!isOldData && !mayBeProvisioned)
+	mustReport := !isOldData
 	if mustReport != (len(problems) > 0) {
 		m.Fatalf("evidence: got the problems %+v, want one: %t", problems, mustReport)
 	}

@@ -44,8 +44,6 @@ func (r *recoveryRun) foundProblems(ctx context.Context, p *recovery.Plan, nodeI
 		}
 		if len(others) > 0 {
 			problems = append(problems, r.foundProblem(f, others, err))
-		} else if err != nil {
-			r.Progress(fmt.Sprintf("warning: service %s keeps the files that it reads on %s, which were not compared with its backup: %v", f.service.Name, f.node.Name(), err))
 		}
 	}
 	r.noteSurvivors(ctx, survivors)

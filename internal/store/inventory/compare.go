@@ -239,24 +239,12 @@ func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) 
 		return ""
 	case isUnchanged(old.Measurement, p.Measurement): // as after a move of Docker's data root
 		return ""
-	case s.isProvisioned(nodeID, p.Data):
-		return ""
 	case s.hasSurvived(base, nodeID, p):
 		return ""
 	case isElsewhere:
 		return fmt.Sprintf("%s is on another file system than before", p.Data)
 	}
 	return fmt.Sprintf("%s was removed and created again", p.Data)
-}
-
-// isProvisioned reports whether d is a path of the host that services only read, so that a playbook may have written newer files.
-// A plain volume is not, because Docker fills a new one from the image.
-func (s *Service) isProvisioned(nodeID string, d workload.Data) bool {
-	if s.MountOf(d).Source == "" || s.Writes(d) || s.IsIncluded() {
-		return false
-	}
-	model := s.inventory.Model
-	return model.PlaceOf(s.Name, nodeID, d).Path != "" && !model.BelongsToOthers(s.Service, nodeID, d)
 }
 
 // initializedAgain describes a database server whose directory is not the one of the last good copy, or returns "". The size

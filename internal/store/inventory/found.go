@@ -22,11 +22,12 @@ type FoundFiles struct {
 	HasSameContents bool
 }
 
-// NeedsEvidence reports whether a recovery must show that the files on a node continue their copy in base.
+// NeedsEvidence reports whether a recovery must show that the files on a node continue their copy in base. No label
+// or flag of a mount spares it that.
 func (s *Service) NeedsEvidence(base *volumes.Backup, nodeID string, d workload.Data) bool {
 	old, _ := base.Part(d)
 	switch {
-	case old.Files == 0, !s.compares(old):
+	case old.Files == 0:
 		return false
 	case s.inventory.Model.BelongsToOthers(s.Service, nodeID, d): // their backups decide
 		return false
@@ -45,8 +46,6 @@ func (s *Service) WhyOtherFiles(base *volumes.Backup, nodeID string, now FoundFi
 		return ""
 	case now.IsMeasured && s.StateOf(base, nodeID, now.Data, now.Measurement).IsLost():
 		return now.Data.String() + " lacks much of what the backup has"
-	case s.isProvisioned(nodeID, now.Data):
-		return ""
 	case now.isInDirectoryOf(base, old):
 		return ""
 	case !now.IsMeasured:
@@ -87,7 +86,10 @@ func (x *Inventory) UnverifiedData(s *Service, it *Item) []workload.Data {
 	if _, isHeld := s.Hold(); isHeld || x.asSettled(s, it).isSettled || x.MovedFrom(s, it) != "" { // these have their own findings
 		return nil
 	}
+	base := cmp.Or(it.Good, b)
 	return slices.DeleteFunc(slices.Clone(s.Wanted(it)), func(d workload.Data) bool {
-		return !slices.Contains(it.InUse, d) || s.shares[d] != nil || !s.NeedsEvidence(cmp.Or(it.Good, b), it.NodeID, d)
+		old, _ := base.Part(d)
+		isOwnAndCompared := slices.Contains(it.InUse, d) && s.shares[d] == nil && s.compares(old)
+		return !isOwnAndCompared || !s.NeedsEvidence(base, it.NodeID, d)
 	})
 }

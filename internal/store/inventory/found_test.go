@@ -19,20 +19,20 @@ func newMeasuredFixture() *fixture {
 func TestEvidenceForFoundFiles(t *testing.T) {
 	const other, lacking, unknown = "nothing shows", "lacks much", "could not be compared"
 	for name, c := range map[string]struct {
-		change         func(*FoundFiles)
-		want, whenRead string
+		change func(*FoundFiles)
+		want   string
 	}{
-		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, "", ""},
-		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, "", ""},
-		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking, lacking},
-		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other, ""},
-		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other, ""},
-		"new directory":                   {func(*FoundFiles) {}, other, ""},
-		"new directory with a copy":       {func(now *FoundFiles) { now.Modified = hour(0) }, "", ""},
-		"new directory with equal bytes":  {func(now *FoundFiles) { now.HasSameContents = true }, "", ""},
-		"new directory, but not measured": {func(now *FoundFiles) { now.IsMeasured = false }, unknown, ""},
+		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, ""},
+		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, ""},
+		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking},
+		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other},
+		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other},
+		"new directory":                   {func(*FoundFiles) {}, other},
+		"new directory with a copy":       {func(now *FoundFiles) { now.Modified = hour(0) }, ""},
+		"new directory with equal bytes":  {func(now *FoundFiles) { now.HasSameContents = true }, ""},
+		"new directory, but not measured": {func(now *FoundFiles) { now.IsMeasured = false }, unknown},
 	} {
-		for isReadOnly, want := range map[bool]string{false: c.want, true: c.whenRead} {
+		for _, isReadOnly := range []bool{false, true} {
 			f := newMeasuredFixture()
 			f.db.Mounts[0].ReadOnly = isReadOnly
 			f.db.Mounts[0].Options = boundDirectory
@@ -40,7 +40,7 @@ func TestEvidenceForFoundFiles(t *testing.T) {
 			now.Created = hour(2)
 			now.Modified = hour(2)
 			c.change(&now)
-			wantText(t, "reason for the "+name, f.inventory().Service("db").WhyOtherFiles(f.backup, "n1", now), want)
+			wantText(t, "reason for the "+name, f.inventory().Service("db").WhyOtherFiles(f.backup, "n1", now), c.want)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestDataOnAnotherFileSystem(t *testing.T) {
 		"read-only path": {func(f *fixture, _ *volumes.Part) {
 			f.db.Mounts[0].ReadOnly = true
 			f.db.Mounts[0].Options = boundDirectory
-		}, false},
+		}, true},
 		"verified":                 {verify("xfs"), false},
 		"verified on another disk": {verify("btrfs"), true},
 	} {
