@@ -2,10 +2,15 @@ package dockerd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // Conflict is a valid option of dockerd with which a swarm node does not start.
@@ -21,19 +26,19 @@ type Conflict struct {
 func liveRestore(isFlag bool) Conflict { return Conflict{"live-restore", "true", "false", isFlag} }
 
 // findConflicts follows IsSwarmCompatible in moby's daemon/config, which `dockerd --validate` does not call.
-func findConflicts(argv []string, file daemonJSON) (all []Conflict) {
+func findConflicts(ctx context.Context, argv []string, file daemonJSON) (all []Conflict) {
 	if isFlag := isSwitchedOn(argv, "--live-restore", false); isFlag || file.LiveRestore {
 		all = append(all, liveRestore(isFlag))
 	}
 	flag := lastOption(argv, "--firewall-backend")
-	if cmp.Or(flag, file.FirewallBackend) == "nftables" && refusesNFTables(argv, file) {
+	if cmp.Or(flag, file.FirewallBackend) == "nftables" && refusesNFTables(ctx, argv, file) {
 		all = append(all, Conflict{"firewall-backend", `"nftables"`, `"iptables"`, flag != ""})
 	}
 	return all
 }
 
-// refusesNFTables reports whether a swarm node is known to refuse that backend, which Docker Engine 29 has introduced.
-func refusesNFTables(argv []string, file daemonJSON) bool {
+// refusesNFTables reports whether a swarm node may refuse that backend, which Docker Engine 29 has introduced.
+func refusesNFTables(ctx context.Context, argv []string, file daemonJSON) bool {
 	const feature = "swarm-nftables"
 	if argv == nil { // the command line may have one of the exceptions
 		return false
@@ -41,8 +46,20 @@ func refusesNFTables(argv []string, file daemonJSON) bool {
 	if isSwitchedOn(optionValues(argv, "--feature"), feature, file.Features[feature]) {
 		return false
 	}
-	// With iptables off, a swarm node adds no rules.
-	return isSwitchedOn(argv, "--iptables", file.IPTables == nil || *file.IPTables)
+	if !isSwitchedOn(argv, "--iptables", file.IPTables == nil || *file.IPTables) { // a swarm node then adds no rules
+		return false
+	}
+	return !acceptsNFTables(ctx, argv[0])
+}
+
+// acceptsNFTables asks the installed dockerd, which may be newer than the running one. It is false if that fails.
+func acceptsNFTables(ctx context.Context, program string) bool {
+	if isBinary, _ := isELF(program); !isBinary {
+		return false
+	}
+	version, _ := sandbox.Version(ctx, program) // it is empty after an error
+	firstRelease := []int{29, 10, 0}            // with moby's commit 228a24afd1
+	return slices.Compare(quorum.ParseVersion(version), firstRelease) >= 0
 }
 
 // isSwitchedOn returns the value of the last NAME or NAME=BOOL among words, or else fallback.

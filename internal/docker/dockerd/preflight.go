@@ -125,20 +125,11 @@ func (s Settings) Validate(ctx context.Context) error {
 	if _, ok := errors.AsType[*SyntaxError](s.ConfigErr); ok {
 		return fmt.Errorf("%w. Correct that file", s.ConfigErr)
 	}
-	if s.ConfigErr != nil || s.Snap() || !isDockerd(s.Argv) || !filepath.IsAbs(s.Argv[0]) {
+	if s.ConfigErr != nil || s.Snap() || !isDockerd(s.Argv) {
 		return nil
 	}
-	program, err := os.Open(s.Argv[0])
-	if isMissing(s.Argv[0], err) {
-		return fmt.Errorf("%s does not exist. Install Docker Engine again", s.Argv[0])
-	}
-	defer program.Close()
-	magic := make([]byte, 4)
-	if _, readErr := program.Read(magic); err == nil && readErr != nil && !errors.Is(readErr, io.EOF) { // a unit's sandbox may forbid the open
-		return fmt.Errorf("%w. Check that disk, or install Docker Engine again", readErr)
-	}
-	if string(magic) != "\x7fELF" { // a script might ignore the flag and start a dockerd
-		return nil
+	if isBinary, err := isELF(s.Argv[0]); !isBinary {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -156,6 +147,23 @@ func (s Settings) Validate(ctx context.Context) error {
 		return fmt.Errorf("%s is empty or has a byte-order mark, which this Docker Engine rejects. Save it as plain UTF-8 with at least {}", s.ConfigFile)
 	}
 	return nil
+}
+
+// isELF reports whether a dockerd is safe to run with a flag. A script might ignore the flag and start a dockerd.
+func isELF(path string) (bool, error) {
+	if !filepath.IsAbs(path) {
+		return false, nil
+	}
+	program, err := os.Open(path)
+	if isMissing(path, err) {
+		return false, fmt.Errorf("%s does not exist. Install Docker Engine again", path)
+	}
+	defer program.Close()
+	magic := make([]byte, 4)
+	if _, readErr := program.Read(magic); err == nil && readErr != nil && !errors.Is(readErr, io.EOF) { // a unit's sandbox may forbid the open
+		return false, fmt.Errorf("%w. Check that disk, or install Docker Engine again", readErr)
+	}
+	return string(magic) == "\x7fELF", nil
 }
 
 // rejection returns the first line of dockerd's output that is not a log entry.

@@ -74,11 +74,11 @@ func IsDefaultHost(host string) bool {
 // ReadSettings returns the settings of the dockerd at a docker host URL. It reads files and queries
 // systemd. It never connects to the API socket, which could start dockerd.
 func ReadSettings(ctx context.Context, host string) Settings {
-	if !IsDefaultHost(host) {
-		return sandboxSettings(host)
-	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
+	if !IsDefaultHost(host) {
+		return sandboxSettings(ctx, host)
+	}
 	unit, err := (&Systemd{}).Unit(ctx)
 	if err != nil {
 		slog.Debug("systemd does not report how it starts dockerd", "err", err)
@@ -98,11 +98,11 @@ func ReadSettings(ctx context.Context, host string) Settings {
 		s.ConfigFile = snapConfigFile
 		s.BaseRoot = SnapDataRoot
 	}
-	return s.complete()
+	return s.complete(ctx)
 }
 
 // sandboxSettings handles the dockerd of a lab or drill, whose files are beside its socket.
-func sandboxSettings(host string) Settings {
+func sandboxSettings(ctx context.Context, host string) Settings {
 	e := sandbox.Engine{Dir: filepath.Dir(strings.TrimPrefix(host, "unix://"))}
 	if e.Host() != host || !e.Exists() {
 		return Settings{}
@@ -111,7 +111,7 @@ func sandboxSettings(host string) Settings {
 	if s.Argv == nil {
 		s.Argv = append([]string{""}, e.DockerdArgs()...) // the program is unknown
 	}
-	return s.complete()
+	return s.complete(ctx)
 }
 
 func isDockerd(argv []string) bool { return len(argv) > 0 && filepath.Base(argv[0]) == "dockerd" }
@@ -134,7 +134,7 @@ func commandLine(pid int) []string {
 var movesDataRoot = regexp.MustCompile(`data-root|graph|userns-remap`)
 
 // complete applies the command line and the configuration file to the default paths in s.
-func (s Settings) complete() Settings {
+func (s Settings) complete(ctx context.Context) Settings {
 	s.ConfigFile = cmp.Or(lastOption(s.Argv, "--config-file"), s.ConfigFile)
 	var file daemonJSON
 	file, s.ConfigErr = readDaemonJSON(s.ConfigFile)
@@ -147,7 +147,7 @@ func (s Settings) complete() Settings {
 	}
 	s.UsernsRemap = cmp.Or(lastOption(s.Argv, "--userns-remap"), file.UsernsRemap)
 	s.DataRoot = remappedRoot(s.BaseRoot, s.UsernsRemap, "/etc")
-	s.Conflicts = findConflicts(s.Argv, file)
+	s.Conflicts = findConflicts(ctx, s.Argv, file)
 	return s
 }
 

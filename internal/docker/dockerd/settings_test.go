@@ -17,7 +17,7 @@ func settingsOf(t *testing.T, flags, config string) Settings {
 	if config != "" {
 		require.WriteFile(t, file, config)
 	}
-	return Settings{Argv: strings.Fields("dockerd " + flags), ConfigFile: file, BaseRoot: "/default"}.complete()
+	return Settings{Argv: strings.Fields("dockerd " + flags), ConfigFile: file, BaseRoot: "/default"}.complete(t.Context())
 }
 
 func TestSettings(t *testing.T) {
