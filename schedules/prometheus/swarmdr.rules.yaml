@@ -219,7 +219,7 @@ groups:
 
       - alert: SwarmdrShipperAbsent # Finding `shipping-late`, and no agent is shipping.
         expr: |
-          max by (cluster, job) (swarmdr_finding{code="shipping-late"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+          max by (cluster, job) (swarmdr_finding{severity!="ok", code="shipping-late"} unless on (cluster, job, instance) swarmdr:outdated) == 1
           unless on (cluster, job) (swarmdr_shipping_interval_seconds unless on (cluster, job, instance) swarmdr:outdated)
         for: 2m
         labels: {severity: warning}
@@ -230,7 +230,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrShippingUnverified # Finding `shipping-unverified`.
-        expr: max by (cluster, job) (swarmdr_finding{code="shipping-unverified"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job) (swarmdr_finding{severity!="ok", code="shipping-unverified"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: warning}
         annotations:
@@ -240,7 +240,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrSnapshotOutdated # Finding `snapshot-outdated`.
-        expr: max by (cluster, job) (swarmdr_finding{code="snapshot-outdated"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job) (swarmdr_finding{severity!="ok", code="snapshot-outdated"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -252,7 +252,7 @@ groups:
       # Data for which no label requests a backup never alerts.
       - alert: SwarmdrDataNotBackedUp # A warning about the backups of data or images, such as `data-unprotected` or `data-backup-failed`.
         expr: |
-          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged|data-backup-failed|data-unprotected|no-image-backup|live-database|anonymous-volume|data-node-unreachable|store-lacks-data|restic-unusable"}
+          max by (cluster, job, code, subject) (swarmdr_finding{severity!="ok", code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged|data-backup-failed|data-unprotected|no-image-backup|live-database|anonymous-volume|data-node-unreachable|store-lacks-data|restic-unusable"}
           unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1h
         labels: {severity: warning}
@@ -263,7 +263,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrTimelineConflict # Finding `timeline-conflict`.
-        expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job, severity) (swarmdr_finding{severity!="ok", code="timeline-conflict"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -273,7 +273,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
 
       - alert: SwarmdrSwarmReplaced # Finding `swarm-replaced`.
-        expr: max by (cluster, job, subject) (swarmdr_finding{code="swarm-replaced"}) == 1
+        expr: max by (cluster, job, subject) (swarmdr_finding{severity!="ok", code="swarm-replaced"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -283,7 +283,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/only-server.md
 
       - alert: SwarmdrLogBackwards # Finding `log-backwards`.
-        expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job, severity) (swarmdr_finding{severity!="ok", code="log-backwards"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -371,7 +371,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
       - alert: SwarmdrNotificationsFailing # Finding `notify-fails`.
-        expr: max by (cluster, job, subject) (swarmdr_finding{code="notify-fails"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job, subject) (swarmdr_finding{severity!="ok", code="notify-fails"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -414,7 +414,7 @@ groups:
       # The finding accounts for the certificate's lifetime: dockerd renews it when
       # 50 to 80 % of the lifetime has passed.
       - alert: SwarmdrCertificateEnding # Finding `certificate-ends`.
-        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="certificate-ends"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job, subject, severity) (swarmdr_finding{severity!="ok", code="certificate-ends"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -444,7 +444,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
       - alert: SwarmdrClockSkew # Finding `clock-skew`.
-        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="clock-skew"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        expr: max by (cluster, job, subject, severity) (swarmdr_finding{severity!="ok", code="clock-skew"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 10m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -515,7 +515,7 @@ groups:
             code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|join-unsafe|log-lag|log-growth|port-closed|gossip-split|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|config-not-loaded|page-unavailable|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host|kit-recipients|signer-unlisted|service-held|service-down|engine-fault|recovery-unfinished|unlock-key-on-worker|outside-container"
           } unless on (cluster, job, instance) swarmdr:outdated) == 1
           # A manager's disk has the alerts above, but a worker has no metrics.
-          or max by (cluster, job, code, subject, severity) (swarmdr_finding{code="disk-low"}
+          or max by (cluster, job, code, subject, severity) (swarmdr_finding{severity!="ok", code="disk-low"}
             unless on (cluster, job, instance) swarmdr:outdated
             unless on (cluster, job, subject) label_replace(swarmdr_manager_info, "subject", "$1", "hostname", "(.*)")) == 1
         for: 30m

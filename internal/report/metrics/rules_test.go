@@ -1,6 +1,7 @@
 package metrics_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -149,4 +150,28 @@ func TestEveryFindingAlerts(t *testing.T) {
 			t.Errorf("%s: is it in a rule, or does another metric alert of it?", code)
 		}
 	}
+}
+
+// TestAdviceFiresNoAlert has each code that a rule selects, for two hours.
+func TestAdviceFiresNoAlert(t *testing.T) {
+	tier.Need(t, tier.Quick)
+	path, err := filepath.Abs(rulesDir + "swarmdr.rules.yaml")
+	require.NoError(t, err)
+	all := map[string]bool{}
+	for _, r := range rules(t) {
+		for _, code := range codes(r) {
+			all[code] = true
+		}
+	}
+
+	test := fmt.Sprintf("rule_files: [%q]\ntests:\n- interval: 1m\n  input_series:\n", path)
+	add := func(series string) { test += "  - {series: '" + series + "', values: 1x120}\n" }
+	add(`swarmdr_build_info{job="swarmdr", instance="m1"}`)
+	for code := range all {
+		add(`swarmdr_finding{job="swarmdr", instance="m1", severity="ok", subject="w1", code="` + code + `"}`)
+	}
+	test += "  promql_expr_test:\n  - {expr: ALERTS, eval_time: 119m, exp_samples: []}\n"
+	file := filepath.Join(t.TempDir(), "advice.yaml")
+	require.WriteFile(t, file, test)
+	promtool(t, "test", "rules", file)
 }
