@@ -16,24 +16,22 @@ type Incident struct {
 func (r *Report) Incidents(findings []quorum.Finding) (all []Incident) {
 	findings = slices.SortedStableFunc(slices.Values(findings), quorum.CompareUrgency)
 	findings = slices.DeleteFunc(findings, func(f quorum.Finding) bool { return f.Status == quorum.StatusOK })
-	var roots []quorum.Finding
-	for _, f := range findings {
-		root := r.rootOf(f, findings)
-		if root.Is(f) && !slices.ContainsFunc(roots, f.Is) {
-			roots = append(roots, f)
+	roots := make([]quorum.Finding, len(findings))
+	for i, f := range findings {
+		roots[i] = r.rootOf(f, findings)
+		if roots[i].Is(f) && !slices.ContainsFunc(all, func(one Incident) bool { return one.Is(f) }) {
+			all = append(all, Incident{Finding: f})
 		}
 	}
-	for _, root := range roots {
-		one := Incident{Finding: root}
-		for _, f := range findings {
-			if !f.Is(root) && r.rootOf(f, findings).Is(root) {
+	for k := range all {
+		one := &all[k]
+		root := one.Finding
+		for i, f := range findings {
+			if roots[i].Is(root) && !f.Is(root) {
 				one.Effects = append(one.Effects, f)
+				one.Status = max(one.Status, f.Status)
 			}
 		}
-		for _, f := range one.Effects {
-			one.Status = max(one.Status, f.Status)
-		}
-		all = append(all, one)
 	}
 	slices.SortStableFunc(all, func(a, b Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
 	return all
@@ -78,7 +76,8 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 	case quorum.CodeStore:
 		return among(needStore...)
 	case quorum.CodeCause, quorum.CodeLocked, quorum.CodeHeld:
-		return r.IsUnreachable(cause.Subject) && among(quorum.CodeUnreachable) && r.Quorum.Voters-r.Quorum.Reachable == 1
+		isOnlyOutage := !cause.IsLatent && r.IsUnreachable(cause.Subject) && r.Quorum.Voters-r.Quorum.Reachable == 1
+		return isOnlyOutage && among(quorum.CodeUnreachable)
 	case quorum.CodeStale:
 		return r.lacksOnlyRejoined() && among(quorum.CodeUnreachable, quorum.CodeEven)
 	case quorum.CodeUnreachable:

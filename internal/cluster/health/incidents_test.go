@@ -1,10 +1,14 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 )
 
 func TestNextStepFollowsTheCause(t *testing.T) {
@@ -32,6 +36,36 @@ func TestNextStepFollowsTheCause(t *testing.T) {
 				t.Errorf("%s: the first incident is %+v", name, got)
 			}
 			slices.Reverse(all)
+		}
+	}
+}
+
+// These warnings take under a second if the time grows with their square, and ten minutes with their cube.
+func TestThousandsOfIncidents(t *testing.T) {
+	var found quorum.Findings
+	for i := range 3000 {
+		found.Add(quorum.StatusWarning, quorum.CodeNoDataBackup, fmt.Sprint("app", i), "it has no backup")
+	}
+	incidents := make(chan []Incident, 1)
+	go func() { incidents <- new(Report).Incidents(found) }()
+	select {
+	case all := <-incidents:
+		if len(all) != len(found) {
+			t.Errorf("got %d incidents", len(all))
+		}
+	case <-time.After(time.Minute):
+		t.Error("the warnings are not grouped after a minute")
+	}
+}
+
+func TestFaultOfAStoppedWorker(t *testing.T) {
+	for code, want := range map[string]int{"config-invalid": 1, "engine-stopped": 0} {
+		health := &cause.NodeHealth{Causes: []cause.Cause{{Code: code, Status: quorum.StatusCritical}}}
+		health.Dockerd = reach.DockerdDown
+		a := &assessment{DataBackups: &DataBackups{}}
+		a.findWorkerFaults(NodeReport{Health: health})
+		if len(a.Findings) != want {
+			t.Errorf("%s: got the findings %+v", code, a.Findings)
 		}
 	}
 }

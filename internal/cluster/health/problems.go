@@ -177,10 +177,13 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 			steps = steps.Say("If the disk is lost, stop dockerd there or switch the host off").
 				Say("Then run %s", remedy.Cmd("swarmdr recover plan").On("a working manager"))
 		}
-		if c.Runbook != "quorum-lost" {
-			problem := strings.TrimSuffix(cmp.Or(c.Problem, c.Text), ".")
-			all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s", hostname, problem).Explain(c.Detail).Fix(steps)
+		if c.Runbook == "quorum-lost" {
+			continue
 		}
+		problem := strings.TrimSuffix(cmp.Or(c.Problem, c.Text), ".")
+		f := all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s", hostname, problem).Explain(c.Detail).Fix(steps)
+		f.Fault = sanitize.Text(c.Code)
+		f.IsLatent = c.IsLatent()
 	}
 	return all
 }

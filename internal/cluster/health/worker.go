@@ -74,10 +74,8 @@ func (a *assessment) findWorkerFaults(n NodeReport) {
 	}
 	a.Workers[n.Name()] = &n.Health.Condition
 
-	// An outage of dockerd may be a restart. If it lasts, the swarm lists the worker as down.
-	lasting := slices.DeleteFunc(slices.Clone(n.Health.Causes), func(c cause.Cause) bool {
-		return c.Status == quorum.StatusCritical && c.Code != cause.CodeDiskFailed
-	})
+	// If an outage without a known fault lasts, the swarm lists the worker as down.
+	lasting := slices.DeleteFunc(slices.Clone(n.Health.Causes), cause.Cause.MayBeRestart)
 	a.Findings = slices.Concat(a.Findings, FindingsOf(n.Name(), lasting), quorum.FindLowDisk(n.Name(), n.Health.Condition))
 }
 

@@ -31,8 +31,10 @@ func allClear(r *health.Report, key string, c Condition, remaining []finding) Me
 
 // splitKey returns empty strings for the keys of the schedules and the quorum.
 func splitKey(key string) (code, subject string) {
-	if rest, ok := strings.CutPrefix(key, critical); ok {
-		code, subject, _ = strings.Cut(rest, " ")
+	for _, prefix := range []string{critical, latent} {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			code, subject, _ = strings.Cut(rest, " ")
+		}
 	}
 	return code, subject
 }
@@ -51,6 +53,8 @@ func describeEnd(r *health.Report, key string, c Condition) string {
 		return "the quorum is back"
 	case code == quorum.CodeUnreachable && len(c.Unreachable) > 0:
 		return describeReturn(r, c.Unreachable)
+	case code == quorum.CodeCause && quorum.Findings(r.ProblemsToNotify()).Has(code, subject): // a latent fault remains
+		return "no fault stops dockerd on " + subject + " any more"
 	case code == quorum.CodeSingle && isAdvice, code == quorum.CodeNoMargin && r.Quorum.SingleManager:
 		return "the swarm is set up to have only one manager"
 	case isAdvice && code != quorum.CodeDynamic: // that advice is about another matter

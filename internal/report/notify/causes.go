@@ -20,7 +20,7 @@ func explains(r *health.Report, cause, f finding) bool {
 	case cause.code == quorum.CodeStore && f.code == quorum.CodeDataNode: // one NAS usually has both
 		return cause.isMountBlocked && f.isMountBlocked
 	case cause.code != quorum.CodeSchedule:
-		return r.Explains(quorum.Finding{Code: cause.code, Subject: cause.subject}, quorum.Finding{Code: f.code, Subject: f.subject})
+		return r.Explains(quorum.Finding{Code: cause.code, Subject: cause.subject, IsLatent: cause.isLatent}, quorum.Finding{Code: f.code, Subject: f.subject})
 	case cause.isStoreFailure && health.IsHealedByBackup(f.code):
 		return true
 	case runs("backup"):

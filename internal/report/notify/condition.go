@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -24,6 +25,9 @@ type finding struct {
 	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
 	oldHost       string
+	// cause and isLatent are as in quorum.Finding.
+	cause    string
+	isLatent bool
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
 	heals, isStoreFailure bool
 	isMountBlocked        bool
@@ -38,6 +42,7 @@ const (
 	failing    = "failing "
 	missing    = "missed "
 	critical   = "critical "
+	latent     = "latent " // a fault that has not stopped its node yet, and must not hide one that has
 	bad        = "bad "
 	lostQuorum = "quorum"
 )
@@ -91,9 +96,13 @@ func findings(r *health.Report) []finding {
 }
 
 func findingOf(f quorum.Finding) finding {
+	prefix := critical
+	if f.IsLatent {
+		prefix = latent
+	}
 	return finding{
-		key: critical + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: alarmText(f), runbook: f.Runbook,
-		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked,
+		key: prefix + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: alarmText(f), runbook: f.Runbook,
+		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked, cause: f.Cause(), isLatent: f.IsLatent,
 	}
 }
 
@@ -222,7 +231,16 @@ func reportsItself(r *health.Report, code, hostname string) bool {
 			return m.Self || m.Local != nil
 		}
 	}
-	return !isAboutWorker(r, code, hostname) || r.ConditionOf(hostname) != nil
+	switch c := r.ConditionOf(hostname); {
+	case !isAboutWorker(r, code, hostname):
+		return true
+	case c == nil:
+		return false
+	case code == quorum.CodeDisk:
+		return c.DiskSize > 0
+	default:
+		return c.Dockerd == reach.DockerdUp
+	}
 }
 
 // isAboutWorker reports whether a finding that managers can have too is about a worker that the swarm still has.

@@ -37,7 +37,7 @@ func (f finding) isSymptomOf(fault finding) bool {
 
 // causesOutage reports whether f is a fault that alone leaves this host without a quorum. A critical fault keeps its own alarm.
 func (f finding) causesOutage(r *health.Report) bool {
-	if f.code != quorum.CodeCause || f.subject != r.Local.Hostname || f.severity == quorum.StatusCritical {
+	if f.code != quorum.CodeCause || f.isLatent || f.subject != r.Local.Hostname || f.severity == quorum.StatusCritical {
 		return false
 	}
 	isOnlyFailure := slices.Equal(hostnames(managersWith(r, "unreachable")), []string{f.subject})

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/reach"
 )
 
 func fault(host, runbook string) quorum.Finding {
@@ -104,4 +106,67 @@ func TestOneAlarmForAFailedDisk(t *testing.T) {
 	if got := titlesOf(r); !slices.Equal(got, []string{"warning: engine-down"}) {
 		t.Errorf("got %q", got)
 	}
+}
+
+func diagnosed(code string, status quorum.Status) cause.Cause {
+	return cause.Cause{Code: code, Status: status, Problem: code, Runbook: "engine-down"}
+}
+
+// wantTitles compares the beginning of each title.
+func wantTitles(t *testing.T, name string, got []string, want ...string) {
+	t.Helper()
+	if !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("%s: got %q, want %q", name, got, want)
+	}
+}
+
+func TestWarningHidesNoOutage(t *testing.T) {
+	report := func(reachOfM2 string, causes ...cause.Cause) *health.Report {
+		r := withM2(reachOfM2)
+		r.Quorum.Voters, r.Quorum.Reachable = 3, 3
+		if reachOfM2 == "unreachable" {
+			r.Quorum.Reachable--
+			r.Quorum.Findings = []quorum.Finding{{Code: quorum.CodeUnreachable, Status: quorum.StatusWarning}}
+		}
+		r.Quorum.Managers[1].Local.Causes = health.FindingsOf("m2", causes)
+		return r
+	}
+	notEnabled := diagnosed("not-enabled", quorum.StatusWarning)
+	invalid := diagnosed("config-invalid", quorum.StatusWarning)
+	stopped := diagnosed("engine-stopped", quorum.StatusCritical)
+	warned, healthy := report("reachable", notEnabled), report("reachable")
+	const warning, outage, end = "warning: m2: not-enabled", "warning: m2: engine-stopped", "resolved: dockerd on m2 shows no fault"
+
+	wantTitles(t, "reboot", titlesOf(warned, report("unreachable", stopped), healthy), warning, outage, end)
+	wantTitles(t, "both at once", titlesOf(warned, report("unreachable", stopped, notEnabled), warned, healthy),
+		warning, outage, "resolved: no fault stops dockerd on m2", end)
+	wantTitles(t, "partition", titlesOf(warned, report("unreachable", notEnabled)), warning, "warning: manager m2 is unreachable")
+	wantTitles(t, "second warning", titlesOf(warned, report("reachable", invalid, notEnabled)), warning, "warning: m2: config-invalid")
+}
+
+func workerReport(c quorum.Condition, found ...quorum.Finding) *health.Report {
+	r := withM2("reachable")
+	r.Data = &health.DataBackups{Workers: map[string]*quorum.Condition{"w1": &c}, Findings: found}
+	return r
+}
+
+func TestAllClearNeedsAHealthyWorker(t *testing.T) {
+	up := quorum.Condition{Dockerd: reach.DockerdUp}
+	warned := workerReport(up, health.FindingsOf("w1", []cause.Cause{diagnosed("not-enabled", quorum.StatusWarning)})...)
+	const warning = "warning: w1: not-enabled"
+	wantTitles(t, "stopped", titlesOf(warned, workerReport(quorum.Condition{Dockerd: reach.DockerdDown})), warning)
+	wantTitles(t, "hung", titlesOf(warned, workerReport(quorum.Condition{})), warning)
+	wantTitles(t, "corrected", titlesOf(warned, workerReport(up)), warning, "resolved: dockerd on w1 shows no fault")
+
+	full := quorum.Condition{DiskSize: 1e10}
+	failed := workerReport(quorum.Condition{DiskError: "input/output error"})
+	wantTitles(t, "failed disk", titlesOf(workerReport(full, quorum.FindLowDisk("w1", full)...), failed), "critical: w1 has 0 B")
+}
+
+func TestAnotherCauseIsSent(t *testing.T) {
+	var found quorum.Findings
+	found.Add(quorum.StatusWarning, quorum.CodeDataNode, "w1", "w1 has no agent")
+	found.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, "w1", "w1 is down")
+	noAgent, down := workerReport(quorum.Condition{}, found[0]), workerReport(quorum.Condition{}, found[1])
+	wantTitles(t, "loss", titlesOf(noAgent, down, down, workerReport(quorum.Condition{})), "warning: w1 has no agent", "warning: w1 is down", "resolved: w1")
 }

@@ -19,7 +19,7 @@ const (
 
 func (f finding) message(r *health.Report, c Condition) Message {
 	reminder := ""
-	if !c.Notified.IsZero() {
+	if !c.Notified.IsZero() && c.Cause == c.Reported {
 		reminder = "still: "
 	}
 	lines := f.describe(r)

@@ -2,8 +2,8 @@
 // of the shoutrrr library. The package also pings dead-man switches after successful runs.
 //
 // [New] returns a [Notifier]. Its Run delivers the messages; Update takes each new report and never
-// blocks. There is one message when a problem begins, one when it is resolved, and a daily reminder in
-// between. condition.go defines the problems.
+// blocks. There is one message when a problem begins or gets another cause, one when it is resolved, and a daily
+// reminder in between. condition.go defines the problems.
 //
 // The agents share what they have sent. The agent that sent an alarm also reports its resolution, once no
 // manager has the problem. A cause suppresses its consequences until ten minutes after it has ended

@@ -43,6 +43,10 @@ type Condition struct {
 	ExplainedSlots int `json:"explained_slots,omitempty"`
 	// Unreachable names the managers that were unreachable while a finding with that code lasted.
 	Unreachable []string `json:"unreachable,omitempty"`
+	// Cause is the present cause, and Reported the one in the last message.
+	Cause      string    `json:"cause,omitempty"`
+	CauseSince time.Time `json:"cause_since,omitzero"`
+	Reported   string    `json:"reported,omitempty"`
 }
 
 // clone copies s without Waiting. A condition whose message no target has received does not count as
@@ -167,6 +171,7 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Sender = ""
 	}
 	c.Seen = r.At
+	c.noteCause(r, f)
 	if f.code == quorum.CodeUnreachable {
 		names := slices.Concat(c.Unreachable, hostnames(managersWith(r, "unreachable")))
 		slices.Sort(names)
@@ -181,6 +186,7 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Notified = r.At
 		c.Delivered = true
 		c.Sender = others.sender.NodeID
+		c.Reported = c.Cause
 		s.changed = true
 	}
 	if !c.isDue(r, f, others) || !c.isOwnTurn(r, f, others) {
@@ -192,8 +198,20 @@ func (s *State) begin(r *health.Report, f finding) *event {
 	}
 	c.Notified = r.At
 	c.Delivered = false
+	c.Reported = c.Cause
 	s.changed = true
 	return &event{f.key, f.kind, m}
+}
+
+func (c *Condition) noteCause(r *health.Report, f finding) {
+	isFirst := c.CauseSince.IsZero() // also for a condition that an earlier release has saved
+	if isFirst {
+		c.Reported = f.cause
+	}
+	if isFirst || c.Cause != f.cause {
+		c.Cause = f.cause
+		c.CauseSince = r.At
+	}
 }
 
 // isDue gives a consequence time to end after its cause.
@@ -206,6 +224,9 @@ func (c Condition) isDue(r *health.Report, f finding, others peers) bool {
 		// The others wait for this agent, which may have noticed the problem much later. They need time to see that it has.
 		isAwaited := others.isDue && !f.heals && lasted >= reportDelay
 		return isAwaited || lasted >= f.delay(r)
+	}
+	if c.Cause != c.Reported {
+		return r.At.Sub(c.CauseSince) >= f.delay(r)
 	}
 	return r.At.Sub(c.Notified) >= f.reminder()
 }
@@ -229,6 +250,12 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 		return nil
 	}
 	gone, known := ended(r, key)
+	if rest, isLatent := strings.CutPrefix(key, latent); isLatent {
+		if outage, hasStruck := s.Conditions[critical+rest]; hasStruck { // the alarm about the outage takes its place
+			gone = true
+			known = !outage.Notified.IsZero()
+		}
+	}
 	notified := !c.Notified.IsZero()
 	swarm := isOfSwarm(key)
 	if !known || (notified && swarm && r.At.Sub(c.Seen) < resolveDelay) {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -47,7 +48,7 @@ func (r reported) covers(now reported, interval time.Duration) bool {
 func (s Summary) warningKeys() (keys []string) {
 	for _, f := range s.Problems {
 		if f.Status != quorum.StatusOK {
-			keys = append(keys, f.Code+" "+f.Subject)
+			keys = append(keys, fmt.Sprintf("%s %s %s latent=%t", f.Code, f.Subject, f.Cause(), f.IsLatent))
 		}
 	}
 	if len(keys) == 0 && len(s.Causes) == 0 {

@@ -13,6 +13,9 @@ func TestRepetitions(t *testing.T) {
 	even := quorum.Finding{Code: quorum.CodeEven, Status: quorum.StatusWarning}
 	down := quorum.Finding{Code: quorum.CodeUnreachable, Status: quorum.StatusWarning}
 	lost := quorum.Finding{Code: quorum.CodeLost, Status: quorum.StatusCritical}
+	noAgent := quorum.Finding{Code: quorum.CodeDataNode, Status: quorum.StatusWarning, Subject: "w1", Runbook: "backup-failing"}
+	workerDown := noAgent
+	workerDown.Runbook = "worker-lost"
 	summarize := func(hour, unreachable int, findings ...quorum.Finding) status.Summary {
 		r := healthy()
 		r.At = r.At.Add(time.Duration(hour) * time.Hour)
@@ -40,6 +43,9 @@ func TestRepetitions(t *testing.T) {
 		{"the quorum is lost", summarize(30, 2, lost), false},
 		{"it stays lost", summarize(31, 2, lost), false},
 		{"the warning is back", summarize(32, 0, even), false},
+		{"an agent stops", summarize(33, 0, noAgent), false},
+		{"its worker dies", summarize(34, 0, workerDown), false},
+		{"it stays down", summarize(35, 0, workerDown), true},
 		{"the clock is set back", summarize(2, 0, even), false},
 	} {
 		if got := run.summary.IsRepetition(dir, 24*time.Hour); got != run.isRepetition {

@@ -36,6 +36,14 @@ type Cause struct {
 	later bool
 }
 
+// IsLatent reports whether the node still works despite this cause. No node does on a disk that has failed.
+func (c Cause) IsLatent() bool { return c.Status != quorum.StatusCritical && c.Code != CodeDiskFailed }
+
+// MayBeRestart reports whether the cause says only that dockerd does not work.
+func (c Cause) MayBeRestart() bool {
+	return slices.ContainsFunc(fallbacks(), func(r rule) bool { return r.code == c.Code })
+}
+
 // NodeHealth is what a node of any role finds on its own host.
 type NodeHealth struct {
 	quorum.Condition
