@@ -163,7 +163,7 @@ func check(ctx context.Context, o Options) (Result, error) {
 		defer cancel()
 		f.awaitAPI(waiting, api)
 	}
-	f.renewReplies(ctx, &o)
+	f.renewReplies()
 	f.checkJoins(ctx, &o)
 	return f.result(o), nil
 }
@@ -177,6 +177,7 @@ type survey struct {
 	probedAt    time.Time // when the probes began
 	replies     map[voterKey]voterReplies
 	peerReplies map[string]Local
+	newReplies  map[string]Local
 	local       Local
 	localErr    error
 	apiErr      error

@@ -27,7 +27,14 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	var agents []agentReply
 	staleNodes := f.view.StaleNodes
 	var wg sync.WaitGroup
-	wg.Go(func() { ports = probe.Peers(ctx, addrs, time.Hour) })
+	answered := make(chan bool, 1)
+	wg.Go(func() {
+		ports = probe.Peers(ctx, addrs, time.Hour)
+		answered <- !slices.ContainsFunc(ports, func(p probe.Result) bool { return p.Err != nil })
+	})
+	if o.AskAgents != nil && len(o.Reported) > 0 {
+		wg.Go(func() { f.newReplies = o.askUnless(ctx, answered) })
+	}
 	wg.Go(func() { gossip = probe.Ports(ctx, addrs, probe.Gossip) })
 	wg.Go(func() { data = probe.Refused(ctx, addrs, probe.Data) })
 	wg.Go(func() { agents = o.queryAgents(ctx, voters, f.self) })
@@ -76,13 +83,21 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	}
 }
 
-// renewReplies asks again about each manager that has become unreachable since its reported reply. Without a new reply, a
-// running host would count as silent until the agent's next check.
-func (f *survey) renewReplies(ctx context.Context, o *Options) {
-	if o.AskAgents == nil {
-		return
+// askUnless asks the agents again, unless all ports answer promptly. It does not wait for a port that drops its packets.
+func (o *Options) askUnless(ctx context.Context, answered <-chan bool) map[string]Local {
+	select {
+	case haveAllAnswered := <-answered:
+		if haveAllAnswered {
+			return nil
+		}
+	case <-time.After(pingDelay):
 	}
-	ask := sync.OnceValue(func() map[string]Local { return o.AskAgents(ctx) })
+	return o.AskAgents(ctx)
+}
+
+// renewReplies takes the new reply of each manager that has become unreachable since its reported one. Without it, a
+// running host would count as silent until the agent's next check.
+func (f *survey) renewReplies() {
 	for _, v := range f.view.Voters {
 		key := voterKey{v.ID, v.Addr}
 		known := f.replies[key]
@@ -90,7 +105,7 @@ func (f *survey) renewReplies(ctx context.Context, o *Options) {
 		if v.Reach != quorum.Unreachable || !known.agent.wasReachable {
 			continue
 		}
-		if local, hasAnswered := ask()[v.ID]; hasAnswered {
+		if local, hasAnswered := f.newReplies[v.ID]; hasAnswered {
 			known.agent = agentReply{queried: true, local: local, skew: known.agent.skew}
 			f.replies[key] = known
 		}

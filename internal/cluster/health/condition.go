@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/singleflight"
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -59,11 +60,26 @@ func readDisk(dir string) quorum.Condition {
 		return quorum.Condition{}
 	}
 	root := filepath.Dir(dir)
-	if err := findDiskFault(root); err != nil {
+	if err := promptly(root, findDiskFault); err != nil {
 		return quorum.Condition{DataRoot: root, DiskError: err.Error()}
 	}
 	disk := statDisk(dir)
 	return quorum.Condition{DataRoot: root, DiskFree: disk.Free, DiskSize: disk.Size}
+}
+
+// diskFaultTimeout is short, because a disk that has failed answers at once. The probe of fsync reports one that hangs.
+const diskFaultTimeout = 250 * time.Millisecond
+
+var diskProbes singleflight.Group
+
+// promptly returns the error of a probe, or nil if that hangs. It starts no further probe of dir meanwhile.
+func promptly(dir string, probe func(dir string) error) error {
+	select {
+	case result := <-diskProbes.DoChan(dir, func() (any, error) { return nil, probe(dir) }):
+		return result.Err
+	case <-time.After(diskFaultTimeout):
+		return nil
+	}
 }
 
 // findDiskFault creates a file without a name or contents, because the kernel answers most reads from its cache. It ignores

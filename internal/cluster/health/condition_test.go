@@ -76,7 +76,12 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 			Engine:   api{view: quorum.View{Voters: voters, LeaderKnown: true}},
 			Reported: []health.Member{{NodeID: "n2", Reach: c.reachThen, Local: &c.reply}},
 			// Only a reply with a node ID is given again.
-			AskAgents: func(context.Context) map[string]health.Local { return map[string]health.Local{c.reply.NodeID: c.reply} },
+			AskAgents: func(ctx context.Context) map[string]health.Local {
+				if _, isLimited := ctx.Deadline(); !isLimited {
+					t.Errorf("%s: the agents get time beyond that of the check", name)
+				}
+				return map[string]health.Local{c.reply.NodeID: c.reply}
+			},
 		})
 		if got := (&health.Report{Quorum: result.Quorum}).Diagnose().Node("n2").State(); got != c.want {
 			t.Errorf("%s: the state is %d, want %d", name, got, c.want)

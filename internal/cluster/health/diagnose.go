@@ -47,10 +47,13 @@ func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, 
 		return r, err // the evidence is on another host
 	}
 	e, ok := c.evidence(ctx, r)
-	if !ok || e.IsWorker { // the managers report a worker's causes, from InspectNode
+	if !ok {
 		return r, err
 	}
 	causes := cause.Diagnose(e)
+	if e.IsWorker { // a demoted manager or a spare, which the managers ask only if it has data
+		causes = slices.DeleteFunc(causes, cause.Cause.MayBeRestart)
+	}
 	if err != nil && len(causes) > 0 {
 		return r, DiagnosedError{err, causes}
 	}

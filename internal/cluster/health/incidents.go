@@ -114,23 +114,22 @@ func (r *Report) isDiskFault(f quorum.Finding) bool {
 	}
 }
 
-// followsFromDisk takes a finding for which isDiskFault is true.
+// followsFromDisk takes a finding for which isDiskFault is true. A node may work for weeks on a disk that is as good as full,
+// so that explains neither its outage nor any trouble of its backups.
 func (r *Report) followsFromDisk(fault, f quorum.Finding) bool {
 	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
-	hasFailed := fault.Code == quorum.CodeCause
+	isSameHost := f.Subject == fault.Subject
 	switch {
-	case hasFailed && fault.Subject == r.Local.Hostname && among(quorum.CodeStore, quorum.CodeDataNode): // both need this host's certificate
-		return true
-	case among(quorum.CodeServiceDown, quorum.CodeDataSuspect), among(healedByBackup...):
+	case among(quorum.CodeServiceDown):
 		return r.hasDataOn(f.Subject, fault.Subject)
-	case f.Subject != fault.Subject:
-		return false
-	case hasFailed:
-		return among(quorum.CodeDataNode, quorum.CodeKeyUnknown, quorum.CodeKitIncomplete)
-	case among(quorum.CodeCause): // the host has diagnosed the same full disk
-		return f.Runbook == "disk-full"
+	case fault.Code == quorum.CodeDisk: // the host may have diagnosed the same full disk
+		return isSameHost && among(quorum.CodeCause) && f.Runbook == "disk-full"
+	case fault.Subject == r.Local.Hostname && among(quorum.CodeStore, quorum.CodeDataNode): // both need this host's certificate
+		return true
+	case among(quorum.CodeDataSuspect), among(healedByBackup...):
+		return r.hasDataOn(f.Subject, fault.Subject)
 	}
-	return among(quorum.CodeDataNode)
+	return isSameHost && among(quorum.CodeDataNode, quorum.CodeKeyUnknown, quorum.CodeKitIncomplete)
 }
 
 // ConditionOf returns what a manager or a worker has reported about its dockerd and its disk, or nil.

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestNextStepFollowsTheCause(t *testing.T) {
@@ -66,6 +67,19 @@ func TestFaultOfAStoppedWorker(t *testing.T) {
 		a.findWorkerFaults(NodeReport{Health: health})
 		if len(a.Findings) != want {
 			t.Errorf("%s: got the findings %+v", code, a.Findings)
+		}
+	}
+}
+
+func TestLowDiskHidesNoOtherTrouble(t *testing.T) {
+	low := quorum.Condition{DiskSize: 1e10, DiskFree: 1e8}
+	r := &Report{Data: &DataBackups{Workers: map[string]*quorum.Condition{"w1": &low}}}
+	r.Data.Services = []DataBackup{{Coverage: inventory.Coverage{Service: "db", Hostname: "w1"}}}
+	for code, subject := range map[string]string{quorum.CodeDataSuspect: "db", quorum.CodeDataStale: "db", quorum.CodeDataNode: "w1"} {
+		found := quorum.FindLowDisk("w1", low)
+		found.Add(quorum.StatusWarning, code, subject, "another trouble")
+		if got := r.Incidents(found); len(got) != 2 {
+			t.Errorf("%s: got %+v", code, got)
 		}
 	}
 }

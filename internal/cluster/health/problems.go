@@ -84,6 +84,7 @@ func (r *Report) findStoreError() (all quorum.Findings) {
 	case r.SnapshotsError != "":
 		add("a store", r.SnapshotsError, r.SnapshotsErrorKind, r.SnapshotsBlocked)
 		all[0].Brief = sanitize.Text(r.SnapshotsErrorBrief)
+		all[0].Cause = fmt.Sprint(len(r.Stores), " readable")
 	case r.Data != nil && r.Data.Error != "":
 		add("the backups of volumes", r.Data.Error, r.Data.ErrorKind, r.Data.MountBlocked)
 	}
@@ -182,7 +183,7 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 		}
 		problem := strings.TrimSuffix(cmp.Or(c.Problem, c.Text), ".")
 		f := all.AddFor(sanitize.Text(c.Runbook), status, quorum.CodeCause, hostname, "%s: %s", hostname, problem).Explain(c.Detail).Fix(steps)
-		f.Fault = sanitize.Text(c.Code)
+		f.Cause = sanitize.Text(c.Code)
 		f.IsLatent = c.IsLatent()
 	}
 	return all

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -288,7 +289,8 @@ func (a *assessment) findOutside() {
 			}
 			a.warn(quorum.CodeOutside, n.Name(), text+", and no backup has its %s", name, n.Name(), inventory.ListData(lost)).
 				Fix(remedy.Run(inventory.IncludeCommand(lost)).Then(backUp)).
-				Fix(remedy.RunAfter("If it needs no backup", remedy.Cmd("swarmdr volume policy --exclude", "container:"+name)))
+				Fix(remedy.RunAfter("If it needs no backup", remedy.Cmd("swarmdr volume policy --exclude", "container:"+name))).
+				Cause = sanitize.Text(name)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type finding struct {
 	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
 	code, subject string
 	oldHost       string
-	// cause and isLatent are as in quorum.Finding.
+	// cause is quorum.Finding.Variant.
 	cause    string
 	isLatent bool
 	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
@@ -102,7 +102,7 @@ func findingOf(f quorum.Finding) finding {
 	}
 	return finding{
 		key: prefix + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: alarmText(f), runbook: f.Runbook,
-		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked, cause: f.Cause(), isLatent: f.IsLatent,
+		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked, cause: f.Variant(), isLatent: f.IsLatent,
 	}
 }
 

@@ -48,7 +48,7 @@ func (r reported) covers(now reported, interval time.Duration) bool {
 func (s Summary) warningKeys() (keys []string) {
 	for _, f := range s.Problems {
 		if f.Status != quorum.StatusOK {
-			keys = append(keys, fmt.Sprintf("%s %s %s latent=%t", f.Code, f.Subject, f.Cause(), f.IsLatent))
+			keys = append(keys, fmt.Sprintf("%s %s %s latent=%t", f.Code, f.Subject, f.Variant(), f.IsLatent))
 		}
 	}
 	if len(keys) == 0 && len(s.Causes) == 0 {

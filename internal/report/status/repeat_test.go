@@ -58,3 +58,15 @@ func TestRepetitions(t *testing.T) {
 		}
 	}
 }
+
+func TestLossOfAFurtherStoreIsNoRepetition(t *testing.T) {
+	dir := t.TempDir()
+	for i, readable := range []int{1, 1, 0} {
+		r := healthy()
+		r.SnapshotsError = "connection refused"
+		r.Stores = make([]quorum.Store, readable)
+		if got := status.Summarize(r, true, true).IsRepetition(dir, time.Hour); got != (i == 1) {
+			t.Errorf("run %d: got %t", i, got)
+		}
+	}
+}

@@ -32,13 +32,14 @@ type Finding struct {
 	MountBlocked bool `json:"mount_blocked,omitempty"`
 	// OldHost describes the host of a CodeHostReplaced, whose successor may have the same name.
 	OldHost string `json:"old_host,omitempty"`
-	// Fault is the code of the diagnosis behind a CodeCause. IsLatent means that it has not stopped that node yet.
-	Fault    string `json:"fault,omitempty"`
-	IsLatent bool   `json:"latent,omitempty"`
+	// Cause tells apart the problems that one subject can have under one code and runbook. Unlike the text, it has no ages or sizes.
+	Cause string `json:"cause,omitempty"`
+	// IsLatent means that the fault of a CodeCause has not stopped that node yet.
+	IsLatent bool `json:"latent,omitempty"`
 }
 
-// Cause tells apart the problems that one subject can have under one code. Unlike the text, it has no ages or sizes.
-func (f Finding) Cause() string { return cmp.Or(f.Fault, f.Runbook) }
+// Variant changes when a subject gets another problem under the same code.
+func (f Finding) Variant() string { return cmp.Or(f.Cause, f.Runbook) }
 
 // The codes are stable: metrics, alerts and scripts depend on them.
 const (
@@ -260,7 +261,7 @@ func (f Findings) Has(code, subject string) bool {
 
 // Sanitized makes a finding of another host safe to print.
 func (f Finding) Sanitized() Finding {
-	for _, text := range []*string{&f.Code, &f.Subject, &f.Text, &f.Problem, &f.Detail, &f.Brief, &f.Runbook, &f.Fault} {
+	for _, text := range []*string{&f.Code, &f.Subject, &f.Text, &f.Problem, &f.Detail, &f.Brief, &f.Runbook, &f.Cause} {
 		*text = sanitize.Text(*text)
 	}
 	f.Remedy = f.Remedy.MapWords(sanitize.Text)
