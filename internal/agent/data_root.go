@@ -30,14 +30,18 @@ const renewalFile = "sandbox-renewal"
 func (a *Agent) followDataRoot(ctx context.Context) error {
 	isSandboxed := runsInUnit(os.DirFS("/")) && a.client.IsLocal()
 	var failure errorLatch
+	wasDown := false
 	for await.Sleep(ctx, a.watcher.untilNextCheck(time.Now())) == nil {
-		root := a.dataRoot(ctx)
+		root, isDown := a.dataRoot(ctx)
 		if root == "" || a.Newest() == nil {
+			wasDown = wasDown || isDown
 			continue
 		}
+		hasRestarted := wasDown
+		wasDown = false
 		hasMoved := a.initial.SwarmDir == "" && filepath.Join(root, "swarm") != a.dir
 		if isSandboxed {
-			restarts, err := a.renewSandbox(ctx, root, hasMoved)
+			restarts, err := a.renewSandbox(ctx, root, hasMoved, hasRestarted)
 			if failure.isNew(err) && ctx.Err() == nil {
 				a.log.Error("the agent lacks access to Docker's data root. Run `swarmdr setup` and `systemctl restart swarmdr`", "root", root, "err", err)
 			}
@@ -54,7 +58,7 @@ func (a *Agent) followDataRoot(ctx context.Context) error {
 
 // dataRoot returns "" unless dockerd runs a node. If dockerd has started on an empty data root by mistake, the agent
 // needs the old one to report the cause.
-func (a *Agent) dataRoot(ctx context.Context) string {
+func (a *Agent) dataRoot(ctx context.Context) (root string, isDown bool) {
 	st, err := a.watcher.checker.monitor.Status(ctx) // shares the request of the check
 	if err != nil && !errors.Is(err, engine.ErrUnavailable) {
 		ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
@@ -62,15 +66,16 @@ func (a *Agent) dataRoot(ctx context.Context) string {
 		st, err = a.client.Status(ctx)
 	}
 	if err != nil || st.State == engine.StateInactive {
-		return ""
+		return "", errors.Is(err, engine.ErrUnavailable)
 	}
-	return st.DataRoot
+	return st.DataRoot, false
 }
 
 // renewSandbox has a transient unit update and restart the agent's unit, if root requires that.
-func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved bool) (restarts bool, err error) {
+func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved, hasRestarted bool) (restarts bool, err error) {
 	problem := a.checkAccess(ctx, root)
-	if errors.Is(problem, unix.EIO) { // a new agent could not read its certificate, and so could not report the disk
+	// On a failed disk, a new agent could not read its certificate, and so could not report the disk. dockerd starts only on a good one.
+	if errors.Is(problem, unix.EIO) && !hasRestarted {
 		return false, nil
 	}
 	renewed, _ := textfile.Read(a.path(renewalFile)) // usually missing
