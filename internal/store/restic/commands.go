@@ -219,7 +219,7 @@ func Printed(path string) string {
 func (r *Repository) List(ctx context.Context, id string, paths []string, each func(Entry)) error {
 	exists := false
 	args := append([]string{"ls", "--no-lock", "--json", "--recursive", "--", id}, paths...)
-	err := r.stream(ctx, call{args: args, searchesFor: id, out: &lineWriter{handle: func(line []byte) {
+	err := r.stream(ctx, id, call{args: args, searchesFor: id, out: &lineWriter{handle: func(line []byte) {
 		var e Entry
 		if json.Unmarshal(line, &e) != nil {
 			return
@@ -243,7 +243,7 @@ func (r *Repository) ListExactly(ctx context.Context, id string, paths []string)
 		return all, err
 	}
 	var plain bytes.Buffer
-	if err := r.stream(ctx, call{args: append([]string{"ls", "--no-lock", "--quiet", "--recursive", "--", id}, paths...), out: &plain}); err != nil {
+	if err := r.stream(ctx, id, call{args: append([]string{"ls", "--no-lock", "--quiet", "--recursive", "--", id}, paths...), out: &plain}); err != nil {
 		return nil, err
 	}
 	for i, e := range all {
@@ -272,7 +272,7 @@ func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
 
 // Read writes one file of a snapshot.
 func (r *Repository) Read(ctx context.Context, id, path string, w io.Writer) error {
-	return r.stream(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
+	return r.stream(ctx, id, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, path}, out: w, reportsWritten: true})
 }
 
 // Forget removes snapshots, if there are any. With prune, it removes the data that no other snapshot needs.

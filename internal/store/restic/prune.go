@@ -24,8 +24,9 @@ var (
 	errDiffers = errors.New("the output of restic differs from its output before the prune")
 )
 
-// despitePrune repeats a read that fails after an index file has been deleted. read must use the repository that it is given.
-func (r *Repository) despitePrune(ctx context.Context, read func(context.Context, *Repository) error) (err error) {
+// despitePrune repeats the read of a snapshot that fails after an index file has been deleted. read must use the repository that
+// it is given.
+func (r *Repository) despitePrune(ctx context.Context, id string, read func(context.Context, *Repository) error) (err error) {
 	if r.ExcludesPrune {
 		return read(ctx, r)
 	}
@@ -35,7 +36,7 @@ func (r *Repository) despitePrune(ctx context.Context, read func(context.Context
 		}
 	}
 	for reads := 1; ; reads++ {
-		err := r.readUntilPruned(ctx, read)
+		err := r.readUntilPruned(ctx, id, read)
 		if err == nil || ctx.Err() != nil || errors.Is(err, mounts.ErrBlocked) || reads == maxReads {
 			return err
 		}
@@ -51,7 +52,7 @@ func (r *Repository) despitePrune(ctx context.Context, read func(context.Context
 }
 
 // readUntilPruned checks the index whenever restic repeats a request. Before 0.17, restic asks for each missing pack for a minute.
-func (r *Repository) readUntilPruned(ctx context.Context, read func(context.Context, *Repository) error) error {
+func (r *Repository) readUntilPruned(ctx context.Context, id string, read func(context.Context, *Repository) error) error {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -68,12 +69,22 @@ func (r *Repository) readUntilPruned(ctx context.Context, read func(context.Cont
 		}
 		checks.Go(func() {
 			defer checking.Unlock()
-			if _, wasPruned := r.checkIndex(ctx); wasPruned {
+			if _, wasPruned := r.checkIndex(ctx); wasPruned && r.canRepeat(ctx, id) {
 				stop(errPruned)
 			}
 		})
 	}
 	return read(ctx, &watched)
+}
+
+// canRepeat is false for a snapshot that has expired meanwhile. Only the running restic can still finish its read.
+func (r *Repository) canRepeat(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	reader := *r
+	reader.Admit = nil // the read may have the last slot
+	reader.CacheDir = ""
+	return reader.run(ctx, call{args: []string{"cat", "--no-lock", "--quiet", "snapshot", id}, out: io.Discard}) == nil
 }
 
 // checkIndex lists the index files, and reports whether one of r.index is gone. A listing that fails is no evidence.
@@ -107,10 +118,10 @@ func (r *Repository) listIndex(ctx context.Context) ([]string, error) {
 }
 
 // stream runs a call that takes no lock, and whose output depends only on a snapshot. c.out gets each byte once.
-func (r *Repository) stream(ctx context.Context, c call) error {
+func (r *Repository) stream(ctx context.Context, id string, c call) error {
 	out := &resumer{out: c.out}
 	c.out = out
-	return r.despitePrune(ctx, func(ctx context.Context, r *Repository) error {
+	return r.despitePrune(ctx, id, func(ctx context.Context, r *Repository) error {
 		out.seen = prefix{}
 		err := r.run(ctx, c)
 		isComparable := err == nil || out.seen.length == out.delivered.length

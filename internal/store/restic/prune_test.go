@@ -26,6 +26,7 @@ func TestRepeatedRead(t *testing.T) {
 	}{
 		"continued":          {prune + "printf ro; exit 1", "printf r; printf ows", "", 2},
 		"stalled":            {prune + "printf ro; echo retrying after 1s >&2; exec sleep 600", "printf rows", "", 2},
+		"expired meanwhile":  {prune + "touch $0.expired; echo retrying after 1s >&2; sleep 1; printf rows; exit", "exit 1", "", 1},
 		"a backup meanwhile": {`touch "$index/$(printf %064d 10)"; echo no pack >&2; exit 1`, "", "no pack", 1},
 		"pruned and damaged": {prune + "exit 1", "echo no pack >&2; exit 1", "no pack", 2},
 		"pruned each time":   {prune + "exit 1", prune + "echo no pack >&2; exit 1", "no pack", 4},
@@ -37,7 +38,7 @@ func TestRepeatedRead(t *testing.T) {
 			for i := range 9 {
 				require.WriteFile(t, fmt.Sprintf("%s/index/%064d", r.String(), i), "")
 			}
-			r.Program.Path = script(t, fmt.Sprintf("index=%s/index\necho >>$0.runs\nif mkdir $0.begun 2>/dev/null; then\n%s\nfi\n%s", r.String(), c.first, c.later))
+			r.Program.Path = script(t, fmt.Sprintf("case \"$*\" in *' snapshot '*) exec test ! -e $0.expired;; esac\nindex=%s/index\necho >>$0.runs\nif mkdir $0.begun 2>/dev/null; then\n%s\nfi\n%s", r.String(), c.first, c.later))
 			var got bytes.Buffer
 			err := r.Dump(t.Context(), "id", &got)
 			if (err == nil) != (c.wantError == "") || !strings.Contains(fmt.Sprint(err), c.wantError) {

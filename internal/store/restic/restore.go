@@ -27,7 +27,7 @@ var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "sys
 // read access to the store. It may remove what dir has already.
 func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
 	hasBegun := false
-	return r.despitePrune(ctx, func(ctx context.Context, r *Repository) error {
+	return r.despitePrune(ctx, id, func(ctx context.Context, r *Repository) error {
 		// Over a partial download, restic 0.17.0 to 0.19.1 zeroes parts of a hard-linked file, and exits with 0 (restic#22085).
 		if hasBegun {
 			if err := removeContents(dir); err != nil {
