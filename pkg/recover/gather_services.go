@@ -172,7 +172,8 @@ type inspector struct {
 	// isMember means that the host is another node, which does not have the volumes of the node that it replaces.
 	isMember bool
 	// model knows which data is on a share. It may be nil.
-	model *workload.Model
+	model   *workload.Model
+	backups []DataBackup
 }
 
 // hosts returns an inspector for each host of the mapping.
@@ -200,7 +201,7 @@ func (e *Evidence) hasOldDisk(h MappedHost) bool {
 
 func (e *Evidence) inspectorOf(h MappedHost, d NamedDaemon) inspector {
 	isHere := h.IsHere() || h.sharesThisHost()
-	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member, model: e.services}
+	i := inspector{nodeID: h.NodeID, name: h.String(), isEmptyDir: d.IsEmptyDir, isRemote: !isHere, isMember: h.Member, model: e.services, backups: e.backups}
 	m := e.managerOf(h)
 	i.dataRoot = m.Status.DataRoot
 	i.newDisk = !e.hasOldDisk(h)
@@ -231,7 +232,7 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 	results := map[workload.Data]presence{}
 	for _, r := range needs {
 		if _, ok := results[r.Data]; !ok {
-			results[r.Data] = h.forData(r).checkNeed(ctx, r)
+			results[r.Data] = h.forData(r).checkPlanned(ctx, r)
 		}
 		switch results[r.Data] {
 		case absent:
@@ -262,6 +263,14 @@ func (h inspector) forData(r workload.Requirement) inspector {
 // inspectTimeout is short, because a manager without a leader looks for an unknown volume in the
 // swarm too, and does not answer for 20 s.
 const inspectTimeout = 5 * time.Second
+
+// checkPlanned trusts a bound directory without its volume only if the run can compare those files with a backup.
+func (h inspector) checkPlanned(ctx context.Context, r workload.Requirement) presence {
+	if slices.ContainsFunc(h.backups, func(b DataBackup) bool { return b.Service == r.Service && b.Image == "" }) {
+		return h.checkNeed(ctx, r)
+	}
+	return h.check(ctx, r.Data)
+}
 
 // checkNeed also finds the data of a volume that binds a directory, although Docker creates that volume only for its first task.
 func (h inspector) checkNeed(ctx context.Context, r workload.Requirement) presence {

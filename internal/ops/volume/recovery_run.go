@@ -71,6 +71,10 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 		step.isFinal = promises[step].Final
 	}
 	steps = append(steps, r.heldShareSteps(ctx, p, nodeIDs)...)
+	for _, step := range steps {
+		r.cachingNodes[step.node.ID] = step.node
+	}
+	r.removeCaches(ctx) // a power cut may have damaged those of an earlier attempt
 	prepared := r.preparationFor(p)
 	prepared.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })

@@ -128,7 +128,8 @@ func (s *Service) wasReplacedSince(nodeID string, good volumes.DataCopy, since t
 
 // wasRestoredSince reports whether the restore of any service may have changed some of the data on a node.
 func (s *Service) wasRestoredSince(nodeID string, d workload.Data, since time.Time) bool {
-	return len(s.restoresSince(nodeID, d, since, workload.Place.Overlaps)) > 0
+	isRestore := func(note workload.RestoredMount) bool { return note.FoundOn == "" }
+	return slices.ContainsFunc(s.restoresSince(nodeID, d, since, workload.Place.Overlaps), isRestore)
 }
 
 // restoresSince returns the notes about the mounts that have some relation to the data, under any name.

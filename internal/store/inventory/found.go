@@ -35,7 +35,7 @@ func (s *Service) NeedsEvidence(base *volumes.Backup, nodeID string, d workload.
 
 	// A restore in an earlier timeline may have been on another host with this node ID.
 	since := slices.MaxFunc([]time.Time{base.Started, s.inventory.Model.Lineage().Own().Started}, time.Time.Compare)
-	return !s.wasRestoredSince(nodeID, d, since)
+	return len(s.restoresSince(nodeID, d, since, workload.Place.Overlaps)) == 0
 }
 
 // WhyOtherFiles returns a clause on why the files that a node has found do not continue their copy in base, or "" if they do.
@@ -63,6 +63,9 @@ func (now FoundFiles) Equals(base *volumes.Backup) bool {
 // isInDirectoryOf needs the times, because two hosts from one image have file systems that look the same.
 func (now FoundFiles) isInDirectoryOf(base *volumes.Backup, old volumes.Part) bool {
 	if !now.HasFileSystemOf(old.Measurement) || now.Created.IsZero() || now.Created.After(base.Finished) {
+		return false
+	}
+	if now.IsMeasured && now.Modified.Before(old.Modified) { // an older image of that disk
 		return false
 	}
 	replacesItsFiles := old.Database == volumes.Redis

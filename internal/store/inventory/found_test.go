@@ -24,6 +24,7 @@ func TestEvidenceForFoundFiles(t *testing.T) {
 	}{
 		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, ""},
 		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, ""},
+		"older image of the old disk":     {func(now *FoundFiles) { now.Created, now.Modified = hour(-2), hour(-1) }, other},
 		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking},
 		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other},
 		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other},
@@ -73,6 +74,17 @@ func TestDataOnAnotherFileSystem(t *testing.T) {
 		if reason := f.inventory().Service("db").replaced(f.backup, "n1", p); (reason != "") != c.isDoubted {
 			t.Errorf("%s: got %q", name, reason)
 		}
+	}
+}
+
+func TestSurvivorMayBeInitializedAgain(t *testing.T) {
+	for foundOn, want := range map[string]string{"": "", "ext4": "initialized again"} {
+		f := newMeasuredFixture()
+		f.backup.Parts[0].Servers = []string{"old"}
+		f.Policy.Runs.AddRestoredMount(workload.RestoredMount{Placed: workload.Placed{Service: "db", NodeID: "n1"}, Data: pg, At: hour(2), FoundOn: foundOn})
+		p := f.backup.Parts[0]
+		p.Servers = []string{"new"}
+		wantText(t, "doubt", f.inventory().Service("db").initializedAgain(past{base: f.backup}, f.backup, p), want)
 	}
 }
 

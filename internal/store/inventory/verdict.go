@@ -152,7 +152,7 @@ func (x *Inventory) judge(spec workload.Service, e Evidence, images ...Need) Ver
 	v.Add(images...)
 	v.Add(x.unsupportedNeeds(spec, e)...)
 	if v.State == Protected {
-		v.Note = cmp.Or(emptyNote(s), pinnedNote(spec, images))
+		v.Note = cmp.Or(emptyNote(spec, s), pinnedNote(spec, images))
 	}
 	return v
 }

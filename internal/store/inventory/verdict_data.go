@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -197,9 +198,17 @@ func listTargets(mounts []workload.Mount) string {
 	return words.List(targets)
 }
 
+// isInMemoryStore matches the images of databases that the search of containers cannot find. It is used only for a note, because
+// names can mislead.
+var isInMemoryStore = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly)(:[^/]*|@.*)?$`).MatchString
+
 // emptyNote returns a caveat for a service whose backups have no file. A database may keep all in memory, as Redis
 // does until its first save, and nothing on the disk shows that. s may be nil.
-func emptyNote(s *Service) string {
+func emptyNote(spec workload.Service, s *Service) string {
+	const consequence = ", so what it keeps in memory or in its container does not return"
+	if s == nil && len(spec.Remote()) == 0 && isInMemoryStore(spec.Image) {
+		return "it seems to be a database, but has no volume" + consequence
+	}
 	isRunning := false
 	for _, it := range cmp.Or(s, &Service{}).Items {
 		if it.Backup == nil || it.Backup.Bytes > 0 {
@@ -210,7 +219,7 @@ func emptyNote(s *Service) string {
 	if !isRunning {
 		return ""
 	}
-	return "its mounts were empty at its last backup, so what it keeps in memory or in its container does not return"
+	return "its mounts were empty at its last backup" + consequence
 }
 
 // ListData names volumes and bind mounts.

@@ -235,6 +235,13 @@ func TestJudgeData(t *testing.T) {
 			change: func(f *fixture) { f.backup.Bytes = 0 },
 			state:  Protected, note: "were empty",
 		},
+		"database in memory": {
+			change: func(f *fixture) {
+				f.db.Mounts = nil
+				f.db.Image = "valkey/valkey:9@sha256:" + strings.Repeat("0", 64)
+			},
+			state: Protected, note: "has no volume",
+		},
 		"client of a database": {
 			change: func(f *fixture) {
 				f.db.Mounts = nil

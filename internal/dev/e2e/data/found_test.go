@@ -39,8 +39,8 @@ type foundRow struct {
 	// lacksUploads leaves the recovery nothing to restore for the service.
 	lacksUploads bool
 	// isAccepted means that the operator wants the files that were found.
-	isAccepted        bool
-	written, readOnly foundOutcome
+	isAccepted bool
+	outcome    foundOutcome
 }
 
 // inImage names the row whose bound directories are part of the cloud image, and so are equally old on both hosts.
@@ -70,20 +70,20 @@ var (
 	writeDatabase = writeSchema + insertRows(200)
 
 	foundRows = []foundRow{
-		{name: "nothing", old: writeConfig + writeDatabase, written: foundRestored, readOnly: foundRestored},
-		{name: "empty-directories", old: writeConfig + writeDatabase, found: "mkdir conf", written: foundRestored, readOnly: foundRestored},
-		{name: "placeholder", old: writeConfig + writeDatabase, found: "echo 'It works' >index.html", written: foundReported, readOnly: foundReported},
-		{name: "same-files", old: writeConfig, found: writeConfig, written: foundKept, readOnly: foundKept},
-		{name: "same-on-new-disk", old: writeConfig, found: writeConfig, disk: replacedDisk, written: foundKept, readOnly: foundKept},
-		{name: "newer-config", old: writeConfig, found: writeConfig + editConfig, written: foundReported, readOnly: foundKept},
-		{name: "accepted-config", old: writeConfig, found: writeConfig + editConfig, isAccepted: true, written: foundReported, readOnly: foundKept},
-		{name: "new-key", old: writeConfig + writeKey, found: writeConfig + writeKey, written: foundReported, readOnly: foundKept},
-		{name: "empty-database", old: writeDatabase, found: writeSchema, written: foundReported, readOnly: foundKept},
-		{name: inImage, old: writeDatabase, found: writeSchema, written: foundReported, readOnly: foundKept},
-		{name: "far-smaller-database", old: writeSchema + insertRows(3000), found: writeSchema, written: foundReported, readOnly: foundReported},
-		{name: "copy", old: writeConfig + writeDatabase, found: `cp -a "$OLD/." .`, written: foundKept, readOnly: foundKept},
-		{name: "surviving-disk", old: writeDatabase, found: insertRows(100), disk: survivingDisk, written: foundKept, readOnly: foundKept},
-		{name: "all-survives", old: writeDatabase, found: insertRows(100), disk: survivingDisk, lacksUploads: true, written: foundKept, readOnly: foundKept},
+		{name: "nothing", old: writeConfig + writeDatabase, outcome: foundRestored},
+		{name: "empty-directories", old: writeConfig + writeDatabase, found: "mkdir conf", outcome: foundRestored},
+		{name: "placeholder", old: writeConfig + writeDatabase, found: "echo 'It works' >index.html", outcome: foundReported},
+		{name: "same-files", old: writeConfig, found: writeConfig, outcome: foundKept},
+		{name: "same-on-new-disk", old: writeConfig, found: writeConfig, disk: replacedDisk, outcome: foundKept},
+		{name: "newer-config", old: writeConfig, found: writeConfig + editConfig, outcome: foundReported},
+		{name: "accepted-config", old: writeConfig, found: writeConfig + editConfig, isAccepted: true, outcome: foundReported},
+		{name: "new-key", old: writeConfig + writeKey, found: writeConfig + writeKey, outcome: foundReported},
+		{name: "empty-database", old: writeDatabase, found: writeSchema, outcome: foundReported},
+		{name: inImage, old: writeDatabase, found: writeSchema, outcome: foundReported},
+		{name: "far-smaller-database", old: writeSchema + insertRows(3000), found: writeSchema, outcome: foundReported},
+		{name: "copy", old: writeConfig + writeDatabase, found: `cp -a "$OLD/." .`, outcome: foundKept},
+		{name: "surviving-disk", old: writeDatabase, found: insertRows(100), disk: survivingDisk, outcome: foundKept},
+		{name: "all-survives", old: writeDatabase, found: insertRows(100), disk: survivingDisk, lacksUploads: true, outcome: foundKept},
 	}
 )
 
@@ -98,7 +98,6 @@ const (
 type foundCell struct {
 	foundRow
 	kind, service string
-	want          foundOutcome
 	// dir is where the host has /data.
 	dir string
 	// These are the files at the backup, and before the recovery.
@@ -108,14 +107,8 @@ type foundCell struct {
 func foundCells(areReported bool) (cells []*foundCell) {
 	for _, row := range foundRows {
 		for _, kind := range []string{inVolume, inBind, inReadOnly} {
-			c := &foundCell{foundRow: row, kind: kind, service: row.name + "_" + kind, want: row.written}
-			if kind == inReadOnly {
-				c.want = row.readOnly
-			}
-			if c.isAccepted && c.want != foundReported {
-				continue // there is nothing to accept
-			}
-			if (c.want == foundReported) == areReported {
+			c := &foundCell{foundRow: row, kind: kind, service: row.name + "_" + kind}
+			if (c.outcome == foundReported) == areReported {
 				cells = append(cells, c)
 			}
 		}
@@ -287,11 +280,11 @@ func (r *foundRig) recover(run []string, wantCode int) map[string][]recovery.Pro
 }
 
 func (c *foundCell) checkRecovery(v *e2e.VolumeRig, problems []recovery.Problem) {
-	if isReported := len(problems) > 0; isReported != (c.want == foundReported) {
+	if isReported := len(problems) > 0; isReported != (c.outcome == foundReported) {
 		v.Errorf("reported: %t, with the problems %+v", isReported, problems)
 	}
 	want := c.foundFiles
-	if c.want == foundRestored {
+	if c.outcome == foundRestored {
 		want = c.savedFiles
 	}
 	c.wantFiles(v, want, c.savedUploads)
