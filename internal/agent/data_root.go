@@ -30,18 +30,14 @@ const renewalFile = "sandbox-renewal"
 func (a *Agent) followDataRoot(ctx context.Context) error {
 	isSandboxed := runsInUnit(os.DirFS("/")) && a.client.IsLocal()
 	var failure errorLatch
-	wasDown := false
 	for await.Sleep(ctx, a.watcher.untilNextCheck(time.Now())) == nil {
-		root, isDown := a.dataRoot(ctx)
+		root := a.dataRoot(ctx)
 		if root == "" || a.Newest() == nil {
-			wasDown = wasDown || isDown
 			continue
 		}
-		hasRestarted := wasDown
-		wasDown = false
 		hasMoved := a.initial.SwarmDir == "" && filepath.Join(root, "swarm") != a.dir
 		if isSandboxed {
-			restarts, err := a.renewSandbox(ctx, root, hasMoved, hasRestarted)
+			restarts, err := a.renewSandbox(ctx, root, hasMoved)
 			if failure.isNew(err) && ctx.Err() == nil {
 				a.log.Error("the agent lacks access to Docker's data root. Run `swarmdr setup` and `systemctl restart swarmdr`", "root", root, "err", err)
 			}
@@ -58,7 +54,7 @@ func (a *Agent) followDataRoot(ctx context.Context) error {
 
 // dataRoot returns "" unless dockerd runs a node. If dockerd has started on an empty data root by mistake, the agent
 // needs the old one to report the cause.
-func (a *Agent) dataRoot(ctx context.Context) (root string, isDown bool) {
+func (a *Agent) dataRoot(ctx context.Context) string {
 	st, err := a.watcher.checker.monitor.Status(ctx) // shares the request of the check
 	if err != nil && !errors.Is(err, engine.ErrUnavailable) {
 		ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
@@ -66,17 +62,16 @@ func (a *Agent) dataRoot(ctx context.Context) (root string, isDown bool) {
 		st, err = a.client.Status(ctx)
 	}
 	if err != nil || st.State == engine.StateInactive {
-		return "", errors.Is(err, engine.ErrUnavailable)
+		return ""
 	}
-	return st.DataRoot, false
+	return st.DataRoot
 }
 
 // renewSandbox has a transient unit update and restart the agent's unit, if root requires that.
-func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved, hasRestarted bool) (restarts bool, err error) {
+func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved bool) (restarts bool, err error) {
 	problem := a.checkAccess(ctx, root)
-	// On a failed disk, a new agent could not read its certificate, and so could not report the disk. dockerd starts only on a good one.
-	if errors.Is(problem, unix.EIO) && !hasRestarted {
-		return false, nil
+	if errors.Is(problem, unix.EIO) { // only a process outside the sandbox can see whether the disk was replaced
+		return false, a.requestRenewal(ctx)
 	}
 	renewed, _ := textfile.Read(a.path(renewalFile)) // usually missing
 	if problem == nil && !hasMoved {
@@ -89,15 +84,19 @@ func (a *Agent) renewSandbox(ctx context.Context, root string, hasMoved, hasRest
 		return false, err
 	}
 	a.log.Warn("the agent restarts to follow Docker's data root", "root", root)
-	argv := []string{a.program.path, "agent", "query", topicSandbox, "--host", a.host().DockerHost()}
-	if a.configCopy != "" {
-		argv = append(argv, "--config", a.configCopy)
-	}
-	err = (&dockerd.Systemd{}).RunTransient(ctx, fmt.Sprintf("swarmdr-data-root-%d.service", os.Getpid()), argv, nil, nil)
+	err = a.requestRenewal(ctx)
 	if err != nil && ctx.Err() == nil {
 		return false, errors.Join(err, os.Remove(a.path(renewalFile))) // the next check tries again
 	}
 	return true, nil
+}
+
+func (a *Agent) requestRenewal(ctx context.Context) error {
+	argv := []string{a.program.path, "agent", "query", topicSandbox, "--host", a.host().DockerHost()}
+	if a.configCopy != "" {
+		argv = append(argv, "--config", a.configCopy)
+	}
+	return (&dockerd.Systemd{}).RunTransient(ctx, fmt.Sprintf("swarmdr-data-root-%d.service", os.Getpid()), argv, nil, nil)
 }
 
 // checkAccess returns an error if the sandbox hides root, makes it read-only, or has an earlier directory at its path.

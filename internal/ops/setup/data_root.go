@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -30,6 +32,10 @@ func FollowDataRoot(ctx context.Context, h *host.Host) error {
 	st, err := client.Status(ctx)
 	if err != nil {
 		return err
+	}
+	// On a failed disk, a new agent could not read its certificate, and so could not report the disk.
+	if _, err := os.Stat(filepath.Join(st.DataRoot, "swarm")); errors.Is(err, syscall.EIO) {
+		return nil
 	}
 	for _, f := range (systemd{root: "/"}).dataRootFiles(st.DataRoot, h.EngineSettings(ctx).DataRoot) {
 		if f.IsCurrent() {
