@@ -88,6 +88,7 @@ func (r *recoveryRun) lookAtFound(ctx context.Context, f foundData) (all []inven
 		if origin, isKnown := find(result.Origins, func(o node.Origin) bool { return o.Data == d }); isKnown {
 			now.FileSystem = origin.FileSystem
 			now.Created = origin.Created
+			now.Rearranged = origin.Rearranged
 			now.HasSameContents = !now.Equals(f.backup) && r.hasDigest(ctx, f.backup, origin)
 		}
 		all = append(all, now)

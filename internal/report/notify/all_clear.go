@@ -42,6 +42,8 @@ func splitKey(key string) (code, subject string) {
 func describeEnd(r *health.Report, key string, c Condition) string {
 	code, subject := splitKey(key)
 	advice, isAdvice := findAdvice(r, code, subject)
+	problems := r.ProblemsToNotify()
+	remaining := slices.IndexFunc(problems, func(f quorum.Finding) bool { return f.IsLatent && f.Code == code && f.Subject == subject })
 	switch {
 	case strings.HasPrefix(key, failing):
 		return "the schedule " + strings.TrimPrefix(key, failing) + " succeeds"
@@ -53,8 +55,8 @@ func describeEnd(r *health.Report, key string, c Condition) string {
 		return "the quorum is back"
 	case code == quorum.CodeUnreachable && len(c.Unreachable) > 0:
 		return describeReturn(r, c.Unreachable)
-	case code == quorum.CodeCause && quorum.Findings(r.ProblemsToNotify()).Has(code, subject): // a latent fault remains
-		return "no fault stops dockerd on " + subject + " any more"
+	case remaining >= 0:
+		return "no fault stops dockerd now, but one remains on " + problems[remaining].Headline()
 	case code == quorum.CodeSingle && isAdvice, code == quorum.CodeNoMargin && r.Quorum.SingleManager:
 		return "the swarm is set up to have only one manager"
 	case isAdvice && code != quorum.CodeDynamic: // that advice is about another matter

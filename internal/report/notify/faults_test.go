@@ -139,7 +139,7 @@ func TestWarningHidesNoOutage(t *testing.T) {
 
 	wantTitles(t, "reboot", titlesOf(warned, report("unreachable", stopped), healthy), warning, outage, end)
 	wantTitles(t, "both at once", titlesOf(warned, report("unreachable", stopped, notEnabled), warned, healthy),
-		warning, outage, "resolved: no fault stops dockerd on m2", end)
+		warning, outage, "resolved: no fault stops dockerd now, but one remains on m2: not-enabled", end)
 	wantTitles(t, "partition", titlesOf(warned, report("unreachable", notEnabled)), warning, "warning: manager m2 is unreachable")
 	wantTitles(t, "second warning", titlesOf(warned, report("reachable", invalid, notEnabled)), warning, "warning: m2: config-invalid")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Data on a new host or a new node is trusted only with evidence: it equals its backup, it is in the very directory that was
@@ -20,6 +21,8 @@ type FoundFiles struct {
 	IsMeasured bool
 	// HasSameContents means that each file was compared with its copy.
 	HasSameContents bool
+	// Rearranged is when a directory last gained or lost an entry.
+	Rearranged time.Time
 }
 
 // NeedsEvidence reports whether a recovery must show that the files on a node continue their copy in base. No label
@@ -51,7 +54,14 @@ func (s *Service) WhyOtherFiles(base *volumes.Backup, nodeID string, now FoundFi
 	case !now.IsMeasured:
 		return now.Data.String() + " could not be compared with the backup"
 	}
-	return fmt.Sprintf("%s has %s, and the backup has %s, but nothing shows that these are the old files", now.Data, now.Describe(), old.Describe())
+	return fmt.Sprintf("%s has %s, and the backup has %s, but nothing shows that these are the old files", now.Data, describeWithTime(now.Measurement), describeWithTime(old.Measurement))
+}
+
+func describeWithTime(m volumes.Measurement) string {
+	if m.Modified.IsZero() {
+		return m.Describe()
+	}
+	return m.Describe() + " (the newest of " + units.Time(m.Modified) + ")"
 }
 
 // Equals reports whether the files are known to be those of their copy in base.
@@ -65,7 +75,8 @@ func (now FoundFiles) isInDirectoryOf(base *volumes.Backup, old volumes.Part) bo
 	if !now.HasFileSystemOf(old.Measurement) || now.Created.IsZero() || now.Created.After(base.Finished) {
 		return false
 	}
-	if now.IsMeasured && now.Modified.Before(old.Modified) { // an older image of that disk
+	lacksNewestFile := now.IsMeasured && now.Modified.Before(old.Modified)
+	if lacksNewestFile && !now.Rearranged.After(base.Started) { // an older image of that disk, and no deletion
 		return false
 	}
 	replacesItsFiles := old.Database == volumes.Redis

@@ -25,6 +25,7 @@ func TestEvidenceForFoundFiles(t *testing.T) {
 		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, ""},
 		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, ""},
 		"older image of the old disk":     {func(now *FoundFiles) { now.Created, now.Modified = hour(-2), hour(-1) }, other},
+		"queue without its newest file":   {func(now *FoundFiles) { now.Created, now.Modified, now.Rearranged = hour(-2), hour(-1), hour(2) }, ""},
 		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking},
 		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other},
 		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other},

@@ -21,6 +21,8 @@ type Origin struct {
 	// FileSystem is as in a volumes.Measurement. Created is the result of inUseSince.
 	FileSystem string    `json:"file_system"`
 	Created    time.Time `json:"created,omitzero"`
+	// Rearranged is when one of its directories last gained or lost an entry.
+	Rearranged time.Time `json:"rearranged,omitzero"`
 	// Digest is a volumes.Digest.Sum. It is set only if the files may be those of the backup.
 	Digest string `json:"digest,omitempty"`
 }
@@ -38,12 +40,12 @@ func (rs *restorer) measureFound(targets []target) {
 	digests := rs.measureAll(targets)
 	for _, t := range targets {
 		if !t.isOnShare() {
-			rs.result.Origins = append(rs.result.Origins, Origin{t.Data, describeFileSystem(t.path), inUseSince(t.path), digests[t.Data]})
+			rs.result.Origins = append(rs.result.Origins, Origin{t.Data, describeFileSystem(t.path), inUseSince(t.path), lastRearranged(t.path), digests[t.Data]})
 		}
 	}
 }
 
-// maxAgedEntries limits the search for an old file.
+// maxAgedEntries limits the searches for an old file and for a new directory.
 const maxAgedEntries = 5000
 
 // inUseSince returns since when a directory has had one of its present files, or the zero time if its file system does not tell. The
@@ -65,6 +67,20 @@ func inUseSince(top string) time.Time {
 		return nil
 	})
 	return slices.MaxFunc([]time.Time{birthTime(top), oldest}, time.Time.Compare)
+}
+
+func lastRearranged(top string) (newest time.Time) {
+	entries := 0
+	_ = filepath.WalkDir(top, func(_ string, e fs.DirEntry, err error) error {
+		if entries++; err != nil || entries > maxAgedEntries {
+			return fs.SkipAll
+		}
+		if info, err := e.Info(); err == nil && e.IsDir() && info.ModTime().After(newest) {
+			newest = info.ModTime()
+		}
+		return nil
+	})
+	return newest
 }
 
 func (rs *restorer) measureAll(targets []target) map[workload.Data]string {
