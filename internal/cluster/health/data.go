@@ -135,7 +135,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		newest = append(newest, store.newest...)
 	}
 	var others []DataBackup
-	inv := inventory.New(model, newest)
+	inv := inventory.FromRecords(model, volumes.Records{Newest: newest, HasFailedStore: d.Error != ""})
 	for _, c := range inv.Assess() {
 		switch {
 		case !c.Requested:
@@ -188,14 +188,14 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 			return storeContents{}, err
 		}
 		index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, read)
-		newest, err := index.Newest(ctx, "", time.Time{})
+		records, err := index.RecordsFor(ctx, model, time.Time{})
 		for _, text := range index.Warnings {
 			slog.Warn(text)
 		}
 		if err == nil {
-			listed.Save(newest)
+			listed.Save(records.Newest)
 		}
-		return storeContents{s.URL(), newest}, err
+		return storeContents{s.URL(), records.Newest}, err
 	})
 }
 

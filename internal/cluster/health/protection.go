@@ -68,9 +68,7 @@ type assessment struct {
 }
 
 func (a *assessment) run() {
-	evidence := EvidenceOf(a.nodes)
-	evidence.StoreFailed = a.Error != ""
-	a.Protection = a.inventory.Judge(evidence)
+	a.Protection = a.inventory.Judge(EvidenceOf(a.nodes))
 	if a.policy.Err != nil {
 		problem, steps := remedy.FromRecord(a.policy.Err.Error())
 		a.warn(quorum.CodeDataLabels, "", "%s", problem).Fix(steps)

@@ -121,9 +121,7 @@ func (t *Target) report(ctx context.Context, e *recovery.Evidence, o Options, wr
 		p.Warnings = append(p.Warnings, fmt.Sprintf("cannot check whether the managers without a vote have stored writes that this swarm lacks: %v", r.Writes.err))
 	}
 	warnOfGossipKeys(p, time.Now())
-	if r.Verdicts, err = t.data.Verdicts(ctx, p); err != nil {
-		return Report{}, err
-	}
+	r.Verdicts = t.data.Verdicts(p)
 	return r, nil
 }
 

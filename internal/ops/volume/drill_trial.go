@@ -51,7 +51,7 @@ func NewTrial(ctx context.Context, h *host.Host, model *workload.Model, in Sandb
 }
 
 // Verdicts returns what the backups show for each service. It lacks what depends on the drills.
-func (t *Trial) Verdicts() []inventory.Verdict { return t.recorded.Judge(evidenceOf(t.index)) }
+func (t *Trial) Verdicts() []inventory.Verdict { return t.recorded.Judge(inventory.Evidence{}) }
 
 // Sample is what a trial has for a service. It covers one node of a service that has data on several.
 type Sample struct {
@@ -88,7 +88,7 @@ func (t *Trial) SampleOf(service workload.Service) (m *Sample) {
 			m.Cautions = append(m.Cautions, fmt.Sprintf("Its data on %s was not tested.", it.Hostname))
 		}
 	}
-	for _, n := range t.recorded.DataNeeds(s, evidenceOf(t.index)) {
+	for _, n := range t.recorded.DataNeeds(s) {
 		m.Err = cmp.Or(m.Err, errorOfNeed(n))
 	}
 	b, _ := defaultBackup(m.item)

@@ -72,8 +72,8 @@ func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOp
 	if err != nil {
 		return result, err
 	}
-	result.Verdicts = inv.Judge(evidenceOf(index))
-	chosen, unprotected := chooseToVerify(inv, evidenceOf(index))
+	result.Verdicts = inv.Judge(inventory.Evidence{})
+	chosen, unprotected := chooseToVerify(inv)
 	for _, c := range chosen {
 		begin := time.Now()
 		v := Verified{Service: c.service, Hostname: c.hostname}
@@ -106,9 +106,9 @@ type toVerify struct {
 }
 
 // chooseToVerify also names the services with data of which no backup is requested.
-func chooseToVerify(x *inventory.Inventory, e inventory.Evidence) (all []toVerify, unprotected []string) {
+func chooseToVerify(x *inventory.Inventory) (all []toVerify, unprotected []string) {
 	for _, s := range x.Services {
-		for _, n := range x.DataNeeds(s, e) {
+		for _, n := range x.DataNeeds(s) {
 			switch c := n.Coverage; {
 			case c.IsUnprotected():
 				unprotected = append(unprotected, s.Name)
@@ -130,11 +130,6 @@ func chooseToVerify(x *inventory.Inventory, e inventory.Evidence) (all []toVerif
 		}
 	}
 	return all, unprotected
-}
-
-// evidenceOf returns the evidence for a swarm that was read from a log, whose nodes cannot be queried.
-func evidenceOf(index *volumes.Index) inventory.Evidence {
-	return inventory.Evidence{StoreFailed: len(index.Warnings) > 0}
 }
 
 // errorOfNeed returns an error if backups of the data are requested, but a drill has none that it could test.

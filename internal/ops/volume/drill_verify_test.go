@@ -22,6 +22,10 @@ func (w *world) drill() error {
 func (w *world) newTrial() *Trial {
 	state, err := w.Workloads(w.Context())
 	require.NoError(w, err)
+	return w.trialOf(state)
+}
+
+func (w *world) trialOf(state workload.Swarm) *Trial {
 	inventory, index, err := readSnapshotInventory(w.Context(), w.host, w.cluster, workload.New(state), time.Time{})
 	require.NoError(w, err)
 	return &Trial{restorer: &restorer{restoreView: &restoreView{swarm: &swarm{index: index}}}, recorded: inventory}

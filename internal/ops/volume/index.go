@@ -69,16 +69,11 @@ func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, mo
 
 // readInventory returns an inventory without backups after an error. read returns the index of one swarm.
 func readInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *inventory.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+	var records volumes.Records
 	if index, err = read(ctx); err == nil {
-		newest, err = index.Newest(ctx, "", by)
+		records, err = index.RecordsFor(ctx, model, by)
 	}
-	if err == nil {
-		newest, err = index.WithImages(ctx, newest, model, by)
-	}
-	if err != nil {
-		newest = nil
-	}
-	return inventory.New(model, newest), index, newest, err
+	return inventory.FromRecords(model, records), index, records.Newest, err
 }
 
 // Source describes which backups are read, and with what.

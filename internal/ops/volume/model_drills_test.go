@@ -8,7 +8,7 @@ import (
 // checkDrillChoices runs the decisions of `drill --volumes` and `drill --services`, which need no restic.
 func (m *model) checkDrillChoices(claimed []string) {
 	trial := m.newTrial()
-	chosen, _ := chooseToVerify(trial.recorded, evidenceOf(trial.index))
+	chosen, _ := chooseToVerify(trial.recorded)
 	for _, c := range chosen {
 		if c.backup == nil && (c.err == nil || slices.Contains(claimed, c.service)) {
 			m.Errorf("drill --volumes has no backup of %s on %s: %v", c.service, c.hostname, c.err)

@@ -25,6 +25,8 @@ type modelImage struct {
 	// name is in the spec, and stands for id. builds counts the images that the service has had.
 	name, id string
 	builds   int
+	// previous is the name before the last release.
+	previous string
 	// runs has the ID of the image of each task.
 	runs map[string]string
 }
@@ -41,6 +43,7 @@ func (m *model) newImage(service string) string {
 	}
 	i := m.images[service]
 	i.build(service)
+	i.previous = i.name
 	i.name = fmt.Sprint(service, ":", i.builds)
 	if registry := pick(m, "", "", innerRegistry, innerRegistry, outerRegistry, publicRegistry); registry != "" {
 		i.name = registry + "/" + i.name + pick(m, "", fmt.Sprintf("@sha256:%064x", m.random.Uint64()))

@@ -60,6 +60,7 @@ func (m *model) runBackups() {
 	outcomes := m.record(BackupOptions{})
 	inv, claimed := m.inventory(), m.calledProtected()
 	m.checkDrillChoices(claimed)
+	m.checkAgreement()
 	for u, nodeID := range m.last {
 		isClaimed := slices.Contains(claimed, u.service) && !m.isExcluded(u)
 		if isClaimed || m.isWanted(u) {

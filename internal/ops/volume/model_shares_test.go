@@ -97,6 +97,7 @@ func (m *shareModel) run() {
 	for range 2 {
 		for range 3 + m.random.IntN(3) {
 			m.shareEvent(m.spec(pick(m.model, m.names...)))
+			m.checkAgreement()
 		}
 		if m.oneIn(2) {
 			m.typeRestore(m.spec(pick(m.model, m.names...)))

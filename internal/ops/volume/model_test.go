@@ -34,7 +34,8 @@ var (
 //   - each new backup restores exactly, and so does at the end each one that is not reported as damaged;
 //   - all data that the operator wants is in a good backup, or an error names it;
 //   - a new backup of data that was lost has a finding, and the backup that a restore chooses has data;
-//   - both drills choose the same backups, and refuse no service that is called protected.
+//   - both drills choose the same backups, and refuse no service that is called protected;
+//   - status, the plan and the drill give each service the same verdict, also after each event.
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
@@ -144,6 +145,7 @@ func (m *model) run() {
 		for range 2 + m.random.IntN(3) {
 			m.event()
 			m.checkDrillChoices(nil)
+			m.checkAgreement()
 		}
 		if m.oneIn(4) || m.isCopyNewer || round == rounds {
 			m.checkClaims()

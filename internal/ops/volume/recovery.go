@@ -24,8 +24,8 @@ type Recovery struct {
 	index     *volumes.Index
 	forecasts []Forecast
 	shares    map[string]recovery.ShareChecks
-	// model includes the shares that only the backups have recorded.
-	model *workload.Model
+	// inventory is the one from the last call of Choose, or nil.
+	inventory *inventory.Inventory
 	// viewer, if set, replaces all hosts that look at the shares.
 	viewer viewer
 }
@@ -77,7 +77,7 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 		return nil, err
 	}
 	r.index = index
-	r.model = inv.Model
+	r.inventory = inv
 	r.forecasts = nil
 	r.shares = r.checkShares(ctx, e, inv)
 	problems := map[string]error{} // a hardware key may ask for a touch each time

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"context"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -11,17 +10,13 @@ import (
 
 // Verdicts returns what the backups show for the services that the plan from the last call of Choose needs backups for.
 // Unless all hosts are lost, those are the services that lack data. It lacks what depends on the drills.
-func (r *Recovery) Verdicts(ctx context.Context, p *recovery.Plan) ([]inventory.Verdict, error) {
-	if r.index == nil || p.Services == nil || p.Services.Model == nil {
-		return nil, nil
-	}
-	newest, err := r.index.Newest(ctx, "", r.Point(&p.Evidence))
-	if err != nil {
-		return nil, err
+func (r *Recovery) Verdicts(p *recovery.Plan) []inventory.Verdict {
+	if r.inventory == nil || p.Services == nil {
+		return nil
 	}
 	keepsItsData := func(v inventory.Verdict) bool {
 		lacksData := func(g workload.Guard) bool { return g.Service == v.Service && len(g.Missing) > 0 }
 		return p.Evidence.Snapshot == nil && !slices.ContainsFunc(p.Services.Guards, lacksData)
 	}
-	return slices.DeleteFunc(inventory.New(p.Services.Model, newest).Judge(evidenceOf(r.index)), keepsItsData), nil
+	return slices.DeleteFunc(r.inventory.Judge(inventory.Evidence{}), keepsItsData)
 }

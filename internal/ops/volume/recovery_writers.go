@@ -1,8 +1,6 @@
 package volume
 
 import (
-	"cmp"
-
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -14,7 +12,11 @@ func (r *Recovery) ShareWriters(p *recovery.Plan) []workload.ShareWriter {
 		return nil
 	}
 	table := mounts.Read()
-	return cmp.Or(r.model, p.Services.Model).ShareWriters(func(path string) string {
+	model := p.Services.Model
+	if r.inventory != nil {
+		model = r.inventory.Model // it includes the shares that only the backups have recorded
+	}
+	return model.ShareWriters(func(path string) string {
 		if m := table.Of(path); workload.IsSharedFileSystem(m.Kind) {
 			return m.Point
 		}

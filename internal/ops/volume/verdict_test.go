@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,7 @@ func TestVerdict(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"mistyped label": testMistypedLabel, "replaced policy": testReplacedPolicy, "nothing on disk": testNothingOnDisk,
 		"other needs": testOtherNeeds, "shared backup": testSharedBackup, "review": testPolicyReview,
-		"unreachable node": testUnreachableNode,
+		"unreachable node": testUnreachableNode, "damaged record": testDamagedRecord,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1")) }
 	}
@@ -182,4 +183,14 @@ func testPolicyReview(w *world) {
 	}
 	_, err := w.open().changePolicy(w.Context(), PolicyChange{Set: []string{"shop:dump=SECRET"}})
 	w.wantError(err, "must both be set")
+}
+
+func testDamagedRecord(w *world) {
+	w.deploy("db", labels("=true"), volumeAt("rows", "/db"))
+	w.write(w.nodes["n1"].VolumeDir("rows"), files{"table": "1"})
+	w.backUp("")
+	records, _ := filepath.Glob(w.store + "/volume-index/*/db/*/*")
+	require.WriteFile(w.T, records[0], "{")
+	w.wantStatus("db=unprotected no-data-backup")
+	w.wantOneVerdict(w.state)
 }

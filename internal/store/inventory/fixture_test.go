@@ -27,6 +27,8 @@ type fixture struct {
 	backups  []*volumes.Backup
 	db       *workload.Service
 	backup   *volumes.Backup
+
+	hasFailedStore bool
 }
 
 // newFixture returns a swarm with the policy "all" and the nodes n1 and n2, on the hosts w1 and w2. The service db
@@ -80,4 +82,6 @@ func (f *fixture) backUpSuspect(n workload.Node) {
 	b.ComparedWith = f.backup.NodeID
 }
 
-func (f *fixture) inventory() *Inventory { return New(workload.New(f.Swarm), f.backups) }
+func (f *fixture) inventory() *Inventory {
+	return FromRecords(workload.New(f.Swarm), volumes.Records{Newest: f.backups, HasFailedStore: f.hasFailedStore})
+}

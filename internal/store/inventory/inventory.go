@@ -50,6 +50,8 @@ type Inventory struct {
 	// newest has the result of volumes.Index.Newest by service, with the newest and undamaged backups first.
 	newest map[string][]*volumes.Backup
 	nodes  []workload.Node
+	// hasFailedStore is as in volumes.Records.
+	hasFailedStore bool
 }
 
 // Service is a service with local data.
@@ -80,7 +82,14 @@ type Item struct {
 	isOnShare bool
 }
 
-// New builds the inventory of a swarm. newest is the result of volumes.Index.Newest, for one or more indexes.
+// FromRecords builds the inventory by which the services of a swarm are judged.
+func FromRecords(model *workload.Model, r volumes.Records) *Inventory {
+	x := New(model, r.Newest)
+	x.hasFailedStore = r.HasFailedStore
+	return x
+}
+
+// New builds an inventory from any backups. newest is usually the result of volumes.Index.Newest, for one or more indexes.
 func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
 	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes()}
 	recorded := map[string]*workload.Recorded{}

@@ -96,8 +96,6 @@ type Problem struct {
 
 // Evidence is what is known beside the inventory.
 type Evidence struct {
-	// StoreFailed means that a store or a record could not be read, so that a backup may be missing from the inventory.
-	StoreFailed bool
 	// Nodes are the answers of the nodes. There are none for a swarm that was read from a snapshot.
 	Nodes []NodeReport
 }
@@ -147,7 +145,7 @@ func (x *Inventory) judge(spec workload.Service, e Evidence, images ...Need) Ver
 	v := Verdict{Service: spec.Name, State: Protected, Created: spec.Created}
 	s := x.Service(spec.Name)
 	if s != nil {
-		v.Add(x.DataNeeds(s, e)...)
+		v.Add(x.DataNeeds(s)...)
 	}
 	v.Add(images...)
 	v.Add(x.unsupportedNeeds(spec, e)...)

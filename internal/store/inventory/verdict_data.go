@@ -17,10 +17,10 @@ import (
 const StoreFailed = "a store cannot be read"
 
 // DataNeeds returns the need of each item of a service, or of all its data if no node is known to have that.
-func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
+func (x *Inventory) DataNeeds(s *Service) (all []Need) {
 	for _, it := range x.itemsToAssess(s) {
 		c := x.CoverageOf(s, it)
-		n := x.dataNeed(s, it, c, e)
+		n := x.dataNeed(s, it, c)
 		n.Subject = workload.ParseSubject(s.Name)
 		n.Coverage = c
 		n.Backup = it.Backup
@@ -37,7 +37,7 @@ func (x *Inventory) DataNeeds(s *Service, e Evidence) (all []Need) {
 	return all
 }
 
-func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need {
+func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage) Need {
 	hasOnlySharedData := it.Backup == nil && len(c.SharedWith) > 0 && len(c.Missing) == 0
 	switch {
 	case s.Action == workload.Invalid:
@@ -46,7 +46,7 @@ func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage, e Evidence) Need 
 		return x.unrequestedNeed(s, c)
 	case c.GetsNoBackups():
 		return Need{State: Excluded, Reason: c.Exclusion}
-	case it.Backup == nil && !hasOnlySharedData && e.StoreFailed:
+	case it.Backup == nil && !hasOnlySharedData && x.hasFailedStore:
 		return Need{State: NotKnown, Reason: StoreFailed}
 	case len(c.Suspect) > 0:
 		return Need{Reason: "its newest backup is suspect: " + strings.Join(c.Suspect, "; ")}

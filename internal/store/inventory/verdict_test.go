@@ -127,7 +127,7 @@ func TestJudgeData(t *testing.T) {
 		"unreadable store": {
 			change: func(f *fixture) {
 				f.backups = nil
-				f.evidence.StoreFailed = true
+				f.hasFailedStore = true
 			},
 			state: NotKnown, reason: "a store cannot be read", isDue: true,
 		},

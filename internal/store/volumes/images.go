@@ -112,19 +112,3 @@ func (x *Index) ImagesNamed(ctx context.Context, service, image string, by time.
 	}
 	return all, nil
 }
-
-// WithImages adds to the result of Newest the backups of the images in the specs of a model.
-func (x *Index) WithImages(ctx context.Context, newest []*Backup, model *workload.Model, by time.Time) ([]*Backup, error) {
-	for _, s := range model.Services() {
-		found, err := x.ImagesNamed(ctx, s.Name, s.Image, by)
-		if err != nil {
-			return nil, err
-		}
-		for _, b := range found {
-			if !slices.Contains(newest, b) {
-				newest = append(newest, b)
-			}
-		}
-	}
-	return newest, nil
-}

@@ -210,7 +210,9 @@ func (x *Index) entriesOf(name string) []*entry {
 }
 
 func (x *Index) load(ctx context.Context, service string, onlyNewest bool, fits func(*Backup) bool) ([]*Backup, error) {
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(x.series)), func(key string) bool { return service != "" && !strings.HasPrefix(key, service+"/") })
+	prefix := service + "/"
+	keys := slices.DeleteFunc(slices.Collect(maps.Keys(x.series)), func(key string) bool { return service != "" && !strings.HasPrefix(key, prefix) })
+	slices.Sort(keys)
 	found := make([][]*Backup, len(keys))
 	ignored := make([][]string, len(keys))
 	g, ctx := errgroup.WithContext(ctx)
