@@ -124,7 +124,7 @@ func (r *Report) followsFromDisk(fault, f quorum.Finding) bool {
 		return r.hasDataOn(f.Subject, fault.Subject)
 	case fault.Code == quorum.CodeDisk: // the host may have diagnosed the same full disk
 		return isSameHost && among(quorum.CodeCause) && f.Runbook == "disk-full"
-	case fault.Subject == r.Local.Hostname && among(quorum.CodeStore, quorum.CodeDataNode): // both need this host's certificate
+	case fault.Subject == r.Local.Hostname && among(quorum.CodeStore, quorum.CodeDataNode, quorum.CodeLeader): // these need this host's certificate
 		return true
 	case among(quorum.CodeDataSuspect), among(healedByBackup...):
 		return r.hasDataOn(f.Subject, fault.Subject)

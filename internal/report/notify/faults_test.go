@@ -99,6 +99,7 @@ func TestOneAlarmForAFailedDisk(t *testing.T) {
 	var found quorum.Findings
 	found.Add(quorum.StatusWarning, quorum.CodeKeyUnknown, "m1", "the key cannot be read")
 	found.Add(quorum.StatusWarning, quorum.CodeKitIncomplete, "m1", "the kit cannot be updated")
+	found.Add(quorum.StatusWarning, quorum.CodeLeader, "", "the log belongs to another node")
 	r := withM2("reachable", found...)
 	r.Local.DiskError = "input/output error"
 	r.Local.Causes = []quorum.Finding{fault("m1", "engine-down")}
