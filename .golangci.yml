@@ -163,6 +163,7 @@ linters:
             - github.com/swarmdr/swarmdr/pkg/raftlog
             - github.com/swarmdr/swarmdr/pkg/snapshot
             - github.com/swarmdr/swarmdr/pkg/unlock
+            - github.com/swarmdr/swarmdr/internal/rules/quorum
             - github.com/swarmdr/swarmdr/internal/rules/workload
             - github.com/swarmdr/swarmdr/internal/config/document
             - github.com/swarmdr/swarmdr/internal/sys

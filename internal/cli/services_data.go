@@ -31,22 +31,23 @@ func dataBackupFindings(service string, nodes []health.DataBackup) (all []servic
 		if len(b.SharedWith) > 0 {
 			note("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
 		}
-		if !b.Requested {
+		for _, i := range b.Issues(inventory.Due{}) {
 			switch {
-			case b.IsUnprotected() && b.Job:
+			case i.Kind == inventory.UncoveredData && b.Job:
 				warn("No backup of its data is requested.", "The policy must include the data of a job. To see that command, run `swarmdr status`.")
-			case b.IsUnprotected():
+			case i.Kind == inventory.UncoveredData:
 				warn("No backup of its data is requested.", "On each host, run `swarmdr setup --volumes all`.")
-			case b.GetsNoBackups():
-				note("It gets no backups, because %s.", b.Exclusion)
+			case i.Kind == inventory.ExcludedData:
+				note("It gets no backups, because %s.", i.Reason)
+			case !b.Requested: // the risks of the service name a move
+			case i.Kind == inventory.LiveCopy:
+				warn("Its backup has only a live copy of "+words.List(b.Unsafe)+".", "To see the remedy, run `swarmdr status`.")
+			case i.Text != "":
+				all = append(all, serviceFindingOf(i.Findings(service)[0]))
 			}
+		}
+		if !b.Requested {
 			continue
-		}
-		for _, f := range b.Findings() {
-			all = append(all, serviceFindingOf(f))
-		}
-		if len(b.Unsafe) > 0 {
-			warn("Its backup has only a live copy of "+words.List(b.Unsafe)+".", "To see the remedy, run `swarmdr status`.")
 		}
 		if len(nodes) > 1 && !b.At.IsZero() {
 			note("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))

@@ -1,13 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -48,50 +48,51 @@ func mergeCopies(listing volume.Listing) []*listedBackup {
 	return list
 }
 
-const (
-	goodBackup    = "good"
-	failingBackup = "tasks-failed"
-)
-
-func (b *listedBackup) state() string {
+// issue returns what is wrong with this one backup, or zero.
+func (b *listedBackup) issue() inventory.IssueKind {
 	switch {
 	case len(b.DamagedIn) > 0:
-		return "damaged"
+		return inventory.Damaged
 	case len(b.Suspect) > 0:
-		return "suspect"
+		return inventory.Suspect
 	case len(b.Omitted) > 0:
-		return "incomplete"
+		return inventory.Omitted
 	case b.Dump != "" && !b.DumpComplete:
-		return "unverified"
+		return inventory.UnverifiedDump
 	case len(b.Unsafe) > 0:
-		return "unsafe"
+		return inventory.LiveCopy
 	case b.WasFailing(), b.isStillFailing:
-		return failingBackup
+		return inventory.FailingBefore
 	}
-	return goodBackup
+	return 0
 }
+
+const goodBackup = "good"
+
+func (b *listedBackup) state() string { return cmp.Or(b.issue().Word(), goodBackup) }
 
 func (b *listedBackup) isImage() bool { return b.Subject().Kind == workload.ImageSubject }
 
 // finding describes a backup that is not good.
 func (b *listedBackup) finding(isNewest bool) serviceFinding {
-	facts := quorum.DataBackup{Service: b.Service, Hostname: b.Hostname}
-	known := b.coverage.Steps()
-	if b.state() == "suspect" && known.Restore != nil {
-		facts.Suspect = strings.Join(b.Suspect, "; ")
-		facts.Remedies = workload.DataRemedies{Restore: known.Restore, Remount: known.Remount}
-		return serviceFindingOf(facts.Findings()[0])
+	alone := inventory.Coverage{Service: b.Service, Hostname: b.Hostname, Requested: true, At: b.Started}
+	known := b.coverage.Remedies
+	if b.issue() == inventory.Suspect && known.Restore != nil {
+		alone.Suspect = b.Suspect
+		alone.Remedies = workload.DataRemedies{Restore: known.Restore, Remount: known.Remount}
 	}
-	if b.state() == failingBackup {
-		facts.Remedies.Failing = known.Failing.Or(remedy.Say("%s", strings.TrimSuffix(b.FailingCaution(), ".")))
-		return serviceFindingOf(facts.Findings()[0])
+	if b.issue() == inventory.FailingBefore {
+		alone.Remedies.Failing = known.Failing.Or(remedy.Say("%s", strings.TrimSuffix(b.FailingCaution(), ".")))
+	}
+	if found := alone.Findings(inventory.Due{}); len(found) > 0 {
+		return serviceFindingOf(found[0])
 	}
 	which := "An earlier"
 	if isNewest {
 		which = "The newest"
 	}
 	state := b.state()
-	if state == "suspect" {
+	if b.issue() == inventory.Suspect {
 		state += ": " + strings.Join(b.Suspect, "; ")
 	}
 	return serviceFinding{
@@ -150,7 +151,7 @@ func (p *volumeListPage) verdict() (findings []serviceFinding) {
 		case newest[key] == nil:
 			newest[key] = b
 			switch {
-			case b.state() == failingBackup && !b.isStillFailing:
+			case b.issue() == inventory.FailingBefore && !b.isStillFailing:
 				quality = ""
 				ages = append(ages, time.Since(b.Started))
 			case b.state() != goodBackup:

@@ -110,7 +110,7 @@ type Options struct {
 	SingleManager bool
 	Cluster       host.ClusterRecord
 	Stores        []quorum.Store
-	Data          []quorum.DataBackup
+	Data          quorum.Findings
 	Autopilot     []quorum.Finding
 	PatchedEngine bool          // overrules quorum.JoinFault
 	ZoneLabel     string        // the node label that names the zone

@@ -104,7 +104,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
 		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens, PageError: report.Local.PageError, PatchedEngine: c.host.Config.PatchedEngine,
-		Data: report.Data.requested(report.Schedules, false), FsyncSlowFor: report.Local.FsyncSlowFor, Callers: report.Local.Callers, AgentErr: records.AgentErr,
+		Data: report.Data.findings(report.Schedules, true), FsyncSlowFor: report.Local.FsyncSlowFor, Callers: report.Local.Callers, AgentErr: records.AgentErr,
 		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {

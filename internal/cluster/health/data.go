@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -57,40 +57,7 @@ type DataBackups struct {
 }
 
 // DataBackup is the coverage of one service on one node.
-type DataBackup struct {
-	inventory.Coverage
-	// Unknown means that no backup was found, but that a store could not be read.
-	Unknown bool `json:"unknown,omitempty"`
-}
-
-// Describe returns the age of the backup and its method, or why there is none, in a few words.
-func (b DataBackup) Describe(now time.Time) string {
-	switch {
-	case b.Problem != "":
-		return "wrong labels"
-	case b.Unknown:
-		return "unknown"
-	case !b.Requested && len(b.SharedWith) > 0 && len(b.Excluded) == 0:
-		return "with " + b.SharedWith[0]
-	case !b.Requested && b.Exclusion != "":
-		return "excluded"
-	case !b.Requested:
-		return "none"
-	case b.At.IsZero() && len(b.SharedWith) > 0 && len(b.Missing) == 0:
-		return "with " + b.SharedWith[0]
-	case b.At.IsZero():
-		return "none yet"
-	case len(b.Suspect) > 0:
-		return units.Age(now.Sub(b.At)) + " ago (suspect)"
-	case b.FailingRemedy != "" && !b.FailsSinceBackup:
-		return units.Age(now.Sub(b.At)) + " ago (tasks-failed)"
-	case b.NewestDamaged:
-		return units.Age(now.Sub(b.At)) + " ago (damaged)"
-	case len(b.Missing)+len(b.Omitted) > 0:
-		return units.Age(now.Sub(b.At)) + " ago (incomplete)"
-	}
-	return units.Age(now.Sub(b.At)) + " ago (" + cmp.Or(b.MethodName, string(b.Method)) + ")"
-}
+type DataBackup = inventory.Coverage
 
 // ReadDataBackups compares the services with the stores. It reads them for services without labels
 // too, because a deployment may have dropped those. Without check, it returns only the field Services.
@@ -137,17 +104,13 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	var others []DataBackup
 	inv := inventory.FromRecords(model, volumes.Records{Newest: newest, HasFailedStore: d.Error != ""})
 	for _, c := range inv.Assess() {
-		switch {
-		case !c.Requested:
-			others = append(others, DataBackup{Coverage: c})
-		case d.Error != "" && c.At.IsZero():
+		if c.Unknown {
 			c.Missing = nil
-			if c.MovedWithoutBackup { // that store may show that the data belongs here
-				c.MovedFrom = ""
-			}
-			d.Services = append(d.Services, DataBackup{c, true})
-		default:
-			d.Services = append(d.Services, DataBackup{Coverage: c})
+		}
+		if c.Requested {
+			d.Services = append(d.Services, c)
+		} else {
+			others = append(others, c)
 		}
 	}
 	d.Services = append(d.Services, others...)
@@ -214,7 +177,7 @@ func (d *DataBackups) LeftData() map[string]workload.LeftData {
 	for _, b := range d.All() {
 		isKnown := b.Requested || b.MovedFrom != "" || !b.At.IsZero()
 		if isKnown && all[b.Service].Hostname == "" {
-			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.MoveRemedy}
+			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.Remedies.Move.String()}
 		}
 	}
 	return all
@@ -232,47 +195,29 @@ func Oldest(all []DataBackup) (oldest []DataBackup) {
 	return oldest
 }
 
-// requested returns the input of the findings, for the backups that the policy or else the labels request. Only
-// an agent knows the schedules. The former include the moved services that request no backup.
-func (d *DataBackups) requested(schedules []Schedule, byPolicy bool) (all []quorum.DataBackup) {
+// findings returns at most one finding of each code for each service, and one for the schedule. The backups that labels
+// request count for the quorum, and all others only for the report. Only an agent knows the schedules.
+func (d *DataBackups) findings(schedules []Schedule, byLabels bool) quorum.Findings {
+	var unscheduled, all quorum.Findings
 	for _, b := range d.All() {
-		if !b.Requested && byPolicy && b.MovedFrom != "" {
-			all = append(all, b.facts(b.At))
-		}
-		if !b.Requested || b.ByPolicy != byPolicy {
+		if isLabelled := b.Requested && !b.ByPolicy; isLabelled != byLabels {
 			continue
 		}
 		every := d.interval(b.Service, schedules)
-		one := b.facts(d.At) // another manager may have made a backup since
-		one.Every = cmp.Or(every, defaultBackupInterval)
-		one.Unscheduled = every == 0 && schedules != nil
-		if d.Error != "" {
-			one.Missing = ""
-			one.Age = 0
+		if b.Requested && every == 0 && schedules != nil && unscheduled == nil {
+			const text = "service %s requests a backup of its data, but no schedule of this manager runs `volume backup` for it"
+			unscheduled.Add(quorum.StatusWarning, quorum.CodeDataUnscheduled, "", text, b.Service).
+				Fix(remedy.Say("Run %s again, which adds the schedule volumes", remedy.Cmd("swarmdr setup")))
 		}
-		all = append(all, one)
+		due := inventory.Due{Now: d.At, Every: cmp.Or(every, defaultBackupInterval)} // another manager may have made a backup since
+		if d.Error != "" {                                                           // that store may have a newer one
+			b.Missing = nil
+			due = inventory.Due{}
+		}
+		all.AddOnce(b.Findings(due)...)
 	}
-	return all
+	return append(unscheduled, all...)
 }
-
-func (b DataBackup) facts(now time.Time) quorum.DataBackup {
-	one := quorum.DataBackup{
-		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, ByPolicy: b.ByPolicy,
-		Missing: inventory.ListData(b.Missing), Suspect: strings.Join(b.Suspect, "; "), Unverified: b.Unverified,
-		MovedFrom: b.MovedFrom, MovedWithoutBackup: b.MovedWithoutBackup, FailsSinceBackup: b.FailsSinceBackup,
-		DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged, Repairable: b.Repairable, Remedies: b.Steps(),
-	}
-	if len(b.Omitted) > 0 {
-		one.Omitted, one.OmittedRemedy = b.Omitted[0].Describe()
-	}
-	if !b.At.IsZero() && !b.Unchanged {
-		one.Age = now.Sub(b.At)
-	}
-	return one
-}
-
-// Findings returns what is wrong with the backup. It leaves out the age, which needs the schedule.
-func (b DataBackup) Findings() quorum.Findings { return b.facts(b.At).Findings() }
 
 // interval returns 0 if no schedule backs up the service. A schedule that names no service backs up
 // all services.

@@ -1,21 +1,19 @@
 package health
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestDataSchedules(t *testing.T) {
 	const day = 24 * time.Hour
 	read := time.Now().Add(-day)
 	d := &DataBackups{At: read, Services: []DataBackup{
-		{Coverage: inventory.Coverage{Service: "db", Requested: true, At: read.Add(-time.Minute)}},
-		{Coverage: inventory.Coverage{Service: "files"}},
+		{Service: "db", Requested: true, At: read.Add(-time.Minute)},
+		{Service: "files"},
 	}}
 	for name, c := range map[string]struct {
 		schedules   []Schedule
@@ -28,13 +26,24 @@ func TestDataSchedules(t *testing.T) {
 		"another service": {[]Schedule{{Command: "volume backup files", Every: time.Hour}}, day, true},
 		"the shorter":     {[]Schedule{{Command: "volume backup db", Every: time.Hour}, {Command: "volume backup", Every: day}}, time.Hour, false},
 	} {
-		want := []quorum.DataBackup{{Service: "db", Age: time.Minute, Every: c.every, Unscheduled: c.unscheduled}}
-		if diff := cmp.Diff(want, d.requested(c.schedules, false)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
+		if got := d.interval("db", c.schedules); cmp.Or(got, day) != c.every {
+			t.Errorf("%s: the interval is %s", name, got)
+		}
+		for age, isOverdue := range map[time.Duration]bool{2 * c.every: false, 2*c.every + time.Second: true} {
+			d.Services[0].At = read.Add(-age)
+			found := d.findings(c.schedules, true)
+			if found.Has(quorum.CodeDataStale, "db") != isOverdue || found.Has(quorum.CodeDataUnscheduled, "") != c.unscheduled {
+				t.Errorf("%s: after %s, got %+v", name, age, found)
+			}
 		}
 	}
+	d.Services[0].At = read.Add(-100 * day)
+	d.Services = append(d.Services, d.Services[0])
+	if found := d.findings(nil, true); len(found) != 1 || len(d.findings(nil, false)) > 0 {
+		t.Errorf("two nodes of a service with labels have the findings %+v", found)
+	}
 	d.Error = "timeout"
-	if d.requested(nil, false)[0].Age != 0 {
+	if len(d.findings(nil, true)) > 0 {
 		t.Error("a backup can be too old although a store is unreachable")
 	}
 	r := Report{Schedules: []Schedule{{Command: "volume backup", Every: time.Hour}}, SnapshotsAt: read}

@@ -5,18 +5,27 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // AtRisk returns the verdicts that are neither protected nor excluded, given the drills. drill may be nil.
-func AtRisk(all []Protection, drill *Drill) (atRisk []Protection) {
-	for _, v := range all {
-		v.Add(drill.of(v.Service).needs(v)...)
-		if v.IsAtRisk() {
-			atRisk = append(atRisk, v)
+func AtRisk(all []Protection, drill *Drill) []Protection {
+	return slices.DeleteFunc(complete(all, drill, nil), func(v Protection) bool { return !v.IsAtRisk() })
+}
+
+// complete adds the needs that the backups do not show. drill and r may be nil. Only r knows the schedules and the snapshots.
+func complete(verdicts []Protection, drill *Drill, r *Report) []Protection {
+	all := slices.Clone(verdicts)
+	for i := range all {
+		v := &all[i]
+		if r != nil {
+			v.Add(r.Data.recencyNeed(*v, r.Schedules))
+		}
+		v.Add(drill.of(v.Service).needs(*v)...)
+		if r != nil && v.State != Excluded {
+			v.Add(r.snapshotNeed(v.Created))
 		}
 	}
-	return atRisk
+	return all
 }
 
 // of returns the zero value for a service that no drill has started. d may be nil.
@@ -41,14 +50,14 @@ func (s ServiceDrill) needs(v Protection) (all []inventory.Need) {
 }
 
 func (s ServiceDrill) leavesUntested(v Protection) bool {
-	return v.DumpRemedy != "" && s.DumpLoadedAt.IsZero()
+	return v.DumpSteps != nil && s.DumpLoadedAt.IsZero()
 }
 
 // adviseOnDump does not advise a drill again that could not test the service.
 func (s ServiceDrill) adviseOnDump(f *quorum.Finding, v Protection) {
-	if s.Result == NotTested && v.FilesRemedy != "" {
-		f.Explain("Its last drill could not test it").Fix(v.FilesSteps.Or(remedy.Verbatim(v.FilesRemedy)))
+	if s.Result == NotTested && v.FilesSteps != nil {
+		f.Explain("Its last drill could not test it").Fix(v.FilesSteps)
 		return
 	}
-	f.Fix(v.DumpSteps.Or(remedy.Verbatim(v.DumpRemedy)))
+	f.Fix(v.DumpSteps)
 }

@@ -43,7 +43,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	wg.Wait()
 	view := result.Verdict.View
 	if r.Data != nil {
-		view.Data = r.Data.requested(records.Agent.Schedules, false)
+		view.Data = r.Data.findings(records.Agent.Schedules, true)
 	}
 	if !r.SnapshotsAt.IsZero() {
 		view.Stores = r.currentStores()

@@ -9,7 +9,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 func TestNextStepFollowsTheCause(t *testing.T) {
@@ -74,7 +73,7 @@ func TestFaultOfAStoppedWorker(t *testing.T) {
 func TestLowDiskHidesNoOtherTrouble(t *testing.T) {
 	low := quorum.Condition{DiskSize: 1e10, DiskFree: 1e8}
 	r := &Report{Data: &DataBackups{Workers: map[string]*quorum.Condition{"w1": &low}}}
-	r.Data.Services = []DataBackup{{Coverage: inventory.Coverage{Service: "db", Hostname: "w1"}}}
+	r.Data.Services = []DataBackup{{Service: "db", Hostname: "w1"}}
 	for code, subject := range map[string]string{quorum.CodeDataSuspect: "db", quorum.CodeDataStale: "db", quorum.CodeDataNode: "w1"} {
 		found := quorum.FindLowDisk("w1", low)
 		found.Add(quorum.StatusWarning, code, subject, "another trouble")

@@ -129,7 +129,7 @@ func (s Result) Rejudge(r *Report) Result {
 	view := s.Verdict.View
 	view.Backup, view.Drill = r.Ages()
 	view.Failing, view.Autopilot = r.Failing(), r.Autopilot.QuorumFindings()
-	view.Stores, view.Data = r.currentStores(), r.Data.requested(r.Schedules, false)
+	view.Stores, view.Data = r.currentStores(), r.Data.findings(r.Schedules, true)
 	return s.judge(view)
 }
 

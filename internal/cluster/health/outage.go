@@ -23,7 +23,7 @@ func (a *assessment) findDown() {
 
 // explainsOutage reports whether the outage of a service, its failing tasks, its hold, its image or its node are reported.
 func (a *assessment) explainsOutage(service string) bool {
-	if slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == service && b.FailingRemedy != "" }) {
+	if slices.ContainsFunc(a.Services, func(b DataBackup) bool { return b.Service == service && b.Remedies.Failing != nil }) {
 		return true
 	}
 	has := func(code string) bool { return a.Findings.Has(code, service) }

@@ -45,7 +45,7 @@ func (o *outage) incidents() []Incident {
 	x := inventory.New(workload.New(o.Swarm), o.backups)
 	r := &Report{Data: &DataBackups{At: o.Read}}
 	for _, c := range x.Assess() {
-		r.Data.Services = append(r.Data.Services, DataBackup{Coverage: c})
+		r.Data.Services = append(r.Data.Services, c)
 	}
 	o.report.Node = o.Nodes[0]
 	(&assessment{r.Data, x, o.Policy, []NodeReport{o.report}}).run()

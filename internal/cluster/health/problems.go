@@ -58,7 +58,7 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	}
 	if r.Data != nil {
 		first = append(first, withoutQueued(r.Data.Findings, queued)...)
-		all.AddOnce(withoutQueued(quorum.FindData(r.Data.requested(r.Schedules, true)), queued)...)
+		all.AddOnce(withoutQueued(r.Data.findings(r.Schedules, false), queued)...)
 		all.AddOnce(r.findUntestedDumps()...)
 	}
 	// Among equals, a cause comes before its effects.
@@ -205,15 +205,7 @@ func (r *Report) Protection() []Protection {
 	if r.Data == nil {
 		return nil
 	}
-	all := slices.Clone(r.Data.Protection)
-	for i, v := range all {
-		all[i].Add(r.Data.recencyNeed(v, r.Schedules))
-		all[i].Add(r.Drill.of(v.Service).needs(v)...)
-		if all[i].State != Excluded {
-			all[i].Add(r.snapshotNeed(v.Created))
-		}
-	}
-	return all
+	return complete(r.Data.Protection, r.Drill, r)
 }
 
 // recencyNeed requires that a service loses no more than its schedule allows.

@@ -141,38 +141,29 @@ func (a *assessment) findNode(n NodeReport) {
 
 var backUp = remedy.Cmd("swarmdr volume backup")
 
-var problemCodes = map[inventory.ProblemKind]string{
-	inventory.UncoveredData:   quorum.CodeUnprotected,
-	inventory.NoDataBackup:    quorum.CodeNoDataBackup,
-	inventory.NoImageBackup:   quorum.CodeNoImageBackup,
-	inventory.LiveCopy:        quorum.CodeLiveDatabase,
-	inventory.AnonymousVolume: quorum.CodeAnonymous,
-	inventory.MissingImage:    quorum.CodeImageMissing,
-}
-
 // findNeeds reports the needs of the verdicts that nothing covers.
 func (a *assessment) findNeeds() {
-	summarized := map[string]inventory.Problem{}
+	summarized := map[string]inventory.Issue{}
 	services := map[string][]string{}
 	for _, v := range a.Protection {
 		for _, n := range v.Needs {
 			if n.Due {
 				a.addPending(n.Subject, n.IsObsolete)
 			}
-			switch p, code := n.Finding, problemCodes[n.Finding.Kind]; {
-			case p.Summary != "":
-				summarized[p.Summary] = p
-				services[p.Summary] = append(services[p.Summary], v.Service)
-			case p.IsAdvice:
-				a.Findings.Add(quorum.StatusOK, code, v.Service, "%s", p.Text).Explain(p.Detail).Fix(p.Remedy)
-			case p.Kind != 0 && !a.Findings.Has(code, v.Service): // another node of the service may have that problem too
-				a.warn(code, v.Service, "%s", p.Text).Explain(p.Detail).Fix(p.Remedy)
+			switch i := n.Finding; {
+			case i.Summary != "":
+				summarized[i.Summary] = i
+				services[i.Summary] = append(services[i.Summary], v.Service)
+			case i.IsAdvice:
+				a.Findings = append(a.Findings, i.Findings(v.Service)...)
+			default:
+				a.Findings.AddOnce(i.Findings(v.Service)...) // another node of the service may have that problem too
 			}
 		}
 	}
 	for _, summary := range slices.Sorted(maps.Keys(summarized)) {
-		p := summarized[summary]
-		a.warn(problemCodes[p.Kind], "", summary, listServices(slices.Compact(services[summary]))).Fix(p.Remedy)
+		i := summarized[summary]
+		a.warn(i.Kind.Code(), "", summary, listServices(slices.Compact(services[summary]))).Fix(i.Remedy)
 	}
 }
 

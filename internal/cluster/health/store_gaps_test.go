@@ -37,7 +37,7 @@ func TestStoreGaps(t *testing.T) {
 		"own disk":         {url: "file:///", first: madeAgo(time.Hour), want: quorum.StatusOK},
 	} {
 		model := workload.New(workload.Swarm{Nodes: []workload.Node{{ID: "n1", Hostname: "w1", Ready: true}}})
-		data := DataBackup{Coverage: inventory.Coverage{Service: "db", NodeID: "n1", Requested: true, Unchanged: c.isUnused}}
+		data := DataBackup{Service: "db", NodeID: "n1", Requested: true, Unchanged: c.isUnused}
 		a := assessment{DataBackups: &DataBackups{At: now, Services: []DataBackup{data}}, inventory: inventory.New(model, nil)}
 		if c.hasFailed {
 			a.policy.Runs.Failures = map[string]workload.Failure{"db": {}}

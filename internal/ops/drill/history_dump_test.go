@@ -9,11 +9,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 func TestOnlyALoadedDumpEndsItsRisk(t *testing.T) {
 	newHost := func() *host.Host { return &host.Host{Config: config.Config{StateDir: t.TempDir()}} }
-	verdicts := []inventory.Verdict{{Service: "db", State: inventory.Protected, DumpRemedy: "Run a drill"}}
+	verdicts := []inventory.Verdict{{Service: "db", State: inventory.Protected, DumpSteps: remedy.Say("Run a drill")}}
 	local := newHost()
 	for i, step := range []struct {
 		started  ServiceResult

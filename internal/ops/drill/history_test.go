@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
@@ -37,7 +38,7 @@ func TestOnlyAPassOrTheOperatorEndsAFailure(t *testing.T) {
 func TestUntestedDumpIsRecorded(t *testing.T) {
 	local := &host.Host{Config: config.Config{StateDir: t.TempDir()}}
 	r := &Report{Ended: time.Now(), Started: []ServiceResult{{Service: "db", Result: health.NotTested}}}
-	r.verdicts = []health.Protection{{Service: "db", DumpRemedy: "Run a drill"}}
+	r.verdicts = []health.Protection{{Service: "db", DumpSteps: remedy.Say("Run a drill")}}
 	failed := &health.Drill{Services: []health.ServiceDrill{{Service: "db", Result: health.Failed, At: r.Ended.Add(-time.Hour)}}}
 	for want, earlier := range map[string]*health.Drill{health.NotTested: nil, health.Failed: failed} {
 		r.carryForward(local, nil, earlier)

@@ -153,7 +153,7 @@ func (r *Report) carryForward(local, h *host.Host, agent *health.Drill) {
 
 // isAdvisedFor reports whether status asks for a drill of a service until one has loaded its dump.
 func (r *Report) isAdvisedFor(service string) bool {
-	return slices.ContainsFunc(r.verdicts, func(v health.Protection) bool { return v.Service == service && v.DumpRemedy != "" })
+	return slices.ContainsFunc(r.verdicts, func(v health.Protection) bool { return v.Service == service && v.DumpSteps != nil })
 }
 
 // Known returns what is known of the drills of a swarm, or nil: from the state directory of local, from the kit of h, and

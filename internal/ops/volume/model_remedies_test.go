@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 // finding is a problem that status prints.
@@ -22,7 +23,7 @@ func (m *model) allFindings() (all []finding) {
 	r := m.report()
 	for _, b := range r.Data.Services {
 		if b.Requested && !b.ByPolicy { // Problems takes these from the report of the quorum
-			for _, f := range b.Findings() {
+			for _, f := range b.Findings(inventory.Due{}) {
 				all = append(all, finding{b.Service, f.Text})
 			}
 		}

@@ -191,6 +191,6 @@ func testDamagedRecord(w *world) {
 	w.backUp("")
 	records, _ := filepath.Glob(w.store + "/volume-index/*/db/*/*")
 	require.WriteFile(w.T, records[0], "{")
-	w.wantStatus("db=unprotected no-data-backup")
+	w.wantStatus("db=unprotected")
 	w.wantOneVerdict(w.state)
 }

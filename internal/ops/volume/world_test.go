@@ -383,7 +383,7 @@ func (w *world) findings(service string) string {
 	var texts []string
 	for _, c := range w.inventory().Assess() {
 		if c.Service == service && c.Requested {
-			for _, f := range (health.DataBackup{Coverage: c}).Findings() {
+			for _, f := range c.Findings(inventory.Due{}) {
 				texts = append(texts, f.Text)
 			}
 		}

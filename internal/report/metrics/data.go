@@ -6,6 +6,15 @@ func dataMetrics() []metric {
 	labels := []string{"service", "node_id", "hostname"}
 	return []metric{
 		{
+			name: "swarmdr_service_protection", labels: []string{"service", "state"},
+			help: "1 for each service, with the verdict of `swarmdr status` on whether it would return after the loss of all hosts: protected, excluded, unknown or unprotected.",
+			collect: func(r *health.Report, emit series) {
+				for _, v := range r.Protection() {
+					emit(1, v.Service, v.State)
+				}
+			},
+		},
+		{
 			name: "swarmdr_data_backup_timestamp_seconds", labels: labels,
 			help:    "Start time of the newest backup of a service's data on a node. Absent if none is known.",
 			collect: eachDataBackup(func(b health.DataBackup, emit series) { emitTime(emit, b.At) }),

@@ -20,7 +20,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/metrics.md from the code")
@@ -67,9 +66,9 @@ func full() *health.Report {
 		SnapshotsAt: at, SnapshotsError: noted, Spool: &health.Spool{Snapshots: 2, Bytes: 80},
 		Drill:   &health.Drill{At: at, Host: "laptop", Snapshot: noted, Took: time.Minute, OK: true, Error: noted, Recovery: 9 * time.Second, Phases: []health.DrillPhase{{Name: "revive", Took: 2 * time.Second}}},
 		Changes: []health.Change{{Text: noted}},
-		Data: &health.DataBackups{Error: noted, Services: []health.DataBackup{
-			{Coverage: inventory.Coverage{Service: "db", NodeID: "id1", Hostname: "m1", Requested: true, At: at, Problem: noted, Missing: []workload.Data{{Source: noted}}}},
-			{Coverage: inventory.Coverage{Service: "cache", NodeID: "id1", Hostname: "m1", Excluded: []workload.Data{{Source: noted}}}},
+		Data: &health.DataBackups{Error: noted, Protection: []health.Protection{{Service: "db", State: health.Unprotected, Reason: noted}}, Services: []health.DataBackup{
+			{Service: "db", NodeID: "id1", Hostname: "m1", Requested: true, At: at, Problem: noted, Missing: []workload.Data{{Source: noted}}},
+			{Service: "cache", NodeID: "id1", Hostname: "m1", Excluded: []workload.Data{{Source: noted}}},
 		}},
 	}
 }

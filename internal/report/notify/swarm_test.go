@@ -8,7 +8,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/store/inventory"
 )
 
 // agents simulates three managers. Each check sees the alerts that the others had after their previous one.
@@ -64,7 +63,7 @@ func storeFails(name string, r *health.Report) {
 
 func nodesFail(_ string, r *health.Report) {
 	for service, node := range map[string]string{"a": "w1", "b": "w1", "c": "w2", "d": "w2"} {
-		r.Data.Services = append(r.Data.Services, health.DataBackup{Coverage: inventory.Coverage{Service: service, Hostname: node, Requested: true}})
+		r.Data.Services = append(r.Data.Services, health.DataBackup{Service: service, Hostname: node, Requested: true})
 		r.Data.Findings.Add(quorum.StatusWarning, quorum.CodeDataFailed, service, "access is denied")
 	}
 }

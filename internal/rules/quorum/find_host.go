@@ -145,7 +145,7 @@ func (v View) findAge(f *Findings, noun, stale, none string, a Age) {
 	case a.Never && a.At.IsZero():
 		*f = append(*f, a.FindNone(none, noun)...)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
-	case age > staleWarn*a.Every:
+	case IsOverdue(age, a.Every):
 		f.Add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
 	}
 }

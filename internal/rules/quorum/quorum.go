@@ -125,7 +125,8 @@ type View struct {
 	Backup, Drill Age
 	// Stores lists the stores that the observer could read.
 	Stores []Store
-	Data   []DataBackup
+	// Data has the findings about the backups that the labels of services request.
+	Data Findings
 	// Outside are the ready nodes that are not gossip peers of the observer, whose node ID is Self.
 	Outside []GossipNode
 	Self    string

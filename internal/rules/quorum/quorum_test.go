@@ -82,7 +82,7 @@ func TestEachFindingHasACode(t *testing.T) {
 	// The scenarios of package membership have these.
 	found[quorum.CodeAutopilot], found[quorum.CodeSpare], found[quorum.CodeReplaced] = true, true, true
 	for c := range codes {
-		if !found[c] {
+		if !found[c] && !quorum.TraitsOf(c).IsAboutData { // TestIssues of package inventory has those
 			t.Errorf("no scenario finds %s", c)
 		}
 	}

@@ -97,13 +97,6 @@ func parseView(t *testing.T, input string) quorum.View {
 			s := quorum.Store{URL: f[1]}
 			require.NoError(t, json.Unmarshal([]byte(f[2]), &s))
 			v.Stores = append(v.Stores, s)
-		case "data":
-			b := quorum.DataBackup{Hostname: "w1", Every: time.Hour}
-			require.NoError(t, json.Unmarshal([]byte(f[1]), &b))
-			if len(f) > 2 {
-				b.Age = span(t, f[2])
-			}
-			v.Data = append(v.Data, b)
 		case "outside": // a worker, as the first manager sees it
 			v.Self = v.Voters[0].ID
 			v.Outside = append(v.Outside, quorum.GossipNode{ID: "id-" + f[1], Hostname: f[1], Since: now().Add(-span(t, f[2]))})

@@ -65,3 +65,6 @@ const (
 	// A backup or drill is stale after this many intervals, as in Velero's alerts.
 	staleWarn, staleCritical = 2, 4
 )
+
+// IsOverdue reports whether a backup is too old for the interval of its schedule.
+func IsOverdue(age, every time.Duration) bool { return age > staleWarn*every }

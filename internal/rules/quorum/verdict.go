@@ -122,7 +122,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findFork(&f)
 	d.View.findConflict(&f)
 	d.View.findOutdated(&f)
-	f = append(f, FindData(d.View.Data)...)
+	f = append(f, d.View.Data...)
 	d.View.findRotation(&f)
 	d.View.findFailing(&f)
 	return append(f, d.View.autopilotFindings()...)

@@ -125,8 +125,8 @@ func (x *Inventory) liveDatabaseRemedy(s *Service, b *volumes.Backup) remedy.Rem
 }
 
 // findLiveDatabase is for a backup that has a live copy of these databases.
-func (x *Inventory) findLiveDatabase(s *Service, b *volumes.Backup, databases []string) Problem {
-	p := Problem{Kind: LiveCopy, Text: fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable", s.Name, words.List(databases))}
+func (x *Inventory) findLiveDatabase(s *Service, b *volumes.Backup, databases []string) Issue {
+	p := Issue{Kind: LiveCopy, Text: fmt.Sprintf("the backup of service %s has a live copy of %s, which may be unusable", s.Name, words.List(databases))}
 	if b.OtherWriter == "" {
 		p.Remedy = x.liveDatabaseRemedy(s, b)
 		return p

@@ -25,6 +25,10 @@ type Coverage struct {
 	Requested bool   `json:"requested"`
 	Dropped   bool   `json:"labels_dropped,omitempty"`
 	Problem   string `json:"problem,omitempty"`
+	// Invalid means that the Problem prevents its backups.
+	Invalid bool `json:"invalid,omitempty"`
+	// Unknown means that no backup was found, but that a store could not be read.
+	Unknown bool `json:"unknown,omitempty"`
 	// ByPolicy means that the swarm's policy has requested it. Exclusion explains why the service is excluded.
 	ByPolicy  bool   `json:"by_policy,omitempty"`
 	Exclusion string `json:"exclusion,omitempty"`
@@ -65,10 +69,15 @@ type Coverage struct {
 	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
 	DamagedIn     string `json:"damaged_in,omitempty"`
 	NewestDamaged bool   `json:"newest_damaged,omitempty"`
+	// NoIntactCopy means that no other store has the newest one either.
+	NoIntactCopy bool `json:"no_intact_copy,omitempty"`
+	// DumpNeedsTask means that the newest backup is a dump, and that the service is stopped. DumpUnverified means that an
+	// earlier version has made that dump.
+	DumpNeedsTask  bool `json:"dump_needs_task,omitempty"`
+	DumpUnverified bool `json:"dump_unverified,omitempty"`
 	// Repairable means that only the index of the damaged repository is known to be affected.
-	Repairable bool `json:"repairable,omitempty"`
-	// Remedies are empty in the report of an agent of release 8909fc07 or earlier. Use Steps to read such a report.
-	Remedies workload.DataRemedies `json:"remedies,omitzero"`
+	Repairable bool                  `json:"repairable,omitempty"`
+	Remedies   workload.DataRemedies `json:"remedies,omitzero"`
 	RemedyTexts
 }
 
@@ -85,6 +94,11 @@ func (c Coverage) ListMissing() string { return ListData(c.Missing) }
 
 // ListExcluded names the Excluded data.
 func (c Coverage) ListExcluded() string { return ListData(c.Excluded) }
+
+// hasOnlySharedData reports whether the backups of other services have all the data.
+func (c Coverage) hasOnlySharedData() bool {
+	return c.At.IsZero() && len(c.SharedWith) > 0 && len(c.Missing) == 0
+}
 
 // hasUntriedData reports whether data is missing that the newest backup has not omitted for a reason.
 func (c Coverage) hasUntriedData() bool {
@@ -171,6 +185,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 	if c.Dropped = errors.Is(s.Err, workload.ErrSettingsGone); !c.Dropped {
 		c.Problem = errlist.Text(s.Err)
 	}
+	c.Invalid = s.Action == workload.Invalid
 	if s.IsPolicyLost() {
 		c.Remedies.Policy = x.lostPolicyRemedy(s)
 	}
@@ -180,6 +195,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		x.addNewFailures(&c, s, it)
 		x.addFailingCause(&c)
 		c.Remedies.Shrink = s.shrinkRemedy(it.Backup)
+		c.DumpNeedsTask = it.Backup.Method == workload.Dump && !s.Global && s.Replicas == 0
 	}
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })
@@ -201,6 +217,10 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 				c.SharedWith = append(c.SharedWith, other.Service)
 			}
 		}
+	}
+	c.Unknown = x.hasFailedStore && !c.GetsNoBackups() && c.At.IsZero() && !c.hasOnlySharedData()
+	if c.Unknown && c.MovedWithoutBackup { // that store may show that the data belongs here
+		c.MovedFrom = ""
 	}
 	if len(c.Suspect) > 0 || c.MovedFrom != "" {
 		c.Remedies.Remount = x.RemountRemedy(s, it)
@@ -226,6 +246,7 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 	c.MethodName = b.DescribeMethod()
 	x.addFailing(c, b)
 	c.Unsafe = b.Unsafe
+	c.DumpUnverified = b.Dump != "" && !b.DumpComplete
 	if b.Labels == nil && b.Method == workload.Live && slices.ContainsFunc(b.Warnings, func(text string) bool { return strings.Contains(text, "database") }) {
 		c.Unsafe = []string{"its database"} // an earlier version has only warned
 	}
@@ -239,6 +260,8 @@ func (x *Inventory) addBackup(c *Coverage, it *Item) {
 			c.Repairable = c.Repairable || other.EarlierRepairable
 		}
 	}
+	c.NoIntactCopy = b.Damaged
+	c.NewestDamaged = c.NewestDamaged || b.Damaged
 }
 
 // backupFor returns a good backup that has the data of a service, or nil. It ignores the backup of a node that may not

@@ -59,7 +59,7 @@ func TestAssess(t *testing.T) {
 		{Service: "dropped", NodeID: "n1", Hostname: "w1", Requested: true, Dropped: true, At: day, Method: workload.Live, MethodName: "live"},
 		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: []workload.Data{cache}, SharedWith: []string{"db"}, SharedAt: day},
 		{Service: "stopped", Requested: true, Missing: []workload.Data{cache}},
-		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Missing: []workload.Data{cache}},
+		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Invalid: true, Missing: []workload.Data{cache}},
 	}
 	if diff := cmp.Diff(want, New(workload.New(w), []*volumes.Backup{backup("db", pg), backup("dropped", own)}).Assess()); diff != "" {
 		t.Error(diff)

@@ -18,6 +18,7 @@
 //	inventory.go, suppliers.go   which nodes have the data of a service, and which may supply it
 //	shares.go                    which backups have the data on shares, which belongs to no node
 //	coverage.go                  what the newest backups contain of that data
+//	issue*.go                    what is wrong with that, for verdicts, findings and columns
 //	compare*.go                  whether a new backup is suspect
 //	doubts.go                    how long that suspicion lasts
 //	renamed.go                   which data a service mounts in place of the data in a backup

@@ -1,174 +1,248 @@
-package quorum
+package inventory
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// DataBackup describes the data of a service on one node, for which a backup is requested.
-type DataBackup struct {
-	Service, Hostname string
-	// Problem describes invalid labels. Dropped means that the service has lost its labels.
-	Problem string
-	Dropped bool
-	// ByPolicy means that the swarm's policy requests the backup, or did until it was lost.
-	ByPolicy bool
-	// Missing names the mounts that are in no backup, and Omitted explains what the newest one lacks.
-	Missing, Omitted string
-	OmittedRemedy    remedy.Remedy
-	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
-	// until the service came here.
-	Suspect, MovedFrom string
-	// MovedWithoutBackup means that there is nothing to restore.
-	MovedWithoutBackup bool
-	// Unverified means that the node is new, so that it may lack the data.
-	Unverified bool
-	Remedies   workload.DataRemedies
-	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
-	DamagedIn     string
-	NewestDamaged bool
-	// Repairable means that only the index of the damaged repository is known to be affected.
-	Repairable bool
-	// FailsSinceBackup means that the tasks have begun to fail after the newest backup.
-	FailsSinceBackup bool
-	// Age is 0 if no backup is known. Every is the expected interval.
-	Age, Every  time.Duration
-	Unscheduled bool
+// Due is the schedule by which the age of a backup is judged. The zero value leaves the age out.
+type Due struct {
+	Now   time.Time
+	Every time.Duration
 }
 
-// IsOverdue reports whether a backup is too old for the interval of its schedule.
-func IsOverdue(age, every time.Duration) bool { return age > staleWarn*every }
-
-// Findings returns all that is wrong with the backup, apart from its schedule.
-func (b DataBackup) Findings() (f Findings) {
-	b.findSettings(&f)
-	b.findDoubt(&f)
-	b.findGap(&f)
-	b.findDamage(&f)
-	return f
+// Issues returns all that is wrong with the backups of the data. It is the only place that decides that.
+func (c Coverage) Issues(due Due) []Issue {
+	all := []Issue{c.settingsIssue(), c.requestIssue(), c.doubtIssue(), c.gapIssue(due), c.damageIssue(), c.contentsIssue()}
+	return slices.DeleteFunc(all, func(i Issue) bool { return i.Kind == 0 })
 }
 
-func (b DataBackup) add(f *Findings, code, format string, args ...any) *Finding {
-	return f.Add(StatusWarning, code, b.Service, format, args...)
+// Findings returns the findings of the issues. Of data without requested backups, it reports only a move.
+func (c Coverage) Findings(due Due) (all quorum.Findings) {
+	for _, i := range c.Issues(due) {
+		if c.Requested || i.Kind == Moved {
+			all = append(all, i.Findings(c.Service)...)
+		}
+	}
+	return all
 }
 
-func (b DataBackup) backUp() remedy.Command { return remedy.Cmd("swarmdr volume backup", b.Service) }
-
-// restore returns a clause. An agent of release 1fb436d2 reports no command.
-func (b DataBackup) restore() remedy.Remedy {
-	plain := remedy.Cmd("swarmdr volume restore", b.Service, "--keep-old", "--kit", "FILE")
-	return b.Remedies.Restore.Or(remedy.Say("%s", plain)).Then(b.backUp())
+// Describe returns the age of the backup and its method, or what is wrong, in a few words.
+func (c Coverage) Describe(now time.Time) string {
+	var first traits
+	for _, i := range c.Issues(Due{}) {
+		if first.word == "" {
+			first = kinds[i.Kind]
+		}
+	}
+	switch {
+	case first.hidesAge:
+		return first.word
+	case !c.Requested && len(c.SharedWith) > 0 && len(c.Excluded) == 0, c.Requested && c.hasOnlySharedData():
+		return "with " + c.SharedWith[0]
+	case !c.Requested && c.Exclusion != "":
+		return "excluded"
+	case !c.Requested:
+		return "none"
+	case c.At.IsZero():
+		return "none yet"
+	}
+	return units.Age(now.Sub(c.At)) + " ago (" + cmp.Or(first.word, c.MethodName, string(c.Method)) + ")"
 }
 
-func (b DataBackup) findSettings(f *Findings) {
+func (c Coverage) settingsIssue() Issue {
 	const continues = "Its backups continue as before"
 	switch {
-	case b.Problem != "":
-		b.add(f, CodeDataLabels, "the backup labels of service %s are wrong", b.Service).Because(b.Problem)
-	case b.Dropped && b.ByPolicy:
-		b.add(f, CodeDataLabels, "the policy that requested the backups of service %s is gone", b.Service).
-			Explain(continues).
-			Fix(b.Remedies.Policy.Or(remedy.Run(setup.With("--volumes", "all"))))
-	case b.Dropped:
-		b.add(f, CodeDataLabels, "service %s has lost its backup labels, for example in a deployment", b.Service).
-			Explain(continues).
-			Fix(remedy.Say("Put the labels into its stack file, or set swarmdr.backup=false there"))
+	case c.Problem != "":
+		problem, steps := remedy.FromRecord(c.Problem)
+		i := Issue{Text: fmt.Sprintf("the backup labels of service %s are wrong: %s", c.Service, problem), Remedy: steps}
+		if c.Invalid {
+			return i.as(InvalidSettings, "its settings are invalid: "+c.Problem)
+		}
+		return i.as(DoubtfulSettings, "its backups may not be what its settings request: "+c.Problem)
+	case c.Dropped && c.ByPolicy:
+		text := fmt.Sprintf("the policy that requested the backups of service %s is gone", c.Service)
+		return Issue{Kind: LostSettings, Text: text, Detail: continues, Remedy: c.Remedies.Policy.Or(remedy.Run(requestAll))}
+	case c.Dropped:
+		text := fmt.Sprintf("service %s has lost its backup labels, for example in a deployment", c.Service)
+		steps := remedy.Say("Put the labels into its stack file, or set swarmdr.backup=false there")
+		return Issue{Kind: LostSettings, Text: text, Detail: continues, Remedy: steps}
 	}
+	return Issue{}
 }
 
-func (b DataBackup) findDoubt(f *Findings) {
-	accept := b.backUp().With("--accept")
-	switch {
-	case b.MovedFrom != "":
-		b.add(f, CodeDataSuspect, "service %s has moved from %s to %s, and Swarm does not move data", b.Service, b.MovedFrom, b.Hostname).
-			Fix(b.moveRemedy()).
-			Fix(remedy.RunAfter("Only if the data is right", accept))
-	case b.Suspect != "":
-		b.add(f, CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s", b.Service, b.Hostname, b.Suspect).Fix(b.suspectRemedy(accept))
-	case b.Remedies.Failing != nil:
-		meanwhile := ", and its newest data backup was made meanwhile"
-		if b.FailsSinceBackup {
-			meanwhile = ""
-		}
-		b.add(f, CodeDataSuspect, "the tasks of service %s on %s keep failing%s", b.Service, b.Hostname, meanwhile).
-			Explain(b.Remedies.Reason).
-			Fix(b.Remedies.Cause.Or(remedy.Say("For the cause, see %s", remedy.Cmd("docker service logs", b.Service)))).
-			Fix(b.Remedies.Failing)
-	}
+func (i Issue) as(kind IssueKind, reason string) Issue {
+	i.Kind = kind
+	i.Reason = reason
+	return i
 }
+
+func (c Coverage) requestIssue() Issue {
+	switch {
+	case c.IsUnprotected() && c.Job:
+		return Issue{Kind: UncoveredData, Reason: "the data of a job cannot be backed up"}
+	case c.IsUnprotected():
+		return Issue{Kind: UncoveredData, Reason: "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested"}
+	case c.GetsNoBackups():
+		return Issue{Kind: ExcludedData, Reason: c.Exclusion}
+	case c.Unknown:
+		return Issue{Kind: UnreadStore, Reason: StoreFailed}
+	}
+	return Issue{}
+}
+
+func (c Coverage) doubtIssue() Issue {
+	accept := backUp(c.Service).With("--accept")
+	suspicion := strings.Join(c.Suspect, "; ")
+	switch {
+	case c.MovedFrom != "":
+		return Issue{
+			Kind:   Moved,
+			Reason: fmt.Sprintf("it has moved from %s to %s, and has no good backup there", c.MovedFrom, c.Hostname),
+			Text:   fmt.Sprintf("service %s has moved from %s to %s, and Swarm does not move data", c.Service, c.MovedFrom, c.Hostname),
+			Remedy: c.moveRemedy().And(remedy.RunAfter("Only if the data is right", accept)),
+		}
+	case suspicion != "":
+		return Issue{
+			Kind:   Suspect,
+			Reason: "its newest backup is suspect: " + suspicion,
+			Text:   fmt.Sprintf("the newest data backup of service %s on %s is suspect: %s", c.Service, c.Hostname, suspicion),
+			Remedy: c.suspectRemedy(accept),
+		}
+	case c.Remedies.Failing != nil:
+		return c.failingIssue()
+	}
+	return Issue{}
+}
+
+func (c Coverage) failingIssue() Issue {
+	forCause := c.Remedies.Cause.Or(remedy.Say("For the cause, see %s", remedy.Cmd("docker service logs", c.Service)))
+	i := Issue{
+		Kind:   FailingSince,
+		Text:   fmt.Sprintf("the tasks of service %s on %s keep failing", c.Service, c.Hostname),
+		Detail: c.Remedies.Reason,
+		Remedy: forCause.And(c.Remedies.Failing),
+	}
+	if !c.FailsSinceBackup {
+		i.Kind = FailingBefore
+		i.Text += ", and its newest data backup was made meanwhile"
+	}
+	return i
+}
+
+// restore returns a clause.
+func (c Coverage) restore() remedy.Remedy { return c.Remedies.Restore.Then(backUp(c.Service)) }
 
 // moveRemedy puts the old node first, because a backup lacks the last writes.
-func (b DataBackup) moveRemedy() remedy.Remedy {
+func (c Coverage) moveRemedy() remedy.Remedy {
 	switch {
-	case b.MovedWithoutBackup:
-		return b.Remedies.Move.Or(remedy.Say("It has no backup, so copy the data from the disk of %s", b.MovedFrom))
-	case b.Remedies.Move == nil:
-		return remedy.Say("If the data is missing, run %s", b.restore())
+	case c.MovedWithoutBackup:
+		return c.Remedies.Move.Or(remedy.Say("It has no backup, so copy the data from the disk of %s", c.MovedFrom))
+	case c.Remedies.Move == nil:
+		return remedy.Say("If the data is missing, run %s", c.restore())
 	}
-	return b.Remedies.Move.
-		Say("To keep it on %s instead, with the newest backup from %s, run %s", b.Hostname, b.MovedFrom, b.restore()).
-		Say("Until that restore, each backup exits with an error for the copy on %s", b.Hostname)
+	return c.Remedies.Move.
+		Say("To keep it on %s instead, with the newest backup from %s, run %s", c.Hostname, c.MovedFrom, c.restore()).
+		Say("Until that restore, each backup exits with an error for the copy on %s", c.Hostname)
 }
 
-func (b DataBackup) suspectRemedy(accept remedy.Command) remedy.Remedy {
-	if b.Remedies.Remount != nil {
-		return b.Remedies.Remount.Say("Only if this change was intended, run %s", accept)
+func (c Coverage) suspectRemedy(accept remedy.Command) remedy.Remedy {
+	if c.Remedies.Remount != nil {
+		return c.Remedies.Remount.Say("Only if this change was intended, run %s", accept)
 	}
-	steps := remedy.Say("If data is lost, restore the last good backup: %s", b.restore()).
+	steps := remedy.Say("If data is lost, restore the last good backup: %s", c.restore()).
 		Say("Only if this change was intended, do not restore, but run %s", accept)
-	if b.Remedies.Shrink != nil {
-		steps = steps.Say("If it shrinks like this in normal operation, turn this check off instead: %s", b.Remedies.Shrink)
+	if c.Remedies.Shrink != nil {
+		steps = steps.Say("If it shrinks like this in normal operation, turn this check off instead: %s", c.Remedies.Shrink)
 	}
 	return steps
 }
 
-func (b DataBackup) findGap(f *Findings) {
+// gapIssue returns what a new backup would end.
+func (c Coverage) gapIssue(due Due) Issue {
+	next := backUp(c.Service)
+	age := due.Now.Sub(c.At)
+	isAging := due.Every > 0 && !c.At.IsZero() && !c.Unchanged
 	switch {
-	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:
-	case b.Unverified:
-		b.add(f, CodeNoDataBackup, "service %s may have no data, because %s has joined the swarm as a new node since its last backup", b.Service, b.Hostname).
-			Fix(remedy.Say("Run %s, which compares the data with that backup", b.backUp())).
-			Fix(remedy.Say("Only if that finds a loss, run %s", b.restore()))
-	case IsOverdue(b.Age, b.Every):
-		b.add(f, CodeDataStale, "the newest data backup of service %s on %s is %s old, and one is due every %s", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every)).
-			Fix(remedy.Run(b.backUp()))
-	case b.Omitted != "":
-		b.add(f, CodeNoDataBackup, "the newest data backup of service %s on %s is incomplete: %s", b.Service, b.Hostname, b.Omitted).
-			Fix(b.OmittedRemedy.Say("Then run %s", b.backUp()))
-	case b.Missing != "" && b.Hostname == "":
-		b.add(f, CodeNoDataBackup, "service %s has no task, and no backup of %s", b.Service, b.Missing).
-			Fix(remedy.Say("Run %s, which looks for the data on all nodes", b.backUp()))
-	case b.Missing != "":
-		b.add(f, CodeNoDataBackup, "service %s has no backup of %s on %s", b.Service, b.Missing, b.Hostname).Fix(remedy.Run(b.backUp()))
+	case c.Unknown, c.MovedFrom != "" && len(c.Suspect) == 0: // these issues explain the gap
+		return Issue{}
+	case c.Unverified:
+		return Issue{
+			Kind:   NewNode,
+			Reason: c.Hostname + " is a new node, and has no backup yet",
+			Text:   fmt.Sprintf("service %s may have no data, because %s has joined the swarm as a new node since its last backup", c.Service, c.Hostname),
+			Remedy: remedy.Say("Run %s, which compares the data with that backup", next).Say("Only if that finds a loss, run %s", c.restore()),
+		}
+	case isAging && quorum.IsOverdue(age, due.Every):
+		state := fmt.Sprintf("is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(due.Every))
+		text := fmt.Sprintf("the newest data backup of service %s on %s %s", c.Service, c.Hostname, state)
+		return Issue{Kind: Overdue, Reason: "its newest backup " + state, Text: text, Remedy: remedy.Run(next)}
+	case len(c.Omitted) > 0:
+		problem, steps := c.Omitted[0].Describe()
+		text := fmt.Sprintf("the newest data backup of service %s on %s is incomplete: %s", c.Service, c.Hostname, problem)
+		return Issue{Kind: Omitted, Reason: problem, Text: text, Remedy: steps.Say("Then run %s", next)}
+	case len(c.Missing) > 0:
+		return c.missingIssue()
+	case c.At.IsZero() && !c.hasOnlySharedData():
+		return Issue{Kind: NoDataBackup, Reason: "its data has no backup"}
 	}
+	return Issue{}
 }
 
-func (b DataBackup) findDamage(f *Findings) {
+func (c Coverage) missingIssue() Issue {
+	i := Issue{Kind: Missing, Reason: c.ListMissing() + " has no backup"}
 	switch {
-	case b.NewestDamaged:
-		b.add(f, CodeDataDamaged, "the newest data backup of service %s on %s is in a damaged repository in %s", b.Service, b.Hostname, b.DamagedIn).
-			Fix(remedy.Say("Run %s, which makes a complete one", remedy.Cmd("swarmdr volume backup")))
-	case b.Repairable:
-		b.add(f, CodeDataDamaged, "earlier data backups of service %s on %s may not restore, because the index of their repository is damaged", b.Service, b.Hostname).
-			Fix(remedy.Run(remedy.Cmd("swarmdr volume backup --repair")))
-	case b.DamagedIn != "":
-		b.add(f, CodeDataDamaged, "earlier data backups of service %s on %s are damaged, so they may not restore", b.Service, b.Hostname).
-			Fix(remedy.Say("Check the store, and remove them with %s", remedy.Cmd("swarmdr volume remove --damaged")))
+	case c.Problem != "" && c.At.IsZero(): // the finding about the labels explains that
+	case c.Hostname == "":
+		i.Text = fmt.Sprintf("service %s has no task, and no backup of %s", c.Service, c.ListMissing())
+		i.Remedy = remedy.Say("Run %s, which looks for the data on all nodes", backUp(c.Service))
+	default:
+		i.Text = fmt.Sprintf("service %s has no backup of %s on %s", c.Service, c.ListMissing(), c.Hostname)
+		i.Remedy = remedy.Run(backUp(c.Service))
 	}
+	return i
 }
 
-// FindData makes at most one finding of each code for each service, and one for the schedule.
-func FindData(data []DataBackup) (f Findings) {
-	if i := slices.IndexFunc(data, func(b DataBackup) bool { return b.Unscheduled }); i >= 0 {
-		f.Add(StatusWarning, CodeDataUnscheduled, "", "service %s requests a backup of its data, but no schedule of this manager runs `volume backup` for it", data[i].Service).
-			Fix(remedy.Say("Run %s again, which adds the schedule volumes", setup))
+func (c Coverage) damageIssue() Issue {
+	backups := fmt.Sprintf("of service %s on %s", c.Service, c.Hostname)
+	switch {
+	case c.NewestDamaged:
+		i := Issue{
+			Kind:   DamagedCopy,
+			Text:   fmt.Sprintf("the newest data backup %s is in a damaged repository in %s", backups, c.DamagedIn),
+			Remedy: remedy.Say("Run %s, which makes a complete one", remedy.Cmd("swarmdr volume backup")),
+		}
+		if c.NoIntactCopy {
+			return i.as(Damaged, "its newest backup is in a damaged repository")
+		}
+		return i
+	case c.Repairable:
+		text := fmt.Sprintf("earlier data backups %s may not restore, because the index of their repository is damaged", backups)
+		return Issue{Kind: EarlierDamage, Text: text, Remedy: remedy.Run(remedy.Cmd("swarmdr volume backup --repair"))}
+	case c.DamagedIn != "":
+		text := fmt.Sprintf("earlier data backups %s are damaged, so they may not restore", backups)
+		return Issue{Kind: EarlierDamage, Text: text, Remedy: remedy.Say("Check the store, and remove them with %s", remedy.Cmd("swarmdr volume remove --damaged"))}
 	}
-	for _, b := range data {
-		f.AddOnce(b.Findings()...)
+	return Issue{}
+}
+
+// contentsIssue judges how the data was copied. The verdict adds the finding, whose remedy depends on the settings.
+func (c Coverage) contentsIssue() Issue {
+	switch {
+	case len(c.Unsafe) > 0:
+		return Issue{Kind: LiveCopy, Reason: "the backup has only a live copy of " + words.List(c.Unsafe)}
+	case c.DumpNeedsTask:
+		return Issue{Kind: DumpWithoutTask, Reason: "it is stopped, and its newest backup is a dump, which only a task can load"}
+	case c.DumpUnverified:
+		return Issue{Kind: UnverifiedDump, Reason: "an earlier version of swarmdr made its dump, which may be incomplete"}
 	}
-	return f
+	return Issue{}
 }

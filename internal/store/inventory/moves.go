@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// addMove sets MovedFrom and MoveRemedy. The backups show where the data belongs. Without a good one, the tasks do.
+// addMove sets MovedFrom and Remedies.Move. The backups show where the data belongs. Without a good one, the tasks do.
 func (x *Inventory) addMove(c *Coverage, s *Service, it *Item) {
 	if len(it.InUse) == 0 || it.isOnShare || s.Action == workload.Exclude {
 		return

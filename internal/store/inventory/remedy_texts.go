@@ -5,7 +5,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
-// RemedyTexts are Coverage.Remedies as the released JSON has them.
+// RemedyTexts are Coverage.Remedies as sentences, for the JSON. Nothing is decided by them.
 type RemedyTexts struct {
 	PolicyRemedy  string `json:"policy_remedy,omitempty"`
 	RestoreRemedy string `json:"restore_remedy,omitempty"`
@@ -20,17 +20,5 @@ func textsOf(r workload.DataRemedies) RemedyTexts {
 	return RemedyTexts{
 		PolicyRemedy: r.Policy.String(), RestoreRemedy: r.Restore.String(), RemountRemedy: r.Remount.String(), ShrinkRemedy: r.Shrink.String(),
 		MoveRemedy: r.Move.String(), FailingRemedy: r.Failing.String(), FailingCause: remedy.Verbatim(r.Reason).And(r.Cause).String(),
-	}
-}
-
-// Steps returns c.Remedies, or the texts of an earlier release as they are.
-func (c Coverage) Steps() workload.DataRemedies {
-	if textsOf(c.Remedies) != (RemedyTexts{}) {
-		return c.Remedies
-	}
-	return workload.DataRemedies{
-		Policy: remedy.Verbatim(c.PolicyRemedy), Restore: remedy.Verbatim(c.RestoreRemedy), Remount: remedy.Verbatim(c.RemountRemedy),
-		Shrink: remedy.Verbatim(c.ShrinkRemedy), Move: remedy.Verbatim(c.MoveRemedy), Failing: remedy.Verbatim(c.FailingRemedy),
-		Cause: remedy.Verbatim(c.FailingCause),
 	}
 }

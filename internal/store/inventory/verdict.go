@@ -33,7 +33,7 @@ type Verdict struct {
 	// Created is when the service was created.
 	Created time.Time `json:"created,omitzero"`
 	// DumpSteps are set if its data is in a dump that swarmdr has chosen. They say how to test or avoid that dump.
-	// FilesSteps are those that need no drill. An agent of release 8909fc07 or earlier sends only the texts of both.
+	// FilesSteps are those that need no drill. DumpRemedy and FilesRemedy are their sentences, for the JSON.
 	DumpSteps   remedy.Remedy `json:"dump_steps,omitempty"`
 	FilesSteps  remedy.Remedy `json:"files_steps,omitempty"`
 	DumpRemedy  string        `json:"dump_remedy,omitempty"`
@@ -41,7 +41,7 @@ type Verdict struct {
 	Needs       []Need        `json:"-"`
 }
 
-// UntestedDump is the reason of a verdict with a DumpRemedy, until a drill has loaded such a dump.
+// UntestedDump is the reason of a verdict with DumpSteps, until a drill has loaded such a dump.
 const UntestedDump = "its backup is a built-in dump, and no drill is known to have loaded one"
 
 // Need is one thing that the recovery of a service needs, with the evidence that it would be there.
@@ -64,34 +64,9 @@ type Need struct {
 	// IsJudgedElsewhere means that only a manager without an agent can check it, and reports what is wrong.
 	IsJudgedElsewhere bool
 	// Finding is empty if the findings of Coverage describe the problem.
-	Finding Problem
+	Finding Issue
 	// dumpSteps and filesSteps are as in Verdict.
 	dumpSteps, filesSteps remedy.Remedy
-}
-
-// ProblemKind classifies a Problem. The zero value stands for no problem.
-type ProblemKind int
-
-// The kinds of problems.
-const (
-	UncoveredData ProblemKind = iota + 1
-	NoDataBackup
-	NoImageBackup
-	LiveCopy
-	AnonymousVolume
-	MissingImage
-)
-
-// Problem is a finding about one service.
-type Problem struct {
-	Kind ProblemKind
-	// Text, Detail and Remedy are the Problem, the Detail and the Remedy of a quorum.Finding.
-	Text, Detail string
-	Remedy       remedy.Remedy
-	// IsAdvice means that it is no warning.
-	IsAdvice bool
-	// Summary, if set, replaces Text in one finding for all services with that summary. Its %s stands for them.
-	Summary string
 }
 
 // Evidence is what is known beside the inventory.
@@ -171,7 +146,7 @@ func (v *Verdict) Add(needs ...Need) {
 			v.At = earliest(v.At, c.At, c.SharedAt)
 			v.InUseAt = earliest(v.InUseAt, c.inUseAt())
 		}
-		if v.DumpRemedy == "" {
+		if v.DumpSteps == nil {
 			v.DumpSteps, v.DumpRemedy = n.dumpSteps, n.dumpSteps.String()
 			v.FilesSteps, v.FilesRemedy = n.filesSteps, n.filesSteps.String()
 		}

@@ -55,7 +55,7 @@ func (x *Inventory) containerNeeds(s workload.Service, e Evidence) []Need {
 		steps = moveRemedy(s.Name, found[0])
 	}
 	place := "a database in its container at " + listTargets(dirs)
-	return []Need{{Reason: "it has " + place, Finding: Problem{
+	return []Need{{Reason: "it has " + place, Finding: Issue{
 		Kind: AnonymousVolume, IsAdvice: hasManyTasks,
 		Text:   fmt.Sprintf("service %s has %s, outside any volume", s.Name, place),
 		Detail: "No backup contains it, and each new task loses it",

@@ -20,100 +20,83 @@ const StoreFailed = "a store cannot be read"
 func (x *Inventory) DataNeeds(s *Service) (all []Need) {
 	for _, it := range x.itemsToAssess(s) {
 		c := x.CoverageOf(s, it)
-		n := x.dataNeed(s, it, c)
+		n := x.dataNeed(s, it.Backup, c)
 		n.Subject = workload.ParseSubject(s.Name)
 		n.Coverage = c
 		n.Backup = it.Backup
 		n.IsObsolete = (it.isSettled || c.Unverified) && s.Policy != nil
-		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && c.MovedFrom == "")
+		hasMoved := c.MovedFrom != "" || c.MovedWithoutBackup
+		n.Due = n.IsObsolete || (c.ByPolicy && c.hasUntriedData() && !hasMoved)
 		all = append(all, n)
 	}
 	if len(all) == 0 && slices.Contains(x.Model.Policy().Runs.Unsearched, s.Name) {
 		const reason = "it has no task and no backup, and not every node could be asked for its data"
 		text := fmt.Sprintf("service %s may have no data yet: %s", s.Name, reason)
 		steps := remedy.Say("If it has run before, run %s", remedy.Cmd("swarmdr setup").On("each node that lacks an agent"))
-		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: steps, IsAdvice: true}})
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Issue{Kind: NoDataBackup, Text: text, Remedy: steps, IsAdvice: true}})
 	}
 	return all
 }
 
-func (x *Inventory) dataNeed(s *Service, it *Item, c Coverage) Need {
-	hasOnlySharedData := it.Backup == nil && len(c.SharedWith) > 0 && len(c.Missing) == 0
-	switch {
-	case s.Action == workload.Invalid:
-		return Need{Reason: "its settings are invalid: " + c.Problem}
-	case c.IsUnprotected():
-		return x.unrequestedNeed(s, c)
-	case c.GetsNoBackups():
-		return Need{State: Excluded, Reason: c.Exclusion}
-	case it.Backup == nil && !hasOnlySharedData && x.hasFailedStore:
-		return Need{State: NotKnown, Reason: StoreFailed}
-	case len(c.Suspect) > 0:
-		return Need{Reason: "its newest backup is suspect: " + strings.Join(c.Suspect, "; ")}
-	case c.MovedFrom != "":
-		return Need{Reason: fmt.Sprintf("it has moved from %s to %s, and has no backup there", c.MovedFrom, c.Hostname)}
-	case c.Unverified:
-		return Need{State: NotKnown, Reason: c.Hostname + " is a new node, and has no backup yet", Usable: true}
-	case len(c.Omitted) > 0:
-		problem, _ := c.Omitted[0].Describe()
-		return Need{Reason: problem}
-	case len(c.Missing) > 0:
-		return Need{Reason: ListData(c.Missing) + " has no backup", IsFirst: true}
-	case it.Backup == nil && !hasOnlySharedData:
-		return Need{Reason: "its data has no backup"}
-	}
-	n := Need{State: Protected}
-	if it.Backup != nil {
-		n = x.backupNeed(s, it.Backup, c)
-	}
-	if n.State == Protected && c.Problem != "" {
-		n.State = NotKnown
-		n.Reason = "its backups may not be what its settings request: " + c.Problem
-	}
-	return n
-}
-
-// backupNeed judges a backup that has all the data.
-func (x *Inventory) backupNeed(s *Service, b *volumes.Backup, c Coverage) Need {
-	switch {
-	case b.Damaged:
-		return Need{Reason: "its newest backup is in a damaged repository", Usable: true}
-	case len(c.Unsafe) > 0:
-		return Need{Reason: "the backup has only a live copy of " + words.List(c.Unsafe), Usable: true, Finding: x.findLiveDatabase(s, b, c.Unsafe)}
-	case b.Method == workload.Dump && !s.Global && s.Replicas == 0:
-		const reason = "it is stopped, and its newest backup is a dump, which only a task can load"
-		text := fmt.Sprintf("service %s needs a backup of its files, because %s", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: remedy.Run(backUp(s.Name)), IsAdvice: true}}
-	case b.Dump != "" && !b.DumpComplete:
-		const reason = "an earlier version of swarmdr made its dump, which may be incomplete"
-		text := fmt.Sprintf("service %s needs a new backup, because %s", s.Name, reason)
-		return Need{State: NotKnown, Reason: reason, Usable: true, Finding: Problem{Kind: NoDataBackup, Text: text, Remedy: remedy.Run(backUp(s.Name))}}
-	}
-	n := Need{State: Protected, Usable: true}
-	if b.HasBuiltInDump() {
-		n.dumpSteps = x.dumpRemedy(s)
-		n.filesSteps = x.filesRemedy(s)
-	}
-	if b.NotInstant != "" && s.Policy != nil && s.Policy.Automatic {
-		text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s", s.Name, b.NotInstant)
-		n.Finding = Problem{Kind: LiveCopy, Text: text, Remedy: x.instantRemedy(s, b), IsAdvice: true}
-	}
-	return n
-}
-
-func (x *Inventory) unrequestedNeed(s *Service, c Coverage) Need {
-	if !s.Job {
-		return Need{
-			Reason:  "no backup of " + cmp.Or(ListData(c.Excluded), "its data") + " is requested",
-			Finding: Problem{Kind: UncoveredData, Summary: "the data of %s has no backup", Remedy: x.requestAllRemedy()},
+// dataNeed has the state of the worst issue, and among equals of the first. An exclusion settles all others. b may be nil.
+func (x *Inventory) dataNeed(s *Service, b *volumes.Backup, c Coverage) Need {
+	order := []string{Protected, NotKnown, Unprotected, Excluded}
+	n := Need{State: Protected, Usable: b != nil}
+	var worst Issue
+	for _, i := range c.Issues(Due{}) {
+		t := kinds[i.Kind]
+		n.Usable = n.Usable && t.isTestable
+		if slices.Index(order, t.state) > slices.Index(order, n.State) {
+			n.State = t.state
+			worst = i
 		}
+	}
+	n.Reason = worst.Reason
+	n.IsFirst = worst.Kind == Missing
+	n.Finding = x.findingFor(worst, s, b, c)
+	if worst.isAboutBackup() || b == nil || !b.HasBuiltInDump() {
+		return n
+	}
+	n.dumpSteps = x.dumpRemedy(s)
+	n.filesSteps = x.filesRemedy(s)
+	return n
+}
+
+// isAboutBackup reports whether the worst issue of some data keeps its backup from protecting it.
+func (i Issue) isAboutBackup() bool { return i.Kind != 0 && i.Kind != DoubtfulSettings }
+
+// findingFor returns the finding for the worst issue, unless Coverage.Findings has it.
+func (x *Inventory) findingFor(worst Issue, s *Service, b *volumes.Backup, c Coverage) Issue {
+	switch worst.Kind {
+	case UncoveredData:
+		return x.findUncovered(s)
+	case LiveCopy:
+		return x.findLiveDatabase(s, b, c.Unsafe)
+	case DumpWithoutTask:
+		text := fmt.Sprintf("service %s needs a backup of its files, because %s", s.Name, worst.Reason)
+		return Issue{Kind: worst.Kind, Text: text, Remedy: remedy.Run(backUp(s.Name)), IsAdvice: true}
+	case UnverifiedDump:
+		text := fmt.Sprintf("service %s needs a new backup, because %s", s.Name, worst.Reason)
+		return Issue{Kind: worst.Kind, Text: text, Remedy: remedy.Run(backUp(s.Name))}
+	}
+	isAutomatic := s.Policy != nil && s.Policy.Automatic
+	if worst.isAboutBackup() || b == nil || b.NotInstant == "" || !isAutomatic {
+		return Issue{}
+	}
+	text := fmt.Sprintf("the files in the backup of service %s are not those of one instant, because %s", s.Name, b.NotInstant)
+	return Issue{Kind: LiveCopy, Text: text, Remedy: x.instantRemedy(s, b), IsAdvice: true}
+}
+
+func (x *Inventory) findUncovered(s *Service) Issue {
+	if !s.Job {
+		return Issue{Kind: UncoveredData, Summary: "the data of %s has no backup", Remedy: x.requestAllRemedy()}
 	}
 	steps := remedy.RunAfter("If it needs none", policyCommand("--exclude", "service:"+s.Name))
 	if data := s.LocalData(); !slices.ContainsFunc(data, func(d workload.Data) bool { return strings.Contains(d.Source, "{{") }) {
 		steps = remedy.Run(IncludeCommand(data)).Then(remedy.Cmd("swarmdr volume backup")).And(steps)
 	}
 	text := fmt.Sprintf("the job %s has data that no backup contains: %s", s.Name, ListData(s.LocalData()))
-	return Need{Reason: "the data of a job cannot be backed up", Finding: Problem{Kind: UncoveredData, Text: text, Remedy: steps}}
+	return Issue{Kind: UncoveredData, Text: text, Remedy: steps}
 }
 
 // unsupportedNeeds covers the files that no backup can contain: those in containers, and in anonymous and remote volumes.
@@ -143,7 +126,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 	if mounts := slices.DeleteFunc(anonymous, isExcluded); len(mounts) > 0 {
 		text := fmt.Sprintf("service %s has files in an anonymous volume at %s, which no backup contains and each new task loses", s.Name, listTargets(mounts))
 		steps := remedy.Say("Copy them into a named volume, and mount it there").Say("If they need no backup, run %s", ExcludeCommand(s.Name, mounts...))
-		problem := Problem{Kind: AnonymousVolume, Text: text, Remedy: steps, IsAdvice: !hasDatabase}
+		problem := Issue{Kind: AnonymousVolume, Text: text, Remedy: steps, IsAdvice: !hasDatabase}
 		all = append(all, Need{Reason: "it has files in an anonymous volume at " + listTargets(mounts), Finding: problem})
 	}
 	if name := x.unexaminedNode(s, e); name != "" && policy.Volumes != workload.ExternalData {
@@ -162,7 +145,7 @@ func (x *Inventory) unsupportedNeeds(s workload.Service, e Evidence) (all []Need
 			steps = steps.Say("To back it up instead, run %s", ShareCommand(shares...))
 		}
 		reason := "no backup contains its remote volume at " + listTargets(mounts)
-		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Problem{Kind: UncoveredData, Text: text, Remedy: steps, IsAdvice: true}})
+		all = append(all, Need{State: NotKnown, Reason: reason, Finding: Issue{Kind: UncoveredData, Text: text, Remedy: steps, IsAdvice: true}})
 	}
 	return all
 }

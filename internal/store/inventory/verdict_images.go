@@ -48,7 +48,7 @@ func pinnedNote(spec workload.Service, images []Need) string {
 	return PinnedNote
 }
 
-func (p *Problem) adviseRegistry(image string) {
+func (p *Issue) adviseRegistry(image string) {
 	p.Remedy = p.Remedy.Say("If the registry %s is outside the swarm, and would survive its loss, run %s",
 		workload.RegistryOf(image), policyCommand("--exclude", workload.RegistryRule(image)))
 }
@@ -105,17 +105,17 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 }
 
 // findMissingImage is for an image with a good backup. It asks the nodes, because the task's error differs between engines.
-func (x *Inventory) findMissingImage(s workload.Service, e Evidence) Problem {
+func (x *Inventory) findMissingImage(s workload.Service, e Evidence) Issue {
 	hasImage := func(f volumes.FoundImage) bool { return f.ServiceID == s.ID && (f.Fingerprint != "" || f.InUse) }
 	for _, n := range e.Nodes {
 		hasAnswered := n.Err == nil && x.isAskedFor(s, n.ID)
 		if hasAnswered && x.Model.IsRejectedOn(s.Name, n.ID) && !slices.ContainsFunc(n.Images, hasImage) {
 			restore := remedy.Cmd("swarmdr volume restore", s.Name, "--kit", "FILE")
 			text := fmt.Sprintf("service %s cannot start on %s, which lacks its image %s", s.Name, n.Name(), s.Image)
-			return Problem{Kind: MissingImage, Text: text, Remedy: remedy.RunAfter("To load that from its backup", restore)}
+			return Issue{Kind: MissingImage, Text: text, Remedy: remedy.RunAfter("To load that from its backup", restore)}
 		}
 	}
-	return Problem{}
+	return Issue{}
 }
 
 // doubtAbout returns a need with only its state and its reason.
