@@ -26,41 +26,34 @@ func (f failingCommands) Exec(context.Context, string, []string, io.Reader, io.W
 }
 
 func TestCommandOutputReachesOnlyTheTerminal(t *testing.T) {
-	for name, failure := range map[string]error{
-		"current node": engine.ExitError{Code: 3, Output: leaked},
-		"earlier node": fmt.Errorf("the command exited with code 3: %s", leaked),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, "n1")
-			w.deploy("db", dumpLabels(), volumeAt("db", "/db"))
-			w.write(w.nodes["n1"].VolumeDir("db"), files{"rows": "1"})
-			w.backUp("")
-			w.nodes["n1"].Engine = failingCommands{w.nodes["n1"], failure}
-			var shown string
-			w.host = host.New(w.host.Config, host.Options{Notice: w.progress, Terminal: func(text string) { shown += text }})
+	t.Parallel()
+	w := newWorld(t, "n1")
+	w.deploy("db", dumpLabels(), volumeAt("db", "/db"))
+	w.write(w.nodes["n1"].VolumeDir("db"), files{"rows": "1"})
+	w.backUp("")
+	w.nodes["n1"].Engine = failingCommands{w.nodes["n1"], engine.ExitError{Code: 3, Output: leaked}}
+	var shown string
+	w.host = host.New(w.host.Config, host.Options{Notice: w.progress, Terminal: func(text string) { shown += text }})
 
-			s := w.open()
-			s.showsCommandOutput = true
-			outcomes, err := s.backUp(t.Context(), BackupOptions{Progress: w.progress})
-			w.wantError(err, "exited with code 3")
-			if !strings.Contains(shown, leaked) {
-				t.Errorf("the terminal shows %q", shown)
-			}
-			note := w.state.Policy.Runs.Failures["db"].Error
-			if !strings.Contains(note, "run `swarmdr volume backup db` on a terminal") {
-				t.Errorf("the note is %q", note)
-			}
+	s := w.open()
+	s.showsCommandOutput = true
+	outcomes, err := s.backUp(t.Context(), BackupOptions{Progress: w.progress})
+	w.wantError(err, "exited with code 3")
+	if !strings.Contains(shown, leaked) {
+		t.Errorf("the terminal shows %q", shown)
+	}
+	note := w.state.Policy.Runs.Failures["db"].Error
+	if !strings.Contains(note, "run `swarmdr volume backup db` on a terminal") {
+		t.Errorf("the note is %q", note)
+	}
 
-			_, err = w.restore("db", RestoreOptions{KeepOld: true})
-			w.wantError(err, "exited with code 3")
-			if got := engine.CommandOutput(err); got != leaked {
-				t.Errorf("for the log of a drill, the output is %q", got)
-			}
-			if all := fmt.Sprint(outcomes[0].Error, note, w.steps); strings.Contains(all, "SECRET") {
-				t.Errorf("the output is in %s", all)
-			}
-		})
+	_, err = w.restore("db", RestoreOptions{KeepOld: true})
+	w.wantError(err, "exited with code 3")
+	if got := engine.CommandOutput(err); got != leaked {
+		t.Errorf("for the log of a drill, the output is %q", got)
+	}
+	if all := fmt.Sprint(outcomes[0].Error, note, w.steps); strings.Contains(all, "SECRET") {
+		t.Errorf("the output is in %s", all)
 	}
 }
 

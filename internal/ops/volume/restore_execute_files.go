@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -40,7 +39,7 @@ func (e *execution) stageStep(ctx context.Context, step *Step) error {
 		return err
 	}
 	for _, dl := range step.activeDownloads() {
-		if _, err := e.ask(ctx, step, dl, node.Stage); err != nil && !errors.Is(err, node.ErrUnknownOp) {
+		if _, err := e.ask(ctx, step, dl, node.Stage); err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ func (s *Step) notePlaced(dl *download, result node.Result) error {
 		isKept := !dl.keepOld && slices.Contains(result.Present, m.Data)
 		switch {
 		case isKept:
-		case result.Placed == nil, slices.Contains(result.Placed, m.Data): // an earlier release confirms the request as a whole
+		case slices.Contains(result.Placed, m.Data):
 			m.isPlaced = true
 		default:
 			return s.unplacedError(m.Data)

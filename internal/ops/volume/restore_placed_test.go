@@ -43,11 +43,9 @@ func TestNodeConfirmsEachMount(t *testing.T) {
 	d := workload.Data{Kind: workload.Volume, Source: "v"}
 	f := &download{}
 	for answer, want := range map[string]struct{ isPlaced, fails bool }{
-		`{"placed":[{"kind":"volume","source":"v"}]}`: {isPlaced: true},
-		`{"placed":[]}`: {fails: true},
-		// These are the answers of release 71f07f49.
-		`{}`: {isPlaced: true},
-		`{"present":[{"kind":"volume","source":"v"}]}`: {},
+		`{"protocol":1,"placed":[{"kind":"volume","source":"v"}]}`:  {isPlaced: true},
+		`{"protocol":1,"present":[{"kind":"volume","source":"v"}]}`: {},
+		`{"protocol":1}`: {fails: true},
 	} {
 		result, err := node.ParseResult([]byte(answer))
 		require.NoError(t, err)

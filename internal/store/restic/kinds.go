@@ -73,21 +73,6 @@ func (r *Repository) fullLocalDir(message string) string {
 	return ""
 }
 
-// LegacyKind classifies the error of a node of a release up to 8909fc07, which sends no kind. cacheDir is the end of
-// the path of its cache.
-func LegacyKind(text, cacheDir string) errkind.Kind {
-	if _, message, found := strings.Cut(text, "restic backup: "); found {
-		if r := (Repository{CacheDir: cacheDir}); r.fullLocalDir(message) != "" {
-			return errkind.DiskFull
-		}
-		return cmp.Or(s3.KindOfMessage(message), errkind.UploadFailed)
-	}
-	if _, message, found := strings.Cut(text, ": put "); found {
-		return s3.KindOfMessage(message)
-	}
-	return ""
-}
-
 // fatalMessage returns the error with which restic has exited, or "" if it has only counted the errors of single files.
 func fatalMessage(stderr string) string {
 	message := cmp.Or(jsonExitError(stderr), stderr)

@@ -434,7 +434,7 @@ func TestSurvey(t *testing.T) {
 		},
 		Tasks: []node.Task{{ServiceID: "db", Anonymous: []string{"/data/sub"}, Plain: []string{"/data/sub"}, Stale: []string{"/bound"}}},
 
-		HasKinds: true,
+		Protocol: 1,
 	}
 	// The same host gives the same digest each time, and another host gives another.
 	want.Machine = r.must(node.Request{Op: node.Survey}).Machine

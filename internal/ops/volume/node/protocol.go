@@ -24,8 +24,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -40,7 +40,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // Op is what a request asks for.
@@ -87,8 +86,14 @@ const (
 	AwaitExit Op = "await-exit"
 )
 
+// protocol is in each request and each result, and both sides refuse any other. Raise it when a change would make a node or
+// a manager of the last release misread the other one. Releases up to 103ffecc have none, and refuse the field.
+const protocol = 1
+
 // Request is one operation. It contains secrets. A node refuses fields that it does not know.
 type Request struct {
+	// Protocol is set by MarshalJSON.
+	Protocol  int             `json:"protocol"`
 	Op        Op              `json:"op"`
 	ServiceID string          `json:"service_id,omitempty"`
 	Method    workload.Method `json:"method,omitempty"`
@@ -156,6 +161,13 @@ type Request struct {
 	Dial   []probe.Endpoint     `json:"dial,omitempty"`
 }
 
+// MarshalJSON adds the protocol of this release.
+func (r Request) MarshalJSON() ([]byte, error) {
+	type plain Request
+	r.Protocol = protocol
+	return json.Marshal(plain(r))
+}
+
 // Mount is a volume or a bind mount. Of its Part, a backup needs only Data and Shared.
 type Mount struct {
 	volumes.Part
@@ -183,6 +195,7 @@ func (m Mount) MarshalJSON() ([]byte, error) {
 
 // Result is the answer to a request. It contains no secrets, apart from CommandOutput.
 type Result struct {
+	Protocol int `json:"protocol"`
 	// Repository is the path of the restic repository in a store, and Key is its encrypted password.
 	// Copies has one entry for each store that works.
 	Repository string `json:"repository,omitempty"`
@@ -215,8 +228,6 @@ type Result struct {
 	Problems []string `json:"problems,omitempty"`
 	// ProblemKinds has the kinds of the Problems that have one.
 	ProblemKinds map[string]errkind.Kind `json:"problem_kinds,omitempty"`
-	// HasKinds is false up to release 8909fc07, whose errors have no kinds.
-	HasKinds bool `json:"has_kinds,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
 	// Paths are where the mounts of a Check lead. A volume that does not exist has an empty one.
@@ -227,8 +238,8 @@ type Result struct {
 	Origins []Origin `json:"origins,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`
-	// Placed are the mounts that Restore has filled, or has prepared for a dump. Releases up to 71f07f49 leave it nil.
-	Placed []workload.Data `json:"placed,omitzero"`
+	// Placed are the mounts that Restore has filled, or has prepared for a dump.
+	Placed []workload.Data `json:"placed,omitempty"`
 	// RestoreWarnings are sentences about the databases in these mounts.
 	RestoreWarnings []string `json:"restore_warnings,omitempty"`
 	// OldPaths are where the earlier data is kept.
@@ -304,14 +315,14 @@ var (
 	ErrPauseTooLong = errors.New("the pause is too long")
 	// ErrBusy means that nothing was forgotten, because a backup is running.
 	ErrBusy = errors.New("another backup is using the repository")
-	// ErrUnknownOp means that the node has an earlier release, which lacks the operation.
-	ErrUnknownOp = errors.New("unknown operation")
+	// ErrOtherVersion means that the node has done nothing, because it does not understand the manager.
+	ErrOtherVersion = errors.New("the node and the manager run different versions of swarmdr. Install the same version on both hosts")
 )
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
 	"absent": ErrAbsent, "busy": ErrBusy, "no-space": ErrNoSpace, "pause-too-long": ErrPauseTooLong, "link-not-allowed": ErrLinkNotAllowed,
-	"not-mounted": ErrNotMounted, "blocked": mounts.ErrBlocked, "unknown-op": ErrUnknownOp,
+	"not-mounted": ErrNotMounted, "blocked": mounts.ErrBlocked, "other-version": ErrOtherVersion,
 }
 
 type remoteError struct {
@@ -332,30 +343,16 @@ func (e commandError) Unwrap() []error { return []error{e.error, e.exit} }
 
 // ParseResult returns a result and its error, from which engine.CommandOutput gets the output of a failed command.
 func ParseResult(data []byte) (r Result, err error) {
-	data, earlier := sanitize.CutCommandOutput(data)
 	if err := json.Unmarshal(data, &r); err != nil {
 		return r, fmt.Errorf("read the result: %w", err)
 	}
-	r.CommandOutput = cmp.Or(r.CommandOutput, earlier)
-	r.IndexDamaged = r.IndexDamaged || slices.ContainsFunc(r.Damage, restic.IsLegacyIndexError)
-	if !r.HasKinds {
-		r.classifyLegacy()
+	if r.Protocol != protocol {
+		return Result{}, ErrOtherVersion
 	}
 	if r.Err() != nil && (r.CommandOutput != "" || r.CommandCode != 0) {
 		return r, commandError{r.Err(), engine.ExitError{Code: r.CommandCode, Output: r.CommandOutput}}
 	}
 	return r, r.Err()
-}
-
-// classifyLegacy reads the sentences of a node of a release up to 8909fc07. Their wording can no longer change.
-func (r *Result) classifyLegacy() {
-	r.ErrorKind = restic.LegacyKind(r.Error, backupCache)
-	if strings.HasPrefix(r.Error, "unknown operation ") {
-		r.Code = "unknown-op"
-	}
-	for _, text := range r.Problems {
-		r.setProblemKind(text, restic.LegacyKind(text, backupCache))
-	}
 }
 
 func (r *Result) setProblemKind(text string, kind errkind.Kind) {
@@ -443,13 +440,14 @@ func (n Node) Serve(ctx context.Context, in *bufio.Reader, out io.Writer) error 
 	requests := json.NewDecoder(in)
 	requests.DisallowUnknownFields()
 	var answer Result
-	if requests.Decode(&w.Request) != nil { // the error may quote a secret
-		answer.Error = "the request is not understood: install the same version of swarmdr on both hosts"
+	if requests.Decode(&w.Request) != nil || w.Request.Protocol != protocol { // the decoder's error may quote a secret
+		hostname, _ := os.Hostname()
+		answer.Failure = newFailure(fmt.Errorf("host %s refuses the request: %w", hostname, ErrOtherVersion))
 	} else {
 		go func() { _, _ = io.Copy(io.Discard, in); cancel() }()
 		answer = w.runWatched(ctx)
 	}
-	answer.HasKinds = true
+	answer.Protocol = protocol
 	result, _ := json.Marshal(answer) // it has only strings and numbers
 	mutex.Lock()
 	defer mutex.Unlock()

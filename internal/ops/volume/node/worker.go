@@ -139,7 +139,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 		Repair: upkeep.repair,
 	}[w.Op]
 	if do == nil {
-		return fmt.Errorf("%w %q: install the same version of swarmdr on both hosts", ErrUnknownOp, w.Op)
+		return fmt.Errorf("unknown operation %q: %w", w.Op, ErrOtherVersion)
 	}
 	if _, err := w.Host.StateDir(); err != nil {
 		return err
