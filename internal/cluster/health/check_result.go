@@ -168,7 +168,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
-		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered, PageError: l.PageError,
+		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered, PageError: l.PageError, Version: l.Version,
 	}
 	f.Dockerd = cmp.Or(l.Dockerd, dockerdIn(engine.NodeState(l.State))) // an agent of an earlier release sends only the state
 	for id, p := range l.Peers {

@@ -17,6 +17,7 @@ var clearForSwarm = map[string]string{
 	quorum.CodeZone:            "no labelled zone has too many of the managers",
 	quorum.CodeZoneNow:         "no failure makes the quorum depend on one zone any more",
 	quorum.CodeEngines:         "the managers report the same version of Docker Engine",
+	quorum.CodeVersions:        "the managers report the same version of swarmdr",
 	quorum.CodeJoinUnsafe:      "the size of the raft snapshot no longer endangers a joining manager",
 	quorum.CodeNoEscrow:        "no copy of the unlock key is known to be missing",
 	quorum.CodeChurn:           "the leader no longer changes often",

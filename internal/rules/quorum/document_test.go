@@ -108,6 +108,7 @@ func codeSections() []codeSection {
 			{CodeChurn, graded, f("The leader has changed %d or more times within an hour. Critical from %d.", ChurnWarn, ChurnCritical)},
 			{CodeGrowth, warning, f("The raft log grows by %d or more entries a second, measured over at least %s.", GrowthWarn, age(growthSpan))},
 			{CodeEngines, warning, "The managers run different versions of Docker Engine."},
+			{CodeVersions, warning, "The managers run different versions of swarmdr. Finish the [upgrade](upgrade.md)."},
 			{CodeJoinUnsafe, warning, f("A manager runs Docker Engine 29.1 to 29.4, and the raft snapshot has %.1f MiB or more, or an unknown size. See [large swarms](compatibility.md#large-swarms-on-docker-29).", float64(JoinLimit)/(1<<20))},
 			{CodeTasks, advice, "A manager runs tasks although workers are available, or although it is drained."},
 		}},

@@ -53,6 +53,8 @@ type Facts struct {
 	Undelivered []string
 	// PageError is why its agent serves no status page.
 	PageError string
+	// Version is its version of swarmdr.
+	Version string
 }
 
 // Condition is what a node of any role reports about its dockerd and its disk. Zero values mean unknown.

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -117,20 +118,32 @@ func (v View) findFailing(f *Findings) {
 }
 
 func (v View) findEngines(f *Findings) {
+	if versions := v.describeVersions(func(m Voter) string { return m.Engine }); len(versions) > 1 {
+		f.Add(StatusWarning, CodeEngines, "", "the managers run different Docker Engine versions: %s", strings.Join(versions, ", "))
+	}
+}
+
+func (v View) findVersions(f *Findings) {
+	versionOf := func(m Voter) string { return cmp.Or(m.Facts, &Facts{}).Version }
+	if versions := v.describeVersions(versionOf); len(versions) > 1 {
+		f.Add(StatusWarning, CodeVersions, "", "the managers run different versions of swarmdr: %s", strings.Join(versions, ", ")).
+			Explain("Backups and restores of data may fail between different versions").
+			Fix(remedy.Say("Install the same version on all nodes, and restart their agents"))
+	}
+}
+
+// describeVersions returns each known version, followed by the managers that run it.
+func (v View) describeVersions(versionOf func(Voter) string) (all []string) {
 	names := map[string][]string{}
 	for _, m := range v.Voters {
-		if m.Engine != "" {
-			names[m.Engine] = append(names[m.Engine], m.name())
+		if version := versionOf(m); version != "" {
+			names[version] = append(names[version], m.name())
 		}
 	}
-	if len(names) < 2 {
-		return
-	}
-	var parts []string
 	for _, version := range slices.Sorted(maps.Keys(names)) {
-		parts = append(parts, fmt.Sprintf("%s (%s)", version, strings.Join(names[version], ", ")))
+		all = append(all, fmt.Sprintf("%s (%s)", version, strings.Join(names[version], ", ")))
 	}
-	f.Add(StatusWarning, CodeEngines, "", "the managers run different Docker Engine versions: %s", strings.Join(parts, ", "))
+	return all
 }
 
 func (v View) findLag(f *Findings) {

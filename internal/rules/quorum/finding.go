@@ -60,6 +60,7 @@ const (
 	CodeZoneless      = "zone-missing"
 	CodeTasks         = "manager-tasks"
 	CodeEngines       = "engine-skew"
+	CodeVersions      = "version-differs"
 	CodeJoinUnsafe    = "join-unsafe"
 	CodeDynamic       = "dynamic-address"
 	CodeLocked        = "locked"
@@ -214,7 +215,7 @@ func joinSentences(first, second string) string {
 func Codes() []string {
 	return []string{
 		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnchecked, CodeSingle, CodeEven,
-		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines, CodeJoinUnsafe,
+		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines, CodeVersions, CodeJoinUnsafe,
 		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
 		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeGossip, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,

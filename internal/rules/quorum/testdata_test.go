@@ -207,6 +207,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Undelivered = append(f.Undelivered, value)
 	case "disabled":
 		f.UnitDisabled = true
+	case "version":
+		f.Version = value
 	case "page-error":
 		f.PageError = value
 	case "failing":

@@ -108,6 +108,7 @@ func (d Verdict) allFindings() []Finding {
 		d.View.findCertificate(&f, v)
 	}
 	d.View.findEngines(&f)
+	d.View.findVersions(&f)
 	d.View.findJoinFault(&f)
 	d.View.findLag(&f)
 	d.findBlocked(&f)
