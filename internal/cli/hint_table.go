@@ -139,6 +139,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrNotHere, exitUsage, "run the recovery on a host that has a manager's old address, so that the workers find it. Use --advertise-addr only to move the swarm to a new address"},
 		{recovery.ErrEvidenceChanged, exitRefused, "run `swarmdr recover plan` again with the same flags, review the plan, and confirm its token"},
 		{recovery.ErrOptionsChanged, exitRefused, "continue without that change, or run `swarmdr recover plan` with it for a new plan"},
+		{recovery.ErrEarlierRelease, exitRefused, "finish it or roll it back with the release that began it, or run `swarmdr recover plan` for a new plan"},
 		{recovery.ErrUnfinished, exitRefused, "resume that recovery with `swarmdr recover run --confirm` and its token, or undo it with `swarmdr recover rollback --confirm`"},
 		{recovery.ErrNoExchange, exitRefused, "while dockerd is stopped, turn it into a plain directory: `cp -a DIR DIR.copy`, `umount DIR` if it is a mount point, `mv DIR DIR.before`, `mv DIR.copy DIR`. Remove the mount from /etc/fstab, or mount the data root of dockerd instead. The file system must support renameat2(EXCHANGE), as ext4, xfs, btrfs and ZFS from 2.2 do"},
 		{recovery.ErrServicesHeld, exitRefused, "a recovery or a restore is still running, or has not finished. On the manager where it began, run `swarmdr status`. If that manager is lost, `swarmdr services` shows what each held service needs"},

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -97,21 +96,12 @@ func argsOf(f *pflag.Flag) (args []string) {
 	return args
 }
 
-// journalArgs returns recovery.RunOptions.Args.
-func (o *recoverOptions) journalArgs(s *terminal.Streams) func(*recovery.Journal) ([]string, error) {
-	return func(resumed *recovery.Journal) ([]string, error) {
-		given := append([]string{}, o.givenArgs()...)
-		switch {
-		case resumed == nil:
-			return given, nil
-		case resumed.Args != nil:
-			return mergeArgs(resumed.Args, given)
-		}
-		if fixed := slices.DeleteFunc(given, func(arg string) bool { return !shapesPlan(arg) }); len(fixed) > 0 {
-			fmt.Fprintf(s.Err, "An earlier release began this recovery and did not record its flags. Its plan applies, even if these differ from it:%s\n", formatArgs(fixed))
-		}
-		return nil, nil
+// journalArgs is recovery.RunOptions.Args.
+func (o *recoverOptions) journalArgs(resumed *recovery.Journal) ([]string, error) {
+	if resumed == nil {
+		return o.givenArgs(), nil
 	}
+	return mergeArgs(resumed.Args, o.givenArgs())
 }
 
 // mergeArgs returns the arguments to store when a recovery is resumed with the given ones.

@@ -80,7 +80,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			setupErr = setUpAfterRecovery(ctx, s, o, t.Kit(), p, handover)
 			return setupErr
 		}
-		run.Args = o.journalArgs(s)
+		run.Args = o.journalArgs
 		j, err := t.Run(ctx, how, run)
 		if j != nil || s.HasHungUp() { // otherwise nothing has begun, and the operator reads why
 			recordEnding(s, t.Config().StateDir, run.Token, cmp.Or(setupErr, err))

@@ -43,8 +43,8 @@ func findUnfinished(s *terminal.Streams, stateDir string) *unfinishedRecovery {
 		return u
 	}
 	u.Text = name + " is unfinished. " + describeStop(j)
-	if j.Args == nil {
-		u.Text += " Add the flags of its plan to the command below."
+	if j.IsOfEarlierRelease() {
+		u.Text += " An earlier release of swarmdr began it. Run the command below with that release, and add the flags of its plan."
 	}
 	u.Command = continueCommand(s, j)
 	return u
@@ -85,7 +85,7 @@ func (u *unfinishedRecovery) print(w io.Writer, screen terminal.Screen) {
 
 // printContinueHint follows a run. Its command has the corrections that the run has taken, and none that it has refused.
 func printContinueHint(s *terminal.Streams, stateDir string) {
-	if u := findUnfinished(s, stateDir); u != nil && u.Command != "" && u.journal.Args != nil {
+	if u := findUnfinished(s, stateDir); u != nil && u.Command != "" && !u.journal.IsOfEarlierRelease() {
 		fmt.Fprintf(s.Err, "To continue the recovery:\n%s", terminal.Command(0, u.Command))
 	}
 }
@@ -107,7 +107,7 @@ func offerToContinue(c *cobra.Command, s *terminal.Streams, o *recoverOptions) (
 	if u.Command == "" {
 		return false, exitStatus{exitRefused} // the dialogue would ask for the hosts that the run is replacing
 	}
-	if j.Args == nil || j.Undo != nil {
+	if j.IsOfEarlierRelease() || j.Undo != nil {
 		return false, nil
 	}
 	p := &prompter{s: s, in: bufio.NewReader(s.In)}

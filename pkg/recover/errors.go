@@ -120,6 +120,8 @@ var (
 	// ErrUnfinished is returned by Run while another recovery has its directory in
 	// place and can still be rolled back.
 	ErrUnfinished = errors.New("another recovery is not finished")
+	// ErrEarlierRelease is returned by Run for a journal that lacks what the remaining steps need.
+	ErrEarlierRelease = errors.New("an earlier release of swarmdr began it, and this one cannot continue it")
 	// ErrNoExchange is returned by NewPlan and Run where the swarm directory cannot be exchanged
 	// for another one in one step.
 	ErrNoExchange = errors.New("the swarm directory cannot be swapped")

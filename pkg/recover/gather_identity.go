@@ -43,7 +43,7 @@ func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
 	if at, err := netip.ParseAddrPort(advertised); err == nil {  // behind NAT no interface has that address
 		addrs = append(addrs, at.Addr())
 	}
-	if o.Snapshot.As == "" && (!o.Snapshot.Recognize || s.Here || isHere(s.Manager.Addr, addrs)) {
+	if o.Snapshot.As == "" && (s.Here || isHere(s.Manager.Addr, addrs)) {
 		return nil
 	}
 	voter, by, err := e.chooseVoter(o, addrs)

@@ -29,10 +29,8 @@ type SnapshotSource struct {
 	Replayed *snapshot.Replayed
 	// Addrs are the addresses of this host, empty if they are not known.
 	Addrs []netip.Addr
-	// Recognize lets this host keep its node ID and labels if it was another voter than the
-	// snapshot's manager. Hostname is the name of this host, empty if it is not known.
-	Recognize bool
-	Hostname  string
+	// Hostname is the name of this host, empty if it is not known.
+	Hostname string
 	// As is the host name or the ID of the manager that this host becomes, whatever else it looks like.
 	As string
 	// Infer lets a host that is not recognized become the only manager that no other host is named for. Gather

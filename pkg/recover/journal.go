@@ -46,7 +46,7 @@ type Journal struct {
 	Relabeled bool `json:"relabeled,omitempty"`
 	// Problems are left to the operator. Run checks them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
-	// Args are the caller's arguments that continue the recovery. They are nil in the journals of earlier releases.
+	// Args are the caller's arguments that continue the recovery. They are nil only if IsOfEarlierRelease.
 	Args []string `json:"args,omitzero"`
 
 	path  string
@@ -86,12 +86,13 @@ func newJournal(o RunOptions, p *Plan) (*Journal, error) {
 	if err := durable.MkdirAll(stateDir); err != nil {
 		return nil, fmt.Errorf("create journal: %w", err)
 	}
-	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), path: journalPath(stateDir), isNew: true}
+	j := &Journal{Plan: *p, Begun: o.Begun.UTC(), Args: []string{}, path: journalPath(stateDir), isNew: true}
 	if o.Args != nil {
-		var err error
-		if j.Args, err = o.Args(nil); err != nil {
+		args, err := o.Args(nil)
+		if err != nil {
 			return nil, err
 		}
+		j.Args = append(j.Args, args...)
 	}
 	old, err := OpenJournal(stateDir)
 	if errors.Is(err, ErrNoJournal) || (err == nil && old.changedNothing()) {
@@ -117,6 +118,10 @@ func (j *Journal) save() error {
 	}
 	return durable.WriteFile(j.path, data, 0o600)
 }
+
+// IsOfEarlierRelease reports whether a release up to 71f07f49 began the recovery. Its plan may lack the steps that
+// replace workers and restore data.
+func (j *Journal) IsOfEarlierRelease() bool { return j.Args == nil }
 
 // IsDone reports whether step i of the plan is finished.
 func (j *Journal) IsDone(i int) bool {

@@ -168,7 +168,7 @@ func TestAmbiguousHostIsRefused(t *testing.T) {
 	bubble(t, "data on another manager", func(t *testing.T) {
 		s := newScheduledSwarm(t, "m1", nil)
 		_, source := s.lose(t)
-		source.Recognize, source.Infer = true, true
+		source.Infer = true
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{})
 		o.Gather.Managers, o.Gather.Snapshot.Addrs = nil, []netip.Addr{netip.MustParseAddr(addrOfNew)}
 		if _, err := Gather(t.Context(), o.Gather); !errors.Is(err, ErrAmbiguousHost) {

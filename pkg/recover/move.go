@@ -175,16 +175,6 @@ func (p *Plan) followsLog() bool {
 	return p.Evidence.Origin != nil && !p.DiscardTail && p.Evidence.Damage == nil
 }
 
-// isTokenWithoutOrigin reports whether an earlier release, which did not look at the old address,
-// issued the token for this plan.
-func isTokenWithoutOrigin(given string, p Plan, stateDir string) bool {
-	if p.Evidence.Origin == nil {
-		return false
-	}
-	p.Evidence.Origin = nil
-	return token(&p) == given || isOldToken(given, p, stateDir)
-}
-
 // Workloads returns the services, the nodes and the policy for backups in this manager's log.
 func (e *Evidence) Workloads() (*workload.Model, error) {
 	if e.services != nil {

@@ -63,17 +63,17 @@ func TestMoveRefusesSecondCopy(t *testing.T) {
 	}
 }
 
-// Earlier releases issued a token without checking the old address, as Gather does without Addrs.
 func TestMoveNeedsConfirmation(t *testing.T) {
-	bubble(t, "earlier token", func(t *testing.T) {
+	bubble(t, "unfenced", func(t *testing.T) {
 		_, _, o := onlyMovedCase(t, false)
 		o.Plan.Fenced = nil
 		if _, err := Run(t.Context(), planned(t, o).Token, o); !errors.Is(err, ErrNotFenced) {
 			t.Errorf("without a confirmation: %v", err)
 		}
-		earlier := o
-		earlier.Gather.Addrs, earlier.Gather.Agents = nil, nil
-		_, err := Run(t.Context(), planned(t, earlier).Token, o)
-		require.NoError(t, err)
+		unchecked := o
+		unchecked.Gather.Addrs, unchecked.Gather.Agents = nil, nil
+		if _, err := Run(t.Context(), planned(t, unchecked).Token, o); !errors.Is(err, ErrNotFenced) {
+			t.Errorf("with the token of a plan that has not checked the old address: %v", err)
+		}
 	})
 }

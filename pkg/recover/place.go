@@ -269,7 +269,7 @@ func (p *placer) checkServices(ctx context.Context) error {
 		if old.Service != "" && old.Step == "" {
 			return true // the tasks of the service were just checked again
 		}
-		return slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.kind())
+		return slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.Kind)
 	}
 	if err := p.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
 		return err

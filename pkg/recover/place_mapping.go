@@ -58,9 +58,6 @@ func (p *placer) replaceWorker(ctx context.Context, nodeID string) error {
 	if p.journal.hasFailedToReplace(h) {
 		p.late = append(p.late, nodeID)
 	}
-	if err := p.holdForEarlierPlan(ctx, nodeID); err != nil {
-		return err
-	}
 	d.Name = h.Name
 	if h.Shares != nil {
 		err = p.share(ctx, nodeID, d)

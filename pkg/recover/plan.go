@@ -89,7 +89,7 @@ type Plan struct {
 	// those in PlanOptions.NewID.
 	Identities []Identity `json:"identities,omitempty"`
 	NewIDs     []string   `json:"new_ids,omitempty"`
-	// Mapping has the hosts that take the places of nodes. It is nil in the journals of earlier releases.
+	// Mapping has the hosts that take the places of nodes.
 	Mapping []MappedHost `json:"mapping"`
 	// JoinFault, if set, is why no manager may join. The hosts of managers then join as workers, and
 	// the workers in Unpromoted stay workers.

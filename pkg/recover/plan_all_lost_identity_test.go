@@ -65,7 +65,6 @@ func newHostCase(t *testing.T, externalCA bool) *hostCase {
 	}
 	require.NoError(t, raftlog.Amend(c.swarm.Dir, old.NodeKey.DEKs(), old.NodeKey.DEKs(), changes))
 	before, source := c.lose(t)
-	source.Recognize = true
 	c.before, c.o = before, c.lostOptions(t.TempDir(), source, PlanOptions{Fenced: []string{"m1", "m2", "m3"}})
 	c.o.Gather.Managers = nil
 	c.at(addrOfM2)
@@ -134,7 +133,6 @@ func TestAllLostRecognizesTheHost(t *testing.T) {
 		{"disk of the snapshot's manager", func(c *hostCase) { c.leaveCertificateOf("m3") }, "m3", ""},
 		{"address of the snapshot's manager", func(c *hostCase) { c.at(addrOfM3); c.o.Gather.Snapshot.Hostname = "m1" }, "m3", ""},
 		{"named as another host", func(c *hostCase) { c.name("m2") }, "m3", ""},
-		{"not asked for", func(c *hostCase) { c.o.Gather.Snapshot.Recognize = false }, "m3", ""},
 	} {
 		bubble(t, test.name, func(t *testing.T) {
 			c := newHostCase(t, false)

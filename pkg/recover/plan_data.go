@@ -172,15 +172,3 @@ func (p *Plan) appendMapping(facts []any) []any {
 	}
 	return facts
 }
-
-// isTokenWithoutMapping reports whether an earlier release, whose token covered neither workers nor data, began
-// this plan here.
-func isTokenWithoutMapping(given string, p Plan, stateDir string) bool {
-	j, err := OpenJournal(stateDir)
-	if err != nil || j.Plan.Token != given || j.Plan.Mapping != nil {
-		return false
-	}
-	p.Evidence.NewWorkers, p.Evidence.backups = nil, nil
-	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Kind == StepReplaceWorker })
-	return token(&p) == given || isOldToken(given, p, stateDir) || isTokenWithoutOrigin(given, p, stateDir)
-}

@@ -23,10 +23,8 @@ type ServicePlan struct {
 	Running map[string]int `json:"running"`
 	// GlobalNodes are the sorted IDs of the nodes that must run their global tasks again.
 	GlobalNodes []string `json:"global_nodes,omitempty"`
-	// Restores are the backups that the hosts get, unless they have the data by then. Unchosen means that an
-	// earlier release made the plan, so that the DataRestorer chooses them when it restores.
+	// Restores are the backups that the hosts get, unless they have the data by then.
 	Restores []DataBackup `json:"restores,omitempty"`
-	Unchosen bool         `json:"unchosen,omitempty"`
 	// Moved are the backups of services that Swarm has started elsewhere, without the data of a lost node. They may
 	// have written new data, so the run only reports them.
 	Moved []DataBackup `json:"moved,omitempty"`

@@ -68,11 +68,3 @@ func (e *Evidence) appendHost(facts []any) []any {
 	}
 	return append(facts, e.host)
 }
-
-// isOldToken reports whether an earlier release began this plan here, with a token that
-// lacks the host. Its journal shows that the token was used on this host.
-func isOldToken(given string, p Plan, stateDir string) bool {
-	p.Evidence.host = ""
-	j, err := OpenJournal(stateDir)
-	return err == nil && j.Plan.Token == given && token(&p) == given
-}

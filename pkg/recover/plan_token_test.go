@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -22,20 +21,14 @@ func TestTokenIsForOneHost(t *testing.T) {
 	} {
 		bubble(t, situation, func(t *testing.T) {
 			s, o := setUp(t)
-			released := planned(t, o) // earlier releases put no host into a token
+			nowhere := planned(t, o)
 			o.Gather.Host = "there"
 			foreign := planned(t, o)
 			o.Gather.Host = "here"
-			for _, p := range []*Plan{foreign, released} {
+			for _, p := range []*Plan{foreign, nowhere} {
 				if _, err := Run(t.Context(), p.Token, o); !errors.Is(err, ErrEvidenceChanged) || len(s.calls) > 0 {
 					t.Fatalf("%v after %v", err, s.calls)
 				}
-			}
-			_, err := newJournal(o, released)
-			require.NoError(t, err)
-			j, err := Run(t.Context(), released.Token, o)
-			if err != nil || j.Finished.IsZero() || j.Plan.Token != released.Token {
-				t.Errorf("the recovery that an earlier release began here does not resume: %v", err)
 			}
 		})
 	}

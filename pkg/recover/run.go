@@ -68,8 +68,8 @@ func newRun(o RunOptions, j *Journal) *run {
 // changes of hosts and addresses with ErrOptionsChanged.
 //
 // It returns ErrLocked while another process runs a recovery, ErrTimeout, ErrOtherSwarm,
-// ErrObjectsMissing, ErrServicesDown, and the errors of Gather, NewPlan and the Lease. An error from
-// dockerd is prefixed with the name of the step.
+// ErrObjectsMissing, ErrServicesDown, ErrEarlierRelease, and the errors of Gather, NewPlan and the Lease. An error
+// from dockerd is prefixed with the name of the step.
 func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -87,12 +87,15 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if j.IsOfEarlierRelease() {
+		return nil, fmt.Errorf("recovery %s: %w", j.Plan.Token, ErrEarlierRelease)
+	}
 	args, err := o.argsFor(j)
 	if err != nil {
 		return j, err
 	}
 	r := newRun(o, j)
-	if err := r.adopt(ctx); err != nil {
+	if err := r.adopt(); err != nil {
 		return nil, err
 	}
 	if err := r.joiner.restartSurvivor(ctx); err != nil {

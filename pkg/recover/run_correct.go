@@ -264,17 +264,12 @@ func (j *Journal) remap(at int, h MappedHost) {
 }
 
 // adopt brings the journal of a recovery that is repeated up to date with the options.
-func (r *run) adopt(ctx context.Context) error {
+func (r *run) adopt() error {
 	j := r.journal
 	p := r.plan()
 	steps := len(p.Steps)
 	done := len(j.Done)
 	j.Checked = j.Recovered()
-	if p.Mapping == nil {
-		if err := r.adoptEarlier(ctx); err != nil {
-			return err
-		}
-	}
 	j.reopenFailed()
 	p.planSetUp(r.o.Plan, j.IsDone)
 	switch {

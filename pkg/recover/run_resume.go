@@ -120,15 +120,12 @@ func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error)
 	if err != nil {
 		return nil, err
 	}
-	earlier := isTokenWithoutOrigin(token, *p, o.StateDir)
-	withoutMapping := isTokenWithoutMapping(token, *p, o.StateDir)
-	if names := p.Unfenced(); len(names) > 0 && !earlier {
+	if names := p.Unfenced(); len(names) > 0 {
 		return nil, fmt.Errorf("%w: %s", ErrNotFenced, strings.Join(names, ", "))
 	}
-	if p.Token != token && !earlier && !withoutMapping && !isOldToken(token, *p, o.StateDir) {
+	if p.Token != token {
 		return nil, ErrEvidenceChanged
 	}
-	p.Token = token
 	if err := p.refuseUnswappable(); err != nil {
 		return nil, err
 	}

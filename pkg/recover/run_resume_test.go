@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -241,5 +242,30 @@ func TestIsSelf(t *testing.T) {
 	e = &Evidence{Snapshot: &Fetched{Local: &Position{NodeID: "id-2"}}}
 	if !e.isSelf("id-2") || e.isSelf("id-1") {
 		t.Error("by its log")
+	}
+}
+
+func TestJournalOfAnEarlierReleaseIsRefused(t *testing.T) {
+	for name, stepsLeft := range map[string]int{"finished": 0, "unfinished": 1} {
+		bubble(t, name, func(t *testing.T) {
+			s := newFakeSwarm(t, fixture.Autolock)
+			o := s.options(t.TempDir(), PlanOptions{})
+			j, err := Run(t.Context(), planned(t, o).Token, o)
+			require.NoError(t, err)
+			j.Args = nil
+			j.Done = j.Done[:len(j.Done)-stepsLeft]
+			if stepsLeft > 0 {
+				j.Checked, j.Finished = time.Time{}, time.Time{}
+			}
+			require.NoError(t, j.save())
+
+			s.calls = nil
+			if _, err := Run(t.Context(), j.Plan.Token, o); !errors.Is(err, ErrEarlierRelease) || len(s.calls) > 0 {
+				t.Errorf("got %v after %v", err, s.calls)
+			}
+			if stored, err := OpenJournal(o.StateDir); err != nil || len(stored.Done) != len(j.Done) {
+				t.Errorf("the journal has become %+v, %v", stored, err)
+			}
+		})
 	}
 }

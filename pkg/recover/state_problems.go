@@ -3,7 +3,6 @@ package recover
 import (
 	"context"
 	"slices"
-	"strings"
 )
 
 // Problem is something that a finished recovery leaves to the operator. It is about a service or a
@@ -16,7 +15,7 @@ type Problem struct {
 	// Step is set if a step has failed. A repeated run tries it again.
 	Step StepKind `json:"step,omitempty"`
 	// Kind identifies the check that has found a problem of a node, so that a repeated check can
-	// replace it. It is empty for other problems, and in the journals of earlier releases.
+	// replace it. It is empty for other problems.
 	Kind string `json:"kind,omitempty"`
 }
 
@@ -31,25 +30,8 @@ const (
 	problemContainer     = "container-stopped"
 )
 
-// kind returns Kind. Earlier releases stored none, so it falls back to the text that they wrote.
-func (p Problem) kind() string {
-	switch {
-	case p.Kind != "":
-		return p.Kind
-	case strings.HasPrefix(p.Reason, "Docker lists this manager as down"):
-		return problemNodeDown
-	case strings.HasPrefix(p.Reason, "Overlay networks do not work on this node"):
-		return problemNoOverlay
-	case strings.HasPrefix(p.Reason, "The node has not connected to the managers at their new addresses"):
-		return problemOldAddresses
-	case strings.HasPrefix(p.Reason, "The node is outside the managers' gossip"):
-		return problemOutsideGossip
-	}
-	return ""
-}
-
 // NeedsRedirect reports whether it is about a worker that knows only the old addresses of the managers.
-func (p Problem) NeedsRedirect() bool { return p.kind() == problemOldAddresses }
+func (p Problem) NeedsRedirect() bool { return p.Kind == problemOldAddresses }
 
 // replaceProblems stores the result of a check in place of its earlier result, which isOld selects.
 func (r *runState) replaceProblems(ctx context.Context, isOld func(Problem) bool, found ...Problem) error {
@@ -62,7 +44,7 @@ func (r *runState) replaceProblems(ctx context.Context, isOld func(Problem) bool
 }
 
 func hasKind(kind string) func(Problem) bool {
-	return func(p Problem) bool { return p.kind() == kind }
+	return func(p Problem) bool { return p.Kind == kind }
 }
 
 // failedSteps returns the problems that a repeated run tries to solve.

@@ -69,7 +69,7 @@ func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []strin
 	for begin, announced := time.Now(), false; ; {
 		nodes, err := merger.Outside(ctx)
 		nodes = slices.DeleteFunc(nodes, func(n Node) bool {
-			return slices.ContainsFunc(c.known, func(p Problem) bool { return p.Node == n.Hostname && p.kind() == problemNoOverlay })
+			return slices.ContainsFunc(c.known, func(p Problem) bool { return p.Node == n.Hostname && p.Kind == problemNoOverlay })
 		})
 		problems, ids = nil, nil
 		for i, failure := range introduceAll(ctx, merger, nodes, keys) {

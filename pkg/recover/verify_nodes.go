@@ -108,7 +108,7 @@ func (v *verifier) withRestartLease(ctx context.Context, manager Daemon, restart
 func (v *verifier) isRechecked(kind string, nodes []Node) func(Problem) bool {
 	return func(p Problem) bool {
 		isUnreachable := func(n Node) bool { return n.Hostname == p.Node && v.plan().recovers(n) && !n.Reachable }
-		return p.kind() == kind && !slices.ContainsFunc(nodes, isUnreachable)
+		return p.Kind == kind && !slices.ContainsFunc(nodes, isUnreachable)
 	}
 }
 

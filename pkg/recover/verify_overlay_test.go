@@ -187,7 +187,7 @@ func TestOverlaysOfAFinishedRecovery(t *testing.T) {
 	bubble(t, "checked and not restarted", func(t *testing.T) {
 		r, f := overlayCase(t, map[string]int{"m2": 1})
 		other := Problem{Node: "m2", Reason: "Something else."}
-		r.journal.Finished, r.journal.Problems = time.Now(), []Problem{other, {Node: "m2", Reason: noOverlay}}
+		r.journal.Finished, r.journal.Problems = time.Now(), []Problem{other, {Node: "m2", Reason: noOverlay, Kind: problemNoOverlay}}
 		want := func(when string, n int) {
 			require.NoError(t, r.verifier.verifyOverlays(t.Context()))
 			if p := r.journal.Problems; len(p) != n || !slices.Contains(p, other) {

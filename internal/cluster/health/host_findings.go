@@ -28,7 +28,7 @@ func UnfinishedJournal(stateDir string) (*recovery.Journal, error) {
 		return nil, err
 	case !j.IsUnfinished():
 		return nil, nil
-	case j.Args == nil && j.Undo == nil && !j.Recovered().IsZero(): // earlier releases left the rest to the operator
+	case j.IsOfEarlierRelease() && j.Undo == nil && !j.Recovered().IsZero(): // that release left the rest to the operator
 		return nil, nil
 	}
 	return j, nil

@@ -17,10 +17,8 @@ import (
 
 // snapshotSource returns a source that fetches the snapshot on first use.
 func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
-	source := &recovery.SnapshotSource{Addrs: t.gather.Addrs, Recognize: !resumesAsSnapshotManager(t.host.Config.StateDir)}
+	source := &recovery.SnapshotSource{Addrs: t.gather.Addrs, Infer: true}
 	source.Hostname, _ = os.Hostname()
-	j, err := recovery.OpenJournal(t.host.Config.StateDir)
-	source.Infer = err != nil || j.Plan.Mapping != nil || !j.Finished.IsZero() // the token of an earlier release must stay valid
 	source.Open = func(ctx context.Context) (*snapshot.Manifest, recovery.OpenedSnapshot, error) {
 		if t.snapshot == nil {
 			opened, err := t.fetch(ctx, ref)
@@ -34,17 +32,6 @@ func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 		return t.snapshot.Manifest, t.snapshot, nil
 	}
 	return source
-}
-
-// resumesAsSnapshotManager reports whether an unfinished recovery makes this host the snapshot's
-// manager. Earlier releases did that on every host, and their tokens must stay valid.
-func resumesAsSnapshotManager(stateDir string) bool {
-	j, err := recovery.OpenJournal(stateDir)
-	if err != nil || !j.Recovered().IsZero() || j.Undo != nil || j.Plan.Mapping != nil {
-		return false
-	}
-	s := j.Plan.Evidence.Snapshot
-	return s != nil && !s.Here && s.TakenFrom == nil && s.OtherHost == nil
 }
 
 // fetch decrypts the snapshot into a directory that contains the shipped entries too.

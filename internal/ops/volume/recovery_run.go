@@ -49,9 +49,6 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
 	problems = append(r.movedProblems(ctx, p, nodeIDs), r.foundProblems(ctx, p, nodeIDs)...)
 	chosen := p.Services.Restores
-	if p.Services.Unchosen {
-		chosen = r.chooseNow(nodeIDs)
-	}
 	var steps []*Step
 	promises := map[*Step]*recovery.DataBackup{}
 	fates := p.Fates()
@@ -172,7 +169,7 @@ func (r *recoveryRun) holdFailed(ctx context.Context, step *Step) recovery.Probl
 func (r *recoveryRun) chooseNow(nodeIDs map[string]string) (chosen []recovery.DataBackup) {
 	for _, s := range r.inventory.Services {
 		for old, now := range nodeIDs {
-			if home, found := earlierHome(s, old, now); found {
+			if home, found := homeOn(s, now, old); found {
 				if b, _ := defaultBackup(itemOf(s, home)); b != nil && (len(s.Homes) > 0 || s.Requested()) {
 					chosen = append(chosen, recovery.DataBackup{Service: s.Name, NodeID: old, Name: b.Name()})
 				}
@@ -180,15 +177,6 @@ func (r *recoveryRun) chooseNow(nodeIDs map[string]string) (chosen []recovery.Da
 		}
 	}
 	return chosen
-}
-
-// earlierHome returns the home of the data that an earlier release's plan brings from the node old to the node now.
-// That release kept the old home until its restore had finished, although a task may have run on the new node by then.
-func earlierHome(s *inventory.Service, old, now string) (workload.Home, bool) {
-	if hold, _ := s.Hold(); hold.IsRestoring(old) {
-		return homeOn(s, old, now)
-	}
-	return homeOn(s, now, old)
 }
 
 // recoveryStep returns the step that restores b on a node, or nil if nothing is left to do. It also returns nil for
@@ -200,9 +188,6 @@ func (r *recoveryRun) recoveryStep(ctx context.Context, p *recovery.Plan, b reco
 	}
 	h, _ := p.HostOf(b.NodeID)
 	home, found := homeOn(s, nodeID, b.NodeID)
-	if p.Services.Unchosen {
-		home, found = earlierHome(s, b.NodeID, nodeID)
-	}
 	if h.Shares != nil && len(s.Homes) > 0 { // the home on the new node belongs to another old node
 		home, found = homeOn(s, b.NodeID)
 	}

@@ -65,7 +65,7 @@ func (p *preparation) lookAt(ctx context.Context, step *Step, dl *download) erro
 	return nil
 }
 
-// resumeOnlyLost continues a restore that release 1fb436d2 has limited to the lost pieces, without recording which those are.
+// resumeOnlyLost continues a restore that a recovery has limited to the lost pieces, without recording which those are.
 // The mounts that it has begun count as empty.
 func (s *Step) resumeOnlyLost() {
 	doubts := s.service.DoubtsAfter(itemOf(s.service, s.home))

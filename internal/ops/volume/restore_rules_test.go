@@ -19,7 +19,7 @@ func TestRestoreRules(t *testing.T) {
 		"damage of the same size": testDamageOfSameSize, "second writer": testSecondWriter, "reader": testReader,
 		"doubt remains": testDoubtRemains, "suspect": testSuspectAfterNextBackup, "one database": testDatabaseIsNotSplit,
 		"exclusions": testCopyWithExclusions, "exclusions in a recovery": testRecoveryWithExclusions, "one replica": testOneReplica,
-		"files beside a dump": testFilesBesideDump, "begun by 1fb436d2": testBegunWithOnlyLost, "still held": testSecondRestoreWhileHeld,
+		"files beside a dump": testFilesBesideDump, "begun by a recovery": testBegunWithOnlyLost, "still held": testSecondRestoreWhileHeld,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}

@@ -15,8 +15,7 @@ type Restoring struct {
 	To   string `json:"to"`
 	// Backup is the name of the backup.
 	Backup string `json:"backup"`
-	// OnlyLost means that the restore leaves the intact pieces of the service's data alone. A recovery sets it, and so did
-	// the command `volume restore` of release 1fb436d2.
+	// OnlyLost means that the restore leaves the intact pieces of the service's data alone. A recovery sets it.
 	OnlyLost bool `json:"only_lost,omitempty"`
 }
 
