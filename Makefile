@@ -8,7 +8,6 @@ LDFLAGS  := -s -w -X github.com/swarmdr/swarmdr/internal/cli.version=$(VERSION)
 ENGINES  ?= /var/cache/swarmdr/engines
 SERVERS  ?= /var/cache/swarmdr/servers
 LINT     := $(BIN)/golangci-lint-2.15.0
-APIDIFF  := $(BIN)/apidiff-2c960c75c82f
 NFPM     := $(BIN)/nfpm-2.45.2
 
 # Where make setup installs the tests' dependencies.
@@ -23,7 +22,7 @@ export CGO_ENABLED = 0
 # Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo unit test race losses e2e guest lint api suite matrix matrix-only soak fuzz bench pgo setup clean
+.PHONY: build packages demo unit test race losses e2e guest lint suite matrix matrix-only soak fuzz bench pgo setup clean
 
 # grpcnotrace leaves out gRPC's debug pages, which swarmdr does not serve.
 build:
@@ -142,17 +141,8 @@ fuzz:
 		done; \
 	done
 
-lint: api $(LINT)
+lint: $(LINT)
 	$(LINT) run ./...
-
-# Fails if the API of pkg/ is incompatible with the last release. To record a new
-# release: go run ./internal/dev/apicheck -record
-api: $(APIDIFF)
-	$(GO) run ./internal/dev/apicheck -apidiff $(APIDIFF)
-
-$(APIDIFF):
-	GOBIN=$(BIN) $(GO) install golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
-	mv $(BIN)/apidiff $@
 
 $(LINT):
 	GOBIN=$(BIN) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0

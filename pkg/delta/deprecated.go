@@ -1,4 +1,0 @@
-package delta
-
-// Deprecated: Use [PointInTime].
-type Moment = PointInTime
