@@ -113,7 +113,7 @@ func TestResolveNeedsSignerAndIdentity(t *testing.T) {
 func TestResolveFailsWithoutPlugin(t *testing.T) {
 	r := newRig(t)
 	r.ship("a1 [b1]")
-	with, err := snapshot.ParseIdentities(strings.NewReader(plugin.EncodeIdentity("missing", []byte{1})))
+	with, err := snapshot.OpenIdentities(strings.NewReader(plugin.EncodeIdentity("missing", []byte{1})), nil)
 	require.NoError(t, err)
 	base := delta.Base{Cluster: "c", Time: at('a'), Tail: []delta.Point{delta.PointOf(logOf("a1")[0])}}
 	if _, err := delta.Resolve(t.Context(), r.Store, delta.ResolveOptions{Base: base, With: with, ScratchDir: t.TempDir()}); !errors.Is(err, snapshot.ErrPlugin) {

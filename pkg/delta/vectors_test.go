@@ -27,7 +27,7 @@ func readVector(t testing.TB, name string) []byte {
 }
 
 func vectorIdentity(t testing.TB) *snapshot.Identities {
-	ids, err := snapshot.ParseIdentities(bytes.NewReader(readVector(t, "identity.txt")))
+	ids, err := snapshot.OpenIdentities(bytes.NewReader(readVector(t, "identity.txt")), nil)
 	require.NoError(t, err)
 	return ids
 }

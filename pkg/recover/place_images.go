@@ -22,7 +22,7 @@ func (p *placer) switchImages(ctx context.Context, model *workload.Model, short 
 		return false
 	}
 	for _, f := range short {
-		if f.Waits || !model.AwaitsImage(f.Service) {
+		if f.Waits || len(model.UnpreparedOn(f.Service)) == 0 {
 			continue
 		}
 		switched, err := switcher.SwitchImage(ctx, p.plan(), f.Service)

@@ -73,7 +73,7 @@ func (o outcome) guardOf(serviceID string) (workload.Guard, bool) {
 func (o outcome) endedHolds() (problems []Problem) {
 	for _, ended := range o.model.EndedHolds() {
 		if _, isGuarded := o.guardOf(ended.ID); isGuarded {
-			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Remedy})
+			problems = append(problems, Problem{Service: ended.Name, Reason: ended.Text, Remedy: ended.Steps.Sentences()})
 		}
 	}
 	return problems
@@ -87,8 +87,8 @@ func (o outcome) shortfallProblems(short []workload.Shortfall, held []workload.H
 		if isRestored && b.FailingRemedy != "" && o.model.FailuresOn(f.Service, "").Exist() {
 			p.Remedy += " Its data was restored. " + b.FailingRemedy + "."
 		}
-		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Remedy != p.Remedy {
-			p.Remedy += " The service is held. " + h.Text + " " + h.Remedy
+		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Steps.Sentences() != p.Remedy {
+			p.Remedy += " The service is held. " + h.Text + " " + h.Steps.Sentences()
 		}
 		problems = append(problems, p)
 	}
@@ -100,7 +100,7 @@ func (o outcome) remainingHolds(held []workload.Held) (problems []Problem) {
 		g, isGuarded := o.guardOf(h.ID)
 		mayMove := slices.ContainsFunc(g.Homes(), func(home workload.Home) bool { return slices.Contains(o.unsettled, home.NodeID) })
 		if len(h.Awaited) > 0 || !isGuarded || mayMove {
-			problems = append(problems, Problem{Service: h.Name, Reason: h.Text, Remedy: h.Remedy})
+			problems = append(problems, Problem{Service: h.Name, Reason: h.Text, Remedy: h.Steps.Sentences()})
 		}
 	}
 	return problems

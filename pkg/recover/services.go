@@ -231,8 +231,8 @@ func releaseErrorOf(model *workload.Model, f workload.Shortfall) *ReleaseError {
 	}
 	e := &ReleaseError{Reason: fmt.Sprintf("service %s %s and stays held. %s", f.Service, runs, f.Reason), Remedy: f.Remedy}
 	h, isHeld := find(model.Held(), func(h workload.Held) bool { return h.ID == f.ServiceID })
-	if isHeld && h.Remedy != f.Remedy && !f.Replaying {
-		e.Remedy += " " + h.Text + " " + h.Remedy
+	if isHeld && h.Steps.Sentences() != f.Remedy && !f.Replaying {
+		e.Remedy += " " + h.Text + " " + h.Steps.Sentences()
 	}
 	return e
 }

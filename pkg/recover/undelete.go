@@ -158,7 +158,7 @@ func releaseUndeleted(ctx context.Context, d ServiceEditor, item *UndeleteItem, 
 	}
 	held, _ := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.ID == item.ID })
 	if len(held.Awaited) > 0 { // Release would trust a host of the same name, which only the operator may do
-		item.Problem = held.Text + " " + held.Remedy
+		item.Problem = held.Text + " " + held.Steps.Sentences()
 		return nil
 	}
 	progress("wait until service " + item.Name + " runs on the nodes that have its data")

@@ -26,7 +26,7 @@ func newKeyPair(t testing.TB) keyPair {
 	t.Helper()
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
-	ids, err := snapshot.ParseIdentities(strings.NewReader("# created today\n" + identity + "\n"))
+	ids, err := snapshot.OpenIdentities(strings.NewReader("# created today\n"+identity+"\n"), nil)
 	require.NoError(t, err)
 	return keyPair{ids, recipient, identity}
 }

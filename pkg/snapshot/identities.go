@@ -79,9 +79,6 @@ func PassphraseIdentity(passphrase []byte) (*Identities, error) {
 	return newIdentities(ids), nil
 }
 
-// ParseIdentities is OpenIdentities for a file that is not encrypted.
-func ParseIdentities(file io.Reader) (*Identities, error) { return OpenIdentities(file, nil) }
-
 // OpenIdentities reads one file of private keys: age identities as written by `swarmdr key new` and
 // age-keygen, such a file encrypted by `age -p`, or an ssh key. It calls passphrase at most once, and
 // only for an encrypted file; passphrase may be nil. The file may be UTF-16, and have white space
@@ -104,7 +101,7 @@ func OpenIdentities(file io.Reader, passphrase func() ([]byte, error)) (*Identit
 	return newIdentities(ids), nil
 }
 
-// OpenEscrow decrypts the escrow of an unlock key. Errors come from unlock.OpenEscrow.
+// OpenEscrow decrypts the escrow of an unlock key. Errors come from unlock.OpenEscrowWith.
 func (i *Identities) OpenEscrow(file []byte) (unlock.Key, error) {
 	return unlock.OpenEscrowWith(file, i.open())
 }

@@ -111,7 +111,7 @@ func TestParseIdentitiesRefuses(t *testing.T) {
 			}
 		})
 	}
-	if _, err := snapshot.ParseIdentities(broken{}); !errors.Is(err, errFault) {
+	if _, err := snapshot.OpenIdentities(broken{}, nil); !errors.Is(err, errFault) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -184,7 +184,7 @@ func FuzzOpenIdentities(f *testing.F) {
 	f.Add([]byte(encrypted(f, newKeyPair(f).private, "x", true)))
 	foreign := sealed(f, []byte("content"), newKeyPair(f).recipient)
 	f.Fuzz(func(t *testing.T, text []byte) {
-		ids, err := snapshot.ParseIdentities(bytes.NewReader(text))
+		ids, err := snapshot.OpenIdentities(bytes.NewReader(text), nil)
 		if err != nil {
 			return
 		}

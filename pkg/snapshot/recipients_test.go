@@ -35,7 +35,7 @@ func hybridPair(t testing.TB) keyPair {
 
 func identities(t testing.TB, text string) *snapshot.Identities {
 	t.Helper()
-	ids, err := snapshot.ParseIdentities(strings.NewReader(text))
+	ids, err := snapshot.OpenIdentities(strings.NewReader(text), nil)
 	require.NoError(t, err)
 	return ids
 }

@@ -18,10 +18,10 @@ import (
 var (
 	// ErrNoRecipient is returned by Key.Escrow without any recipient.
 	ErrNoRecipient = errors.New("no recipient: an escrow must be encrypted to at least one")
-	// ErrNotEscrow is returned by CheckEscrow and OpenEscrow for a file that
+	// ErrNotEscrow is returned by CheckEscrowFor and OpenEscrowWith for a file that
 	// Key.Escrow did not make, or that was changed later.
 	ErrNotEscrow = errors.New("not an unlock key escrow")
-	// ErrNoIdentity is returned by OpenEscrow if none of the identities decrypts the file: it was
+	// ErrNoIdentity is returned by OpenEscrowWith if none of the identities decrypts the file: it was
 	// encrypted to other recipients.
 	ErrNoIdentity = errors.New("none of the identities decrypts the escrow")
 
@@ -96,25 +96,14 @@ func parseRecipients(names []string) ([]age.Recipient, error) {
 	return to, agekey.CheckMix(all)
 }
 
-// CheckEscrow checks an escrow that was read back, without an identity. It must be a complete age file
-// with the given number of recipients and the length of an unlock key, and must not contain key in
+// CheckEscrowFor checks an escrow that was read back, without an identity. It must be a complete age file for the
+// recipients that Key.Escrow was given, with the length of an unlock key, and must not contain key in
 // plaintext. Verifying that it decrypts requires an identity. The error has ErrNotEscrow in its tree.
-//
-// An age plugin may write several stanzas for one recipient: use CheckEscrowFor then.
-func CheckEscrow(file []byte, key Key, recipients int) error {
-	return checkEscrow(file, key, recipients, func(stanzas int) bool { return stanzas == recipients })
-}
-
-// CheckEscrowFor is CheckEscrow for the recipients that Key.Escrow was given.
 func CheckEscrowFor(file []byte, key Key, recipients []string) error {
 	to, err := parseRecipients(recipients)
 	if err != nil {
 		return err
 	}
-	return checkEscrow(file, key, len(to), func(stanzas int) bool { return agekey.StanzasFit(stanzas, to) })
-}
-
-func checkEscrow(file []byte, key Key, recipients int, fits func(stanzas int) bool) error {
 	binary, err := unarmor(file)
 	if err != nil {
 		return err
@@ -124,8 +113,8 @@ func checkEscrow(file []byte, key Key, recipients int, fits func(stanzas int) bo
 	if !ok || !whole {
 		return fmt.Errorf("%w: its header is truncated", ErrNotEscrow)
 	}
-	if n := bytes.Count(header, []byte("\n-> ")); !fits(n) {
-		return fmt.Errorf("%w: it is encrypted to %s, not %d", ErrNotEscrow, words.Count(n, "recipient", "recipients"), recipients)
+	if n := bytes.Count(header, []byte("\n-> ")); !agekey.StanzasFit(n, to) {
+		return fmt.Errorf("%w: it is encrypted to %s, not %d", ErrNotEscrow, words.Count(n, "recipient", "recipients"), len(to))
 	}
 	if len(payload) != escrowPayload {
 		return fmt.Errorf("%w: its payload has %d bytes, not %d", ErrNotEscrow, len(payload), escrowPayload)
@@ -141,18 +130,8 @@ func (k Key) isIn(b []byte) bool {
 	return !k.IsZero() && (bytes.Contains(b, []byte(k.Reveal()[len(keyPrefix):])) || bytes.Contains(b, k.kek()))
 }
 
-// OpenEscrow decrypts a file from Key.Escrow, or any age file of an unlock key, armored or not.
-// identities is the text of age identity files, or an ssh key. Errors: ErrNotEscrow, ErrNoIdentity,
-// and *KeyFormatError if the content is not a key. No error quotes the input.
-func OpenEscrow(file, identities []byte) (Key, error) {
-	ids, err := agekey.ParseIdentities(identities, nil)
-	if err != nil {
-		return Key{}, fmt.Errorf("parse identity: %w", err)
-	}
-	return OpenEscrowWith(file, ids)
-}
-
-// OpenEscrowWith is OpenEscrow for identities that are already parsed.
+// OpenEscrowWith decrypts a file from Key.Escrow, or any age file of an unlock key, armored or not. Errors:
+// ErrNotEscrow, ErrNoIdentity, and *KeyFormatError if the content is not a key. No error quotes the input.
 func OpenEscrowWith(file []byte, ids []age.Identity) (Key, error) {
 	binary, err := unarmor(file)
 	if err != nil {

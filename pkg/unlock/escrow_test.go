@@ -11,6 +11,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -59,9 +60,9 @@ func TestEscrow(t *testing.T) {
 				names = append(names, h.recipient)
 			}
 			file := escrow(t, key, names...)
-			require.NoError(t, unlock.CheckEscrow(file, key, len(names)))
+			require.NoError(t, unlock.CheckEscrowFor(file, key, names))
 			for _, h := range holders {
-				opened, err := unlock.OpenEscrow(file, []byte(h.identity))
+				opened, err := openEscrow(file, []byte(h.identity))
 				require.NoError(t, err)
 				if !opened.Equal(key) {
 					t.Error("a different key was decrypted")
@@ -124,7 +125,7 @@ func TestCheckEscrowRefuses(t *testing.T) {
 	key, h := generateKey(t), newHolder(t)
 	good := escrow(t, key, h.recipient)
 	binary := ageEncrypt(t, key.Reveal()+"\n", h.recipient)
-	require.NoError(t, unlock.CheckEscrow(binary, key, 1))
+	require.NoError(t, unlock.CheckEscrowFor(binary, key, []string{h.recipient}))
 	for name, file := range map[string][]byte{
 		"empty":             nil,
 		"the key itself":    []byte(key.Reveal() + "\n"),
@@ -138,7 +139,7 @@ func TestCheckEscrowRefuses(t *testing.T) {
 		"key behind armor":  append(bytes.Clone(good), key.Reveal()...),
 		"far too large":     bytes.Repeat(good, 1<<13),
 	} {
-		err := unlock.CheckEscrow(file, key, 1)
+		err := unlock.CheckEscrowFor(file, key, []string{h.recipient})
 		if !errors.Is(err, unlock.ErrNotEscrow) {
 			t.Errorf("%s: %v", name, err)
 		} else if strings.Contains(err.Error(), key.Reveal()[10:]) {
@@ -146,29 +147,37 @@ func TestCheckEscrowRefuses(t *testing.T) {
 		}
 	}
 	shown := bytes.Replace(binary, []byte("v1\n"), []byte("v1\n"+key.Reveal()+"\n"), 1)
-	if err := unlock.CheckEscrow(shown, key, 1); !errors.Is(err, unlock.ErrKeyExposed) {
+	if err := unlock.CheckEscrowFor(shown, key, []string{h.recipient}); !errors.Is(err, unlock.ErrKeyExposed) {
 		t.Errorf("an unencrypted key in the header: %v", err)
 	}
+}
+
+func openEscrow(file, identities []byte) (unlock.Key, error) {
+	ids, err := agekey.ParseIdentities(identities, nil)
+	if err != nil {
+		return unlock.Key{}, err
+	}
+	return unlock.OpenEscrowWith(file, ids)
 }
 
 func TestOpenEscrowRefuses(t *testing.T) {
 	key, h := generateKey(t), newHolder(t)
 	good, format := escrow(t, key, h.recipient), (*unlock.KeyFormatError)(nil)
-	if _, err := unlock.OpenEscrow(good, []byte(newHolder(t).identity)); !errors.Is(err, unlock.ErrNoIdentity) {
+	if _, err := openEscrow(good, []byte(newHolder(t).identity)); !errors.Is(err, unlock.ErrNoIdentity) {
 		t.Errorf("another identity: %v", err)
 	}
-	if _, err := unlock.OpenEscrow(good, []byte("swarmdr-canary")); err == nil || strings.Contains(err.Error(), "canary") {
+	if _, err := openEscrow(good, []byte("swarmdr-canary")); err == nil || strings.Contains(err.Error(), "canary") {
 		t.Errorf("no identity: %v", err)
 	}
-	if _, err := unlock.OpenEscrow([]byte(key.Reveal()), []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
+	if _, err := openEscrow([]byte(key.Reveal()), []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
 		t.Errorf("an unencrypted key: %v", err)
 	}
-	if _, err := unlock.OpenEscrow(ageEncrypt(t, "swarmdr-canary", h.recipient), []byte(h.identity)); !errors.As(err, &format) || strings.Contains(err.Error(), "canary") {
+	if _, err := openEscrow(ageEncrypt(t, "swarmdr-canary", h.recipient), []byte(h.identity)); !errors.As(err, &format) || strings.Contains(err.Error(), "canary") {
 		t.Errorf("content that is not a key: %v", err)
 	}
 	binary := ageEncrypt(t, key.Reveal()+"\n", h.recipient)
 	binary[len(binary)-1] ^= 1
-	if _, err := unlock.OpenEscrow(binary, []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
+	if _, err := openEscrow(binary, []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
 		t.Errorf("a changed byte: %v", err)
 	}
 }

@@ -59,7 +59,9 @@ func wantNames(t testing.TB, dir string, want ...string) {
 // wantOpens decrypts an escrow and compares the key.
 func wantOpens(t testing.TB, path string, identity []byte, want unlock.Key) {
 	t.Helper()
-	key, err := unlock.OpenEscrow([]byte(read(t, path)), identity)
+	ids, err := age.ParseIdentities(strings.NewReader(string(identity)))
+	require.NoError(t, err)
+	key, err := unlock.OpenEscrowWith([]byte(read(t, path)), ids)
 	require.NoError(t, err)
 	if !key.Equal(want) {
 		t.Errorf("%s holds %s, want %s", filepath.Base(path), key.Fingerprint(), want.Fingerprint())

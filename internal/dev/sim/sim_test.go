@@ -117,7 +117,7 @@ func newWorld(t *testing.T, seed uint64, total *tally) *world {
 	w.skew, w.compactAfter, w.autolock = pick(w, 0, 0, 2*time.Second, 10*time.Second), pick[uint64](w, 12, 30, 1000), w.oneIn(8)
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
-	w.identities, err = snapshot.ParseIdentities(strings.NewReader(identity))
+	w.identities, err = snapshot.OpenIdentities(strings.NewReader(identity), nil)
 	require.NoError(t, err)
 	w.recipients, err = snapshot.ParseRecipients([]string{recipient})
 	require.NoError(t, err)

@@ -53,7 +53,7 @@ func newRig(t *testing.T, o swarmgen.Options) *rig {
 	require.NoError(t, os.Chtimes(filepath.Join(r.swarm.Dir, "certificates"), time.Time{}, time.Now()))
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
-	r.identity, err = snapshot.ParseIdentities(strings.NewReader(identity))
+	r.identity, err = snapshot.OpenIdentities(strings.NewReader(identity), nil)
 	require.NoError(t, err)
 	node := r.swarm.NodeID()
 	r.options = ship.Options{

@@ -146,7 +146,7 @@ func TestUnfinishedRestoreCountsAsMissingData(t *testing.T) {
 	s.FinishRestore(first)
 	workload.New(w.Swarm).Guards(func(workload.Home) bool { return true }, false)[0].Apply(s) // as a recovery does
 	held := workload.New(w.Swarm).Held()[0]
-	if len(held.Awaited) != 1 || len(held.Missing) != 1 || !slices.Equal(held.Restoring, []workload.Restoring{second}) || !strings.Contains(held.Remedy, "volume restore db") {
+	if len(held.Awaited) != 1 || len(held.Missing) != 1 || !slices.Equal(held.Restoring, []workload.Restoring{second}) || !strings.Contains(held.Steps.Sentences(), "volume restore db") {
 		t.Errorf("during the restore: %+v", held)
 	}
 	s.FinishRestore(second)

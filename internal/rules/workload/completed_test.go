@@ -67,8 +67,8 @@ func TestExitEndsAHoldOnlyAfterEarlierOnes(t *testing.T) {
 		if short := m.Shortfalls(map[string]int{"db": 1}); (len(short) == 0) != c.hasRun {
 			t.Errorf("%s: got %+v", name, short)
 		}
-		if h := m.Held()[0]; strings.Contains(h.Remedy, "--constraint-add node.hostname==w1") == c.hasRun {
-			t.Errorf("%s: the remedy is %q", name, h.Remedy)
+		if h := m.Held()[0]; strings.Contains(h.Steps.Sentences(), "--constraint-add node.hostname==w1") == c.hasRun {
+			t.Errorf("%s: the remedy is %q", name, h.Steps.Sentences())
 		}
 	}
 }

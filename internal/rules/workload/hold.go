@@ -361,10 +361,8 @@ type Held struct {
 	Hold
 	// Awaited are the homes that still lack the label.
 	Awaited []Home
-	// Text and Remedy come from the risk IsHeld.
-	Text   string
-	Remedy string
-	// Steps are the parts of Remedy.
+	// Text and Steps come from the risk IsHeld.
+	Text  string
 	Steps remedy.Remedy
 	// Pending means that a task has no node yet.
 	Pending bool
@@ -377,7 +375,7 @@ func (m *Model) Held() []Held {
 		if hold, held := s.Hold(); held {
 			text, steps := m.describeHold(s)
 			pending := slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == "" })
-			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, steps.Sentences(), steps, pending})
+			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, steps, pending})
 		}
 	}
 	return all
@@ -418,7 +416,6 @@ func (m *Model) EndedHolds() (all []Held) {
 		}
 		h.Steps = remedy.Say("To restore the data from a backup, run %s", m.restoreFor(s, h.Hold)).
 			Say("Only if the data is right, run %s", release(s.Name).With("--force"))
-		h.Remedy = h.Steps.Sentences()
 		all = append(all, h)
 	}
 	return all

@@ -47,11 +47,6 @@ func (m *Model) couldLeaveData(s *service) bool {
 	return !s.Global && len(m.tied(s)) > 0 && m.countMatching(s.withoutHold()) > 1
 }
 
-// PinFlag is PinArgs as text for a shell. It is part of the released API of package recover.
-func (m *Model) PinFlag(serviceName string) string {
-	return strings.TrimSpace(remedy.Cmd("", m.PinArgs(serviceName)...).Line())
-}
-
 // PinArgs returns the flag of `docker service update` that keeps a service with its data, and its value. It returns nil if none
 // is needed, or if the data is on several nodes.
 func (m *Model) PinArgs(serviceName string) []string {

@@ -48,7 +48,7 @@ func (w *world) holdLine(t *testing.T, out io.Writer, words []string) {
 		}
 	case "held":
 		for _, h := range m.Held() {
-			fmt.Fprintf(out, "%s is held: %s %s\n", h.Name, h.Text, h.Remedy)
+			fmt.Fprintf(out, "%s is held: %s %s\n", h.Name, h.Text, h.Steps.Sentences())
 		}
 	case "requirements":
 		all := m.Requirements()

@@ -34,9 +34,6 @@ func (s *Service) SwitchImage(image string) {
 	}
 }
 
-// AwaitsImage reports whether a task of a service may lack its image, or may still be pulling it.
-func (m *Model) AwaitsImage(name string) bool { return len(m.UnpreparedOn(name)) > 0 }
-
 // UnpreparedOn returns the IDs of the nodes that have not created the container for the newest task of a replica.
 // Only such a node can tell whether it lacks the image, because the errors differ between versions of Docker Engine.
 func (m *Model) UnpreparedOn(name string) (nodeIDs []string) {

@@ -134,7 +134,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 	return n
 }
 
-// SetMove states that the service has left its data on a host. back is the result of Model.ReturnRemedy.
+// SetMove states that the service has left its data on a host. back is the text of Model.ReturnSteps.
 func (n *Need) SetMove(from, back string) {
 	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == DataLeftBehind })
 	at := 0

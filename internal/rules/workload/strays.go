@@ -33,7 +33,7 @@ func (m *Model) strays(s *service) []Move {
 // LeftData names the host on which a service has left its data. It is zero if the service has its data.
 type LeftData struct {
 	Hostname string
-	// Remedy is the result of Model.ReturnRemedy.
+	// Remedy is the text of Model.ReturnSteps.
 	Remedy string
 }
 
@@ -48,7 +48,7 @@ func (m *Model) WithLeftData(byService map[string]LeftData) *Model {
 func (m *Model) leftBehind(s *service) LeftData {
 	left, isKnown := m.left[s.Name]
 	if moves := m.Strays(s.Name); !isKnown && len(moves) > 0 {
-		return LeftData{moves[0].From.Name(), m.ReturnRemedy(s.Name, moves[0].From.ID)}
+		return LeftData{moves[0].From.Name(), m.ReturnSteps(s.Name, moves[0].From.ID).String()}
 	}
 	return left
 }
@@ -85,11 +85,6 @@ func (m *Model) pin(nodeID string) string {
 		return "node.id==" + nodeID
 	}
 	return "node.hostname==" + name
-}
-
-// ReturnRemedy is the text of ReturnSteps.
-func (m *Model) ReturnRemedy(service, nodeID string) string {
-	return m.ReturnSteps(service, nodeID).String()
 }
 
 // ReturnSteps says how a service gets the data that it has left on a node. It is empty if that

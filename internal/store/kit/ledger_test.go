@@ -147,7 +147,7 @@ func TestVector(t *testing.T) {
 	if trusted, revoked := names(l.Trusted()), names(l.Revoked()); trusted != "swarmdr-kit swarmdr/m1 swarmdr/m2" || revoked != "swarmdr/m3" {
 		t.Errorf("trusted are %q, revoked %q", trusted, revoked)
 	}
-	ids, err := snapshot.ParseIdentities(bytes.NewReader(k.Identity))
+	ids, err := snapshot.OpenIdentities(bytes.NewReader(k.Identity), nil)
 	require.NoError(t, err)
 	if key, err := l.Find(UnlockKey)[0].OpenUnlockKey(ids); err != nil || key.Reveal()+"\n" != string(read("unlock.key")) {
 		t.Errorf("another unlock key, or the error %v", err)

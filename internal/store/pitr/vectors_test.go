@@ -27,7 +27,7 @@ func TestTimelineVectors(t *testing.T) {
 		require.NoError(t, err)
 		return data
 	}
-	ids, err := snapshot.ParseIdentities(bytes.NewReader(read("identity.txt")))
+	ids, err := snapshot.OpenIdentities(bytes.NewReader(read("identity.txt")), nil)
 	require.NoError(t, err)
 	r := pitr.Reader{
 		Store: file.New(dir + "store"), Identities: ids, Trusted: strings.Fields(string(read("signing.pub"))), ScratchDir: t.TempDir(),

@@ -183,7 +183,7 @@ func TestPutNeedsTheResticSnapshot(t *testing.T) {
 }
 
 func identities(t *testing.T, text string) *snapshot.Identities {
-	with, err := snapshot.ParseIdentities(strings.NewReader(text))
+	with, err := snapshot.OpenIdentities(strings.NewReader(text), nil)
 	require.NoError(t, err)
 	return with
 }

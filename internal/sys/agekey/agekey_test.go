@@ -74,7 +74,7 @@ func TestKeyFilesAsSaved(t *testing.T) {
 				require.NoError(t, err)
 				escrow, err := key.Escrow(names)
 				require.NoError(t, err)
-				require.NoError(t, unlock.CheckEscrow(escrow, key, 1))
+				require.NoError(t, unlock.CheckEscrowFor(escrow, key, names))
 				ids, err := snapshot.OpenIdentities(bytes.NewReader(textforms.All(p.private)[form]), passphrase([]byte("sesame")))
 				require.NoError(t, err)
 				if got, err := ids.OpenEscrow(textforms.All(string(escrow))[form]); err != nil || !got.Equal(key) {
@@ -133,7 +133,7 @@ func TestSameRecipientsEverywhere(t *testing.T) {
 		require.NoError(t, err)
 		escrow, err := key.Escrow(names)
 		require.NoError(t, err)
-		require.NoError(t, unlock.CheckEscrow(escrow, key, len(names)))
+		require.NoError(t, unlock.CheckEscrowFor(escrow, key, names))
 	}
 	for want, names := range map[error][]string{
 		agekey.ErrMixed:              {tag, tagPQ},

@@ -38,7 +38,7 @@ func encryptTo(t *testing.T, recipients ...string) []byte {
 }
 
 func identities(t *testing.T, lines ...string) *snapshot.Identities {
-	ids, err := snapshot.ParseIdentities(strings.NewReader(strings.Join(lines, "\n")))
+	ids, err := snapshot.OpenIdentities(strings.NewReader(strings.Join(lines, "\n")), nil)
 	require.NoError(t, err)
 	return ids
 }
@@ -75,12 +75,12 @@ func TestPlugin(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, unlock.CheckEscrowFor(escrow, key, []string{recipient}))
 	wantError(t, unlock.CheckEscrowFor(escrow, key, []string{agePair(t).public}), unlock.ErrNotEscrow)
-	got, err := unlock.OpenEscrow(escrow, []byte(identity))
+	got, err := identities(t, identity).OpenEscrow(escrow)
 	require.NoError(t, err)
 	if got.Fingerprint() != key.Fingerprint() {
 		t.Error("the escrow has another key")
 	}
-	_, err = unlock.OpenEscrow(escrow, []byte(missing))
+	_, err = identities(t, missing).OpenEscrow(escrow)
 	wantError(t, err, snapshot.ErrPlugin)
 	_, err = key.Escrow([]string{plugin.EncodeRecipient("missing", []byte{1})})
 	wantError(t, err, snapshot.ErrPlugin)

@@ -73,7 +73,7 @@ func (g *generator) recipients(names ...string) *snapshot.Recipients {
 }
 
 func (g *generator) identity(name string) *snapshot.Identities {
-	ids, err := snapshot.ParseIdentities(bytes.NewReader([]byte(g.keys[name].secret)))
+	ids, err := snapshot.OpenIdentities(bytes.NewReader([]byte(g.keys[name].secret)), nil)
 	check(err)
 	return ids
 }

@@ -128,7 +128,7 @@ func identities(f *e2e.Fixture) *snapshot.Identities {
 	file, err := os.Open(f.Identity())
 	f.Check(err)
 	defer file.Close()
-	ids, err := snapshot.ParseIdentities(file)
+	ids, err := snapshot.OpenIdentities(file, nil)
 	f.Check(err)
 	return ids
 }

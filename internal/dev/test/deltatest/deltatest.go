@@ -43,7 +43,7 @@ func New(t testing.TB, dir string) *Writer {
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(w.IdentityFile, []byte(identity+"\n"), 0o600))
-	w.Identities, err = snapshot.ParseIdentities(strings.NewReader(identity))
+	w.Identities, err = snapshot.OpenIdentities(strings.NewReader(identity), nil)
 	require.NoError(t, err)
 	w.Recipients, err = snapshot.ParseRecipients([]string{recipient})
 	require.NoError(t, err)
