@@ -18,21 +18,18 @@ type agentQueryOptions struct {
 	dir, runs string
 }
 
-// newAgentQueryCommand answers a query of the agent in JSON, errors included. An older agent runs this
-// program between an upgrade and its restart. That agent passes the topic as an alias, and expects
-// errors as from any other command.
+// newAgentQueryCommand answers a query of the agent in JSON, errors included.
 func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
 	o := agentQueryOptions{}
 	o.checksReplacement = true
 	c := &cobra.Command{
-		Use:     "query TOPIC",
-		Aliases: []string{"store", "changes", "roots"},
-		Short:   "Answer a query of the agent",
-		Hidden:  true,
-		Args:    cobra.MaximumNArgs(1),
+		Use:    "query TOPIC",
+		Short:  "Answer a query of the agent",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			answer, err := o.answer(c.Context(), s, append(args, c.CalledAs())[0])
-			if err != nil && (len(args) == 0 || c.Context().Err() != nil) {
+			answer, err := o.answer(c.Context(), s, args[0])
+			if err != nil && c.Context().Err() != nil {
 				return err
 			}
 			if err != nil {

@@ -54,7 +54,6 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringSliceVar(&o.plan.Promote, "promote", nil, "`NAMES` of workers to promote after the other managers have joined")
 	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time; services with local data or placement rules are left alone")
 	f.BoolVar(&o.plan.ProveFailover, "verify-failover", false, "at the end, stop the leader once and check that another manager takes over")
-	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "alias of --verify-failover")
 	f.StringSliceVar(&o.plan.Replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
 	f.StringSliceVar(&o.plan.NewID, "new-id", nil, "`NAME` of a manager that rejoins with a new node ID, which revokes its old certificate; use it if its disk was stolen (repeatable)")
 	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or ID of a dead node to remove from a working swarm (repeatable)")
@@ -62,14 +61,13 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice on a new host or if the swarm moves)")
 	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
-	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
+	f.StringArrayVar(&o.workers, "worker", nil, "`NAME=URL` of a new host that replaces the lost worker NAME, such as w1=ssh://root@10.0.0.4 (repeatable)")
 	f.BoolVar(&o.plan.KeepOld, "keep-old", false, "restore the services that have other files in place of the data of a lost node or share, and keep those files under another name")
 	f.BoolVar(&o.noSetup, "no-setup", false, "do not set up backups on the hosts at the end; the services still start and write to their shares, so rehearse with \"drill --services\"")
 	f.StringVar(&o.as, "as", "", "with a snapshot: `NAME` of the old manager whose place this host takes (default: the one that it is recognized as, or that no --manager names)")
 	f.BoolVar(&o.shareCredentials, "share-credentials", false, "give each --worker the managers' credentials for the stores, instead of the old worker's")
 	f.BoolVar(&o.skipChecks, "skip-checks", false, "do not check the login, the programs, the ports, the store and the free space of each host")
 	f.BoolVar(&o.plan.PatchedEngine, "patched-engine", false, "join managers even to a large swarm on Docker Engine 29.1 to 29.4, because your build has the fix (default: patched_engine in the configuration or the kit)")
-	must(f.MarkHidden("prove-failover"))
 	groupFlagsBy(c, `
 		The hosts: manager worker as advertise-addr manager-addr fenced promote patched-engine
 		The backup to recover from: kit snapshot at timeline cluster any-signer other-swarm keep-old

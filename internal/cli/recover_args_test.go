@@ -35,3 +35,11 @@ func TestFlagsOfAResumedRun(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredFlagThatNoLongerExists(t *testing.T) {
+	o := &recoverOptions{}
+	o.AddFlags(&cobra.Command{})
+	if err := o.restoreArgs([]string{"--prove-failover", "--rebalance"}); err != nil || !o.plan.Rebalance {
+		t.Errorf("rebalance: %t, %v", o.plan.Rebalance, err)
+	}
+}

@@ -67,11 +67,14 @@ func continueCommand(s *terminal.Streams, j *recovery.Journal) string {
 	if j.Undo != nil {
 		next = newRecoverRollbackCommand(s)
 	}
-	args := slices.DeleteFunc(slices.Clone(j.Args), func(arg string) bool {
+	return sanitize.Text("swarmdr recover " + next.Name() + " --confirm " + j.Plan.Token + formatArgs(argsKnownTo(next, j.Args)))
+}
+
+func argsKnownTo(c *cobra.Command, args []string) []string {
+	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
 		name, _, _ := splitArg(arg)
-		return next.Flags().Lookup(name) == nil
+		return c.Flags().Lookup(name) == nil
 	})
-	return sanitize.Text("swarmdr recover " + next.Name() + " --confirm " + j.Plan.Token + formatArgs(args))
 }
 
 // print does not wrap the command, so that it can be copied.
@@ -136,7 +139,7 @@ func (p *prompter) askToContinue(ctx context.Context) bool {
 // restoreArgs sets the stored flags that the operator has not given again.
 func (o *recoverOptions) restoreArgs(stored []string) error {
 	given := o.givenArgs()
-	missing := slices.DeleteFunc(slices.Clone(stored), func(arg string) bool { return isReplaced(arg, given) })
+	missing := slices.DeleteFunc(argsKnownTo(o.command, stored), func(arg string) bool { return isReplaced(arg, given) })
 	if slices.Contains(missing, keyCommandArg) {
 		return usagef("add %s again: it is not stored, because it may contain the key", keyCommandArg)
 	}

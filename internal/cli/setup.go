@@ -112,7 +112,6 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.Lookup("kit").Usage = "recovery kit `FILE` of this swarm, to restore the settings from and to make this manager's backups trusted"
 	f.Lookup("kit-passphrase-file").Usage = "`FILE` that contains the passphrase of the given kit or the new kit"
 	f.StringVar(&o.setup.NewKit.Path, "new-kit", "", "`FILE` for the recovery kit, if this manager makes one (default ~/"+setup.DefaultIdentityName+", or ~/"+setup.DefaultKitName+" with a recipient)")
-	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
 	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", kitCredentialsUsage)
 	o.identityOptions.AddFlags(c)
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
@@ -125,10 +124,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
 	f.StringVar(&o.nodeSettings, "node-settings", "", "- reads the settings of the node that this host replaces from stdin")
 	must(f.MarkHidden("node-settings"))
-	must(f.MarkHidden("new-identity"))
-	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")
-	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
-	c.MarkFlagsMutuallyExclusive("new-identity", "recipients-file")
+	c.MarkFlagsMutuallyExclusive("new-kit", "kit")
 }
 
 func (o *setupOptions) Validate() error {

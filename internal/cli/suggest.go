@@ -43,6 +43,8 @@ func suggestCommand(c *cobra.Command, word string) string {
 		return "to set up this host and its store, run `swarmdr setup`"
 	case "list", "ls", "snapshots", "backup list", "backup ls":
 		return "`swarmdr snapshot list` lists the backups of the swarm's state, and `swarmdr volume list` lists the backups of the services' data"
+	case "volume ls":
+		return "`swarmdr volume list` lists the backups of the services' data, and `swarmdr volume files SERVICE` lists the files in one"
 	case "snapshot create", "snapshot save":
 		return "to take a snapshot without stopping dockerd, run `swarmdr backup --mode hot`"
 	}

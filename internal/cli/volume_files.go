@@ -46,9 +46,8 @@ func newVolumeFilesCommand(s *terminal.Streams) *cobra.Command {
 	out := outputOptions{}
 	choice := backupChoice{}
 	c := &cobra.Command{
-		Use:     "files SERVICE [PATH...]",
-		Aliases: []string{"ls"},
-		Short:   "List the files in a backup",
+		Use:   "files SERVICE [PATH...]",
+		Short: "List the files in a backup",
 		Long: `List the files in the newest good backup of a service, with the paths that its container
 sees. A dump is the file /dump. PATH is a file, a directory or a pattern. A pattern
 without a leading slash, such as '*.pdf', matches at any depth.

@@ -15,15 +15,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-const workerUsage = "`NAME=URL` of a new host that replaces the lost worker NAME, such as w1=ssh://root@10.0.0.4 (repeatable)"
-
 type volumeRestoreOptions struct {
 	hostOptions
 	outputOptions
 	backupChoice
 	managerOptions
-	workers, include []string
-	target           string
+	include []string
+	target  string
 }
 
 func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
@@ -84,11 +82,9 @@ A worker is lost. Do not join its replacement by hand:
 	f.StringVar(&o.restore.IntoVolume, "into-volume", "", "restore into the volume `NAME`, and leave the original alone")
 	f.StringArrayVar(&o.restore.Mounts, "mount", nil, "restore only the mount at this `PATH` in the container (repeatable, except with --into-volume)")
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
-	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
 	f.StringVar(&o.restore.Token, "confirm", "", "`TOKEN` that the command has printed")
 	durationVar(f, &o.restore.Wait, "wait", 5*time.Minute, "how long to wait for a task to stop or to start")
-	must(f.MarkHidden("worker")) // `recover plan --worker` also sets up the new host
 	groupFlagsBy(c, `
 		Which backup: kit at from suspect timeline cluster any-signer
 		In place: keep-old mount on manager confirm wait
@@ -110,12 +106,10 @@ func (o *volumeRestoreOptions) validate(c *cobra.Command) error {
 		return usagef("--include needs --target, because a mount is restored as a whole")
 	case len(o.restore.Mounts) > 0 && o.target != "":
 		return usagef("--mount does not apply to --target: choose the files with --include")
-	case len(o.restore.Mounts) > 0 && len(o.workers) > 0:
-		return usagef("--mount does not apply to --worker, because a new host needs all data")
 	case o.restore.IntoService != "" && o.restore.IntoVolume != "":
 		return usagef("--into-service and --into-volume exclude each other")
-	case o.target != "" && slices.ContainsFunc([]string{"into-service", "into-volume", "on", "worker", "keep-old"}, f.Changed):
-		return usagef("--target only writes files, so it excludes --into-service, --into-volume, --on, --worker and --keep-old")
+	case o.target != "" && slices.ContainsFunc([]string{"into-service", "into-volume", "on", "keep-old"}, f.Changed):
+		return usagef("--target only writes files, so it excludes --into-service, --into-volume, --on and --keep-old")
 	}
 	return o.outputOptions.Validate()
 }
@@ -126,10 +120,6 @@ func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *
 		return nil, err
 	}
 	defer host.CloseManagers(o.restore.Hosts)
-	if o.restore.Workers, err = o.ConnectWorkers(o.workers); err != nil {
-		return nil, err
-	}
-	defer host.CloseManagers(o.restore.Workers)
 	return volume.Restore(ctx, h, service, o.options())
 }
 
@@ -145,10 +135,6 @@ func (o *volumeRestoreOptions) withTargetHint(err error) error {
 	return hinted{err, hint(err) + "\nIf the service was removed, bring it back first. See `swarmdr runbook accidental-removal`"}
 }
 
-func describeReplacement(name, url string) string {
-	return fmt.Sprintf("The host at %s joins as a worker. It gets the labels of %s, whose old node is removed.", url, name)
-}
-
 func askToConfirmRestore(err error, service, token, flags string) error {
 	return hinted{err, "to confirm, run `swarmdr volume restore " + shellQuote(service) + " --confirm " + token + flags + "`"}
 }
@@ -156,9 +142,6 @@ func askToConfirmRestore(err error, service, token, flags string) error {
 func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.Step) {
 	field := func(label, text string) {
 		fmt.Fprint(s.Out, s.Screen.Field(label, terminal.LabelWidth, terminal.Plain, text))
-	}
-	for _, worker := range o.restore.Workers {
-		field("Joins", describeReplacement(worker.Name, worker.Target))
 	}
 	for _, step := range steps {
 		field("Restores", step.String())

@@ -146,7 +146,7 @@ func TestDemotedAndLostIsReplaced(t *testing.T) {
 	bubble(t, "by a worker", func(t *testing.T) {
 		f, r, host := lose(t)
 		wantNoWait(t, r)
-		_, err := r.view.members().replaceWorker(t.Context(), "id-m3", host)
+		err := r.view.members().replaceWorker(t.Context(), "id-m3", host)
 		require.NoError(t, err)
 		f.wantCalls(t, "remove id-m3")
 	})
@@ -161,7 +161,7 @@ func TestDemotedAndLostIsReplaced(t *testing.T) {
 		f.nodes[2] = Node{ID: "id-m3", Hostname: "old", Manager: true, Voter: true, Ready: true}
 		f.state["old"] = StateActive
 		wantNoWait(t, r)
-		if _, err := r.view.members().replaceWorker(t.Context(), "id-m3", host); !errors.Is(err, ErrAlive) {
+		if err := r.view.members().replaceWorker(t.Context(), "id-m3", host); !errors.Is(err, ErrAlive) {
 			t.Errorf("got %v, want ErrAlive", err)
 		}
 		f.wantCalls(t, "demote id-m3")

@@ -80,43 +80,43 @@ func (m members) awaitJoined(ctx context.Context, j joining) (st Status, err err
 	return st, err
 }
 
-// replaceWorker gives a host the place of a lost worker, and returns the host's node. The host joins,
+// replaceWorker gives a host the place of a lost worker. The host joins,
 // unless it is in the swarm already. The old node may have been removed.
-func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon) (Node, error) {
+func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon) error {
 	manager, s, err := m.list(ctx)
 	if err != nil {
-		return Node{}, err
+		return err
 	}
 	st, err := statusOf(ctx, w.Daemon)
 	if err != nil {
-		return Node{}, err
+		return err
 	}
 	old, _ := s.node(oldID)
 	isDemoted := slices.ContainsFunc(m.demoted, func(d Worker) bool { return d.NodeID == oldID })
 	isWorker := !old.Manager || isDemoted
 	switch {
 	case isDemoted && old.Ready && !old.Manager && st.NodeID == oldID: // it has finished its demotion after all
-		return old, nil
+		return nil
 	case old.Ready || !isWorker || old.Voter || st.NodeID == oldID:
-		return Node{}, fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
+		return fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
 	case st.NodeID != "" && !s.hasNode(st.NodeID):
-		return Node{}, fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)
+		return fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)
 	case isDemoted && isStuckAs(st, old.Hostname):
 		m.progress(old.Hostname + " is stuck in its demotion. It leaves the swarm, and keeps its volumes")
 		if err := w.Daemon.Leave(ctx); err != nil {
-			return Node{}, fmt.Errorf("make %s leave the swarm: %w", old.Hostname, err)
+			return fmt.Errorf("make %s leave the swarm: %w", old.Hostname, err)
 		}
 		st = Status{Hostname: st.Hostname, State: StateInactive}
 	}
 	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
 	if st, err = m.joinWorker(ctx, manager, w, st, Join{Remote: leader.Addr, Availability: old.Availability}); err != nil {
-		return Node{}, err
+		return err
 	}
 	// The join has set the availability, and a node that was in the swarm keeps its own.
 	old.ID = oldID
 	old.Hostname = cmp.Or(old.Hostname, w.Name)
 	old.Availability = ""
-	return Node{ID: st.NodeID, Hostname: st.Hostname}, m.replace(ctx, old, st.NodeID)
+	return m.replace(ctx, old, st.NodeID)
 }
 
 // joinWorker joins a dockerd with the status st unless it has joined, and waits until it is ready.

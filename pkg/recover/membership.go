@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Membership runs single steps of a recovery on a swarm with a quorum, for a caller that decides by
@@ -81,31 +79,4 @@ func (m Membership) Promote(ctx context.Context, id string) error {
 		}
 		return m.members().continuePromotion(ctx, &p, nodes)
 	})
-}
-
-// ReplaceWorker gives a host the place of the lost worker with this node ID, as StepReplaceWorker does,
-// and returns the host's node ID. w.Name is the worker's host name. The caller must first hold the services
-// that have data on that worker. Manager must be a ServiceEditor and a WorkerJoiner. It also returns
-// ErrAlive and ErrOtherSwarm.
-func (m Membership) ReplaceWorker(ctx context.Context, id string, w NamedDaemon, progress func(text string)) (string, error) {
-	all := m.members()
-	all.progress = progress
-	all.mayRewrite = func(s workload.Service) bool { return !s.Job && !s.Finished } // an update would run it again
-	editor, err := all.editor(ctx)
-	if err != nil {
-		return "", err
-	}
-	before, err := editor.Workloads(ctx)
-	if err != nil {
-		return "", err
-	}
-	n, err := all.replaceWorker(ctx, id, w)
-	if err != nil {
-		return "", err
-	}
-	changes := map[string]workload.ConstraintChanges{}
-	for serviceID, constraints := range workload.New(before).PinnedByName() {
-		changes[serviceID] = workload.RenameHosts(constraints, map[string]string{w.Name: n.Hostname})
-	}
-	return n.ID, all.changeConstraints(ctx, changes)
 }

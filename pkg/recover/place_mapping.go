@@ -62,7 +62,7 @@ func (p *placer) replaceWorker(ctx context.Context, nodeID string) error {
 	if h.Shares != nil {
 		err = p.share(ctx, nodeID, d)
 	} else {
-		_, err = p.view.members().replaceWorker(ctx, nodeID, d)
+		err = p.view.members().replaceWorker(ctx, nodeID, d)
 	}
 	return p.noteFailure(ctx, StepReplaceWorker, h, "It was not replaced", err)
 }

@@ -31,13 +31,10 @@ type RestoreOptions struct {
 	KeepOld bool
 	// Suspect restores the newest backup even if it is suspect, and not the last good one.
 	Suspect bool
-	// Token confirms a restore that stops a task, renames data, replaces a worker or skips a backup.
+	// Token confirms a restore that stops a task, renames data or skips a backup.
 	Token string
 	// Hosts are other nodes that are reached through their docker hosts, and not through their agents.
 	Hosts []host.Manager
-	// Workers are new hosts, each with the host name of the lost worker that it replaces. They
-	// are reached like Hosts.
-	Workers []host.Manager
 	// Wait limits each wait for a task or a node.
 	Wait time.Duration
 	// Progress is required. It may be called concurrently.

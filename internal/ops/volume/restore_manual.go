@@ -20,8 +20,6 @@ type manualRestore struct {
 	prepared *preparation
 	// foreign has the backups of origin, and foreignImages the backups of its image.
 	foreign, foreignImages []*volumes.Backup
-	// newWorkers are the node IDs of Workers.
-	newWorkers []string
 }
 
 func (s *swarm) newManualRestore(ctx context.Context, o RestoreOptions) *manualRestore {
@@ -49,17 +47,6 @@ func (r *manualRestore) restore(ctx context.Context, service string) (steps []*S
 	if images := r.imageSteps(service); err != nil && len(images) > 0 {
 		return r.restoreImage(ctx, images)
 	}
-	if err == nil && len(r.Workers) > 0 {
-		if steps, err = r.previewWorkers(ctx, s); err != nil {
-			return steps, err
-		}
-		for _, w := range r.Workers {
-			if err := r.replaceWorker(ctx, service, w); err != nil {
-				return nil, fmt.Errorf("replace worker %s: %w", w.Name, err)
-			}
-		}
-		s, err = r.service(service)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +56,7 @@ func (r *manualRestore) restore(ctx context.Context, service string) (steps []*S
 		}
 		return nil, fmt.Errorf("restore %s: %w", describeTarget(s), err)
 	}
-	if len(r.Workers) == 0 && len(pending(steps)) > 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
+	if len(pending(steps)) > 0 && (slices.ContainsFunc(steps, r.needsConfirmation) || r.Token != "") {
 		if err := r.confirm(r.actionsOf(steps)); err != nil {
 			return steps, err
 		}

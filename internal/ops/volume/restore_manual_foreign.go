@@ -30,9 +30,6 @@ func (r *manualRestore) readSource(ctx context.Context, service string) (into st
 	default:
 		return service, nil
 	}
-	if len(r.Workers) > 0 {
-		return "", host.Usagef("--worker restores only the backups that the same service has made in this swarm")
-	}
 	if r.IntoVolume != "" {
 		if into, err = r.includeVolume(ctx); err != nil {
 			return "", err

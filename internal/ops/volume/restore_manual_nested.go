@@ -45,7 +45,7 @@ func (r *manualRestore) withNested(ctx context.Context, steps []*Step, planAgain
 }
 
 func (r *manualRestore) nestedSteps(ctx context.Context, outer []*Step) (all []*Step) {
-	if r.isForeign() || len(r.Workers) > 0 {
+	if r.isForeign() {
 		return nil
 	}
 	for _, s := range r.inventory.Services {

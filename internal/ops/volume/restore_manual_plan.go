@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -19,14 +18,6 @@ func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps [
 	homes, err := r.homesToRestore(s)
 	if err != nil {
 		return nil, err
-	}
-	if len(r.Workers) > 0 { // the confirmation covers only these hosts
-		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
-			return !r.isOnNewWorker(h) || (!h.Awaited && r.finishedStep(s, h) == nil)
-		})
-		if len(homes) == 0 {
-			return nil, errors.New("the service is not waiting for data on the new host")
-		}
 	}
 	if len(homes) == 0 {
 		return nil, ErrNoBackup

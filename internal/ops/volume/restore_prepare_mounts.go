@@ -89,7 +89,7 @@ func (p *preparation) findExempt(step *Step, all []*Step) []workload.Data {
 		return nil
 	case step.restoring.OnlyLost:
 		return data
-	case p.isRecovery, len(p.Workers) > 0:
+	case p.isRecovery:
 		return step.dataWhere(isOnShare)
 	case p.isTrial:
 		return nil

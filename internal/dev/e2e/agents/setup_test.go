@@ -21,7 +21,7 @@ func TestSetupInParallel(t *testing.T) {
 	f.BeforeSetup()
 	a, runs, first := f.Agents(), map[string]*e2e.Running{}, ""
 	flags := func(name, wait string) []string {
-		return []string{"setup", "--no-agent", "-o", "json", "--store", f.Store(), "--new-identity", filepath.Join(f.Dir, name+".identity"), "--settings-wait", wait}
+		return []string{"setup", "--no-agent", "-o", "json", "--store", f.Store(), "--new-kit", filepath.Join(f.Dir, name+".identity"), "--settings-wait", wait}
 	}
 	for _, name := range f.Managers() {
 		runs[name] = f.Begin(name, flags(name, e2e.WaitTimeout.String())...)

@@ -246,7 +246,7 @@ func TestVolumeStores(t *testing.T) {
 	v.WantFiles(dir, want)
 }
 
-// TestVolumeOnTwoNodes reaches a worker through its agent, and finally replaces that worker.
+// TestVolumeOnTwoNodes reaches a worker through its agent.
 func TestVolumeOnTwoNodes(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 1, Workers: 1})
@@ -255,28 +255,12 @@ func TestVolumeOnTwoNodes(t *testing.T) {
 	a.StartAgent("w1")
 	part(v, "replicas", testReplicas)
 	part(v, "move", testMoveVolume)
-	part(v, "lost worker", func(v *e2e.VolumeRig) {
+	part(v, "stopped agent", func(v *e2e.VolumeRig) {
 		v.CreateService("pinned", "--constraint node.hostname==w1 "+lab.TaskImage)
-		dir := v.VolumeDir("w1", "pinned")
-		want := v.Fill(dir)
+		v.Fill(v.VolumeDir("w1", "pinned"))
 		v.Must("volume", "backup")
 		a.EndAgent("w1", syscall.SIGTERM)
 		v.Fails("agent is unreachable", "volume", "backup")
-
-		v.Kill("w1")
-		v.Lose([]string{"w1"})
-		v.LoseVolumes("w1")
-		v.Check(os.RemoveAll(v.LoadConfig(v.Node("w1").ConfigFile()).StateDir))
-		v.Start("w1")
-		v.WaitFor("w1 to be down", func() bool { return strings.Contains(v.Succeed("m1", "docker node ls"), " Down ") })
-		restore := v.Confirmed("pinned", "--worker", "w1="+v.Node("w1").DockerHost())
-		v.KillAt("restoring volume pinned", e2e.TheCommand, restore...)
-		v.Must(restore...)
-		v.WantFiles(dir, want)
-		v.WantReleased("pinned", "w1")
-		if nodes := v.Nodes("m1"); len(nodes) != 2 {
-			v.Errorf("the swarm has %d nodes, want 2", len(nodes))
-		}
 	})
 }
 

@@ -45,7 +45,7 @@ func testRecoveryKeepsData(t *testing.T, c e2e.SwarmCase) {
 
 	f.AwaitLogs()
 	f.Kill(others...)
-	flags := append(f.RecoverFlags(c, others), "--prove-failover")
+	flags := append(f.RecoverFlags(c, others), "--verify-failover")
 	f.WantPrinted("m1", e2e.VerbosePlan(flags), "service db starts when the run has found volume db on m2")
 	recoverStarting(f, "m1", e2e.RecoverRun(f.Plan("m1", flags).Token, flags), func(string) {})
 	wantAsBefore("the loss of the quorum")

@@ -71,7 +71,7 @@ func loseThreeOfFive(f *e2e.Fixture) (gone, acked []string) {
 func fromNewest(f *e2e.Fixture, gone []string) []string {
 	f.Helper()
 	return append(slices.Clone(gone), "--manager", "m2="+f.Node("m2").DockerHost(), "--survivor", "m2="+f.Node("m2").SwarmDir(),
-		"--promote", "w1", "--rebalance", "--prove-failover")
+		"--promote", "w1", "--rebalance", "--verify-failover")
 }
 
 func wantRecoveredNewest(f *e2e.Fixture, acked []string) {
