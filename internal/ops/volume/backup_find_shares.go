@@ -52,7 +52,7 @@ func (r *backupRun) findShares(ctx context.Context, surveys map[string]*survey) 
 				switch {
 				case s.MountOf(d).IsShareVolume():
 				case f.Declared && known != "" && known != f.Share: // it is the file system below a bare mount point
-				case shareName(f) != "":
+				case f.Share != "":
 					all = append(all, shareNote(f, known))
 					if f.Declared {
 						declared[d] = append(declared[d], s)
@@ -77,7 +77,7 @@ func (r *backupRun) findShares(ctx context.Context, surveys map[string]*survey) 
 
 // shareNote takes the name that the swarm has for the share, or "".
 func shareNote(f node.Found, known string) workload.SharedData {
-	note := workload.SharedData{Data: f.Data, Share: cmp.Or(f.Share, known, shareName(f)), Server: f.Server, Export: f.Export}
+	note := workload.SharedData{Data: f.Data, Share: cmp.Or(f.Share, known), Server: f.Server, Export: f.Export}
 	if f.OnHost && f.Path != f.Source {
 		note.Path = f.Path
 	}

@@ -89,7 +89,7 @@ func (r *backupRun) belongsToOther(j *job, f node.Found, d node.Database) bool {
 	inner := r.inventory.Model.PlaceOf(j.Service, j.item.NodeID, database)
 	return slices.ContainsFunc(r.inventory.Services, func(s *inventory.Service) bool {
 		it := itemOf(s, j.item.Home)
-		if it == nil && shareName(f) != "" && len(s.Items) > 0 {
+		if it == nil && f.Share != "" && len(s.Items) > 0 {
 			it = s.Items[0]
 		}
 		if s == j.service || it == nil || s.Policy == nil {

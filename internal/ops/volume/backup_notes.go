@@ -103,7 +103,7 @@ func (j *job) describeFailure(err error) workload.Failure {
 func (j *job) note(text string, maxBytes int) string {
 	text = strings.ReplaceAll(text, "\n", "; ")
 	if j.Hostname != "" {
-		text = "on " + j.Hostname + ", " + text // managers up to release 8909fc07 read this
+		text = "on " + j.Hostname + ", " + text
 	}
 	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
 }

@@ -97,7 +97,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			b.Omitted = append(b.Omitted, volumes.Omission{Data: f.Data, Reason: "the node could not copy it"})
 			continue
 		}
-		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), shareName(f) != ""
+		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Share != ""
 		p.Ambiguous = slices.Contains(j.ambiguous, f.Data)
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
 		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.postgresMounts()), isOuter) {

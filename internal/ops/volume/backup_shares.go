@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
@@ -23,17 +22,10 @@ func sourceMount(model *workload.Model, s workload.Service, d workload.Data) nod
 	return m
 }
 
-// shareName returns "" for data that is on no share. Releases up to 123fe1a0 report no name.
-func shareName(f node.Found) string {
-	if f.Share == "" && f.Shared != "" {
-		return path.Clean(f.Source)
-	}
-	return f.Share
-}
-
-// refusal returns why a node cannot back up data. Releases up to 123fe1a0 would copy a bare mount point.
+// refusal returns why a node cannot back up data. A survey has each path once, so it may not know that this service
+// needs a share there.
 func (r *backupRun) refusal(s *inventory.Service, f node.Found) error {
-	if f.Err() == nil && shareName(f) == "" && r.inventory.Model.IsShared(s.Name, f.Data) {
+	if f.Err() == nil && f.Share == "" && r.inventory.Model.IsShared(s.Name, f.Data) {
 		return node.ErrNotMounted
 	}
 	return f.Err()
@@ -109,7 +101,7 @@ func (r *backupRun) shareUses(services []*inventory.Service, surveys map[string]
 // findOtherWriters notes the tasks on other nodes that can write to the job's shared data. No pause reaches them.
 func (j *job) findOtherWriters(model *workload.Model) {
 	for _, f := range j.found {
-		if shareName(f) == "" {
+		if f.Share == "" {
 			continue
 		}
 		if service, hostname := model.OtherWriter(j.service.Service, f.Data, j.item.NodeID); service != "" {
@@ -120,7 +112,7 @@ func (j *job) findOtherWriters(model *workload.Model) {
 
 // recheckWriters adds the tasks that Swarm has started during the copy.
 func (r *backupRun) recheckWriters(ctx context.Context, j *job) error {
-	if j.pause == noPause || !slices.ContainsFunc(j.found, func(f node.Found) bool { return shareName(f) != "" }) {
+	if j.pause == noPause || !slices.ContainsFunc(j.found, func(f node.Found) bool { return f.Share != "" }) {
 		return nil
 	}
 	now, err := r.editor.Workloads(ctx)

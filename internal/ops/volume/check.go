@@ -103,7 +103,7 @@ func (s *swarm) checkNode(ctx context.Context, n workload.Node, request node.Req
 	return r
 }
 
-// diagnoseWorker sets AgentRuns and Health. An agent of release 8909fc07 or earlier refuses the request.
+// diagnoseWorker sets AgentRuns and Health.
 func (s *swarm) diagnoseWorker(ctx context.Context, n workload.Node) (r health.NodeReport) {
 	if !n.Ready {
 		r.AgentRuns = s.agentRuns != nil && s.agentRuns(ctx, n) // a request to a lost host would take longer to fail

@@ -263,10 +263,8 @@ func (p *preparation) checkOnNode(ctx context.Context, step *Step, dl *download)
 	if step.Backup.Image != nil {
 		request.Images = map[string]string{step.service.ID: step.service.Image}
 	}
+	request.ToStop = p.usersOf(step)
 	result, err := p.call(ctx, step.node, request, func(string) {})
-	if request.ToStop = p.usersOf(step); err != nil && len(request.ToStop) > 0 { // an earlier release refuses this field
-		result, err = p.call(ctx, step.node, request, func(string) {})
-	}
 	if err != nil {
 		return result, err
 	}

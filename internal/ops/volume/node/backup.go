@@ -335,12 +335,9 @@ func (b *backup) dump(ctx context.Context, r *repository, c *volumes.Contents) e
 	if len(tasks) != 1 {
 		return fmt.Errorf("a dump needs exactly one running task of the service on the node, but there are %d", len(tasks))
 	}
-	if b.Timeout > 0 { // an earlier manager sends none
-		var cancel func()
-		ctx, cancel = context.WithTimeoutCause(ctx, b.Timeout,
-			fmt.Errorf("the dump took longer than the %s that the label %s allows", units.DescribeDuration(b.Timeout), workload.DumpTimeoutLabel))
-		defer cancel()
-	}
+	ctx, cancel := context.WithTimeoutCause(ctx, b.Timeout,
+		fmt.Errorf("the dump took longer than the %s that the label %s allows", units.DescribeDuration(b.Timeout), workload.DumpTimeoutLabel))
+	defer cancel()
 	for attempt := 1; ; attempt++ {
 		b.reportProgress(r.Repository, "dumping")
 		s, err := r.BackupStream(ctx, "swarmdr", func(ctx context.Context, to io.Writer) error { return b.runDump(ctx, tasks[0], command, to) })

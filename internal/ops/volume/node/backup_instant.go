@@ -110,13 +110,13 @@ func (in *instant) copyIdle(ctx context.Context) error {
 	if err := in.uploadListed(ctx, skipNone); err != nil {
 		return err
 	}
-	if isDoubtful || in.Turn == "" { // the times cannot show what a new writer has done
+	if isDoubtful { // the times cannot show what a new writer has done
 		if err := in.checkNoWriter(ctx, in.sources); err != nil && !in.MayStayLive {
 			return err
 		}
 	}
 	switch {
-	case in.isUnchanged(true), in.Turn == "":
+	case in.isUnchanged(true):
 		return in.recordUploads(volumes.Contents{Instant: in.rereads || !isDoubtful}, time.Time{})
 	case in.MayStayLive && in.checkNoWriter(ctx, in.sources) == nil:
 		return in.stayLive(ctx, errors.New("they have changed, although no container could write to them"))
@@ -127,9 +127,6 @@ func (in *instant) copyIdle(ctx context.Context) error {
 func (in *instant) copyInUse(ctx context.Context) error {
 	if err := in.listAll(); err != nil {
 		return err
-	}
-	if in.Turn == "" { // an earlier manager can record only a copy of all files
-		return in.pause(ctx)
 	}
 	// What a file system cannot show to be unchanged must be copied during the pause anyway.
 	skip := (*liveCopy).isDoubtful
@@ -184,7 +181,7 @@ func (in *instant) tooMuch() error {
 
 // pause completes the uploads with the state of the files during a pause.
 func (in *instant) pause(ctx context.Context) error {
-	if in.Automatic && in.Turn != "" {
+	if in.Automatic {
 		return in.pauseWithFallbacks(ctx)
 	}
 	err := in.pauseForLocalCopy(ctx)

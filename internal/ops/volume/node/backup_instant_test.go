@@ -38,7 +38,7 @@ func (r *rig) startOn(fileSystem string) (dir string) {
 
 func instantOf(data ...workload.Data) node.Request {
 	request := backupOf(workload.Pause, data...)
-	request.Turn, request.Automatic = "turn", true
+	request.Automatic = true
 	return request
 }
 

@@ -96,7 +96,7 @@ func (b *backup) awaitSpace(ctx context.Context, all []*localCopy) error {
 		_ = b.removeAbandoned() // they count as others if this fails
 		hasOthers := slices.ContainsFunc(b.stateFiles(stagedRecords), func(record string) bool { return record != b.stagedRecord })
 		err := checkStagingSpace(all)
-		if !errors.Is(err, errCannotStage) || !hasOthers || b.Turn == "" {
+		if !errors.Is(err, errCannotStage) || !hasOthers {
 			return true, err
 		}
 		if !hasWaited {

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// A backup with a Request.Turn reports these steps around each pause. It waits after the first one, until its manager
+// A backup reports these steps around each pause. It waits after the first one, until its manager
 // sends the operation Grant with the same Turn.
 const (
 	StepAwaitsTurn = "waiting until no other task in the swarm is paused"
@@ -24,9 +24,6 @@ func (w *worker) turnFile() string { return statePath(w.Host, turnsDir+"/"+diges
 
 // inTurn runs work while no other backup in the swarm does.
 func (b *backup) inTurn(ctx context.Context, work func() error) error {
-	if b.Turn == "" {
-		return work()
-	}
 	const interval = 10 * time.Millisecond
 	file := b.turnFile()
 	if err := durable.MkdirAll(filepath.Dir(file)); err != nil {

@@ -114,7 +114,7 @@ func (r *rig) fails(words string, request node.Request) {
 }
 
 func backupOf(method workload.Method, data ...workload.Data) node.Request {
-	return node.Request{Op: node.Backup, Method: method, Timeout: time.Minute, Mounts: mounts(data...)}
+	return node.Request{Op: node.Backup, Method: method, Turn: "turn", Timeout: time.Minute, Mounts: mounts(data...)}
 }
 
 // restoreOf returns the request that restores a copy in its place.
@@ -312,10 +312,10 @@ func TestDump(t *testing.T) {
 	request := backupOf(workload.Dump, volume("db"))
 	request.ServiceID = "db"
 	for words, command := range map[string]string{"exit status 3": "echo half; exit 3", "wrote nothing": ":", "took longer than": "echo half; exec sleep 60"} {
-		request.Command, request.Timeout = []string{"sh", "-c", command}, map[bool]time.Duration{true: time.Second}[words == "took longer than"]
+		request.Command, request.Timeout = []string{"sh", "-c", command}, map[bool]time.Duration{true: time.Second, false: time.Minute}[words == "took longer than"]
 		r.fails(words, request)
 	}
-	request.Command, request.Timeout = nil, 0
+	request.Command, request.Timeout = nil, time.Minute
 	r.fails("commands of its dump are not known", request)
 	request.EncryptedCommands = r.must(node.Request{Op: node.Verify, Commands: map[string]volumes.Commands{"db": {Dump: "cat data/rows"}}}).Commands["db"]
 	c := r.must(request).Copies[0]

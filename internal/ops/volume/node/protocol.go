@@ -117,8 +117,6 @@ type Request struct {
 	// Automatic means that the retention has chosen the snapshots, so that the prune may wait.
 	Automatic   bool `json:"automatic,omitempty"`
 	MayStayLive bool `json:"may_stay_live,omitempty"`
-	// OnlyDatabases comes from the managers of commit ad237dbe, and is ignored.
-	OnlyDatabases bool `json:"only_databases,omitempty"`
 	// Images are the references that Survey and Check look for, by service ID.
 	Images map[string]string `json:"images,omitempty"`
 	// Image is the ID of the image to save, or the reference of the one to load.
@@ -173,24 +171,12 @@ type Mount struct {
 	volumes.Part
 	// ChosenShare means that the policy backs up the share that has this data.
 	ChosenShare bool `json:"chosen_share,omitempty"`
-	// Databases comes from the managers of commit ad237dbe, and is ignored.
-	Databases []string `json:"databases,omitempty"`
 	// Options are those with which a missing volume is created, or mounted from its share.
 	Options map[string]string `json:"options,omitempty"`
 	// ByHand means that the options come from the backup, because the service's spec has none.
 	ByHand bool `json:"by_hand,omitempty"`
 	// Uncovered means that the request restores nothing into this mount. Check still reports whether it has files.
 	Uncovered bool `json:"uncovered,omitempty"`
-}
-
-// MarshalJSON leaves out the fields of a record that a node does not need, and that release 340655fe would refuse.
-func (m Mount) MarshalJSON() ([]byte, error) {
-	type plain Mount
-	m.Ambiguous = false
-	m.Modified = time.Time{}
-	m.Servers = nil
-	m.NAS = nil
-	return json.Marshal(plain(m))
 }
 
 // Result is the answer to a request. It contains no secrets, apart from CommandOutput.
@@ -234,7 +220,7 @@ type Result struct {
 	Paths []string `json:"paths,omitempty"`
 	// Measured describes the files of the mounts, if a Check or an Inspect names no backup. It may lack any mount.
 	Measured []volumes.Part `json:"measured,omitempty"`
-	// Origins has the measured mounts on the node's own disks, and those that took too long. Releases up to 8909fc07 leave it out.
+	// Origins has the measured mounts on the node's own disks, and those that took too long.
 	Origins []Origin `json:"origins,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`

@@ -28,7 +28,7 @@ type Found struct {
 	// and is the same on each node that has that directory.
 	OnHost bool   `json:"on_host,omitempty"`
 	Shared string `json:"shared,omitempty"`
-	// Share is workload.SharedData.Share. Earlier releases set only Shared.
+	// Share is workload.SharedData.Share.
 	Share string `json:"share,omitempty"`
 	// Server and Export are as in workload.SharedData. Declared means that only the policy calls the file system a share.
 	Server   string `json:"server,omitempty"`
@@ -59,7 +59,7 @@ type Task struct {
 	// Anonymous are the targets of the anonymous volumes that have data. Plain are those among them without a database.
 	Anonymous []string `json:"anonymous,omitempty"`
 	Plain     []string `json:"plain,omitempty"`
-	// InContainer are the databases outside its mounts. Earlier releases do not search for them.
+	// InContainer are the databases outside its mounts.
 	InContainer []volumes.ContainerData `json:"in_container,omitempty"`
 	// Stale are the targets at which the container does not see what the host has at the source now.
 	Stale []string `json:"stale,omitempty"`

@@ -163,7 +163,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 
 // The locks in the state directory. Only a prune and a repair need the repositories for themselves.
 const (
-	restoreLock    = "volume.lock" // release 340655fe takes it exclusively
+	restoreLock    = "volume.lock"
 	journalLock    = "volume-locks/journal"
 	repositoryLock = "volume-repository.lock"
 	initLock       = "volume-init.lock"
