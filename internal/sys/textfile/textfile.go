@@ -1,34 +1,37 @@
 // Package textfile reads small text files, such as keys, certificates and settings.
 //
 // It reads at most a megabyte, because a mistyped path may lead to a disk. It decodes files
-// as people save them: with a byte-order mark (Notepad), in UTF-16 (PowerShell's >), and
+// as people save them: in UTF-8 (Notepad) or UTF-16 (PowerShell's >) with a byte-order mark, and
 // with the line ends of any system.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
-)
 
-const byteOrderMark = "\uFEFF"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
 
 // Normalize returns a copy of data as UTF-8 with \n line ends and without byte-order
 // marks. Bytes of other encodings stay as they are. Use it for files whose values are
 // ASCII, such as keys: there, an umlaut in a comment does no harm.
 func Normalize(data []byte) []byte {
-	if order := utf16Order(data); order != nil {
-		data = fromUTF16(data, order)
+	// The newline that echo >> adds to a file in UTF-16 is a single byte, which would decode as U+FFFD.
+	var added []byte
+	if last := len(data) - 1; last%2 == 0 && data[last] == '\n' {
+		data, added = data[:last], data[last:]
 	}
+	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // these decoders never fail
+	data = append(data, added...)
+
 	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	// Files that were joined with cat have a byte-order mark at the start of each part.
-	data = bytes.ReplaceAll(data, []byte("\n"+byteOrderMark), []byte("\n"))
-	return bytes.TrimPrefix(data, []byte(byteOrderMark))
+	return bytes.ReplaceAll(data, []byte("\n\uFEFF"), []byte("\n"))
 }
 
 // Decode is Normalize for files whose values may be any text. It does not guess among Latin-1 and
@@ -65,27 +68,4 @@ type EncodingError struct {
 
 func (e *EncodingError) Error() string {
 	return fmt.Sprintf("line %d: a character is not UTF-8, perhaps an umlaut in Latin-1: save the file as UTF-8", e.Line)
-}
-
-// utf16Order returns nil if data is not UTF-16. Without a byte-order mark, it relies on the zero bytes
-// of two ASCII characters at the start.
-func utf16Order(data []byte) binary.ByteOrder {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		ascii := func(at int) bool { c := order.Uint16(data[at:]); return c > 0 && c < utf8.RuneSelf }
-		hasByteOrderMark := len(data) >= 2 && order.Uint16(data) == 0xFEFF
-		startsWithASCII := len(data) >= 4 && ascii(0) && ascii(2)
-		if hasByteOrderMark || startsWithASCII {
-			return order
-		}
-	}
-	return nil
-}
-
-// fromUTF16 keeps an odd last byte, such as the newline that echo >> adds.
-func fromUTF16(data []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return append([]byte(string(utf16.Decode(units))), data[2*len(units):]...)
 }

@@ -22,6 +22,8 @@ func TestNormalize(t *testing.T) {
 		{"joined files", "\uFEFFa\r\n\uFEFFb\r\n", "a\nb\n"},
 		{"a newline added to UTF-16", "\xff\xfea\x00\n", "a\n"},
 		{"Latin-1", "# Z\xfcrich\r\n", "# Z\xfcrich\n"},
+		{"Latin-1 after a mark", "\uFEFFZ\xfc", "Z\xfc"},
+		{"only a mark", "\uFEFF", ""},
 		{"zeros", "\x00\x00\x00\x00", "\x00\x00\x00\x00"},
 	} {
 		if got := Normalize([]byte(c.data)); string(got) != c.want {

@@ -11,14 +11,13 @@ import (
 func Encodings(text string) map[string][]byte {
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string][]byte{
-		"plain":                   []byte(text),
-		"CRLF":                    []byte(crlf),
-		"CR":                      []byte(strings.ReplaceAll(text, "\n", "\r")),
-		"byte-order mark":         []byte("\uFEFF" + text),
-		"Notepad":                 []byte("\uFEFF" + crlf),
-		"PowerShell":              toUTF16("\uFEFF"+crlf, binary.LittleEndian),
-		"UTF-16BE":                toUTF16("\uFEFF"+text, binary.BigEndian),
-		"UTF-16LE without a mark": toUTF16(text, binary.LittleEndian),
+		"plain":           []byte(text),
+		"CRLF":            []byte(crlf),
+		"CR":              []byte(strings.ReplaceAll(text, "\n", "\r")),
+		"byte-order mark": []byte("\uFEFF" + text),
+		"Notepad":         []byte("\uFEFF" + crlf),
+		"PowerShell":      toUTF16("\uFEFF"+crlf, binary.LittleEndian),
+		"UTF-16BE":        toUTF16("\uFEFF"+text, binary.BigEndian),
 	}
 }
 
