@@ -117,7 +117,7 @@ func childBackup(args []string) int {
 	if err != nil {
 		return 2
 	}
-	steps.Report("stop the engine")
+	steps.Report("stop dockerd")
 	fmt.Fprintln(os.Stderr, `level=INFO msg="not a step"`)
 	answer := map[string]any{"name": strings.Join(args, " "), "down_ms": 1500}
 	if !slices.Contains(args, "--mode") {

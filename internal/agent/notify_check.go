@@ -103,8 +103,6 @@ func CheckNotifications(ctx context.Context, h *host.Host, urlsFile string) (c N
 		c.WithoutAgent = "No agent is running on this host."
 		_, missing := os.Stat(filepath.Join(h.Config.StateDir, ConfigCopy))
 		isStopped = missing == nil && urlsFile == "" && h.Config.Agent.Socket != ""
-	case errors.Is(err, rpc.ErrOlder):
-		c.WithoutAgent = "The agent runs an older version. Run `systemctl restart swarmdr`, and repeat the test."
 	case errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0:
 		c.WithoutAgent = "Only root can ask the agent. Repeat the test with sudo."
 	case err != nil:

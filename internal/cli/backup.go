@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -167,9 +166,6 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 	o.backup.PassphraseFile = o.passphrase
 	o.backup.Progress = s.Progress()
 	o.backup.DeliveryProgress = s.Steps.Report
-	if show := o.backup.Progress; o.progressFD == 0 { // released agents and programs look for the constant
-		o.backup.Progress = func(step string) { show(strings.Replace(step, snapshot.StepStop, "stop dockerd", 1)) }
-	}
 	if o.all {
 		result, err := backup.RunAll(ctx, h, o.backup, o.newerThan)
 		if result == nil {

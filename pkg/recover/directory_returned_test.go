@@ -180,7 +180,7 @@ func TestRunSeesTheDuplicate(t *testing.T) {
 			}
 			return Answer{}
 		})
-		if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrRevivable) || s.down {
+		if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrSharedID) || s.down {
 			t.Errorf("down %v, %v", s.down, err)
 		}
 	})

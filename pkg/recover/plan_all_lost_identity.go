@@ -26,11 +26,10 @@ func (e *Evidence) runsHere() bool {
 	return e.Snapshot.Here || (e.isSelf(e.Contents.NodeID) && mayRunNode)
 }
 
-// ErrSharedID is returned by NewPlan and Run while another host runs with the node ID that this host gets. ErrRevivable
-// is in the same tree, as in earlier releases.
+// ErrSharedID is returned by NewPlan and Run while another host runs with the node ID that this host gets.
 var ErrSharedID = errors.New("two hosts cannot share a node ID")
 
-func refuseSharedID(text string) error { return &multiError{text, []error{ErrSharedID, ErrRevivable}} }
+func refuseSharedID(text string) error { return &multiError{text, []error{ErrSharedID}} }
 
 // refuseDuplicate refuses if another host runs with the node ID that this host gets.
 func refuseDuplicate(e *Evidence) error {

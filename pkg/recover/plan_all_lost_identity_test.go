@@ -232,7 +232,7 @@ func TestAllLostAsOtherVoterRefuses(t *testing.T) {
 			}
 			return Answer{}
 		})
-		if _, err := Run(t.Context(), planned(t, c.o).Token, c.o); !errors.Is(err, ErrRevivable) || c.down {
+		if _, err := Run(t.Context(), planned(t, c.o).Token, c.o); !errors.Is(err, ErrSharedID) || c.down {
 			t.Errorf("down %v, %v", c.down, err)
 		}
 	})

@@ -185,7 +185,7 @@ func TestPlanAllLostRefuses(t *testing.T) {
 			e.Others = []Position{{Hostname: "m1", NodeID: "x", Term: e.Contents.Term + 1}}
 		}, ErrBehind},
 		{"a majority", func(e *Evidence, _ *PlanOptions) { e.Peers[0].Alive, e.Peers[1].Alive = true, true }, ErrQuorumAlive},
-		{"the manager itself", func(e *Evidence, _ *PlanOptions) { e.Snapshot.Manager.Alive = true }, ErrRevivable},
+		{"the manager itself", func(e *Evidence, _ *PlanOptions) { e.Snapshot.Manager.Alive = true }, ErrSharedID},
 		{"a leader", func(e *Evidence, _ *PlanOptions) { e.Managers[0].Leads = true }, ErrQuorumAlive},
 		{"a manager with its log", func(e *Evidence, _ *PlanOptions) { e.Managers[0].Status.State = StateLocked }, ErrLogPositionUnknown},
 		{"a majority with their logs", func(e *Evidence, _ *PlanOptions) {

@@ -25,7 +25,7 @@ const (
 )
 
 // StepStop is the step that is passed to BackupOptions.Progress before dockerd is stopped.
-const StepStop = "stop the engine"
+const StepStop = "stop dockerd"
 
 type capture struct {
 	*BackupOptions

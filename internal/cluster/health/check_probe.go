@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // probeAll queries all ports, agents and other sources in parallel, until ctx is done.
@@ -224,7 +223,7 @@ func reportedReply(m Member) agentReply {
 	case m.NotSetUp:
 		return agentReply{queried: true, err: NotSetUpError{errors.New(m.AgentError)}}
 	case m.AgentError != "":
-		return agentReply{queried: true, err: AgentError{errors.New(m.AgentError), m.AgentSteps.Or(remedy.Verbatim(m.AgentRemedy))}}
+		return agentReply{queried: true, err: AgentError{errors.New(m.AgentError), m.AgentSteps}}
 	}
 	return agentReply{}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -170,7 +169,6 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
 		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered, PageError: l.PageError, Version: l.Version,
 	}
-	f.Dockerd = cmp.Or(l.Dockerd, dockerdIn(engine.NodeState(l.State))) // an agent of an earlier release sends only the state
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
 	}

@@ -62,14 +62,13 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 		reply     health.Local
 		want      reach.State
 	}{
-		"firewall since":         {"reachable", health.Local{Condition: up, NodeID: "n2"}, reach.Blocked},
-		"switched off since":     {"reachable", health.Local{Condition: up}, reach.Silent},
-		"disk failed before":     {"reachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdUp, DiskError: "input/output error"}}, reach.DiskFailed},
-		"firewall":               {"unreachable", health.Local{Condition: up}, reach.Blocked},
-		"just started":           {"unreachable", health.Local{Condition: up, UpSince: time.Now()}, reach.Unexplained},
-		"stopped":                {"unreachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}, reach.Stopped},
-		"earlier agent":          {"unreachable", health.Local{StateError: "any text"}, reach.Unexplained},
-		"earlier agent, working": {"unreachable", health.Local{State: "active"}, reach.Blocked},
+		"firewall since":     {"reachable", health.Local{Condition: up, NodeID: "n2"}, reach.Blocked},
+		"switched off since": {"reachable", health.Local{Condition: up}, reach.Silent},
+		"disk failed before": {"reachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdUp, DiskError: "input/output error"}}, reach.DiskFailed},
+		"firewall":           {"unreachable", health.Local{Condition: up}, reach.Blocked},
+		"just started":       {"unreachable", health.Local{Condition: up, UpSince: time.Now()}, reach.Unexplained},
+		"stopped":            {"unreachable", health.Local{Condition: quorum.Condition{Dockerd: reach.DockerdDown}}, reach.Stopped},
+		"state unknown":      {"unreachable", health.Local{StateError: "any text"}, reach.Unexplained},
 	} {
 		voters := []quorum.Voter{{ID: "n1", Addr: manager(t, "n1"), Leader: true}, {ID: "n2", Addr: "127.0.0.1:1"}}
 		result := check(t, health.Options{

@@ -64,9 +64,6 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	// Among equals, a cause comes before its effects.
 	isCause := func(f quorum.Finding) bool { return quorum.TraitsOf(f.Code).IsCause }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(first), func(f quorum.Finding) bool { return !isCause(f) }), all, slices.DeleteFunc(first, isCause))
-	for i, f := range all {
-		all[i] = f.WithParts()
-	}
 	return quorum.WorstFirst(append(r.queuedAdvice(queued), all...))
 }
 

@@ -124,8 +124,8 @@ type Member struct {
 	Self       bool   `json:"self"`
 	Local      *Local `json:"local,omitempty"`
 	AgentError string `json:"agent_error,omitempty"`
-	// AgentSteps say what to do about an agent that does not answer, if that is known. AgentRemedy is their text, and all
-	// that an agent of release 8909fc07 or earlier sends.
+	// AgentSteps say what to do about an agent that does not answer, if that is known. AgentRemedy is their text, which is
+	// only printed.
 	AgentSteps  remedy.Remedy `json:"agent_steps,omitempty"`
 	AgentRemedy string        `json:"agent_remedy,omitempty"`
 	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.

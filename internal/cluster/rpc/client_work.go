@@ -17,12 +17,6 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 		return BackupResult{}, err
 	}
 	last, err := c.work(ctx, base, "/v1/backup", r, onStep)
-	if last.Error != nil && last.Error.Code == codeRequest && (r.HotFallback || r.AllowDataMove) {
-		// An older agent rejects these fields before it starts any work. It does not check the
-		// services, so the caller's own check must suffice.
-		r.HotFallback, r.AllowDataMove = false, false
-		last, err = c.work(ctx, base, "/v1/backup", r, onStep)
-	}
 	result, err := required(last.Backup, err, errDisconnected)
 	if result.Failed() {
 		err = result.ErrorKind.Wrap(fmt.Errorf("the backup failed with exit code %d: %s", result.Exit, result.Error))

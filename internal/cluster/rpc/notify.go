@@ -6,9 +6,6 @@ import (
 	"net/http"
 )
 
-// ErrOlder is returned by Socket.TestNotify if the agent does not know the call.
-var ErrOlder = errors.New("the agent runs an older version")
-
 // NotifyTester is a Backend that sends test notifications.
 type NotifyTester interface {
 	TestNotify(ctx context.Context, r NotifyTestRequest) (NotifyTestResult, error)
@@ -70,9 +67,6 @@ func (a *api) notifyRoutes() []route {
 // TestNotify makes the agent send test notifications, and returns when all deliveries have ended.
 func (s *Socket) TestNotify(ctx context.Context, r NotifyTestRequest) (NotifyTestResult, error) {
 	last, err := s.caller.work(ctx, s.base(), notifyTestPath, r, nil)
-	if last.Error != nil && last.Error.Code == codeNotFound {
-		err = ErrOlder
-	}
 	result, err := required(last.NotifyTest, err, errDisconnected)
 	return result, s.wrapError(err)
 }

@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"reflect"
 	"strings"
 	"testing"
@@ -44,25 +41,6 @@ func TestBackup(t *testing.T) {
 	}
 	if want := []Step{{"stop the engine", true}, {"seal", false}}; !reflect.DeepEqual(steps, want) {
 		t.Errorf("steps %+v", steps)
-	}
-}
-
-// An older agent refuses the fields that it does not know.
-func TestBackupByAnOlderAgent(t *testing.T) {
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body, _ := io.ReadAll(r.Body); strings.TrimSpace(string(body)) != `{"mode":"cold","lease_owner":"m1","lease_nonce":"n"}` {
-			refuse(w, http.StatusBadRequest, codeRequest, "the request is not the expected JSON")
-			return
-		}
-		write(w, http.StatusOK, answer{Backup: &BackupResult{Snapshot: "s"}})
-	}))
-	defer older.Close()
-	c, base := caller{http: older.Client(), limits: defaultLimits()}, url.URL{Scheme: "http", Host: older.Listener.Addr().String()}
-	for _, req := range []BackupRequest{{}, {HotFallback: true}, {AllowDataMove: true}} {
-		req.Mode, req.LeaseOwner, req.LeaseNonce = "cold", "m1", "n"
-		if got, err := c.backup(t.Context(), base, req, nil); err != nil || got.Snapshot != "s" {
-			t.Errorf("%+v: %+v, %v", req, got, err)
-		}
 	}
 }
 

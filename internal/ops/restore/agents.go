@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
-	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -78,11 +76,6 @@ func (a *agents) agentOf(p recovery.Peer) rpc.Peer {
 	return rpc.PeersOf([]rpc.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
 }
 
-// hasNoLog also reads the sentence of an agent of a release up to 8909fc07, which sends no kind.
-func hasNoLog(err error) bool {
-	return errors.Is(err, errkind.NoLog) || strings.Contains(errlist.Text(err), "swarm directory of a worker: no raft log")
-}
-
 func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.AgentAnswer {
 	ctx, cancel := context.WithTimeout(ctx, agentsTimeout)
 	defer cancel()
@@ -91,7 +84,7 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	for i, p := range peers {
 		wg.Go(func() {
 			pos, err := a.client.Evidence(ctx, a.peer(p))
-			if hasNoLog(err) {
+			if errors.Is(err, errkind.NoLog) {
 				err = raftlog.ErrWorkerDir
 			}
 			answers[i] = recovery.AgentAnswer{Position: pos, Err: err, Runs: err != nil && isFromAgent(err)}
@@ -128,7 +121,7 @@ func (a *agents) FindRunning(ctx context.Context, nodes []recovery.Peer) map[str
 	return found
 }
 
-// look returns the zero value unless the agent of a node runs. One of release 8909fc07 or earlier shows no more than that.
+// look returns the zero value unless the agent of a node runs. One of another version shows no more than that.
 func (a *agents) look(ctx context.Context, n recovery.Peer) (s reach.Sighting) {
 	if !rpc.Runs(ctx, a.identity, a.agentOf(n)) {
 		return s

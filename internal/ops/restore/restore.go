@@ -163,7 +163,7 @@ func hasPatchedEngine(k *host.Kit) (isPatched bool) {
 	return isPatched
 }
 
-// ErrManagerAlive accompanies recovery.ErrRevivable if the manager that the snapshot was
+// ErrManagerAlive accompanies recovery.ErrRevivable or recovery.ErrSharedID if the manager that the snapshot was
 // taken from still runs.
 var ErrManagerAlive = errors.New("the manager that made the snapshot is still running")
 
@@ -173,7 +173,8 @@ type managerAliveError struct{ error }
 func (e managerAliveError) Unwrap() []error { return []error{ErrManagerAlive, e.error} }
 
 func classifyRefusal(e *recovery.Evidence, err error) error {
-	if errors.Is(err, recovery.ErrRevivable) && e.Snapshot != nil && e.Snapshot.Manager.Alive {
+	isAboutRunning := errors.Is(err, recovery.ErrRevivable) || errors.Is(err, recovery.ErrSharedID)
+	if isAboutRunning && e.Snapshot != nil && e.Snapshot.Manager.Alive {
 		return managerAliveError{err}
 	}
 	return err

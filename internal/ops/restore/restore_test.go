@@ -62,11 +62,13 @@ func TestSnapshotOfAnUnknownSigner(t *testing.T) {
 }
 
 func TestRefusalWhileTheManagerOfTheSnapshotRuns(t *testing.T) {
-	refused := fmt.Errorf("m1 runs: %w", recovery.ErrRevivable)
-	for _, alive := range []bool{true, false} {
-		err := classifyRefusal(&recovery.Evidence{Snapshot: &recovery.Fetched{Manager: recovery.Peer{Alive: alive}}}, refused)
-		if errors.Is(err, ErrManagerAlive) != alive || !errors.Is(err, refused) || err.Error() != refused.Error() {
-			t.Errorf("alive %v: got %#v", alive, err)
+	for _, kind := range []error{recovery.ErrRevivable, recovery.ErrSharedID} {
+		refused := fmt.Errorf("m1 runs: %w", kind)
+		for _, alive := range []bool{true, false} {
+			err := classifyRefusal(&recovery.Evidence{Snapshot: &recovery.Fetched{Manager: recovery.Peer{Alive: alive}}}, refused)
+			if errors.Is(err, ErrManagerAlive) != alive || !errors.Is(err, refused) || err.Error() != refused.Error() {
+				t.Errorf("alive %v: got %#v", alive, err)
+			}
 		}
 	}
 }

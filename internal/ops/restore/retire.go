@@ -167,8 +167,7 @@ func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) 
 	return durable.Rename(r.Dir, r.Kept)
 }
 
-// awaitAgentExit keeps the agent from reporting the stop as an outage. An agent of an earlier release
-// does not exit.
+// awaitAgentExit keeps the agent from reporting the stop as an outage.
 func (r retirer) awaitAgentExit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, agentExitTimeout)
 	defer cancel()

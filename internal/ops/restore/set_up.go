@@ -69,9 +69,6 @@ func (t *Target) setUp(ctx context.Context, j *recovery.Journal, h recovery.Mapp
 		run.Progress(fmt.Sprintf("warning: %s: %s", h, text))
 	}
 	switch {
-	case errors.Is(err, engine.ErrNoSwarmdr) && t.Kit() == nil && !h.Worker: // it was optional for earlier releases
-		run.Progress(fmt.Sprintf("warning: %s makes no backups, because swarmdr is not installed there", h))
-		return nil
 	case err != nil && h.Worker && !o.ShareCredentials:
 		return fmt.Errorf("%w. %s", err, credentialsAdvice(h))
 	case err == nil && handover != nil && handover.Cron != nil:

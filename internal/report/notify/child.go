@@ -2,7 +2,6 @@ package notify
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -105,19 +104,9 @@ func Serve(in io.Reader, out io.Writer) error {
 	return nil
 }
 
-// send returns why the message was not delivered, or "". The URL has several recipients only
-// if an agent of an older version, which is still running, has started this process.
+// send returns why the message was not delivered, or "". It takes the HTTP status from the transport, because the
+// library's errors are only text.
 func send(o order) (why string) {
-	urls, _ := splitURL(o.URL)
-	for _, o.URL = range urls {
-		why = cmp.Or(why, sendToRecipient(o))
-	}
-	return why
-}
-
-// sendToRecipient takes the HTTP status from the transport, because the library's errors are
-// only text.
-func sendToRecipient(o order) (why string) {
 	defer func(before http.RoundTripper) { http.DefaultTransport = before }(http.DefaultTransport)
 	o.status = new(int)
 	http.DefaultTransport = o.bound(http.DefaultTransport)

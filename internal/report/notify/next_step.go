@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"cmp"
 	"regexp"
 	"strings"
 
@@ -36,8 +35,7 @@ func (f finding) nextStep(r *health.Report) (host, command string) {
 			return f.subject, setupCommand
 		}
 	case quorum.CodeHostReplaced:
-		_, host, _ = strings.Cut(f.text, "`"+statusCommand+"` on ") // an agent of an earlier release sends only the text
-		return cmp.Or(f.oldHost, host), statusCommand
+		return f.oldHost, statusCommand
 	case quorum.CodeCause, quorum.CodeUnfinished, quorum.CodeLocked, quorum.CodeDisk: // status shows more on the affected host
 		return f.subject, statusCommand
 	}

@@ -71,7 +71,6 @@ func TestScreens(t *testing.T) {
 	}
 	for _, name := range []string{
 		"before-setup", "first-manager", "healthy", "new-service", "dead-manager", "lost-worker", "lost-quorum", "absent-store", "suspect-backup",
-		"lost-worker-text-only", // from an agent of an earlier release
 	} {
 		screens[name] = recorded(t, name)
 	}

@@ -21,7 +21,7 @@ type Cause struct {
 	// Status is StatusCritical if this cause keeps the manager from working now, otherwise
 	// StatusWarning.
 	Status quorum.Status `json:"status"`
-	// Text is Problem, which is one sentence, and Detail. An agent of release 8909fc07 or earlier sends only Text.
+	// Text is Problem, which is one sentence, and Detail.
 	Text     string   `json:"text"`
 	Problem  string   `json:"problem,omitempty"`
 	Detail   string   `json:"detail,omitempty"`

@@ -18,7 +18,7 @@ type Finding struct {
 	Status Status `json:"status"`
 	// Subject is the host name of the affected manager, the name of a service, or empty. Text names it too.
 	Subject string `json:"subject,omitempty"`
-	// Text is Problem, Detail and Remedy together. An agent of release 8909fc07 or earlier sends only Text.
+	// Text is Problem, Detail and Remedy together.
 	Text string `json:"text"`
 	// Problem is one sentence, and Detail has any further ones. Neither has a final period.
 	Problem string `json:"problem,omitempty"`
@@ -153,7 +153,7 @@ func WorstFirst(all []Finding) []Finding {
 	return append([]Finding{}, slices.SortedStableFunc(slices.Values(all), func(a, b Finding) int { return rank(a) - rank(b) })...)
 }
 
-// Headline returns the problem in one sentence, or the whole text of an earlier release.
+// Headline returns the problem in one sentence, or else the whole text.
 func (f Finding) Headline() string { return cmp.Or(f.Problem, f.Text) }
 
 // Description returns all but the remedy.
@@ -178,17 +178,6 @@ func (f *Finding) Because(errorText string) *Finding {
 		f.Problem += ": " + problem
 	}
 	return f.Fix(steps)
-}
-
-// WithParts completes the finding of an agent of a release up to 8909fc07, which has only its text.
-func (f Finding) WithParts() Finding {
-	if f.Problem != "" {
-		return f
-	}
-	var description string
-	description, f.Remedy = remedy.FromRecord(f.Text)
-	f.Problem, f.Detail, _ = strings.Cut(description, ". ")
-	return f
 }
 
 // Explain adds sentences to the detail, unless text is empty.
@@ -266,5 +255,5 @@ func (f Finding) Sanitized() Finding {
 		*text = sanitize.Text(*text)
 	}
 	f.Remedy = f.Remedy.MapWords(sanitize.Text)
-	return f.WithParts()
+	return f
 }

@@ -35,11 +35,8 @@ func TestFoundBackupEndsNoBackup(t *testing.T) {
 
 func TestAdviceOfAnErrorIsTheRemedy(t *testing.T) {
 	const text = "w1 has failed: the share is not mounted. Check the share. If the data is local, run `swarmdr volume policy --remove /srv`"
-	own := *new(quorum.Findings).Add(quorum.StatusWarning, quorum.CodeDataNode, "w1", "w1 has failed").Because(text[len("w1 has failed: "):])
-	released := quorum.Finding{Text: text}.WithParts()
-	for _, f := range []quorum.Finding{own, released} {
-		if f.Text != text || f.Description() != "w1 has failed: the share is not mounted" || f.Remedy.WithoutCommands().String() != "Check the share" {
-			t.Errorf("got %#v", f)
-		}
+	f := *new(quorum.Findings).Add(quorum.StatusWarning, quorum.CodeDataNode, "w1", "w1 has failed").Because(text[len("w1 has failed: "):])
+	if f.Text != text || f.Description() != "w1 has failed: the share is not mounted" || f.Remedy.WithoutCommands().String() != "Check the share" {
+		t.Errorf("got %#v", f)
 	}
 }

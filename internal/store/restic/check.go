@@ -20,7 +20,7 @@ type IndexError struct{ Err error }
 func (e IndexError) Error() string   { return e.Err.Error() }
 func (e IndexError) Unwrap() []error { return []error{e.Err, ErrIndexDamaged} }
 
-// IsLegacyIndexError recognizes that case in the results and markers of earlier releases, which have only the text.
+// IsLegacyIndexError recognizes that case in the markers of earlier releases, which have only the text.
 var IsLegacyIndexError = regexp.MustCompile(`restic reports "not (be )?found in|/index/[0-9a-f]{64} do not match`).MatchString
 
 // RebuildIndex makes the index match one listing of the packs. It deletes no pack, so it can be repeated.

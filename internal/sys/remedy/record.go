@@ -10,7 +10,7 @@ import (
 var instruction = regexp.MustCompile("`|^(Add|Allow|Check|Correct|Give|If|Keep|On|Open|Put|Recover|Remove|Restart|Set|Start|Stop|Unlock) ")
 
 // FromRecord splits a text whose released format has no field for its advice: an error in a record or in the answer of a
-// node, or a finding of an agent of a release up to 8909fc07. Nothing else may take a sentence apart.
+// node. Nothing else may take a sentence apart.
 func FromRecord(text string) (problem string, r Remedy) {
 	sentences := strings.Split(strings.TrimSuffix(text, "."), ". ")
 	first := 1 + slices.IndexFunc(sentences[1:], instruction.MatchString)
