@@ -33,7 +33,7 @@ func TestShareOfRelease(t *testing.T) {
 	concurrently(t, tests)
 }
 
-func (w *world) wantReleasedShare(dir, fixture, recorded string) {
+func (w *world) wantRecorded(dir, fixture, recorded string) {
 	w.Helper()
 	want := nodetest.Files(w.T, fixture+"files/"+recorded)
 	if len(want) == 0 {
@@ -52,7 +52,7 @@ func testReleasedShareInPlace(w *world, fixture string) {
 	require.NoError(w, err)
 	w.deploy("wiki", labels("=true"), mount)
 	w.mustRestore("wiki", releasedOptions)
-	w.wantReleasedShare(dir, fixture, "wiki")
+	w.wantRecorded(dir, fixture, "wiki")
 }
 
 func testReleasedShareFiles(w *world) {
@@ -65,7 +65,7 @@ func testReleasedShareFiles(w *world) {
 		dir := w.TempDir()
 		_, err = f.Extract(w.Context(), dir, w.progress)
 		require.NoError(w, err)
-		w.wantReleasedShare(dir+"/data", releasedShare, recorded)
+		w.wantRecorded(dir+"/data", releasedShare, recorded)
 	}
 }
 
@@ -91,8 +91,8 @@ func testFilesBeforeTakeover(w *world) {
 	dir := w.TempDir()
 	_, err = f.Extract(w.Context(), dir, w.progress)
 	require.NoError(w, err)
-	w.wantReleasedShare(dir+"/data", releasedTakeover, "blog")
-	w.wantReleasedShare(dir+"/own", releasedTakeover, "settings")
+	w.wantRecorded(dir+"/data", releasedTakeover, "blog")
+	w.wantRecorded(dir+"/own", releasedTakeover, "settings")
 }
 
 // The release has called this copy gone, and would have expired it.

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -23,6 +24,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -165,6 +167,57 @@ func TestInstantAndBaseBackupOfRelease(t *testing.T) {
 	})
 }
 
+// TestStoreOfLaterReleases restores what each of them has backed up of the same services.
+func TestStoreOfLaterReleases(t *testing.T) {
+	t.Parallel()
+	tests := map[string]func(*testing.T){}
+	for _, release := range []string{"1fb436d2", "982b1626", "8909fc07", "103ffecc"} {
+		fixture := "../../../testfixtures/volumes/" + release + "/"
+		for name, test := range map[string]func(*world, string){
+			"paused": testRecordedPause, "dump": testRecordedDump, "image": testRecordedImage, "doubts": testRecordedDoubts,
+		} {
+			tests[release+"/"+name] = func(t *testing.T) { test(newWorldWithStore(t, fixture), fixture) }
+		}
+	}
+	concurrently(t, tests)
+}
+
+func testRecordedPause(w *world, fixture string) {
+	w.deploy("shop", nil, volumeAt("shop", "/data"))
+	w.mustRestore("shop", releasedOptions)
+	w.wantRecorded(w.nodes["n1"].VolumeDir("shop"), fixture, "shop")
+}
+
+func testRecordedDump(w *world, fixture string) {
+	tier.NeedRootUser(w.T) // the volume gets its recorded owner
+	w.deploy("db", labels(".dump=cat /data/rows", ".restore=cat >data/rows"), volumeAt("db", "/data"))
+	w.mustRestore("db", releasedOptions)
+	w.wantRecorded(w.nodes["n1"].VolumeDir("db"), fixture, "db")
+}
+
+func testRecordedImage(w *world, fixture string) {
+	w.deploy("db", nil)
+	w.wantImageRestored("db", fixture)
+}
+
+// testRecordedDoubts expects a doubt about each emptied mount, and the files of the backup before.
+func testRecordedDoubts(w *world, fixture string) {
+	if newest := w.backups("site")[0]; len(newest.Doubts) != 2 || !newest.HasOnly(volumes.FilesShrunk) {
+		w.Errorf("got the doubts %+v, want two about shrunk files", newest.Doubts)
+	}
+
+	share := w.sharedDirectory()
+	w.empty(share)
+	pages := volumeAt("pages", "/pages")
+	pages.Options = map[string]string{"type": "none", "o": "bind", "device": share}
+	_, err := w.nodes["n1"].CreateVolume(w.Context(), "pages", pages.Options)
+	require.NoError(w, err)
+	w.deploy("site", labels("=true"), volumeAt("site", "/data"), pages)
+	w.mustRestore("site", releasedOptions)
+	w.wantRecorded(w.nodes["n1"].VolumeDir("site"), fixture, "site")
+	w.wantRecorded(share, fixture, "pages")
+}
+
 func testReleasedList(w *world) {
 	listing, err := List(w.Context(), w.host, w.cluster, nil)
 	require.NoError(w, err)
@@ -240,12 +293,17 @@ func (l *archiveLoader) Image(ctx context.Context, name string) (*engine.Image, 
 
 func testReleasedImage(w *world) {
 	w.wantReleasedStream("_image.shop", "image.tar")
+	w.wantImageRestored("shop", released)
+}
 
+func (w *world) wantImageRestored(service, fixture string) {
 	loader := &archiveLoader{Node: w.nodes["n1"]}
 	w.nodes["n1"].Engine = loader
-	w.edit("shop", func(s *workload.Service) { s.Image, s.Mounts = "shop:1", nil })
-	w.mustRestore("shop", releasedOptions)
-	want, err := nodetest.ReadTar(strings.NewReader(readReleased(w.T, "files/image.tar")))
+	w.edit(service, func(s *workload.Service) { s.Image, s.Mounts = "shop:1", nil })
+	w.mustRestore(service, releasedOptions)
+	archive, err := os.ReadFile(fixture + "files/image.tar")
+	require.NoError(w, err)
+	want, err := nodetest.ReadTar(bytes.NewReader(archive))
 	require.NoError(w, err)
 	maps.DeleteFunc(want, func(name, _ string) bool { return !strings.HasSuffix(name, "/layer.tar") })
 	for name, layer := range want {
