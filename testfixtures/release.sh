@@ -14,7 +14,8 @@ if [[ ! -f $dir/swarmdr ]]; then
 	work=$(mktemp -d "$dir/.work.XXXXXX")
 	trap 'rm -rf "$work"' EXIT
 	git archive "$commit" | tar -xC "$work"
-	CGO_ENABLED=0 go build -C "$work" -pgo=off -buildvcs=false -o swarmdr ./cmd/swarmdr
+	CGO_ENABLED=0 go build -C "$work" -pgo=off -buildvcs=false -o swarmdr \
+		-ldflags "-X github.com/swarmdr/swarmdr/internal/cli.version=$1" ./cmd/swarmdr
 	mv "$work/swarmdr" "$dir/swarmdr"
 fi
 echo "$dir/swarmdr"
