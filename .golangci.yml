@@ -72,7 +72,6 @@ linters:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/internal/store
             - github.com/swarmdr/swarmdr/pkg
-            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/config
             - github.com/swarmdr/swarmdr/internal/sys
@@ -89,7 +88,6 @@ linters:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/internal/store
             - github.com/swarmdr/swarmdr/pkg
-            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/config
             - github.com/swarmdr/swarmdr/internal/sys
@@ -148,7 +146,6 @@ linters:
           allow:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/pkg
-            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
@@ -175,21 +172,11 @@ linters:
           files: ["**/pkg/**", "!$test"]
           allow:
             - github.com/swarmdr/swarmdr/pkg
-            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: engines and stores are passed in as interfaces
-        swarm:
-          list-mode: lax
-          files: ["**/internal/swarm/**", "!$test"]
-          allow:
-            - github.com/swarmdr/swarmdr/internal/rules
-            - github.com/swarmdr/swarmdr/internal/sys
-          deny:
-            - pkg: github.com/swarmdr/swarmdr
-              desc: a layer imports only the layers below it
         rules:
           list-mode: lax
           files: ["**/internal/rules/**", "!$test"]
@@ -226,7 +213,7 @@ linters:
             - pkg: github.com/swarmdr/swarmdr/internal/cli
               desc: tests run the binary; only packaging needs the commands, for man pages
         unknown-layer:
-          files: ["**/internal/**", "!**/pkg/**", "!**/internal/cli/**", "!**/internal/agent/**", "!**/internal/ops/**", "!**/internal/report/**", "!**/internal/cluster/**", "!**/internal/host/**", "!**/internal/docker/**", "!**/internal/store/**", "!**/internal/swarm/**", "!**/internal/rules/**", "!**/internal/config/**", "!**/internal/sys/**", "!**/internal/dev/**"]
+          files: ["**/internal/**", "!**/pkg/**", "!**/internal/cli/**", "!**/internal/agent/**", "!**/internal/ops/**", "!**/internal/report/**", "!**/internal/cluster/**", "!**/internal/host/**", "!**/internal/docker/**", "!**/internal/store/**", "!**/internal/rules/**", "!**/internal/config/**", "!**/internal/sys/**", "!**/internal/dev/**"]
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: put the package into one of the layers

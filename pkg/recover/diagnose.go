@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // Diagnose tells the nodes that run from those that may be lost, and chooses the next step.
@@ -46,7 +47,7 @@ func (e *Evidence) describeSelf(n reach.Node) reach.Node {
 func (e *Evidence) listedNodes() (all []reach.Node) {
 	for _, listed := range e.Serving.Nodes {
 		n := reach.Node{ID: listed.ID, Name: cmp.Or(listed.Hostname, listed.ID), Addr: cmp.Or(listed.Addr, listed.Host)}
-		if peer, isPeer := find(e.Peers, func(p Peer) bool { return p.NodeID == listed.ID }); isPeer {
+		if peer, isPeer := find.First(e.Peers, func(p Peer) bool { return p.NodeID == listed.ID }); isPeer {
 			n = e.voterOf(peer)
 		}
 
@@ -101,7 +102,7 @@ func (e *Evidence) voterOf(p Peer) reach.Node {
 		n.Link = reach.LinkUp
 	}
 
-	m, _ := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	m, _ := find.First(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
 	switch {
 	case e.hasExamined(p):
 		n.HasMoved = e.HasMoved(m)

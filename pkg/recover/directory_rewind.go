@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -42,7 +43,7 @@ func (d *directory) prepareRewind(src, dst string, p *snapshot.VerifiedDir) erro
 
 // isUnreachable reports whether no manager of the swarm answers at that node's address.
 func (d *directory) isUnreachable(ctx context.Context, nodeID string) bool {
-	p, ok := find(d.plan().Evidence.Peers, func(p Peer) bool { return p.NodeID == nodeID })
+	p, ok := find.First(d.plan().Evidence.Peers, func(p Peer) bool { return p.NodeID == nodeID })
 	if !ok {
 		return true
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -72,7 +73,7 @@ func (f *fakeScheduler) schedule() {
 	for _, s := range f.Services {
 		i := slices.IndexFunc(f.Tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Desired == "running" })
 		old := &f.Tasks[i]
-		if n, _ := find(f.Nodes, func(n workload.Node) bool { return n.ID == old.NodeID }); n.Ready && old.State == "running" {
+		if n, _ := find.First(f.Nodes, func(n workload.Node) bool { return n.ID == old.NodeID }); n.Ready && old.State == "running" {
 			if allows(s, n) {
 				continue
 			}
@@ -223,7 +224,7 @@ func newScheduledSwarm(t *testing.T, home string, change func(*api.Service, *api
 	}}
 	worker := &api.Node{ID: "id-w1", Description: &api.NodeDescription{Hostname: "w1"}}
 	p, node := s.verified(), worker
-	if o, ok := find(p.State.OfKind(raftlog.KindNode), func(o raftlog.Object) bool { return o.Name == home }); ok {
+	if o, ok := find.First(p.State.OfKind(raftlog.KindNode), func(o raftlog.Object) bool { return o.Name == home }); ok {
 		var err error
 		node, err = p.State.Node(o.ID)
 		require.NoError(t, err)
@@ -255,7 +256,7 @@ func (s *scheduledSwarm) refresh() error {
 	before := s.f.Nodes
 	s.f.Nodes = nil
 	for _, n := range nodes {
-		old, _ := find(before, func(old workload.Node) bool { return old.ID == n.ID })
+		old, _ := find.First(before, func(old workload.Node) bool { return old.ID == n.ID })
 		s.f.Nodes = append(s.f.Nodes, workload.Node{ID: n.ID, Hostname: n.Hostname, Addr: old.Addr, Ready: n.Ready || n.Reachable, Availability: workload.Active, Labels: old.Labels})
 	}
 	return nil

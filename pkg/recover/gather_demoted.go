@@ -9,6 +9,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -56,7 +57,7 @@ func (e *Evidence) recentlyDemoted(ctx context.Context, agents Agents, entries i
 // A run must not wait for one that still has its log: its dockerd may be stopped for good, and its agent refuses
 // to unlock it after a recovery. Only a node that queryOthers has seen is asked, because a lost host takes long to fail.
 func (e *Evidence) hasDroppedLog(ctx context.Context, agents Agents, id string) bool {
-	n, isListed := find(e.nonVoters, func(n nonVoter) bool { return n.NodeID == id })
+	n, isListed := find.First(e.nonVoters, func(n nonVoter) bool { return n.NodeID == id })
 	if !isListed || e.seen[id].IP == "" {
 		return false
 	}

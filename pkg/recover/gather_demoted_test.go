@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -63,7 +64,7 @@ func TestDemotedWhileDown(t *testing.T) {
 	recorded, err := snapshot.VerifyDir(os.DirFS("testdata/demoted"), unlock.Key{})
 	require.NoError(t, err)
 	nodes := recorded.State.OfKind(raftlog.KindNode)
-	m3, _ := find(nodes, func(o raftlog.Object) bool { return o.Name == "m3" })
+	m3, _ := find.First(nodes, func(o raftlog.Object) bool { return o.Name == "m3" })
 	down, err := m3.Edit(recorded.State.Index+1, func(o api.StoreObject) {
 		n := o.(*api.Node)
 		n.Certificate.Role = api.NodeRoleManager

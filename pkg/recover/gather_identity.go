@@ -13,6 +13,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -117,7 +118,7 @@ func (e *Evidence) refuseGuess(candidates []raftlog.Member) error {
 	matters := false
 	for _, m := range candidates {
 		text := e.hostname(m.NodeID)
-		if r, has := find(needs[m.NodeID], func(r workload.Requirement) bool { return r.Kind != workload.Image }); has {
+		if r, has := find.First(needs[m.NodeID], func(r workload.Requirement) bool { return r.Kind != workload.Image }); has {
 			text += " (with data of service " + r.Service + ")"
 			matters = matters || m.NodeID != e.Contents.NodeID
 		}

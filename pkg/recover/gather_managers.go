@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
@@ -135,7 +136,7 @@ func (e *Evidence) ignorePortsWithoutLog() {
 // lacksLog reports whether the peer's agent, or the named host at its address, has found no log. Between its
 // attempts to join, dockerd reports its address, but no node ID.
 func (e *Evidence) lacksLog(p Peer) bool {
-	m, _ := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	m, _ := find.First(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
 	if m.Status.Control {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -68,7 +69,7 @@ func (e *Evidence) isDemoted(id string) bool {
 
 // demoted returns the host name of a node that was demoted recently.
 func (e *Evidence) demoted(id string) string {
-	if w, ok := find(e.Demoted, func(w Worker) bool { return w.NodeID == id }); ok {
+	if w, ok := find.First(e.Demoted, func(w Worker) bool { return w.NodeID == id }); ok {
 		return w.Hostname
 	}
 	return id

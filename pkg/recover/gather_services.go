@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -87,7 +88,7 @@ func (e *Evidence) distrustFiles(h *HostNeeds, needs []workload.Requirement) {
 		if slices.Contains(h.Missing, r) || slices.Contains(h.Unchecked, r) {
 			continue
 		}
-		s, _ := find(services, func(s workload.Service) bool { return s.Name == r.Service })
+		s, _ := find.First(services, func(s workload.Service) bool { return s.Name == r.Service })
 		hold, _ := s.Hold()
 		isRetired := slices.ContainsFunc(hold.Missing, func(home workload.Home) bool { return home.Stopped && home.NodeID == h.NodeID })
 		i := slices.IndexFunc(e.backups, func(b DataBackup) bool {
@@ -120,7 +121,7 @@ func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[stri
 	for _, p := range e.Peers {
 		isGone := e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && !e.Replaces(p.NodeID)
 		for _, r := range byNode[p.NodeID] {
-			s, _ := find(services, func(s workload.Service) bool { return s.Name == r.Service })
+			s, _ := find.First(services, func(s workload.Service) bool { return s.Name == r.Service })
 			mayMove := isGone && !s.Global
 			if mayMove && r.Kind == workload.Image && !slices.Contains(own, r) {
 				own = append(own, r)
@@ -186,7 +187,7 @@ func (e *Evidence) hosts(o GatherOptions) (all []inspector) {
 
 // managerOf returns what is known about the dockerd of a host. It is the zero value for this host.
 func (e *Evidence) managerOf(h MappedHost) Manager {
-	m, _ := find(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
+	m, _ := find.First(slices.Concat(e.Managers, e.NewWorkers), func(m Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 	return m
 }
 
@@ -379,6 +380,6 @@ func (h inspector) checkPath(ctx context.Context, path string) presence {
 
 // isEmptyDir is NamedDaemon.IsEmptyDir for this host.
 func isEmptyDir(ctx context.Context, path string) (bool, error) {
-	has, err := mounts.Call(ctx, mounts.Read().Of(path), mounts.Timeout, func(context.Context) (bool, error) { return data.ExistsBesideNAS(path) })
+	has, err := mounts.Call(ctx, mounts.Read().Of(path), mounts.Timeout, func(context.Context) (bool, error) { return datadir.ExistsBesideNAS(path) })
 	return !has && err == nil, err
 }

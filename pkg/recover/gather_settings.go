@@ -8,6 +8,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -67,7 +68,7 @@ func (e *Evidence) readNetworks(ctx context.Context, o GatherOptions) (map[strin
 
 // servingDaemon returns the dockerd through which a swarm with a quorum is read.
 func (e *Evidence) servingDaemon(o GatherOptions) Daemon {
-	if d, ok := find(o.Managers, func(d NamedDaemon) bool { return d.Name == e.Serving.Through }); ok {
+	if d, ok := find.First(o.Managers, func(d NamedDaemon) bool { return d.Name == e.Serving.Through }); ok {
 		return d.Daemon
 	}
 	return o.Survivor

@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // demotedHelper returns a function to call repeatedly while a demoted node is absent. With autolock, a node that
 // still ran for the plan gets locked once it fails to reach a manager. The function needs the node's login.
 // A node that was already locked for the plan leaves instead, and joins as a worker with its data.
 func (j *joiner) demotedHelper(id string) func(context.Context) error {
-	w, _ := find(j.plan().Evidence.RunningWorkers, func(w Manager) bool { return w.NodeID == id })
-	login, hasLogin := find(j.o.Gather.Workers, func(d NamedDaemon) bool { return d.Name == w.Name })
+	w, _ := find.First(j.plan().Evidence.RunningWorkers, func(w Manager) bool { return w.NodeID == id })
+	login, hasLogin := find.First(j.o.Gather.Workers, func(d NamedDaemon) bool { return d.Name == w.Name })
 	if !hasLogin || j.plan().JoinFault != "" { // with that fault, it must not join as a manager
 		return func(context.Context) error { return nil }
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 var errNoAgents = errors.New("no agents are reachable from this host")
@@ -96,7 +98,7 @@ func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) e
 
 func (j *joiner) noteContainers(ctx context.Context, nodeID string) error {
 	starter, ok := j.o.Overlay.(ContainerStarter)
-	m, isNamed := find(j.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+	m, isNamed := find.First(j.plan().Evidence.Managers, func(m Manager) bool { return m.NodeID == nodeID })
 	if !ok || !isNamed {
 		return nil
 	}

@@ -1,6 +1,10 @@
 package recover
 
-import "context"
+import (
+	"context"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
+)
 
 // followHosts moves labels and constraints to the hosts that they belonged to, if this host has
 // taken the node ID of the snapshot's manager.
@@ -29,7 +33,7 @@ func (j *joiner) followHosts(ctx context.Context) error {
 
 // snapshotHost returns the named manager that the snapshot was taken from.
 func (e *Evidence) snapshotHost() (Manager, bool) {
-	return find(e.Managers, func(m Manager) bool { return m.NodeID == "" && e.Snapshot.Manager.hasName(m.Name) })
+	return find.First(e.Managers, func(m Manager) bool { return m.NodeID == "" && e.Snapshot.Manager.hasName(m.Name) })
 }
 
 func (j *joiner) relabel(ctx context.Context, name, oldID string) error {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // promote makes a worker a manager and waits until it participates. The worker's own dockerd cannot be
@@ -103,7 +105,7 @@ func (m members) repairPromotion(ctx context.Context, p *promotion, nodes []Node
 	if len(all) == 0 { // after a leader died, it may be listed under another name
 		return nil
 	}
-	n, ready := find(all, func(n Node) bool { return n.Ready })
+	n, ready := find.First(all, func(n Node) bool { return n.Ready })
 	if !ready {
 		n = all[0]
 	}

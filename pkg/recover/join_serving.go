@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
@@ -82,7 +83,7 @@ func (j *joiner) prepareBroken(ctx context.Context, m Manager, d Daemon, st Stat
 	if host, _ := hostport.Split(was.Addr); path == host { // the data path moves with the manager
 		path = ""
 	}
-	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
+	leader, _ := find.First(s.Nodes, func(n Node) bool { return n.Leader })
 	token, err := j.joinToken(ctx, manager)
 	return Join{Remote: leader.Addr, Advertise: b.Addr, Listen: listen, DataPath: path, Availability: was.Availability, Token: token}, err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
@@ -39,7 +40,7 @@ func (j *joiner) restoreLeader(ctx context.Context, cause error) error {
 	if first := j.firstJoinStep(); first.Kind == StepPromote && isWorker(verified.State, voter, first.Target) {
 		return j.dropPromotedWorker(ctx, first, voter)
 	}
-	if s, ok := find(j.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID }); ok {
+	if s, ok := find.First(j.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID }); ok {
 		return j.dropPromotedWorker(ctx, s, voter)
 	}
 	if worker := j.plan().duplicateInLog(verified.State, voter); worker != "" {
@@ -86,7 +87,7 @@ func (j *joiner) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
 
 // firstJoinStep returns the step that adds the first of the other voters.
 func (j *joiner) firstJoinStep() Step {
-	first, _ := find(j.plan().Steps, Step.joins)
+	first, _ := find.First(j.plan().Steps, Step.joins)
 	return first
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // MappedHost is a host that takes the place of a node: its labels, its availability, the constraints that
@@ -65,7 +66,7 @@ func (e *Evidence) mapping() []MappedHost {
 		case h.NodeID != "":
 		case e.Serving != nil:
 			nodes := slices.DeleteFunc(e.Serving.nodesNamed(m.Name), func(n Node) bool { return !n.Manager && !n.Voter })
-			n, isLost := find(nodes, func(n Node) bool { return !n.Reachable })
+			n, isLost := find.First(nodes, func(n Node) bool { return !n.Reachable })
 			if !isLost && len(nodes) > 0 {
 				n = nodes[0]
 			}
@@ -102,7 +103,7 @@ func (o GatherOptions) daemonOf(h MappedHost) NamedDaemon {
 	case h.Worker:
 		named = o.Workers
 	}
-	d, _ := find(named, func(d NamedDaemon) bool { return d.Name == h.Option })
+	d, _ := find.First(named, func(d NamedDaemon) bool { return d.Name == h.Option })
 	return d
 }
 
@@ -248,7 +249,7 @@ func (p *Plan) insertBeforeVerify(s Step) {
 
 // HostOf returns the host that takes the place of a node.
 func (p *Plan) HostOf(nodeID string) (MappedHost, bool) {
-	return find(p.Mapping, func(h MappedHost) bool { return h.NodeID == nodeID && nodeID != "" })
+	return find.First(p.Mapping, func(h MappedHost) bool { return h.NodeID == nodeID && nodeID != "" })
 }
 
 // Renaming is a change of the node.hostname constraints of a service.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // fakeData has one backup of the service db, whose node is the home of a scheduledSwarm.
@@ -24,8 +25,8 @@ type fakeData struct {
 }
 
 func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]DataBackup, error) {
-	s, _ := find(m.DataServices(), func(s workload.DataService) bool { return s.Name == "db" })
-	old, _ := find(m.Nodes(), func(n workload.Node) bool { return n.Hostname == d.movedFrom })
+	s, _ := find.First(m.DataServices(), func(s workload.DataService) bool { return s.Name == "db" })
+	old, _ := find.First(m.Nodes(), func(n workload.Node) bool { return n.Hostname == d.movedFrom })
 	return []DataBackup{{Service: "db", NodeID: s.Homes[0].NodeID, Name: d.name, MovedFrom: old.ID}}, nil
 }
 
@@ -82,7 +83,7 @@ func TestDataIsAStepOfThePlan(t *testing.T) {
 	bubble(t, "a service has left its data on a lost node", func(t *testing.T) {
 		d, o := newDataCase(t)
 		d.s.f.volumes["m1/pg"] = true
-		other, _ := find(planned(t, o).Mapping, func(h MappedHost) bool { return !h.IsHere() && h.Name != "m1" })
+		other, _ := find.First(planned(t, o).Mapping, func(h MappedHost) bool { return !h.IsHere() && h.Name != "m1" })
 		d.movedFrom = other.Name
 		d.failure = "It runs without its data."
 		j, err := runScheduled(t, o)

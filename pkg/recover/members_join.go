@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -108,7 +109,7 @@ func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon)
 		}
 		st = Status{Hostname: st.Hostname, State: StateInactive}
 	}
-	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
+	leader, _ := find.First(s.Nodes, func(n Node) bool { return n.Leader })
 	if st, err = m.joinWorker(ctx, manager, w, st, Join{Remote: leader.Addr, Availability: old.Availability}); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // replace hands the place of an old node over, and removes that node unless it has a vote again.
@@ -159,7 +159,7 @@ func (m members) editServices(ctx context.Context, editOf func(workload.Service)
 	if err != nil {
 		return err
 	}
-	if err := data.RestoreUpdateSettings(ctx, d, swarm.Services); err != nil {
+	if err := holds.RestoreUpdateSettings(ctx, d, swarm.Services); err != nil {
 		return err
 	}
 	for _, s := range workload.New(swarm).Services() {

@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // placer restores the services, the workers and their data. In the journal, it writes Redirected.
@@ -32,7 +33,7 @@ func (p *placer) holdServices(ctx context.Context) error {
 		return err
 	}
 	for _, g := range p.plan().guards() {
-		if err := data.Hold(ctx, d, g, func() error { return d.EditService(ctx, g.ServiceID, g.Apply) }); err != nil {
+		if err := holds.Apply(ctx, d, g, func() error { return d.EditService(ctx, g.ServiceID, g.Apply) }); err != nil {
 			return err
 		}
 	}
@@ -113,7 +114,7 @@ func (p *placer) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) 
 			if !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
-			if err := data.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {
+			if err := holds.Allow(ctx, d, h.now.NodeID, g.NodeLabel); err != nil {
 				return err
 			}
 			if expectsBackup {
@@ -136,7 +137,7 @@ func (p *placer) findDataOn(ctx context.Context, d ServiceEditor, h joinedHost) 
 // task would get an empty volume there, even if the host has the old one.
 func awaitRenamedData(ctx context.Context, d ServiceEditor, g workload.Guard, home workload.Home, now Status) (waits bool, err error) {
 	swarm, err := d.Workloads(ctx)
-	s, _ := find(swarm.Services, func(s workload.Service) bool { return s.ID == g.ServiceID })
+	s, _ := find.First(swarm.Services, func(s workload.Service) bool { return s.ID == g.ServiceID })
 	if err != nil || !slices.ContainsFunc(s.LocalData(), func(one workload.Data) bool { return strings.Contains(one.Source, ".Node.Hostname") }) {
 		return false, err
 	}
@@ -146,7 +147,7 @@ func awaitRenamedData(ctx context.Context, d ServiceEditor, g workload.Guard, ho
 	if err := d.EditService(ctx, s.ID, func(s *workload.Service) { s.AwaitInPlaceOf(home.NodeID, renamed) }); err != nil {
 		return true, err
 	}
-	return true, data.Forbid(ctx, d, now.NodeID, g.NodeLabel)
+	return true, holds.Forbid(ctx, d, now.NodeID, g.NodeLabel)
 }
 
 // oldAddresses is the Problem.Reason of a worker that has not found the moved managers.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -73,7 +74,7 @@ func (p *placer) renameHosts(ctx context.Context) error {
 		return err
 	}
 	return p.view.members().changeConstraints(ctx, p.plan().constraintChanges(func(h MappedHost) string {
-		joined, _ := find(hosts, func(j joinedHost) bool { return j.NodeID == h.NodeID && j.Option == h.Option })
+		joined, _ := find.First(hosts, func(j joinedHost) bool { return j.NodeID == h.NodeID && j.Option == h.Option })
 		return joined.now.Hostname
 	}))
 }
@@ -133,7 +134,7 @@ func (p *Plan) describeFailedRestore(err error) string {
 // setUp sets up the backups on a host. A failure is an error only on this host, from which the others get their
 // settings. On other hosts it is a Problem.
 func (p *placer) setUp(ctx context.Context, s Step) error {
-	h, _ := find(p.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
+	h, _ := find.First(p.plan().Mapping, func(h MappedHost) bool { return h.setUpStep().Target == s.Target })
 	if p.o.SetUp == nil || p.journal.hasFailedToReplace(h) {
 		return nil
 	}

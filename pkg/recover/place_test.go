@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 func runScheduled(t *testing.T, o RunOptions) (*Journal, error) {
@@ -107,7 +108,7 @@ func describeGuard(p *Plan) string {
 	g := p.Services.Guards[0]
 	for _, h := range p.Evidence.Hosts {
 		for verb, list := range map[string][]workload.Requirement{"lacks": h.Missing, "may lack": h.Unchecked} {
-			if r, ok := find(list, func(r workload.Requirement) bool { return r.Service == g.Service }); ok {
+			if r, ok := find.First(list, func(r workload.Requirement) bool { return r.Service == g.Service }); ok {
 				words = append(words, fmt.Sprint(h.Name, " ", verb, " ", r.Data))
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -59,7 +60,7 @@ func (o outcome) isExplained(service string, fates workload.Fates) bool {
 		case p.Service != "":
 			return p.Service == service
 		case p.Step == StepReplaceWorker:
-			host, _ := find(o.plan.Mapping, func(h MappedHost) bool { return h.Worker && h.subject() == p.Node })
+			host, _ := find.First(o.plan.Mapping, func(h MappedHost) bool { return h.Worker && h.subject() == p.Node })
 			return fates.Of(service, host.NodeID).Action == workload.Restore
 		}
 		return p.Step == StepRestoreData
@@ -67,7 +68,7 @@ func (o outcome) isExplained(service string, fates workload.Fates) bool {
 }
 
 func (o outcome) guardOf(serviceID string) (workload.Guard, bool) {
-	return find(o.plan.guards(), func(g workload.Guard) bool { return g.ServiceID == serviceID })
+	return find.First(o.plan.guards(), func(g workload.Guard) bool { return g.ServiceID == serviceID })
 }
 
 func (o outcome) endedHolds() (problems []Problem) {
@@ -83,11 +84,11 @@ func (o outcome) shortfallProblems(short []workload.Shortfall, held []workload.H
 	for _, f := range short {
 		reason := fmt.Sprintf("It runs %d of %s. %s", f.Running, words.Count(f.Expected, "task", "tasks"), f.Reason)
 		p := Problem{Service: f.Service, Reason: reason, Remedy: f.Remedy}
-		b, isRestored := find(o.plan.Services.Restores, func(b DataBackup) bool { return b.Service == f.Service && b.Restored })
+		b, isRestored := find.First(o.plan.Services.Restores, func(b DataBackup) bool { return b.Service == f.Service && b.Restored })
 		if isRestored && b.FailingRemedy != "" && o.model.FailuresOn(f.Service, "").Exist() {
 			p.Remedy += " Its data was restored. " + b.FailingRemedy + "."
 		}
-		if h, isHeld := find(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Steps.Sentences() != p.Remedy {
+		if h, isHeld := find.First(held, func(h workload.Held) bool { return h.ID == f.ServiceID }); isHeld && h.Steps.Sentences() != p.Remedy {
 			p.Remedy += " The service is held. " + h.Text + " " + h.Steps.Sentences()
 		}
 		problems = append(problems, p)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -193,7 +194,7 @@ func refuse(e *Evidence, o PlanOptions) error {
 	if e.addressChanged { // it gets no replies, so its vote does not count
 		alive = alive[1:]
 	}
-	if m, failed := find(e.Managers, func(m Manager) bool { return m.Error != "" }); failed && len(o.Replace) > 0 && len(alive) >= e.majority() {
+	if m, failed := find.First(e.Managers, func(m Manager) bool { return m.Error != "" }); failed && len(o.Replace) > 0 && len(alive) >= e.majority() {
 		return fmt.Errorf("%w, but %s cannot rejoin through %s: %s", ErrQuorumAlive, e.Hostname, m.Name, m.Error)
 	}
 	if serving := e.serving(); len(serving) > 0 {

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -48,7 +49,7 @@ func (p *Plan) warnOldAddress(m Manager) {
 // an empty string. Its interfaces alone are not conclusive: behind NAT none has the advertised
 // address.
 func (p *Plan) doubtAddress(m Manager) string {
-	peer, _ := find(p.Evidence.Peers, func(v Peer) bool { return v.NodeID == m.NodeID && v.NodeID != "" })
+	peer, _ := find.First(p.Evidence.Peers, func(v Peer) bool { return v.NodeID == m.NodeID && v.NodeID != "" })
 	own := m.Addrs
 	if len(own) == 0 && peer.Agent != nil {
 		own = peer.Agent.Addrs
@@ -115,7 +116,7 @@ func (p *Plan) placeBroken(o PlanOptions) error {
 			addr = o.Advertise
 		}
 		if addr == "" {
-			m, _ := find(p.Evidence.Managers, func(m Manager) bool { return m.Name == b.Hostname })
+			m, _ := find.First(p.Evidence.Managers, func(m Manager) bool { return m.Name == b.Hostname })
 			if !b.Here && p.Evidence.isNewElsewhere(m) {
 				b.Addr = ""
 			}

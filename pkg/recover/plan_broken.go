@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -262,7 +263,7 @@ func (b Broken) steps(left *Serving, p *Plan) ([]Step, error) {
 		}
 		all = append(all, demoteStep(b.Hostname, n, left.tally().without(n)))
 	}
-	switch m, _ := find(e.Managers, func(m Manager) bool { return m.Name == b.Hostname }); {
+	switch m, _ := find.First(e.Managers, func(m Manager) bool { return m.Name == b.Hostname }); {
 	case b.Here:
 		all = append(all, Step{StepStart, b.Hostname, "start dockerd on " + b.Hostname + ", outside the swarm"})
 	case m.hasNoLog:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // DataRestorer has the backups of the services' local data. Its types are internal, so only types of this
@@ -104,7 +105,7 @@ func (p *Plan) planData() {
 
 func (p *Plan) mayNeedImage(b DataBackup) bool {
 	h, isMapped := p.HostOf(b.NodeID)
-	needs, _ := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
+	needs, _ := find.First(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == b.NodeID })
 	isMissing := slices.ContainsFunc(needs.Missing, func(r workload.Requirement) bool { return r.Source == b.Image })
 	isUnchecked := strings.Contains(b.Image, "@") && p.disturbs(b.NodeID) // no host is asked for a digest
 	return isMapped && (isMissing || isUnchecked || h.Worker || p.Evidence.Snapshot != nil)
@@ -126,7 +127,7 @@ func (p *Plan) unrecordedMoves(fates workload.Fates) (moved []DataBackup) {
 func (e *Evidence) unsettledMoves() (all []workload.Move) {
 	services := e.services.DataServices()
 	for _, m := range e.services.Moves() {
-		s, _ := find(services, func(s workload.DataService) bool { return s.Name == m.Service })
+		s, _ := find.First(services, func(s workload.DataService) bool { return s.Name == m.Service })
 		isDecided := slices.ContainsFunc(e.backups, func(b DataBackup) bool {
 			return b.Image == "" && b.placed() == m.Placed && (s.Requested() || b.Started.After(m.Since))
 		})

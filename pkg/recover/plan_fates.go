@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // Fates returns what the recovery does with the data of each service on each old node, ordered by service. The plan
@@ -105,7 +106,7 @@ func (p *Plan) fateOf(at workload.Placed, home workload.Home, b DataBackup) work
 
 // needsOf returns false if no host of the recovery stands for the node of a home.
 func (p *Plan) needsOf(home workload.Home) (HostNeeds, bool) {
-	return find(p.Evidence.Hosts, func(h HostNeeds) bool {
+	return find.First(p.Evidence.Hosts, func(h HostNeeds) bool {
 		return h.NodeID == home.NodeID || (h.NodeID == "" && h.Name == home.Hostname)
 	})
 }
@@ -148,7 +149,7 @@ func (p *Plan) nodeName(id string) string {
 	}
 	e := &p.Evidence
 	host, _ := p.HostOf(id)
-	peer, _ := find(e.Peers, func(peer Peer) bool { return peer.NodeID == id })
-	worker, _ := find(e.Workers, func(w Worker) bool { return w.NodeID == id })
+	peer, _ := find.First(e.Peers, func(peer Peer) bool { return peer.NodeID == id })
+	worker, _ := find.First(e.Workers, func(w Worker) bool { return w.NodeID == id })
 	return cmp.Or(host.Name, peer.Hostname, worker.Hostname, id)
 }

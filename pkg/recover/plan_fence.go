@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -87,7 +88,7 @@ func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 }
 
 func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
-	m, isNamed := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	m, isNamed := find.First(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
 	answers := isNamed && m.Error == ""
 	isEmpty := answers && m.Status.State == StateInactive
 	mayBeOldHost := e.hasExamined(p) || m.resembles(p)
@@ -113,7 +114,7 @@ func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
 // hasExamined reports whether the host that is named for a manager has its node ID. A host name and an address show
 // nothing, because a new host often gets both while the old one runs behind a partition.
 func (e *Evidence) hasExamined(p Peer) bool {
-	m, _ := find(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
+	m, _ := find.First(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
 	return m.Status.NodeID == p.NodeID || m.logOf == p.NodeID
 }
 
@@ -163,7 +164,7 @@ const (
 
 // describeReturn describes what happens if a fenced manager comes back. keepsID means that its node object stays.
 func (e *Evidence) describeReturn(f Fence, keepsID bool) string {
-	m, isNamed := find(e.Managers, func(m Manager) bool { return m.NodeID == f.NodeID })
+	m, isNamed := find.First(e.Managers, func(m Manager) bool { return m.NodeID == f.NodeID })
 	unexamined := returnsRejected
 	if keepsID {
 		unexamined = returnsBesideSuccessor

@@ -8,6 +8,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
@@ -35,7 +36,7 @@ type Identity struct {
 func (p *Plan) planIdentities(o PlanOptions) {
 	e := &p.Evidence
 	for _, m := range e.Managers {
-		peer, known := find(e.Peers, func(peer Peer) bool { return peer.NodeID == m.NodeID })
+		peer, known := find.First(e.Peers, func(peer Peer) bool { return peer.NodeID == m.NodeID })
 		if !known {
 			continue
 		}
@@ -56,7 +57,7 @@ func (p *Plan) planIdentities(o PlanOptions) {
 func (p *Plan) planBrokenIdentity(b Broken, o PlanOptions) {
 	e := &p.Evidence
 	n, listed := e.Serving.node(b.NodeID)
-	m, _ := find(e.Managers, func(m Manager) bool { return m.Name == b.Hostname })
+	m, _ := find.First(e.Managers, func(m Manager) bool { return m.Name == b.Hostname })
 	id := Identity{Name: b.Hostname, NodeID: b.NodeID, Addr: n.Addr, IsOldNode: (b.Here && e.Contents.NodeID == b.NodeID) || m.Status.NodeID == b.NodeID}
 	switch {
 	case !listed:
@@ -90,7 +91,7 @@ func (p *Plan) addIdentity(id Identity, addr string, o PlanOptions) {
 	case !id.IsOldNode && (addr == "" || addr != id.Addr):
 		id.Why = fmt.Sprintf("it does not join at %s, so the old host could return with the same ID", cmp.Or(id.Addr, "a known old address"))
 	default:
-		member, _ := find(e.state.Members, func(m raftlog.Member) bool { return m.NodeID == id.NodeID })
+		member, _ := find.First(e.state.Members, func(m raftlog.Member) bool { return m.NodeID == id.NodeID })
 		id.Keeps = true
 		id.RaftID = member.RaftID
 	}
@@ -162,7 +163,7 @@ func (p *Plan) mayRewrite(s workload.Service) bool {
 
 // identity is zero for a new host, and in the journals of releases that kept no IDs.
 func (p *Plan) identity(nodeID string) Identity {
-	id, _ := find(p.Identities, func(id Identity) bool { return id.NodeID == nodeID })
+	id, _ := find.First(p.Identities, func(id Identity) bool { return id.NodeID == nodeID })
 	return id
 }
 

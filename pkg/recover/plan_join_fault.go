@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -28,7 +29,7 @@ func (p *Plan) joinFault(leaders, joining []quorum.Voter, o PlanOptions) string 
 		size = max(size, p.Evidence.storedBytes)
 	}
 	fault := quorum.JoinFault(leaders, size)
-	unknown, hasUnknown := find(leaders, func(m quorum.Voter) bool { return quorum.ParseVersion(m.Engine) == nil })
+	unknown, hasUnknown := find.First(leaders, func(m quorum.Voter) bool { return quorum.ParseVersion(m.Engine) == nil })
 	switch {
 	case o.PatchedEngine && fault != "":
 		p.Warnings = append(p.Warnings, "The managers join only because you have declared Docker Engine as patched. Without the patch, "+fault+".")
@@ -99,7 +100,7 @@ func (p *Plan) planServingJoins(o PlanOptions) error {
 		}
 	}
 	for _, b := range p.Broken {
-		m, _ := find(e.Managers, func(m Manager) bool { return m.Name == b.Hostname })
+		m, _ := find.First(e.Managers, func(m Manager) bool { return m.Name == b.Hostname })
 		joining = append(joining, e.voter(b.Hostname, b.NodeID, m.Status.Engine))
 	}
 	switch p.JoinFault = p.joinFault(leaders, joining, o); {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -47,7 +48,7 @@ func (e *Evidence) refusePromotion(name string) error {
 
 // worker returns the worker with that host name or node ID, zero if there is none.
 func (e *Evidence) worker(name string) Worker {
-	w, _ := find(e.Workers, func(w Worker) bool { return w.Hostname == name || w.NodeID == name })
+	w, _ := find.First(e.Workers, func(w Worker) bool { return w.Hostname == name || w.NodeID == name })
 	return w
 }
 

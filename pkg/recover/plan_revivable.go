@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -41,7 +42,7 @@ func (e *Evidence) absentees(o PlanOptions) (a absentees) {
 }
 
 func (e *Evidence) peerOf(m Manager) (Peer, bool) {
-	return find(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID })
+	return find.First(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID })
 }
 
 // refuseReturn refuses if the absentees can complete a majority without a recovery. votesHere means that this

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -67,7 +68,7 @@ func (e *Evidence) refuseUnreached() error {
 // isReached reports whether the manager's dockerd was named and answers. A dockerd that hangs counts:
 // it lost its leader a moment ago, as after an interrupted rewind, and will answer soon.
 func (e *Evidence) isReached(nodeID string) bool {
-	m, ok := find(e.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+	m, ok := find.First(e.Managers, func(m Manager) bool { return m.NodeID == nodeID })
 	return ok && (m.Error == "" || m.hangs)
 }
 

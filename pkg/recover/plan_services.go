@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -123,7 +124,7 @@ func (p *Plan) hasData(home workload.Home) bool {
 	if p.Evidence.swapsID(home.NodeID) || p.Evidence.Replaces(home.NodeID) { // the label must wait for the right node
 		return false
 	}
-	if h, ok := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
+	if h, ok := find.First(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
 		host, isMapped := p.HostOf(home.NodeID)
 		mayBeNew := (isMapped && !p.Evidence.hasOldDisk(host)) || p.successorOf(home.NodeID) != ""
 		return h.hasData(home.Data) && !(mayBeNew && includesAny(h.Unchecked, home.Data))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // ShareCheck describes the data of a service on a share, which is lost or could not be checked.
@@ -82,7 +83,7 @@ func (p *Plan) mayFailOver(g workload.Guard) bool {
 func withoutShareVolumes(model *workload.Model, needs []workload.Requirement, mayBeLost func(service string) bool) []workload.Requirement {
 	services := model.Services()
 	return slices.DeleteFunc(slices.Clone(needs), func(r workload.Requirement) bool {
-		s, _ := find(services, func(s workload.Service) bool { return s.Name == r.Service })
+		s, _ := find.First(services, func(s workload.Service) bool { return s.Name == r.Service })
 		return s.MountOf(r.Data).IsShareVolume() && !mayBeLost(r.Service)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -166,7 +167,7 @@ func (c *correction) setOwnAddress(ctx context.Context) error {
 	if given == "" {
 		return nil
 	}
-	if b, isBroken := find(p.Broken, func(b Broken) bool { return b.Here }); isBroken {
+	if b, isBroken := find.First(p.Broken, func(b Broken) bool { return b.Here }); isBroken {
 		return c.setAddress(ctx, b.Hostname, given)
 	}
 	addr, err := hostport.Parse(given, p.Address)
@@ -187,7 +188,7 @@ func (c *correction) setAddress(ctx context.Context, name, given string) error {
 		return err
 	}
 	b, isBroken := c.brokenManager(name)
-	h, _ := find(p.Mapping, func(h MappedHost) bool { return h.Option == name || (b.Here && h.IsHere()) })
+	h, _ := find.First(p.Mapping, func(h MappedHost) bool { return h.Option == name || (b.Here && h.IsHere()) })
 	if isBroken {
 		err = b.move(addr, p.Evidence.Serving)
 	} else if addr == p.Address {

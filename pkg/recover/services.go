@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 var (
@@ -73,16 +74,16 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 		return err
 	}
 	isNamed := func(h workload.Held) bool { return h.Name == service || h.ID == service }
-	if ended, ok := find(workload.New(swarm).EndedHolds(), isNamed); ok && o.Force { // the update replaces the previous spec
+	if ended, ok := find.First(workload.New(swarm).EndedHolds(), isNamed); ok && o.Force { // the update replaces the previous spec
 		if err := d.EditService(ctx, ended.ID, func(*workload.Service) {}); err != nil {
 			return err
 		}
 		return removeUnusedLabels(ctx, d)
 	}
-	held, ok := find(workload.New(swarm).Held(), isNamed)
+	held, ok := find.First(workload.New(swarm).Held(), isNamed)
 	if !ok {
 		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d),
-			data.RestoreUpdateSettings(ctx, d, swarm.Services))
+			holds.RestoreUpdateSettings(ctx, d, swarm.Services))
 	}
 	if len(held.Restoring) > 0 && !o.Force {
 		return fmt.Errorf("service %s: %w", held.Name, ErrRestoreUnfinished)
@@ -103,7 +104,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 		return err
 	}
 	for _, id := range slices.AppendSeq(slices.Clone(o.On), maps.Values(moves)) {
-		if err := data.Allow(ctx, d, id, held.NodeLabel); err != nil {
+		if err := holds.Allow(ctx, d, id, held.NodeLabel); err != nil {
 			return err
 		}
 	}
@@ -147,7 +148,7 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 		}
 	}
 	if needed == nil && slices.Contains(o.On, o.Self) { // it replaces a node that has the label and is gone
-		g, _ := find(model.Guards(func(workload.Home) bool { return true }, false), func(g workload.Guard) bool { return g.ServiceID == held.ID })
+		g, _ := find.First(model.Guards(func(workload.Home) bool { return true }, false), func(g workload.Guard) bool { return g.ServiceID == held.ID })
 		if len(g.Present) > 0 {
 			needed = g.Present[0].Data
 		}
@@ -162,7 +163,7 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 
 // nodeOfHome finds a host that may have a new node ID, or the only node of the swarm.
 func nodeOfHome(nodes []workload.Node, home workload.Home) (workload.Node, bool) {
-	if n, ok := find(nodes, func(n workload.Node) bool { return (n.ID == home.NodeID && n.Ready) || len(nodes) == 1 }); ok {
+	if n, ok := find.First(nodes, func(n workload.Node) bool { return (n.ID == home.NodeID && n.Ready) || len(nodes) == 1 }); ok {
 		return n, true
 	}
 	named := slices.DeleteFunc(slices.Clone(nodes), func(n workload.Node) bool { return n.Hostname != home.Hostname || !n.Ready })
@@ -230,7 +231,7 @@ func releaseErrorOf(model *workload.Model, f workload.Shortfall) *ReleaseError {
 		return &ReleaseError{Reason: fmt.Sprintf("service %s has its data and is released, but %s. %s", f.Service, runs, f.Reason), Remedy: f.Remedy}
 	}
 	e := &ReleaseError{Reason: fmt.Sprintf("service %s %s and stays held. %s", f.Service, runs, f.Reason), Remedy: f.Remedy}
-	h, isHeld := find(model.Held(), func(h workload.Held) bool { return h.ID == f.ServiceID })
+	h, isHeld := find.First(model.Held(), func(h workload.Held) bool { return h.ID == f.ServiceID })
 	if isHeld && h.Steps.Sentences() != f.Remedy && !f.Replaying {
 		e.Remedy += " " + h.Text + " " + h.Steps.Sentences()
 	}
@@ -397,5 +398,5 @@ func awaitServices(ctx context.Context, d ServiceEditor, wait serviceWait, expec
 	if err := ignoreTimeout(err); err != nil {
 		return model, short, err
 	}
-	return model, short, data.RestoreUpdateSettings(ctx, d, model.Services())
+	return model, short, holds.RestoreUpdateSettings(ctx, d, model.Services())
 }

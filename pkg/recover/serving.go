@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -76,14 +77,6 @@ func (t tally) stopped(n Node) tally {
 	return tally{t.voters, t.reachable - boolToInt(n.Voter && n.Reachable)}
 }
 
-// find returns the first element that matches, or the zero value.
-func find[T any](all []T, match func(T) bool) (found T, ok bool) {
-	if i := slices.IndexFunc(all, match); i >= 0 {
-		return all[i], true
-	}
-	return found, false
-}
-
 func boolToInt(yes bool) int {
 	if yes {
 		return 1
@@ -120,7 +113,7 @@ func (s *Serving) node(id string) (Node, bool) {
 }
 
 func nodeByID(nodes []Node, id string) (Node, bool) {
-	return find(nodes, func(n Node) bool { return n.ID == id && id != "" })
+	return find.First(nodes, func(n Node) bool { return n.ID == id && id != "" })
 }
 
 func (s *Serving) hasNode(id string) bool {
@@ -159,7 +152,7 @@ func (n Node) alive() bool { return n.Reachable || (n.Ready && !n.Voter) }
 // successor returns the node under which the same host is in the swarm now, zero if there
 // is none.
 func successor(nodes []Node, n Node) Node {
-	to, _ := find(nodes, func(o Node) bool { return o.entry().Succeeds(n.entry()) })
+	to, _ := find.First(nodes, func(o Node) bool { return o.entry().Succeeds(n.entry()) })
 	return to
 }
 

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // runState answers questions about the plan and its progress. All layers of a run share it. Of the journal, it writes
@@ -43,7 +45,7 @@ func (r *runState) namedManager(name string) (Manager, Daemon, error) {
 }
 
 func (r *runState) brokenManager(hostname string) (Broken, bool) {
-	return find(r.plan().Broken, func(b Broken) bool { return b.Hostname == hostname })
+	return find.First(r.plan().Broken, func(b Broken) bool { return b.Hostname == hostname })
 }
 
 func (r *runState) newDir() string { return r.journal.newDir() }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/undelete"
 )
 
@@ -156,7 +157,7 @@ func releaseUndeleted(ctx context.Context, d ServiceEditor, item *UndeleteItem, 
 	if err != nil {
 		return err
 	}
-	held, _ := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.ID == item.ID })
+	held, _ := find.First(workload.New(swarm).Held(), func(h workload.Held) bool { return h.ID == item.ID })
 	if len(held.Awaited) > 0 { // Release would trust a host of the same name, which only the operator may do
 		item.Problem = held.Text + " " + held.Steps.Sentences()
 		return nil

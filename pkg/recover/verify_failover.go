@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -90,7 +91,7 @@ func (v *verifier) otherLeader(ctx context.Context, self string) string {
 		if err != nil {
 			continue
 		}
-		if n, ok := find(nodes, func(n Node) bool { return n.Leader && n.ID != self }); ok {
+		if n, ok := find.First(nodes, func(n Node) bool { return n.Leader && n.ID != self }); ok {
 			return cmp.Or(n.Hostname, n.ID)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 )
 
@@ -120,7 +121,7 @@ func (c gossipCheck) keys() ([][]byte, error) {
 func (c gossipCheck) problem(ctx context.Context, n Node, failure error) Problem {
 	p := Problem{Kind: problemOutsideGossip, Node: n.Hostname, Reason: outsideGossip, Remedy: fmt.Sprintf("Check that 7946/tcp and 7946/udp are open between %s and the managers. ", n.Hostname)}
 	nodes, _ := c.manager.Nodes(ctx) // the advice is useful without the address too
-	leader, _ := find(nodes, func(n Node) bool { return n.Leader })
+	leader, _ := find.First(nodes, func(n Node) bool { return n.Leader })
 	command := "swarmdr recover worker --managers " + cmp.Or(leader.Addr, "ADDRESS")
 	switch {
 	case n.Manager:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // settlePeriod is how long all tasks must run before they count as settled, settleTimeout how
@@ -139,7 +141,7 @@ func (v *verifier) awaitUpdate(ctx context.Context, p Pile) error {
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
 		}
-		s, ok := find(services, func(s Service) bool { return s.ID == p.ID })
+		s, ok := find.First(services, func(s Service) bool { return s.ID == p.ID })
 		if !ok {
 			return true, nil
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // leaderTimeout bounds how long the survivor may take to lead. An election timeout is at
@@ -176,6 +178,6 @@ func (v *swarmView) oldPlace(ctx context.Context, id string) (Node, error) {
 // answersAs returns the answer of a manager with that node ID at one of the addresses, or zero.
 func (v *swarmView) answersAs(ctx context.Context, nodeID string, addrs ...string) Answer {
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
-	a, _ := find(v.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
+	a, _ := find.First(v.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
 	return a
 }

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -158,7 +158,7 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	if !filepath.IsAbs(path) { // find could take it for an option
 		return false, fmt.Errorf("%q is not an absolute path", path)
 	}
-	out, message, err := remoteOutput(ctx, host, data.ExistsCommand(path)...)
+	out, message, err := remoteOutput(ctx, host, datadir.ExistsCommand(path)...)
 	if hasExitCode(err, 1) && strings.HasSuffix(message, ": No such file or directory\n") {
 		return false, fs.ErrNotExist
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -61,7 +62,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []v
 		}
 		c := &hostCheck{MappedHost: h, url: t.urlOf(h), client: t.clientOf(h), version: t.host.Options().Version}
 		c.restores = slices.DeleteFunc(slices.Clone(forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
-		c.dockerd, _ = find(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
+		c.dockerd, _ = find.First(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 		if h.IsHere() {
 			c.dockerd.Status.State = p.Evidence.Engine.State
 			c.dockerd.Status.DataRoot = filepath.Dir(p.Evidence.Dir)
@@ -106,20 +107,13 @@ func refusalOf(p *recovery.Plan, checks []*hostCheck) error {
 	return hostsError{fmt.Errorf("%w:\n%s", ErrHostsNotReady, strings.Join(append(lines, lesser...), "\n")), nodes}
 }
 
-func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
-	if i := slices.IndexFunc(all, fits); i >= 0 {
-		return all[i], true
-	}
-	return found, false
-}
-
 func isSSH(url string) bool { return strings.HasPrefix(url, "ssh://") }
 
 // urlOf resolves the name of a docker context.
 func (t *Target) urlOf(h recovery.MappedHost) string { return t.clientOf(h).Host() }
 
 func (t *Target) clientOf(h recovery.MappedHost) *engine.Client {
-	if m, found := find(slices.Concat(t.managers, t.workers), func(m host.Manager) bool { return m.Name == h.Option && m.Target == h.Host }); found {
+	if m, found := find.First(slices.Concat(t.managers, t.workers), func(m host.Manager) bool { return m.Name == h.Option && m.Target == h.Host }); found {
 		return m.Client
 	}
 	return t.outage.Client

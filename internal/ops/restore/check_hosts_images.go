@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // imageSpace is what the images need in a directory, in bytes. The bounds differ because images may share layers.
@@ -72,12 +73,12 @@ func (c *hostCheck) inspectWithImages(ctx context.Context) (node.Result, error) 
 	images := c.measureImages(ctx)
 	isFull := func(f node.Failure) bool { return errors.Is(f.Err(), node.ErrNoSpace) }
 	result, err := c.inspect(images.asMounts(images.most)...)
-	full, found := find(result.Obstacles, isFull)
+	full, found := find.First(result.Obstacles, isFull)
 	if !found || images.least == images.most {
 		return result, err
 	}
 	least, err := c.inspect(images.asMounts(images.least)...)
-	if _, isCertain := find(least.Obstacles, isFull); isCertain {
+	if _, isCertain := find.First(least.Obstacles, isFull); isCertain {
 		return result, nil
 	}
 	c.warnings = append(c.warnings, "its images fit only if they share layers: "+full.Error+".")

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -79,7 +80,7 @@ func (c *hostCheck) reachedAt() string {
 
 func mappedPeer(p *recovery.Plan, c *hostCheck) *peer {
 	h := &peer{hostCheck: c, joins: !c.Member, isFenced: !c.isNew() && slices.Contains(p.Fenced, c.NodeID)}
-	broken, isBroken := find(p.Broken, func(b recovery.Broken) bool { return b.NodeID == c.NodeID })
+	broken, isBroken := find.First(p.Broken, func(b recovery.Broken) bool { return b.NodeID == c.NodeID })
 	switch {
 	case c.Worker && c.Member:
 		h.Listening.Host = c.dockerd.Status.Addr
@@ -87,7 +88,7 @@ func mappedPeer(p *recovery.Plan, c *hostCheck) *peer {
 	case isBroken:
 		h.advertise(broken.Addr)
 	case p.Evidence.Serving != nil: // it keeps working, and takes the data of another node
-		n, _ := find(p.Evidence.Serving.Nodes, func(n recovery.Node) bool { return n.ID == c.NodeID })
+		n, _ := find.First(p.Evidence.Serving.Nodes, func(n recovery.Node) bool { return n.ID == c.NodeID })
 		h.advertise(n.Addr)
 		h.joins, h.leads = false, n.Leader
 	case c.IsHere():
@@ -112,7 +113,7 @@ func (t *Target) workingManagers(p *recovery.Plan) (all []*peer) {
 			continue
 		}
 		c := &hostCheck{}
-		named, isNamed := find(p.Evidence.Managers, func(m recovery.Manager) bool { return m.Status.NodeID == n.ID })
+		named, isNamed := find.First(p.Evidence.Managers, func(m recovery.Manager) bool { return m.Status.NodeID == n.ID })
 		switch {
 		case n.ID == s.Self:
 		case isNamed:
@@ -157,7 +158,7 @@ func (pc portCheck) run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, portsTimeout)
 	defer cancel()
 	var leader string
-	if h, found := find(pc.peers, func(h *peer) bool { return h.leads }); found {
+	if h, found := find.First(pc.peers, func(h *peer) bool { return h.leads }); found {
 		leader = h.address()
 	}
 	stops := make([]func(), len(pc.peers))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -91,7 +92,7 @@ func newAddressOf(m recovery.Manager, near netip.Addr, own []netip.Addr) string 
 	const widestNetwork = 8
 	for bits := near.BitLen(); bits >= widestNetwork && slices.Contains(own, near); bits-- {
 		isClose := func(a netip.Addr) bool { return netip.PrefixFrom(near, bits).Contains(a) && !slices.Contains(own, a) }
-		if addr, found := find(m.Addrs, isClose); found {
+		if addr, found := find.First(m.Addrs, isClose); found {
 			return addr.String()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -82,7 +83,7 @@ func checkFork(e *recovery.Evidence, o Options, writes func() StoredWrites) erro
 func refuseUnfenced(e *recovery.Evidence, o Options, otherSide []reach.Node, refusal CutOffError) error {
 	nodes := e.OldNodes()
 	for _, n := range otherSide {
-		old, _ := find(nodes, func(old recovery.OldNode) bool { return old.NodeID == n.ID })
+		old, _ := find.First(nodes, func(old recovery.OldNode) bool { return old.NodeID == n.ID })
 		name := cmp.Or(old.Name, n.ID)
 		refusal.Unreachable = append(refusal.Unreachable, name)
 		if !slices.ContainsFunc(o.Plan.Fenced, isNameOf(n)) {

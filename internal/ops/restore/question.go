@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -142,7 +143,7 @@ func (t *Target) needsKit(e *recovery.Evidence, nodes []recovery.OldNode, o Opti
 }
 
 func mayLackSomething(e *recovery.Evidence, n recovery.OldNode) bool {
-	needs, _ := find(e.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == n.NodeID })
+	needs, _ := find.First(e.Hosts, func(h recovery.HostNeeds) bool { return h.NodeID == n.NodeID })
 	return len(needs.Missing)+len(needs.Unchecked) > 0
 }
 
@@ -178,7 +179,7 @@ func (q *Question) withoutRunningWorkers(ctx context.Context) (silent []recovery
 func snapshotQuestion(e *recovery.Evidence, o Options) *Question {
 	s := e.Snapshot
 	q := &Question{Nodes: e.OldNodes(), OwnAddress: onlyAddress(e.Addrs)}
-	q.Self, _ = find(q.Nodes, func(n recovery.OldNode) bool { return n.NodeID == e.Contents.NodeID })
+	q.Self, _ = find.First(q.Nodes, func(n recovery.OldNode) bool { return n.NodeID == e.Contents.NodeID })
 	if s.OtherHost != nil { // the snapshot's manager is named for another host
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -64,7 +65,7 @@ func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recove
 var _ recovery.WorkerRedirector = overlay{}
 
 func (o overlay) RedirectWorker(ctx context.Context, name string, managers []string) error {
-	w, isNamed := find(o.target.workers, func(w host.Manager) bool { return w.Name == name })
+	w, isNamed := find.First(o.target.workers, func(w host.Manager) bool { return w.Name == name })
 	if !isNamed || !isSSH(w.Client.Host()) {
 		return errors.New("its host is not named with an ssh:// URL")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -91,7 +92,7 @@ func (r *backupRun) planImage(ctx context.Context, it inventory.ImageItem, plann
 		return nil
 	}
 	j.imageID = it.Found.ID
-	other, isShared := find(planned, func(other *job) bool {
+	other, isShared := find.First(planned, func(other *job) bool {
 		return other.imageID != "" && isSameCopy(other.template.Image, &image) && r.inventory.MaySupplyImage(it.Service, other.item.NodeID)
 	})
 	if isShared {

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
@@ -49,7 +50,7 @@ func (j *job) checkSearch() error {
 		return nil
 	}
 	for _, f := range j.found {
-		if u, found := find(f.Unread, func(u node.Unread) bool { return !workload.MatchesFile(j.template.ExcludedFiles, u.Path) }); found {
+		if u, found := find.First(f.Unread, func(u node.Unread) bool { return !workload.MatchesFile(j.template.ExcludedFiles, u.Path) }); found {
 			return fmt.Errorf("search %s for databases: %s", f.Data, u.Error)
 		}
 		if f.SearchTruncated && j.service.Policy.Automatic {

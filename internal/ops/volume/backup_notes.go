@@ -63,7 +63,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 		p.Runs.Failures = all
 		r.noteAcceptedMoves(&p.Runs, jobs)
-		r.countRecords(&p.Runs, jobs)
+		r.countRecords(&p.Runs, backupsByStore(jobs))
 		if len(jobs)+len(r.toRemove) > 0 {
 			p.Runs.Ended = time.Now().UTC()
 		}
@@ -139,4 +139,18 @@ func (r *backupRun) outside(earlier []string, surveys map[string]*survey) (all [
 	}
 	slices.Sort(all)
 	return all[:min(len(all), maxNotes)]
+}
+
+// backupsByStore returns the backups that the jobs have made, by the URL of each store that has them.
+func backupsByStore(jobs []*job) map[string][]*volumes.Backup {
+	all := map[string][]*volumes.Backup{}
+	for _, j := range jobs {
+		if j.Backup == nil {
+			continue
+		}
+		for _, store := range j.Stores {
+			all[store] = append(all[store], j.Backup)
+		}
+	}
+	return all
 }

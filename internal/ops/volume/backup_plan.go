@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -166,7 +167,7 @@ func (r *backupRun) planJob(j *job, v *survey) error {
 		Method: s.Policy.Method, Labels: s.RecordedLabels(), ExcludedFiles: s.Policy.ExcludeFiles,
 		ByPolicy: s.ByPolicy, PolicyLost: s.IsPolicyLost(), Run: r.id,
 	}
-	if image, _ := find(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
+	if image, _ := find.First(v.Images, func(f volumes.FoundImage) bool { return f.ServiceID == s.ID }); s.Image != "" {
 		j.template.Image = &volumes.Image{Name: s.Image, Fingerprint: image.Fingerprint}
 	}
 	if err := r.chooseData(j, v, wanted); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -67,7 +68,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 	b.Repository, b.Started, b.Warnings, b.Omitted = location.Repository, transfers[0].started, slices.Clone(b.Warnings), slices.Clone(b.Omitted)
 	var copied volumes.Backup
 	for _, t := range transfers {
-		c, ok := find(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
+		c, ok := find.First(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
 		if !ok {
 			return b, false
 		}
@@ -103,7 +104,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.postgresMounts()), isOuter) {
 			b.Bytes += p.Size
 		}
-		if t, found := find(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
+		if t, found := find.First(transfers, func(t *transfer) bool { return t.has(f.Data) }); found && p.HasFiles() {
 			reachesAllWriters := j.otherWriters[f.Data] == "" || t.request.Method == volumes.BaseBackup
 			j.noteLive(&b, &p, f, reachesAllWriters && t.isConsistentIn(location))
 		}
@@ -114,7 +115,7 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 
 // isConsistentIn reports whether the copy in a repository has each database as it was at one instant.
 func (t *transfer) isConsistentIn(location node.Location) bool {
-	c, _ := find(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
+	c, _ := find.First(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
 	hasInstant := t.request.Method == workload.Pause && (c.Instant || !t.request.MayStayLive)
 	return hasInstant || t.request.Method == volumes.BaseBackup
 }

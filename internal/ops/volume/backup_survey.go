@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -32,7 +33,7 @@ type survey struct {
 }
 
 func (v *survey) find(d workload.Data) node.Found {
-	f, found := find(v.Found, func(f node.Found) bool { return f.Data == d })
+	f, found := find.First(v.Found, func(f node.Found) bool { return f.Data == d })
 	if !found {
 		f = node.Found{Data: d, Failure: node.Failure{Error: "the node has not reported it"}}
 	}

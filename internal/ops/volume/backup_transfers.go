@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // transfer is one request for a backup. It may serve several jobs.
@@ -118,7 +119,7 @@ func planInstants(jobs []*job) (all []*transfer) {
 			t := newTransfer(j, workload.Pause, j.template.ShortPause, mounts...)
 			t.request.Automatic = true
 			t.request.MayStayLive = kind == pauseIfShort
-			if other, found := find(all, func(other *transfer) bool { return other.containsAll(mounts) }); found {
+			if other, found := find.First(all, func(other *transfer) bool { return other.containsAll(mounts) }); found {
 				other.absorb(t)
 				if other.request.Automatic && kind == pauseForDatabase {
 					other.request.Timeout = min(other.request.Timeout, t.request.Timeout)
@@ -147,7 +148,7 @@ func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
 				continue
 			}
 			live := newTransfer(j, workload.Live, 0, f)
-			if t, found := find(instants, func(t *transfer) bool { return t.contains(f.Path) }); found {
+			if t, found := find.First(instants, func(t *transfer) bool { return t.contains(f.Path) }); found {
 				t.absorb(live)
 			} else {
 				all = live.join(all)
@@ -158,7 +159,7 @@ func planTransfers(jobs []*job) (all []*transfer, needs map[*job][]*transfer) {
 	for _, j := range jobs {
 		for _, f := range j.files {
 			if has := func(t *transfer) bool { return t.has(f.Data) }; !slices.ContainsFunc(needs[j], has) {
-				t, _ := find(copies, has)
+				t, _ := find.First(copies, has)
 				needs[j] = append(needs[j], t)
 			}
 		}
@@ -178,7 +179,7 @@ func (j *job) instantOf(instants []*transfer, jobs []*job) *transfer {
 		return nil
 	}
 	mounts := j.instantMounts(jobs)
-	t, _ := find(instants, func(t *transfer) bool {
+	t, _ := find.First(instants, func(t *transfer) bool {
 		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(f node.Found) bool { return !t.has(f.Data) })
 	})
 	return t
@@ -187,7 +188,7 @@ func (j *job) instantOf(instants []*transfer, jobs []*job) *transfer {
 // stream returns the transfer of the job's dump, base backup or image, or nil. It may be one of planned.
 func (j *job) stream(planned []*transfer) *transfer {
 	if j.imageID != "" {
-		t, found := find(planned, func(t *transfer) bool { return t.request.Image == j.imageID })
+		t, found := find.First(planned, func(t *transfer) bool { return t.request.Image == j.imageID })
 		if !found {
 			t = newTransfer(j, workload.Save, 0)
 			t.service = j.service.Name

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // Trial restores data into the sandbox of a drill, with the steps of a recovery. It is not safe for concurrent use.
@@ -125,7 +126,7 @@ func (m *Sample) describeBackup() {
 
 // dataOf returns what a mount of the service stands for on the node of the sample.
 func (m *Sample) dataOf(mount workload.Mount) (workload.Data, bool) {
-	return find(slices.Concat(m.item.InUse, m.item.Data), func(d workload.Data) bool {
+	return find.First(slices.Concat(m.item.InUse, m.item.Data), func(d workload.Data) bool {
 		return d.Kind == mount.Type && m.service.MountOf(d).Source == mount.Source
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -163,7 +164,7 @@ func otherNodes(all []*volumes.Backup, b *volumes.Backup) []string {
 func (f *Files) add(ctx context.Context, id string, stored []string, shown string, kept map[string]bool) error {
 	entries, err := f.repository.ListExactly(ctx, id, stored)
 	for _, e := range entries {
-		top, found := find(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) })
+		top, found := find.First(stored, func(top string) bool { return volumes.IsWithin(e.Path, top) })
 		if found && e.Path == path.Clean(e.Path) && (kept == nil || kept[e.Path]) {
 			file := File{e, id, e.Path}
 			file.Path = path.Join("/", shown, e.Path[len(top):])

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // Listing is the result of List.
@@ -145,7 +146,7 @@ func (s *swarm) coverages(ctx context.Context) func(*volumes.Backup) inventory.C
 		return inventory.New(s.inventory.Model, newest).Assess()
 	})
 	return func(b *volumes.Backup) inventory.Coverage {
-		c, _ := find(assess(), func(c inventory.Coverage) bool { return c.Service == b.Service && (c.NodeID == b.NodeID || c.OnShare) })
+		c, _ := find.First(assess(), func(c inventory.Coverage) bool { return c.Service == b.Service && (c.NodeID == b.NodeID || c.OnShare) })
 		return c
 	}
 }

@@ -55,15 +55,13 @@ func (s *swarm) noteLosses(ctx context.Context) {
 }
 
 // countRecords notes what the stores must have after this command. A new listing would accept a loss during the command.
-// runs must not have the command's end yet.
-func (s *swarm) countRecords(runs *workload.Runs, jobs []*job) {
+// runs must not have the command's end yet. added has the backups that the command has made, by the URL of their store.
+func (s *swarm) countRecords(runs *workload.Runs, added map[string][]*volumes.Backup) {
 	isAlone := runs.Ended.Equal(s.inventory.Model.Policy().Runs.Ended) && runs.Log.Count == s.runs.Count
 	for _, l := range s.listed {
 		l.Starts = slices.Clone(l.Starts)
-		for _, j := range jobs {
-			if j.Backup != nil && slices.Contains(j.Stores, l.Store) {
-				l.Starts = append(l.Starts, j.Backup.ListedStart())
-			}
+		for _, b := range added[l.Store] {
+			l.Starts = append(l.Starts, b.ListedStart())
 		}
 		runs.CountRecords(l, false) // the records that go may be the evidence of a shared directory
 		for _, b := range s.toRemove {

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // record runs the backups, notes what each new one should contain, and restores it.
@@ -64,7 +65,7 @@ func (m *model) runBackups() {
 	for u, nodeID := range m.last {
 		isClaimed := slices.Contains(claimed, u.service) && !m.isExcluded(u)
 		if isClaimed || m.isWanted(u) {
-			one, _ := find(outcomes, func(o *Outcome) bool { return o.Service == u.service && o.Hostname == nodeID })
+			one, _ := find.First(outcomes, func(o *Outcome) bool { return o.Service == u.service && o.Hostname == nodeID })
 			m.checkOutcome(u, inv.Service(u.service), one, isClaimed)
 		}
 	}

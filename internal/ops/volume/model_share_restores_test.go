@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // typeRestore damages the data of a service, and restores it without advice.
@@ -209,7 +210,7 @@ func (m *shareModel) candidatesFor(c restoreCall) (all []trueCopy) {
 
 func (m *shareModel) checkChoice(c restoreCall, source trueCopy, candidates []trueCopy) {
 	isAfter := func(limit time.Time) bool { return !limit.IsZero() && source.backup.Finished.After(limit) }
-	better, hasBetter := find(candidates, source.isWorseThan)
+	better, hasBetter := find.First(candidates, source.isWorseThan)
 	var reason string
 	switch {
 	case isAfter(c.At):

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // The seeds from firstShareSeed on have a share, and need root.
@@ -395,6 +396,6 @@ func (m *shareModel) noteCopy(b *volumes.Backup, p volumes.Part) {
 
 // copyIn returns the zero value if the backup lacks the location.
 func (m *shareModel) copyIn(backup, name string) trueCopy {
-	c, _ := find(m.copies, func(c trueCopy) bool { return c.backup.Name() == backup && c.name == name })
+	c, _ := find.First(m.copies, func(c trueCopy) bool { return c.backup.Name() == backup && c.name == name })
 	return c
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 var (
@@ -169,7 +170,7 @@ func pick[T any](m *model, all ...T) T { return all[m.random.IntN(len(all))] }
 func (m *model) oneIn(n int) bool { return m.random.IntN(n) == 0 }
 
 func (w *world) spec(name string) workload.Service {
-	s, _ := find(w.state.Services, func(s workload.Service) bool { return s.Name == name })
+	s, _ := find.First(w.state.Services, func(s workload.Service) bool { return s.Name == name })
 	return s
 }
 

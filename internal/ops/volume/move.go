@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // writerTimeout limits the wait for the tasks of a move to stop, or to start again.
@@ -82,7 +82,7 @@ func (m Move) hold(ctx context.Context, s *inventory.Service) error {
 		guard.Present = nil
 	}
 	editor := m.swarm.editor
-	return data.Hold(ctx, editor, guard, func() error { return editor.EditService(ctx, s.ID, guard.Apply) })
+	return holds.Apply(ctx, editor, guard, func() error { return editor.EditService(ctx, s.ID, guard.Apply) })
 }
 
 // BackUp follows Stop. It fails unless all backups are complete and good, and no writer has started meanwhile. It
@@ -110,7 +110,7 @@ func (m Move) Start(ctx context.Context, writers []string) (stillHeld []error, e
 			if !home.Stopped {
 				continue
 			}
-			if err := data.Allow(ctx, editor, home.NodeID, held.NodeLabel); err != nil {
+			if err := holds.Allow(ctx, editor, home.NodeID, held.NodeLabel); err != nil {
 				return nil, err
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -63,7 +64,7 @@ func (r *policyReview) backedUp(p workload.Policy) (all []string) {
 }
 
 func isImageExcluded(x *inventory.Inventory, image workload.Subject) bool {
-	s, _ := find(x.Model.Services(), func(s workload.Service) bool { return s.Name == image.Name })
+	s, _ := find.First(x.Model.Services(), func(s workload.Service) bool { return s.Name == image.Name })
 	return x.Model.Policy().ExcludesImage(s.Image)
 }
 

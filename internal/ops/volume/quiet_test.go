@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 func TestOrdinaryEvents(t *testing.T) {
@@ -44,7 +45,7 @@ func (w *world) wantBackups(service string, count int) {
 }
 
 func (w *world) finding(code string) quorum.Finding {
-	f, _ := find(w.report().Problems(), func(f quorum.Finding) bool { return f.Code == code })
+	f, _ := find.First(w.report().Problems(), func(f quorum.Finding) bool { return f.Code == code })
 	return f
 }
 

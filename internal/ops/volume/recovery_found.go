@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -80,12 +81,12 @@ func (r *recoveryRun) lookAtFound(ctx context.Context, f foundData) (all []inven
 
 	for _, d := range f.data {
 		var now inventory.FoundFiles
-		now.Part, now.IsMeasured = find(result.Measured, func(p volumes.Part) bool { return p.Data == d })
+		now.Part, now.IsMeasured = find.First(result.Measured, func(p volumes.Part) bool { return p.Data == d })
 		now.Data = d
 		if err == nil && !slices.Contains(result.Present, d) {
 			now.IsMeasured = true
 		}
-		if origin, isKnown := find(result.Origins, func(o node.Origin) bool { return o.Data == d }); isKnown {
+		if origin, isKnown := find.First(result.Origins, func(o node.Origin) bool { return o.Data == d }); isKnown {
 			now.FileSystem = origin.FileSystem
 			now.Created = origin.Created
 			now.Rearranged = origin.Rearranged

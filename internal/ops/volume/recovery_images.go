@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -33,7 +34,7 @@ func (r *recoveryRun) recoveredImageStep(ctx context.Context, s workload.Service
 
 func (r *recoveryRun) recoveredImageSteps(ctx context.Context, chosen []recovery.DataBackup, nodeIDs map[string]string) (steps []*Step) {
 	for _, b := range chosen {
-		s, exists := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
+		s, exists := find.First(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 		if n, isMember := r.node(nodeIDs[b.NodeID]); exists && isMember {
 			steps = append(steps, r.recoveredImageStep(ctx, s, n, b.Name))
 		}
@@ -52,7 +53,7 @@ func imageProblems(steps []*Step) (problems []recovery.Problem) {
 
 // pinnedImage returns the plan's backup of an image that a service names by a digest.
 func pinnedImage(p *recovery.Plan, service string) (recovery.DataBackup, bool) {
-	return find(p.Services.Images, func(b recovery.DataBackup) bool { return b.Service == service && volumes.IsPinned(b.Image) })
+	return find.First(p.Services.Images, func(b recovery.DataBackup) bool { return b.Service == service && volumes.IsPinned(b.Image) })
 }
 
 // SwitchImage implements recovery.ImageSwitcher.
@@ -96,7 +97,7 @@ func (r *recoveryRun) lacksImage(ctx context.Context, b recovery.DataBackup) (la
 // switchImage loads an image as its restoredName wherever the service may run, and updates the service.
 func (r *recoveryRun) switchImage(ctx context.Context, b recovery.DataBackup) error {
 	model := r.inventory.Model
-	s, exists := find(model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
+	s, exists := find.First(model.Services(), func(s workload.Service) bool { return s.Name == b.Service && s.Image == b.Image })
 	if !exists {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -42,7 +43,7 @@ func (r *Recovery) SettingsOf(ctx context.Context, p *recovery.Plan, nodeID stri
 		return nil, err
 	}
 	all = volumes.NewestFirst(all)
-	if b, found := find(all, func(b *volumes.Backup) bool { return b.NodeID == nodeID && b.Settings != "" }); found {
+	if b, found := find.First(all, func(b *volumes.Backup) bool { return b.NodeID == nodeID && b.Settings != "" }); found {
 		return r.decryptSettings(ctx, b)
 	}
 	model, err := r.modelOf(ctx, p)
@@ -90,9 +91,9 @@ func (r *Recovery) modelOf(ctx context.Context, p *recovery.Plan) (*workload.Mod
 // nodeOrSuccessor returns a node of the plan. If the run has replaced it already, the result is the new node with the
 // old host name.
 func nodeOrSuccessor(model *workload.Model, p *recovery.Plan, nodeID string) workload.Node {
-	n, found := find(model.Nodes(), func(n workload.Node) bool { return n.ID == nodeID })
+	n, found := find.First(model.Nodes(), func(n workload.Node) bool { return n.ID == nodeID })
 	if h, isMapped := p.HostOf(nodeID); isMapped && !found {
-		n, _ = find(model.Nodes(), func(n workload.Node) bool { return n.Ready && n.Hostname == h.String() })
+		n, _ = find.First(model.Nodes(), func(n workload.Node) bool { return n.Ready && n.Hostname == h.String() })
 		n.Hostname = h.Name
 	}
 	n.ID = cmp.Or(n.ID, nodeID)
@@ -115,7 +116,7 @@ func inferSettings(inv *inventory.Inventory, nodeID string, own []*volumes.Backu
 		}
 	}
 	for _, s := range inv.Services {
-		home, _ := find(s.Homes, func(h workload.Home) bool { return h.NodeID == nodeID })
+		home, _ := find.First(s.Homes, func(h workload.Home) bool { return h.NodeID == nodeID })
 		for _, d := range home.Data {
 			if !s.Requested() || s.SharedBackup(d) == nil {
 				continue

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -74,7 +75,7 @@ func lookAtShares(ctx context.Context, view viewer, pieces []*sharedPiece) (fail
 		for _, p := range group {
 			p.state = stateIn(result, p.service, p.backup, "", p.mount.Data)
 		}
-		if f, found := find(result.Obstacles, func(f node.Failure) bool { return isUnavailable(f.Err()) }); found {
+		if f, found := find.First(result.Obstacles, func(f node.Failure) bool { return isUnavailable(f.Err()) }); found {
 			failed = f.Err()
 		}
 	}
@@ -210,7 +211,7 @@ func (r *recoveryRun) recoverShares(ctx context.Context, p *recovery.Plan, isGua
 // shareStep returns nil if the shares of a service are intact, or if it waits for other data anyway.
 func (r *recoveryRun) shareStep(ctx context.Context, s *inventory.Service) (*Step, error) {
 	hold, _ := s.Hold()
-	begun, isBegun := find(hold.Restoring, func(old workload.Restoring) bool { return old.OnlyLost })
+	begun, isBegun := find.First(hold.Restoring, func(old workload.Restoring) bool { return old.OnlyLost })
 	homes := homesOf(s)
 	if len(homes) == 0 || (!isBegun && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited })) {
 		return nil, nil
@@ -223,7 +224,7 @@ func (r *recoveryRun) shareStep(ctx context.Context, s *inventory.Service) (*Ste
 	n, _ := r.node(home.NodeID)
 	pieces := sharedPieces(r.inventory.Model, s)
 	err := lookAtShares(ctx, r.viewerOn(n.ID), pieces)
-	lost, hasLoss := find(pieces, func(p *sharedPiece) bool { return p.state.IsLost() })
+	lost, hasLoss := find.First(pieces, func(p *sharedPiece) bool { return p.state.IsLost() })
 	if !hasLoss && !isBegun {
 		if slices.ContainsFunc(pieces, func(p *sharedPiece) bool { return p.state == workload.Unchecked }) {
 			return nil, fmt.Errorf("on %s: %w", home.Hostname, cmp.Or(err, errors.New("its files could not be counted")))

@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // releasedShare has the backups that 123fe1a0 has made of a GlusterFS. Their node w1 is not in the swarm of the test.
@@ -99,7 +100,7 @@ func testFilesBeforeTakeover(w *world) {
 func testLastGoodAfterTakeover(w *world) {
 	all := w.backups("blog")
 	first := all[len(all)-1]
-	part, _ := find(first.Parts, func(p volumes.Part) bool { return p.Shared })
+	part, _ := find.First(first.Parts, func(p volumes.Part) bool { return p.Shared })
 	w.setPolicy(workload.AllData, PolicyChange{})
 	w.deploy("blog", nil, bindAt(part.Source, "/data"))
 	w.deploy("mailer", nil, bindAt(part.Source, "/data"))

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -120,7 +121,7 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 // withoutLastGood spares the last good copies of shared data, unless all services that want them are named.
 func (o RemoveOptions) withoutLastGood(selected []*volumes.Backup, lastGood map[*volumes.Backup][]string) (free []*volumes.Backup) {
 	for _, b := range selected {
-		user, isWanted := find(lastGood[b], func(name string) bool { return !slices.Contains(o.Services, name) })
+		user, isWanted := find.First(lastGood[b], func(name string) bool { return !slices.Contains(o.Services, name) })
 		if isWanted && !o.Damaged {
 			o.Progress(fmt.Sprintf("Keeping backup %s, because it has the last good copy of shared data of service %s.", b.Name(), user))
 		} else {
@@ -245,8 +246,8 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 func (s *swarm) removeData(ctx context.Context, r removal, prefix string, toRemove, kept []*volumes.Backup) error {
 	step := func(text string) { r.progress(toRemove[0].Hostname + ": " + text) }
 	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.self.ClusterID, n.Name()) == prefix }
-	n, isReady := find(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
-	if owner, isListed := find(s.nodes, isOwner); isListed && !isReady {
+	n, isReady := find.First(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
+	if owner, isListed := find.First(s.nodes, isOwner); isListed && !isReady {
 		return fmt.Errorf("%w. If it is lost, first run `docker node rm %s`", ErrNodeDown, owner.ID)
 	}
 	if ids := unsharedSnapshots(toRemove, kept); isReady && len(ids) > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // A restore is complete, or it refuses before it stops or moves anything.
@@ -40,7 +41,7 @@ func (w *world) refuseRestore(service string, o RestoreOptions, words string) er
 	w.Helper()
 	_, err := w.restore(service, o)
 	w.wantError(err, words)
-	if task, _ := find(w.state.Tasks, func(t workload.Task) bool { return t.ServiceID == service }); task.State != "running" {
+	if task, _ := find.First(w.state.Tasks, func(t workload.Task) bool { return t.ServiceID == service }); task.State != "running" {
 		w.Errorf("the refused restore has stopped service %s", service)
 	}
 	return err

@@ -9,7 +9,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // execution stops services and replaces their data, in one call of carryOut. Concurrent executions share only the restorer.
@@ -113,7 +114,7 @@ func (e *execution) restoreFiles(ctx context.Context, begun, all []*Step) {
 	})
 
 	// The outer steps have renamed these paths along with their own.
-	if failed, hasFailed := find(outer, func(s *Step) bool { return s.err != nil }); hasFailed {
+	if failed, hasFailed := find.First(outer, func(s *Step) bool { return s.err != nil }); hasFailed {
 		fail(pending(nested), sharedFailure(failed))
 	}
 	for _, step := range pending(nested) {
@@ -170,7 +171,7 @@ func (e *execution) begin(ctx context.Context, steps []*Step) (err error) {
 			}
 		})
 		if err == nil {
-			err = data.Forbid(ctx, e.editor, step.node.ID, step.label)
+			err = holds.Forbid(ctx, e.editor, step.node.ID, step.label)
 		}
 		if err != nil {
 			return err
@@ -191,7 +192,7 @@ func (e *execution) finishFiles(ctx context.Context, steps []*Step, isLast bool)
 			return other == step || (!isOwn && !other.affects(step.places(step.home.Data...)))
 		})
 		isMissed := func(other *Step) bool { return other.err != nil && !other.Done && !step.canDoWithout(other, steps) }
-		if other, failed := find(needs, isMissed); failed {
+		if other, failed := find.First(needs, isMissed); failed {
 			// Whether to use the backup of this service instead is for the operator to decide.
 			step.err = sharedFailure(other)
 		} else if !step.isDump() && (isLast || !slices.ContainsFunc(needs, (*Step).isDump)) {
@@ -213,7 +214,7 @@ func (e *execution) finish(ctx context.Context, step *Step) error {
 		}
 		e.awaitRenewal(ctx, step.service)
 	}
-	if err := data.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
+	if err := holds.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
 	if err := e.editDependents(ctx, step, (*workload.Service).FinishRestore); err != nil {
@@ -241,7 +242,7 @@ func (e *execution) cancel(ctx context.Context, step *Step) error {
 		s.Unchecked = false
 	}))
 	if err == nil {
-		err = data.Allow(ctx, e.editor, step.home.NodeID, step.label)
+		err = holds.Allow(ctx, e.editor, step.home.NodeID, step.label)
 	}
 	step.canceled = err == nil
 	return err

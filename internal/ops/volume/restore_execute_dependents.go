@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // dependentsOf returns the dependents that must wait for a step.
@@ -43,7 +43,7 @@ func (e *execution) holdDependents(ctx context.Context, step *Step) error {
 func (e *execution) beginDependents(ctx context.Context, step *Step) error {
 	for _, s := range e.dependentsOf(step) {
 		if hold, _ := s.service.Hold(); hold.IsRestoring(s.home.NodeID) {
-			if err := data.Forbid(ctx, e.editor, s.home.NodeID, hold.NodeLabel); err != nil {
+			if err := holds.Forbid(ctx, e.editor, s.home.NodeID, hold.NodeLabel); err != nil {
 				return err
 			}
 		}
@@ -105,7 +105,7 @@ func (e *execution) allow(ctx context.Context, s *inventory.Service, nodeID stri
 	if err != nil || !held || hold.IsRestoring(nodeID) {
 		return err
 	}
-	if err := data.Allow(ctx, e.editor, nodeID, hold.NodeLabel); err != nil {
+	if err := holds.Allow(ctx, e.editor, nodeID, hold.NodeLabel); err != nil {
 		return err
 	}
 	return e.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule)

@@ -10,8 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // replacesTask reports whether the task that loads the dump differs from the service's normal tasks.
@@ -33,7 +34,7 @@ func (e *execution) loadDumps(ctx context.Context, steps []*Step) {
 			step.err = fmt.Errorf("%w. If the restore command needs a network, set the label %s=false", step.err, workload.IsolateLabel)
 		}
 		if step.err != nil || replacesTasks { // a half-loaded database must not serve
-			step.err = errors.Join(step.err, data.Forbid(context.WithoutCancel(ctx), e.editor, step.node.ID, step.label))
+			step.err = errors.Join(step.err, holds.Forbid(context.WithoutCancel(ctx), e.editor, step.node.ID, step.label))
 		}
 		if step.err == nil && step.Isolates {
 			step.report("connecting the service to its networks")
@@ -59,7 +60,7 @@ func (e *execution) loadFromAnyStore(ctx context.Context, step *Step) error {
 		return err
 	}
 	for _, b := range e.otherCopies(ctx, dl.backup) {
-		if err = errors.Join(e.switchTo(ctx, step, dl, b, err), data.Forbid(ctx, e.editor, step.node.ID, step.label)); err == nil {
+		if err = errors.Join(e.switchTo(ctx, step, dl, b, err), holds.Forbid(ctx, e.editor, step.node.ID, step.label)); err == nil {
 			err = e.fillMounts(ctx, step)
 		}
 		if err == nil {
@@ -74,7 +75,7 @@ func (e *execution) loadFromAnyStore(ctx context.Context, step *Step) error {
 
 func (e *execution) load(ctx context.Context, step *Step) error {
 	e.awaitRenewal(ctx, step.service)
-	if err := data.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
+	if err := holds.Allow(ctx, e.editor, step.node.ID, step.label); err != nil {
 		return err
 	}
 	if err := e.editHeld(ctx, step.service.ID, (*workload.Service).Reschedule); err != nil {
@@ -106,7 +107,7 @@ func (e *execution) awaitRenewal(ctx context.Context, s *inventory.Service) {
 	defer cancel()
 	_ = await.Until(ctx, 100*time.Millisecond, func() (bool, error) { // the node loads a dump only into an isolated task
 		now, err := e.editor.Workloads(ctx)
-		service, _ := find(now.Services, func(other workload.Service) bool { return other.ID == s.ID })
+		service, _ := find.First(now.Services, func(other workload.Service) bool { return other.ID == s.ID })
 		return !slices.ContainsFunc(now.Tasks, func(t workload.Task) bool {
 			return t.ServiceID == s.ID && t.NodeID == "" && t.Desired != "shutdown" && t.Restarts != service.Restarts
 		}), err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // stage completes all downloads of a service before any request replaces files, so that a failure leaves it wholly as it was.
@@ -24,7 +25,7 @@ func (e *execution) stage(ctx context.Context, own []*Step) {
 			step.err = e.stageStep(ctx, step)
 		}
 	})
-	failed, hasFailed := find(own, func(s *Step) bool { return s.err != nil })
+	failed, hasFailed := find.First(own, func(s *Step) bool { return s.err != nil })
 	if !hasFailed {
 		return
 	}
@@ -69,7 +70,7 @@ func (e *execution) fillMounts(ctx context.Context, step *Step) error {
 		if err != nil {
 			return err
 		}
-		if d, found := find(result.Present, func(d workload.Data) bool { return isWritten(step.mount(d)) }); found && !dl.keepOld {
+		if d, found := find.First(result.Present, func(d workload.Data) bool { return isWritten(step.mount(d)) }); found && !dl.keepOld {
 			return fmt.Errorf("%s was written to meanwhile, and %w", d, node.ErrHasData)
 		}
 		if err := step.notePlaced(dl, result); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // notePlaced takes the answer to a node.Restore that has succeeded. It fails unless the node has filled each mount, or
@@ -38,7 +39,7 @@ func (e *execution) checkDelegated(ctx context.Context, step *Step, all []*Step)
 			hasFailed := func(other *Step) bool {
 				return other.err != nil && other.Backup != nil && e.fillsPlace(other.Backup, other.node.ID, step.place(m.Data))
 			}
-			if other, found := find(owners, hasFailed); found {
+			if other, found := find.First(owners, hasFailed); found {
 				return sharedFailure(other)
 			}
 			return step.unplacedError(m.Data)

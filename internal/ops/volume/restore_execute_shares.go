@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // attributeCacheTime is how long an NFS client may show an outdated directory. See acdirmax in nfs(5).
@@ -19,7 +20,7 @@ func (e *execution) checkVisible(ctx context.Context, n workload.Node, mounts []
 	deadline := time.Now().Add(min(attributeCacheTime, e.Wait))
 	return await.Until(ctx, time.Second, func() (bool, error) {
 		present, err := e.checkMounted(ctx, n, mounts)
-		unseen, found := find(mounts, func(m node.Mount) bool {
+		unseen, found := find.First(mounts, func(m node.Mount) bool {
 			hasFiles := m.Shared && m.Files > m.Changed && m.Dumped == "" && !e.isLoadedInto(m.Data)
 			return hasFiles && !slices.Contains(present, m.Data)
 		})

@@ -8,8 +8,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 func (r *restorer) usualRelease() recovery.ReleaseOptions {
@@ -64,7 +64,7 @@ func (r *restorer) hold(ctx context.Context, s *inventory.Service, home workload
 	} else if err := r.forbidElsewhere(ctx, s, labels.NodeLabel); err != nil {
 		return "", err
 	}
-	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
+	return labels.NodeLabel, holds.Apply(ctx, r.editor, labels, func() error {
 		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 			if _, held := s.Hold(); !held {
 				guard.Apply(s)
@@ -81,7 +81,7 @@ func (r *restorer) forbidElsewhere(ctx context.Context, s *inventory.Service, la
 		if _, isHome := homeOn(s, n.ID); isHome || n.Labels[label] == "" {
 			continue
 		}
-		if err := data.Forbid(ctx, r.editor, n.ID, label); err != nil {
+		if err := holds.Forbid(ctx, r.editor, n.ID, label); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -144,7 +145,7 @@ func (r *manualRestore) releaseUnlessWaiting(ctx context.Context, s *inventory.S
 		return err
 	}
 	hold, _ := now.Hold()
-	if home, waits := find(now.Homes, func(h workload.Home) bool { return h.Awaited && hold.IsMissing(h.NodeID) }); waits {
+	if home, waits := find.First(now.Homes, func(h workload.Home) bool { return h.Awaited && hold.IsMissing(h.NodeID) }); waits {
 		return fmt.Errorf("%w: service %s stays held, because it still waits for %s", recovery.ErrServicesDown, s.Name, home)
 	}
 	return r.release(ctx, s, begun, r.usualRelease())

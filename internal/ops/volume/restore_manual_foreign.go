@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -47,7 +48,7 @@ func (r *manualRestore) readSource(ctx context.Context, service string) (into st
 	if r.At, err = r.pointInTime(ctx, r.index, r.origin, r.RestoreOptions); err != nil {
 		return "", err
 	}
-	target, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == into || s.ID == into })
+	target, _ := find.First(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == into || s.ID == into })
 	if r.foreignImages, err = r.index.ImagesNamed(ctx, r.origin, target.Image, r.At); err != nil {
 		return "", err
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // imageSteps returns a step for each ready node on which a service may run, if its image has a backup for that platform.
 func (r *manualRestore) imageSteps(name string) (steps []*Step) {
-	s, _ := find(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
+	s, _ := find.First(r.inventory.Model.Services(), func(s workload.Service) bool { return s.Name == name || s.ID == name })
 	for _, n := range r.nodes {
 		b := r.inventory.ImageToLoad(s, n)
 		if r.isForeign() {
@@ -28,7 +29,7 @@ func (r *manualRestore) imageSteps(name string) (steps []*Step) {
 
 // restoreImage is the restore of a service without data.
 func (r *manualRestore) restoreImage(ctx context.Context, steps []*Step) ([]*Step, error) {
-	if err := data.RestoreUpdateSettings(ctx, r.editor, r.inventory.Model.Services()); err != nil {
+	if err := holds.RestoreUpdateSettings(ctx, r.editor, r.inventory.Model.Services()); err != nil {
 		return nil, err
 	}
 	r.loadImages(ctx, steps)

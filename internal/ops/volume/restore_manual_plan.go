@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -26,7 +27,7 @@ func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps [
 		return nil, err
 	}
 	r.prepared.prepare(ctx, steps)
-	if step, failed := find(steps, func(s *Step) bool { return s.err != nil }); failed {
+	if step, failed := find.First(steps, func(s *Step) bool { return s.err != nil }); failed {
 		return steps, fmt.Errorf("on %s: %w", step.Hostname, step.err)
 	}
 	steps, err = r.withNested(ctx, steps, func() ([]*Step, error) { return r.planSteps(s, homes) })
@@ -38,7 +39,7 @@ func (r *manualRestore) plan(ctx context.Context, s *inventory.Service) (steps [
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
 func (r *manualRestore) finishedStep(s *inventory.Service, home workload.Home) *Step {
 	hold, _ := s.Hold()
-	b, found := find(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
+	b, found := find.First(slices.Concat(r.newest, r.foreign), func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
 	if !found || home.Awaited {
 		return nil
 	}
@@ -81,7 +82,7 @@ func (r *manualRestore) homesToRestore(s *inventory.Service) ([]workload.Home, e
 // targetOf returns the node that gets the data of a home.
 func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (workload.Node, error) {
 	hold, _ := s.Hold()
-	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
+	begun, _ := find.First(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
 	names := []string{begun.To, home.NodeID, home.Hostname}
 	if r.On != "" {
 		names = []string{r.On}

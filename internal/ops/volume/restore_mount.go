@@ -6,6 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // mountOwner says who decides about the files of a mount.
@@ -97,7 +98,7 @@ func (s *Step) hasMount(filters ...mountFilter) bool { return len(s.mountsWhere(
 
 // mount returns an empty record for data that the step does not know.
 func (s *Step) mount(d workload.Data) *mountPlan {
-	if m, found := find(s.mounts, func(m *mountPlan) bool { return m.Data == d }); found {
+	if m, found := find.First(s.mounts, func(m *mountPlan) bool { return m.Data == d }); found {
 		return m
 	}
 	return &mountPlan{}

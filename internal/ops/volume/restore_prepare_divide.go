@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // claim is a place with the step that fills it.
@@ -93,7 +94,7 @@ func chooseOwners(steps []*Step, taken workload.Places, shared bool) (claims []c
 func dropSuperseded(claims []claim) (kept []claim, dropped workload.Places) {
 	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(a.Path, b.Path) })
 	for _, c := range claims {
-		nearest, isInside := find(kept, func(above claim) bool { return above.Contains(c.Place) })
+		nearest, isInside := find.First(kept, func(above claim) bool { return above.Contains(c.Place) })
 		if isInside && nearest.step.supersedes(nearest.Data, c.step, c.Data) {
 			c.step.noteSuperseded(c.Data, nearest.step)
 			dropped = append(dropped, c.Place)

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // This file collects the facts for workload.DecideMount, and stores its answers in the mounts of a step.
@@ -107,7 +108,7 @@ func (p *preparation) inspect(ctx context.Context, step *Step, dl *download, mou
 // may have grown again.
 func stateIn(result node.Result, s *inventory.Service, b *volumes.Backup, nodeID string, d workload.Data) workload.DataState {
 	state := workload.Unchecked
-	if found, isMeasured := find(result.Measured, func(p volumes.Part) bool { return p.Data == d }); isMeasured {
+	if found, isMeasured := find.First(result.Measured, func(p volumes.Part) bool { return p.Data == d }); isMeasured {
 		state = s.StateOf(b, nodeID, d, found.Measurement)
 	}
 	if slices.Contains(result.Present, d) && (state.IsLost() || len(s.ShareDoubts(d)) > 0) {
@@ -241,7 +242,7 @@ func (s *Step) checkBlocked() error {
 	elsewhere := s.dataWhere(ownedBy(otherStep), isOnShare)
 	s.keepSurvivingDatabase(slices.Concat(kept, elsewhere, s.dataWhere(stays, isAttached)))
 
-	if d, found := find(kept, s.loads); found {
+	if d, found := find.First(kept, s.loads); found {
 		return fmt.Errorf("the dump would also replace %s, which has files that the restore keeps: move them elsewhere first", d)
 	}
 	hasWork := s.hasMount(isRequested, isRestored) || s.hasMount(isAttached) || len(elsewhere) > 0
@@ -272,7 +273,7 @@ func (p *preparation) checkOnNode(ctx context.Context, step *Step, dl *download)
 	for _, d := range result.Attached {
 		step.mount(d).isAttached = true
 	}
-	image, _ := find(result.Images, func(volumes.FoundImage) bool { return true })
+	image, _ := find.First(result.Images, func(volumes.FoundImage) bool { return true })
 	step.startsSlowly = step.needsSlowStart(image)
 	step.ImageCautions = imageCautions(p.inventory, step.service.Service, step.Backup, image.Fingerprint)
 	return result, nil

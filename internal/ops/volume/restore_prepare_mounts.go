@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -38,7 +39,7 @@ func (p *preparation) limitToMounts(step *Step, all []*Step) error {
 			return part.IsOneDatabaseWith(left) || (isCovered && step.loads(d) && step.loads(other))
 		}
 		flag := "--mount " + sanitize.ShellWord(cmp.Or(s.Targets(d)...))
-		if other, found := find(chosen, splits); found {
+		if other, found := find.First(chosen, splits); found {
 			return host.Usagef("%s and %s belong to one database, which must be restored as a whole: add %s", other, d, flag)
 		}
 		if isCovered && step.isHalfRestored(d) {
@@ -71,7 +72,7 @@ func (s *Step) outside(replaced, all []workload.Data) []workload.Data {
 // isHalfRestored reports whether the hold of the service shows an unfinished restore of d on the node of the step.
 func (s *Step) isHalfRestored(d workload.Data) bool {
 	hold, _ := s.service.Hold()
-	begun, isBegun := find(hold.Restoring, func(old workload.Restoring) bool { return old.To == s.node.ID })
+	begun, isBegun := find.First(hold.Restoring, func(old workload.Restoring) bool { return old.To == s.node.ID })
 	isUnknown := begun.OnlyLost && hold.Mounts[s.node.ID] == nil
 	return isBegun && !isUnknown && s.isChosenIn(hold, d)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // checkService refuses a service that could not use the restored data.
@@ -59,7 +60,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		if !covered && (!slices.Contains(wanted, d) || wasLeftOut) {
 			continue
 		}
-		dl, found := find(step.downloads, func(dl *download) bool { return dl.backup.Name() == from.Name() && maps.Equal(dl.names, source.names) })
+		dl, found := find.First(step.downloads, func(dl *download) bool { return dl.backup.Name() == from.Name() && maps.Equal(dl.names, source.names) })
 		if !found {
 			dl = source
 			step.downloads = append(step.downloads, dl)

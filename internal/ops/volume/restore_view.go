@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // restoreView is what all phases of a restore know. Its methods change nothing in the swarm or on a node.
@@ -61,7 +62,7 @@ func defaultBackup(it *inventory.Item) (b, skipped *volumes.Backup) {
 func (v *restoreView) chooseBackup(s *inventory.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
 	it := itemOf(s, home)
 	if v.From != "" {
-		named, _ := find(v.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == v.From || b.NodeID == v.From })
+		named, _ := find.First(v.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == v.From || b.NodeID == v.From })
 		it = &inventory.Item{Backup: named, Good: v.inventory.LastGood(named)}
 	}
 	b, skipped = defaultBackup(it)
@@ -199,7 +200,7 @@ func (v *restoreView) isForeign() bool { return v.origin != "" }
 // homeOn returns the home on the first of the nodes that has one.
 func homeOn(s *inventory.Service, nodeIDs ...string) (workload.Home, bool) {
 	for _, id := range nodeIDs {
-		if home, found := find(homesOf(s), func(h workload.Home) bool { return h.NodeID == id }); found {
+		if home, found := find.First(homesOf(s), func(h workload.Home) bool { return h.NodeID == id }); found {
 			return home, true
 		}
 	}

@@ -43,6 +43,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -180,7 +181,7 @@ func (s *swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.I
 }
 
 func (s *swarm) node(id string) (workload.Node, bool) {
-	return find(s.nodes, func(n workload.Node) bool { return n.ID == id })
+	return find.First(s.nodes, func(n workload.Node) bool { return n.ID == id })
 }
 
 func (s *swarm) service(name string) (*inventory.Service, error) {
@@ -193,13 +194,6 @@ func (s *swarm) service(name string) (*inventory.Service, error) {
 		withData = append(withData, one.Service)
 	}
 	return nil, host.UnknownService(host.Usagef("the swarm has no service %q with a local volume or a bind mount", name), name, withData)
-}
-
-func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
-	if i := slices.IndexFunc(all, fits); i >= 0 {
-		return all[i], true
-	}
-	return found, false
 }
 
 // ErrNoAgent means that a node was asked through its agent, which did not answer.
@@ -227,7 +221,7 @@ func (s *swarm) describeCommand(r node.Request) string {
 	if r.Op == node.Load {
 		kind = "the restore command"
 	}
-	if service, found := find(s.inventory.Model.Services(), func(one workload.Service) bool { return one.ID == r.ServiceID }); found {
+	if service, found := find.First(s.inventory.Model.Services(), func(one workload.Service) bool { return one.ID == r.ServiceID }); found {
 		return kind + " of service " + service.Name
 	}
 	return kind
@@ -281,6 +275,6 @@ func stepsOf(progress func(string), service, hostname string) func(string) {
 
 // itemOf returns the service's data on the node of home, or nil.
 func itemOf(s *inventory.Service, home workload.Home) *inventory.Item {
-	it, _ := find(s.Items, func(it *inventory.Item) bool { return it.NodeID == home.NodeID })
+	it, _ := find.First(s.Items, func(it *inventory.Item) bool { return it.NodeID == home.NodeID })
 	return it
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 func TestVerdict(t *testing.T) {
@@ -29,7 +30,7 @@ func TestVerdict(t *testing.T) {
 }
 
 func (w *world) verdictOf(r *health.Report, service string) health.Protection {
-	v, _ := find(r.Protection(), func(v health.Protection) bool { return v.Service == service })
+	v, _ := find.First(r.Protection(), func(v health.Protection) bool { return v.Service == service })
 	return v
 }
 

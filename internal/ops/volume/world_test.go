@@ -23,6 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -101,7 +102,7 @@ func (w *world) RemoveNode(_ context.Context, id string, _ bool) error {
 
 func (w *world) Hold(ctx context.Context, id string) (workload.Hold, bool, error) {
 	s, _ := w.Workloads(ctx)
-	service, _ := find(s.Services, func(s workload.Service) bool { return s.ID == id })
+	service, _ := find.First(s.Services, func(s workload.Service) bool { return s.ID == id })
 	hold, held := service.Hold()
 	return hold, held, nil
 }
@@ -142,13 +143,13 @@ func (w *world) change(edit func()) {
 	edit()
 	model := workload.New(w.state)
 	fits := func(s workload.Service, id string) bool {
-		n, _ := find(w.state.Nodes, func(n workload.Node) bool { return n.ID == id })
+		n, _ := find.First(w.state.Nodes, func(n workload.Node) bool { return n.ID == id })
 		_, allowed := model.DataOn(s.Name, id)
 		return allowed && n.Ready && n.Availability == workload.Active
 	}
 	var tasks []workload.Task
 	for _, t := range w.state.Tasks {
-		s, _ := find(w.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
+		s, _ := find.First(w.state.Services, func(s workload.Service) bool { return s.ID == t.ServiceID })
 		stays := fillsSlot(t) && t.Slot <= s.Replicas && fits(s, t.NodeID) && t.Restarts == s.Restarts
 		if !stays && !w.hasExited(t) {
 			t.State, t.Desired = "shutdown", "shutdown"
@@ -163,7 +164,7 @@ func (w *world) change(edit func()) {
 	for _, s := range w.state.Services {
 		for slot := 1; slot <= s.Replicas; slot++ {
 			if !slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Slot == slot && fillsSlot(t) }) {
-				id, _ := find(append([]string{w.preferred}, slices.Sorted(maps.Keys(w.nodes))...), func(id string) bool {
+				id, _ := find.First(append([]string{w.preferred}, slices.Sorted(maps.Keys(w.nodes))...), func(id string) bool {
 					return fits(s, id) && hasRoom(s, id, tasks)
 				})
 				tasks = append(tasks, w.startTask(s, slot, id))

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 )
 
@@ -83,7 +83,7 @@ func (s source) isInDatabase(path string) bool {
 func (s source) list() (listing, error) { return list(s.path, s.excludes) }
 
 func (s source) excludes(path string) bool {
-	return slices.Contains(s.own, path) || s.withholds(path) || data.IsDeletedOnNFS(path) || (s.matches(path) && !s.isInDatabase(path))
+	return slices.Contains(s.own, path) || s.withholds(path) || datadir.IsDeletedOnNFS(path) || (s.matches(path) && !s.isInDatabase(path))
 }
 
 func (s source) withholds(path string) bool {
@@ -110,7 +110,7 @@ func (s source) files() restic.Files {
 	}
 	files.Exclude = append(files.Exclude, s.withheld...)
 	if !s.isFreeOfNFS { // this pattern makes restic up to 80 % slower
-		files.Exclude = append(files.Exclude, data.DeletedOnNFS)
+		files.Exclude = append(files.Exclude, datadir.DeletedOnNFS)
 	}
 	return files
 }

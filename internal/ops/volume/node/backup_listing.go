@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 // entry is the metadata of a file or a directory. If it is the same before and after a time, and the entry is not
@@ -119,7 +119,7 @@ func (l *lister) addContents(parent int, name, path string) error {
 	for _, name := range names {
 		inner := filepath.Join(path, name)
 		if l.isExcluded(inner) {
-			l.hasDeletedOnNFS = l.hasDeletedOnNFS || data.IsDeletedOnNFS(name)
+			l.hasDeletedOnNFS = l.hasDeletedOnNFS || datadir.IsDeletedOnNFS(name)
 			continue
 		}
 		if err := l.add(fd, name, inner); err != nil {

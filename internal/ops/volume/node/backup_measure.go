@@ -12,7 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 // totals describe a file or a directory with its contents.
@@ -78,7 +78,7 @@ func newCounter(since time.Time, isTransient func(path string) bool) *counter {
 
 func (c *counter) walk(path string, exclude []string) error {
 	return filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
-		if name != path && (data.IsDeletedOnNFS(name) || workload.MatchesFile(exclude, name[len(path)+1:])) {
+		if name != path && (datadir.IsDeletedOnNFS(name) || workload.MatchesFile(exclude, name[len(path)+1:])) {
 			if e.IsDir() {
 				return fs.SkipDir
 			}

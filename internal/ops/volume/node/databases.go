@@ -12,7 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 // The names of the database servers that swarmdr can dump by itself.
@@ -205,7 +205,7 @@ func readDir(path string, limit int) ([]os.DirEntry, error) {
 	}
 	defer dir.Close()
 	entries, err := dir.ReadDir(limit)
-	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !data.IsData(e.Name()) }), err
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !datadir.IsData(e.Name()) }), err
 }
 
 // maxReported limits the databases in the result of a survey.

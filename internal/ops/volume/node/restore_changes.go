@@ -15,7 +15,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -88,7 +88,7 @@ func addChanges(ctx context.Context, r *restic.Repository, p volumes.Part, dir s
 		}
 	}
 	for name := range kept {
-		if filepath.Base(name) != data.LostAndFound && !pathExists(to+name[len(p.Path):]) {
+		if filepath.Base(name) != datadir.LostAndFound && !pathExists(to+name[len(p.Path):]) {
 			return fmt.Errorf("%w: its snapshots lack a file that the backup lists", ErrUnreadable)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 // lookTimeout limits the measuring, because a share may have millions of files.
@@ -131,7 +131,7 @@ func digestOf(top string, exclude []string) string {
 			return err
 		}
 		name, _ := filepath.Rel(top, file) // both are absolute
-		isLeftOut := file != top && (data.IsDeletedOnNFS(file) || workload.MatchesFile(exclude, name))
+		isLeftOut := file != top && (datadir.IsDeletedOnNFS(file) || workload.MatchesFile(exclude, name))
 		switch {
 		case isLeftOut && e.IsDir():
 			return fs.SkipDir

@@ -18,7 +18,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -33,9 +33,9 @@ func (t target) parentOfStaging() string {
 
 func (t target) stagingDir() string {
 	if t.File {
-		return t.path + data.StagingName
+		return t.path + datadir.StagingName
 	}
-	return filepath.Join(t.path, data.StagingName)
+	return filepath.Join(t.path, datadir.StagingName)
 }
 
 const oldInfix = ".swarmdr-old-"
@@ -57,7 +57,7 @@ func pathExists(paths ...string) bool {
 
 // hasData is false for a path that does not exist.
 func hasData(path string, except ...string) (bool, error) {
-	has, err := data.Exists(path, except...)
+	has, err := datadir.Exists(path, except...)
 	if errors.Is(err, fs.ErrNotExist) && !pathExists(path) {
 		return false, nil
 	}
@@ -73,7 +73,7 @@ func dataEntries(path string) ([]string, error) {
 	defer dir.Close()
 	names, err := dir.Readdirnames(0)
 	return slices.DeleteFunc(names, func(name string) bool {
-		if name != data.LostAndFound {
+		if name != datadir.LostAndFound {
 			return false
 		}
 		inner, _ := os.ReadDir(filepath.Join(path, name)) // isDir decides
@@ -151,7 +151,7 @@ func moveAside(path, old string, kept []string) error {
 		inner := filepath.Join(path, name)
 		switch {
 		case err != nil, slices.Contains(kept, inner):
-		case data.IsDeletedOnNFS(name):
+		case datadir.IsDeletedOnNFS(name):
 			_ = os.Rename(inner, filepath.Join(old, name)) // it is busy while it is open, and then disappears
 		case containsAny(inner, kept):
 			err = moveAside(inner, filepath.Join(old, name), kept)
@@ -230,7 +230,7 @@ func merge(from, to string) error {
 		return err
 	}
 	var rest []string
-	for _, name := range slices.DeleteFunc(names, data.IsDeletedOnNFS) { // backups of earlier versions have them
+	for _, name := range slices.DeleteFunc(names, datadir.IsDeletedOnNFS) { // backups of earlier versions have them
 		source := filepath.Join(from, name)
 		target := filepath.Join(to, name)
 		if exists := pathExists(target); !exists || !isDir(source) || !isDir(target) {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -86,7 +86,7 @@ func (rs *restorer) forgetPrefetched(t target, j journal) error {
 	return rs.saveJournal(j)
 }
 
-func (t target) prefetchDir() string { return t.path + data.StagingName }
+func (t target) prefetchDir() string { return t.path + datadir.StagingName }
 
 // stage fills the staging directory of t. No container may use t.
 func (rs *restorer) stage(ctx context.Context, t target) error {
@@ -138,15 +138,15 @@ func (rs *restorer) dropOwn(t target, dir string) error {
 
 // renameReserved gives another name to files in the backup that would collide with the staging directory.
 func (rs *restorer) renameReserved(t target, dir string) error {
-	reserved := filepath.Join(dir, data.StagingName)
+	reserved := filepath.Join(dir, datadir.StagingName)
 	if t.File || !pathExists(reserved) {
 		return nil
 	}
-	name := data.StagingName + "-from-backup"
+	name := datadir.StagingName + "-from-backup"
 	for pathExists(filepath.Join(dir, name)) {
 		name += "-2"
 	}
-	rs.step("warning: swarmdr needs the name %s in %s, so the files with that name are restored as %s", data.StagingName, t.Data, name)
+	rs.step("warning: swarmdr needs the name %s in %s, so the files with that name are restored as %s", datadir.StagingName, t.Data, name)
 	return durable.Rename(reserved, filepath.Join(dir, name))
 }
 

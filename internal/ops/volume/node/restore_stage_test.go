@@ -12,13 +12,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 func TestRefusedLinkInBackupChangesNothing(t *testing.T) {
 	r := newRig(t, 1)
 	outside := t.TempDir()
-	want := files{"db/rows": "1", data.StagingName + "/file": "2"}
+	want := files{"db/rows": "1", datadir.StagingName + "/file": "2"}
 	r.write(outside, want)
 	require.NoError(t, os.Symlink(outside, r.start("app", files{"rows": "3"})+"/link"))
 	c := r.must(backupOf(workload.Live, volume("app"))).Copies[0]
@@ -46,7 +46,7 @@ func TestDownloadHasTheLabelOfTheBind(t *testing.T) {
 	request.Op = node.Fetch
 	r.must(request)
 	got := make([]byte, len(label)+1)
-	if _, err := syscall.Getxattr(dir+data.StagingName, attribute, got); err != nil || !strings.HasPrefix(string(got), label) {
+	if _, err := syscall.Getxattr(dir+datadir.StagingName, attribute, got); err != nil || !strings.HasPrefix(string(got), label) {
 		t.Errorf("the label is %q: %v", got, err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 func TestDeletedOnNFSIsNoData(t *testing.T) {
@@ -14,7 +14,7 @@ func TestDeletedOnNFSIsNoData(t *testing.T) {
 	require.WriteFile(t, dir+deleted, "gone")
 	require.WriteFile(t, dir+"/.nfsrc", "rows")
 	s := source{location: location{path: dir}}
-	if !s.excludes(dir+deleted) || s.excludes(dir+"/.nfsrc") || !slices.Contains(s.files().Exclude, data.DeletedOnNFS) {
+	if !s.excludes(dir+deleted) || s.excludes(dir+"/.nfsrc") || !slices.Contains(s.files().Exclude, datadir.DeletedOnNFS) {
 		t.Error("a backup must leave out exactly the deleted file")
 	}
 	if got, err := tally(dir); got.files != 1 {

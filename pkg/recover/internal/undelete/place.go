@@ -9,8 +9,8 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
 
 // Placer is an optional interface of a Swarm. With it, a service that has local data is created
@@ -83,7 +83,7 @@ func (d *decision) hold(ctx context.Context, spec *api.ServiceSpec, g *workload.
 			labels.Missing = append(labels.Missing, workload.Home{NodeID: n.ID})
 		}
 	}
-	err := data.Hold(ctx, d.o.Living.(Placer), labels, func() error {
+	err := holds.Apply(ctx, d.o.Living.(Placer), labels, func() error {
 		workload.EditSpec(spec, g.Apply)
 		return nil
 	})

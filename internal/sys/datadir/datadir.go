@@ -1,6 +1,5 @@
-// Package data has the two decisions about local data that recoveries, restores and undeletes share:
-// whether a host has it, and how a service is held until its nodes have it.
-package data
+// Package datadir decides whether a directory has the data of a service.
+package datadir
 
 import (
 	"io/fs"

@@ -1,4 +1,5 @@
-package data
+// Package holds keeps a service from running on the nodes that lack its data. Recoveries, restores and undeletes share it.
+package holds
 
 import (
 	"context"
@@ -11,12 +12,12 @@ type NodeEditor interface {
 	EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error
 }
 
-// Hold holds a service in a running swarm. constrain must apply the guard to the service's spec.
+// Apply holds a service in a running swarm. constrain must apply the guard to the service's spec.
 //
 // The nodes with the data get their label first, or the swarm would stop the tasks on them. The others
 // lose it last, which stops their tasks whatever the service's settings for updates are. An earlier hold
 // may have left the label there.
-func Hold(ctx context.Context, d NodeEditor, g workload.Guard, constrain func() error) error {
+func Apply(ctx context.Context, d NodeEditor, g workload.Guard, constrain func() error) error {
 	for _, home := range g.Present {
 		if err := Allow(ctx, d, home.NodeID, g.NodeLabel); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package data_test
+package datadir_test
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/swarm/data"
+	"github.com/swarmdr/swarmdr/internal/sys/datadir"
 )
 
 // TestExists also checks that the command for other hosts agrees.
@@ -32,16 +32,16 @@ func TestExists(t *testing.T) {
 		prepare := exec.Command("sh", "-ec", script)
 		prepare.Dir = dir
 		require.NoError(t, prepare.Run())
-		here, err := data.ExistsBesideNAS(dir + "/p")
+		here, err := datadir.ExistsBesideNAS(dir + "/p")
 		require.NoError(t, err)
-		command := data.ExistsCommand(dir + "/p")
+		command := datadir.ExistsCommand(dir + "/p")
 		out, err := exec.Command(command[0], command[1:]...).Output()
 		require.NoError(t, err)
 		if here != want || (len(out) > 0) != want {
 			t.Errorf("%s: Exists returns %v and the command prints %q, want %v", script, here, out, want)
 		}
 	}
-	if _, err := data.Exists(t.TempDir() + "/missing"); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := datadir.Exists(t.TempDir() + "/missing"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing path returns %v", err)
 	}
 }
