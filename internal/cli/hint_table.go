@@ -351,7 +351,7 @@ func volumeHints() []hintEntry {
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{node.ErrLinkNotAllowed, exitRefused, ""},
 		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
-		{volume.ErrNoNode, exitRefused, "name another node with --on NODE. To replace a lost worker with a new host, run `swarmdr recover plan --kit FILE --worker NAME=ssh://root@ADDRESS`"},
+		{volume.ErrNoNode, exitRefused, "name another node with --on NODE. To replace a lost worker with a new host, run `swarmdr recover plan`"},
 		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups. A restore uses the backups of another node with --from NODE"},
 		{volume.ErrNoMatch, exitFailed, "`swarmdr volume files SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
 		{volume.ErrExists, exitRefused, "name another directory with --target"},
