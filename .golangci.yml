@@ -42,6 +42,10 @@ linters:
       alias:
         - pkg: github.com/swarmdr/swarmdr/pkg/recover
           alias: recovery
+        - pkg: github.com/swarmdr/swarmdr/internal/ops/volume/backup
+          alias: volumebackup
+        - pkg: github.com/swarmdr/swarmdr/internal/ops/volume/restore
+          alias: volumerestore
     misspell:
       ignore-rules: [exportfs] # a program
     nolintlint:
@@ -236,6 +240,13 @@ linters:
           deny:
             - pkg: github.com/swarmdr/swarmdr/pkg/recover
               desc: a snapshot knows nothing of recoveries
+        volume:
+          files: ["**/internal/ops/volume/**", "!$test"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr/internal/ops/volume/backup
+              desc: what backups and restores share belongs in ops/volume
+            - pkg: github.com/swarmdr/swarmdr/internal/ops/volume/restore
+              desc: what backups and restores share belongs in ops/volume
         no-output:
           files: ["**/pkg/**", "**/internal/ops/**", "**/internal/cluster/**", "**/internal/host/**", "**/internal/docker/**", "**/internal/store/**", "!$test"]
           deny:

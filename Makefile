@@ -117,7 +117,7 @@ matrix-only: suite setup
 soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
 	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestDataLoss|TestRecordedPointsInTime|TestSoakAgents|TestVerdictUnderFaults|TestAutopilotUnderFaults|TestDayOfSchedules|TestQuiet' ./internal/dev/e2e/...
-	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 120m -v -run TestCostOfHistory ./internal/ops/volume
+	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 120m -v -run TestCostOfHistory ./internal/ops/volume/backup
 
 # The benchmarks of docs/performance.md, for benchstat. They need 5 GB in /var/tmp: in memory, a sync
 # would cost nothing.

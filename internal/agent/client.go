@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -45,7 +45,7 @@ var (
 // ReadRecords returns the report of this host's agent, if it answers within the timeout, and the last
 // drill. It logs read errors.
 func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) health.Records {
-	r := health.Records{CheckNodes: volume.CheckNodes}
+	r := health.Records{CheckNodes: volumebackup.CheckNodes}
 	r.Agent, r.AgentErr = recentReport(ctx, cfg.Agent, timeout)
 	r.Drill, r.DrillErr = drill.Last(cfg.StateDir)
 	if r.HasAgent() {

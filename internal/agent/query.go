@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -162,7 +162,7 @@ func queryData(ctx context.Context, h *host.Host, cluster string) (_ *health.Dat
 	_ = os.Mkdir(health.RecordCache(h).Dir, 0o700) // the records can be downloaded without it
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
-	d := health.WatchDataBackups(reading, h, cluster, workload.New(swarm), volume.CheckNodes)
+	d := health.WatchDataBackups(reading, h, cluster, workload.New(swarm), volumebackup.CheckNodes)
 	d.Services = d.Services[:min(len(d.Services), maxEntries)]
 	d.Protection = d.Protection[:min(len(d.Protection), maxEntries)]
 	d.Findings = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)]

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/services"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -150,7 +151,7 @@ func showVolumeList(withSuspect bool, more int) func(*testing.T, *terminal.Strea
 
 func showVolumeRestore(t *testing.T, s *terminal.Streams) {
 	plan := readEverydayReport[struct {
-		Steps []*volume.Step
+		Steps []*volumerestore.Step
 		Token string
 	}](t, "volume-restore")
 	o := volumeRestoreOptions{}

@@ -25,7 +25,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/verify"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
@@ -108,7 +110,7 @@ func recoveryHints() []hintEntry {
 		{restore.ErrOtherToken, exitRefused, "run `swarmdr recover retire` without --confirm and --undo to see the token"},
 		{restore.ErrMoved, exitRefused, "to go back without a loss, retire the new host and restore here. To discard its changes, run `swarmdr recover rollback` there, or wipe it, and then add --discard-newer here"},
 		{restore.ErrServiceHeld, exitRefused, "release it before the retirement. `swarmdr services` shows how"},
-		{volume.ErrStillWriting, exitRefused, "stop a container outside the swarm with `docker stop` on its host, or let a job finish. Then plan the retirement again"},
+		{volumebackup.ErrStillWriting, exitRefused, "stop a container outside the swarm with `docker stop` on its host, or let a job finish. Then plan the retirement again"},
 		{replacement.ErrReplaced, exitRefused, "run `swarmdr status` on that host for the next steps"},
 		{dockerd.ErrRetired, exitRefused, "back up on the new host"},
 		{restore.ErrManagerAlive, exitRefused, "recover on that manager, without --snapshot"},
@@ -337,31 +339,31 @@ func notifyHints() []hintEntry {
 func volumeHints() []hintEntry {
 	return []hintEntry{
 		{volume.ErrUnconfirmed, exitRefused, ""},
-		{volume.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
+		{volumerestore.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
 		{volume.ErrSuspect, exitFailed, "the last good backup is kept. `swarmdr status` prints the command that restores it. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
-		{volume.ErrDoubtRemains, exitAtRisk, ""},
+		{volumerestore.ErrDoubtRemains, exitAtRisk, ""},
 		{restic.ErrIndexDamaged, exitDamaged, "new backups go into a new repository. The earlier data may be intact. Run `swarmdr volume backup --repair`, which rebuilds its index"},
 		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
 		{restic.ErrUnusable, exitFailed, "on that host, " + restic.InstallAdvice.String() + ". If volumes.restic is set, it must name that file"},
 		{rpc.ErrFiltered, exitFailed, "if that host is running, open the port to the managers in its firewall"},
 		{rpc.ErrNoNodeKey, exitFailed, "run `swarmdr setup` on that host. Its agent needs the unlock key, for example after a promotion"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers. `swarmdr status` shows the whole command for a worker. If it is a manager that uses cron, run this command there instead, and limit a restore to it with --on"},
-		{volume.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
+		{volumerestore.ErrHoldEnded, exitFailed, "when the deployment has finished, repeat the restore with --keep-old, because a task may have written files"},
 		{node.ErrHasData, exitRefused, "only if the backup should replace that data, add --keep-old, which renames the existing data first. It replaces each mount that the service writes, unless you name some with --mount PATH"},
 		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
 		{node.ErrLinkNotAllowed, exitRefused, ""},
-		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
-		{volume.ErrNoNode, exitRefused, "name another node with --on NODE. To replace a lost worker with a new host, run `swarmdr recover plan`"},
+		{volumerestore.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
+		{volumerestore.ErrNoNode, exitRefused, "name another node with --on NODE. To replace a lost worker with a new host, run `swarmdr recover plan`"},
 		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups. A restore uses the backups of another node with --from NODE"},
-		{volume.ErrNoMatch, exitFailed, "`swarmdr volume files SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
-		{volume.ErrExists, exitRefused, "name another directory with --target"},
+		{volumerestore.ErrNoMatch, exitFailed, "`swarmdr volume files SERVICE --kit FILE` lists the files, and --at chooses an older backup"},
+		{volumerestore.ErrExists, exitRefused, "name another directory with --target"},
 		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
 		{volumes.ErrUnreadable, exitDamaged, "if a newer swarmdr has written it, upgrade this host. If a manager of yours has signed it, add that signer to trusted_signers. Otherwise run `swarmdr volume remove --unreadable`"},
 		{volumes.ErrTimelineUnknown, exitRefused, "if a copy of this swarm runs, stop it. `swarmdr runbook split-brain` shows how to name the real swarm"},
-		{volume.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
-		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
-		{volume.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},
+		{volumebackup.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
+		{volumerestore.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
+		{volumebackup.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},
 		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store. A directory must be mounted on both"},
 		{recovery.ErrRestoreUnfinished, exitRefused, "repeat the restore, or run the one that `swarmdr services` prints. --force starts the service on incomplete data"},
 	}

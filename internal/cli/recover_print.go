@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -22,8 +22,8 @@ import (
 // planReport is the JSON output of `recover plan`.
 type planReport struct {
 	*recovery.Plan
-	Volumes []volume.Forecast   `json:"volumes,omitempty"`
-	AtRisk  []inventory.Verdict `json:"at_risk,omitempty"`
+	Volumes []volumerestore.Forecast `json:"volumes,omitempty"`
+	AtRisk  []inventory.Verdict      `json:"at_risk,omitempty"`
 	// Restarts names the services with tasks on the old managers that the run stops or rejoins.
 	Restarts []string `json:"restarts,omitempty"`
 	// Lacking is the newest write of another manager that a store has, and that the result would lack.

@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -14,7 +14,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 	if _, err := v.Evidence.Requirements(); err != nil {
 		return []string{"It is not known which data is lost, because the services cannot be read."}
 	}
-	l := volume.LossesOf(v.Plan, v.Volumes)
+	l := volumerestore.LossesOf(v.Plan, v.Volumes)
 	if len(l.Restored) > 0 {
 		backups := words.Plural(len(l.Restored), "its backup of ", "their backups. The oldest, of "+l.Oldest.Service+", is from ")
 		lines = append(lines, "What "+b.list(l.Restored)+" wrote after "+backups+timeAndAge(l.Oldest.Started)+".")
@@ -42,7 +42,7 @@ func (v planScreen) summarizeDataLoss(b *sheet) (lines []string) {
 }
 
 // summarizeShares has no line for the shares that the plan has found intact.
-func (v planScreen) summarizeShares(b *sheet, l volume.Losses) (lines []string) {
+func (v planScreen) summarizeShares(b *sheet, l volumerestore.Losses) (lines []string) {
 	if len(l.Shares.Services) > 0 {
 		lines = append(lines, fmt.Sprintf("What %s wrote to a share after the backup of %s. The share has lost the files of %s. With the kit, the run stops these services and restores the files.",
 			b.list(l.Shares.Services), timeAndAge(l.Shares.Oldest), b.list(l.Shares.Paths)))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -13,7 +13,7 @@ import (
 )
 
 func (v planScreen) supplies(service, nodeID string, image bool) bool {
-	return slices.ContainsFunc(v.Volumes, func(f volume.Forecast) bool {
+	return slices.ContainsFunc(v.Volumes, func(f volumerestore.Forecast) bool {
 		return f.Restores && f.Service == service && f.NodeID == nodeID && (f.Backup.Method == workload.Save) == image
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -90,7 +90,7 @@ func TestPlanScreenWithoutFlags(t *testing.T) {
 func TestPlanScreenOf300Services(t *testing.T) {
 	r := readRecovery(t, "quorum")
 	v := planScreen{planReport: r.Plan, flags: r.Flags}
-	restored := slices.DeleteFunc(slices.Clone(v.Volumes), func(f volume.Forecast) bool { return !f.Restores })
+	restored := slices.DeleteFunc(slices.Clone(v.Volumes), func(f volumerestore.Forecast) bool { return !f.Restores })
 	for i := range 295 {
 		f := restored[i%len(restored)]
 		f.Service = fmt.Sprintf("site%03d_db", i)

@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -327,7 +327,7 @@ func (d *hostDialog) toDisconnect(now reach.Diagnosis) (names []string) {
 
 // askKeepOld reports whether the operator wants the backups of the services that have other files in place of their data.
 func (d *hostDialog) askKeepOld(p *recovery.Plan) bool {
-	l := volume.LossesOf(p, nil)
+	l := volumerestore.LossesOf(p, nil)
 	facts := ""
 	if len(l.Moved) > 0 {
 		facts = "Swarm runs " + words.List(describeEach(l.Moved, describeMoved)) + " without the earlier data. "

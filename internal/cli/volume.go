@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -33,7 +34,7 @@ func volumeProgress(s *terminal.Streams) func(string) {
 func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
 	o := hostOptions{}
 	out := outputOptions{}
-	backup := volume.BackupOptions{Progress: volumeProgress(s)}
+	backup := volumebackup.Options{Progress: volumeProgress(s)}
 	c := &cobra.Command{
 		Use:   "backup [SERVICE...]",
 		Short: "Back up the data of services, on the nodes that have it",
@@ -69,7 +70,7 @@ is kept. Restore it, or check the data and run the command again with --accept.
 		PreRunE: func(*cobra.Command, []string) error { return out.Validate() },
 		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
 			backup.Services = args
-			outcomes, err := volume.BackUp(ctx, h, backup)
+			outcomes, err := volumebackup.Run(ctx, h, backup)
 			err = withSuspectHint(err)
 			if outcomes == nil {
 				return err
@@ -94,7 +95,7 @@ is kept. Restore it, or check the data and run the command again with --accept.
 	return c
 }
 
-func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
+func printOutcomes(s *terminal.Streams, outcomes []*volumebackup.Outcome) {
 	if len(outcomes) == 0 {
 		fmt.Fprintln(s.Out, "Nothing was backed up, because no node has data of which a label or the policy requests a backup. `swarmdr status` shows what is not protected.")
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -20,7 +20,7 @@ const clusterUsage = "`ID` of the cluster that has made the backups (default: th
 // backupChoice has the flags that choose a backup of a service.
 type backupChoice struct {
 	identityOptions
-	restore volume.RestoreOptions
+	restore volumerestore.Options
 	at      timeValue
 }
 
@@ -35,7 +35,7 @@ func (o *backupChoice) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 }
 
-func (o *backupChoice) options() volume.RestoreOptions {
+func (o *backupChoice) options() volumerestore.Options {
 	o.restore.Identities = o.Identities
 	o.restore.At = o.at.Time
 	return o.restore
@@ -61,12 +61,12 @@ It needs the kit or an identity, and restic, but no swarm. To get files back, ru
 		Args:    cobra.ArbitraryArgs,
 		PreRunE: o.requireService(s, &choice),
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, args []string) error {
-			files, err := volume.ReadFiles(ctx, h, args[0], args[1:], choice.options())
+			files, err := volumerestore.ReadFiles(ctx, h, args[0], args[1:], choice.options())
 			if err != nil {
 				return err
 			}
 			if out.json() {
-				return terminal.WriteJSON(s.Out, map[string]any{"backup": files.Backup, "files": append([]volume.File{}, files.Entries...)})
+				return terminal.WriteJSON(s.Out, map[string]any{"backup": files.Backup, "files": append([]volumerestore.File{}, files.Entries...)})
 			}
 			t := terminal.NewTable(s.Out, "MODE", "OWNER", "SIZE", "MODIFIED", "PATH")
 			for _, e := range files.Entries {
@@ -82,7 +82,7 @@ It needs the kit or an identity, and restic, but no swarm. To get files back, ru
 
 // extract is `volume restore --target`.
 func (o *volumeRestoreOptions) extract(ctx context.Context, s *terminal.Streams, h *host.Host, service string) error {
-	files, err := volume.ReadFiles(ctx, h, service, o.include, o.options())
+	files, err := volumerestore.ReadFiles(ctx, h, service, o.include, o.options())
 	if err != nil {
 		return err
 	}

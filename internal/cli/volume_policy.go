@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -17,7 +17,7 @@ import (
 func newVolumePolicyCommand(s *terminal.Streams) *cobra.Command {
 	o := hostOptions{}
 	out := outputOptions{}
-	change := volume.PolicyChange{}
+	change := volumebackup.PolicyChange{}
 	c := &cobra.Command{
 		Use:   "policy",
 		Short: "Show or change which data is backed up",
@@ -44,7 +44,7 @@ web:exclude=/cache,*.tmp replaces the rules files: for the service web.
   swarmdr volume policy`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-			p, err := volume.ChangePolicy(ctx, h, change)
+			p, err := volumebackup.ChangePolicy(ctx, h, change)
 			if err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ web:exclude=/cache,*.tmp replaces the rules files: for the service web.
 	return c
 }
 
-func describePolicy(screen terminal.Screen, p volume.PolicyResult) string {
+func describePolicy(screen terminal.Screen, p volumebackup.PolicyResult) string {
 	var b strings.Builder
 	b.WriteString(screen.Field("volumes", setupIndent, terminal.Plain, p.Volumes+": "+map[string]string{
 		workload.AllData:      "all local data is backed up, and each image that no outside registry has",

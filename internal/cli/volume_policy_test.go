@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -16,7 +16,7 @@ func TestPolicyShowsReplacedFileRules(t *testing.T) {
 		"web:pause.max=3s":              "",
 	} {
 		p := workload.Policy{Volumes: workload.AllData, Exclude: []string{"files:*.log", "stack:test"}, Set: []string{setting}}
-		got := describePolicy(terminal.Screen{}, volume.PolicyResult{Policy: p})
+		got := describePolicy(terminal.Screen{}, volumebackup.PolicyResult{Policy: p})
 		if !strings.Contains(got, want) || strings.Contains(got, "web:exclude replaces files:*.log") != (want != "") {
 			t.Errorf("%s: want %q in\n%s", setting, want, got)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -114,13 +115,13 @@ func (o *volumeRestoreOptions) validate(c *cobra.Command) error {
 	return o.outputOptions.Validate()
 }
 
-func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, service string) (_ []*volume.Step, err error) {
+func (o *volumeRestoreOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, service string) (_ []*volumerestore.Step, err error) {
 	o.restore.Progress = volumeProgress(s)
 	if o.restore.Hosts, err = o.Connect(); err != nil {
 		return nil, err
 	}
 	defer host.CloseManagers(o.restore.Hosts)
-	return volume.Restore(ctx, h, service, o.options())
+	return volumerestore.Run(ctx, h, service, o.options())
 }
 
 // withTargetHint explains how to get a service to restore into, if the swarm lacks it.
@@ -139,7 +140,7 @@ func askToConfirmRestore(err error, service, token, flags string) error {
 	return hinted{err, "to confirm, run `swarmdr volume restore " + shellQuote(service) + " --confirm " + token + flags + "`"}
 }
 
-func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.Step) {
+func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volumerestore.Step) {
 	field := func(label, text string) {
 		fmt.Fprint(s.Out, s.Screen.Field(label, terminal.LabelWidth, terminal.Plain, text))
 	}
@@ -167,14 +168,14 @@ func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volume.St
 		}
 		fmt.Fprintln(s.Out)
 	}
-	for _, service := range volume.Redeployed(steps) {
+	for _, service := range volumerestore.Redeployed(steps) {
 		field("Rollback", fmt.Sprintf("Before its last deployment, %s had the image %s. After this restore, Swarm cannot return to that. "+
 			"If that deployment was bad, first run `docker service rollback --detach %[1]s`", service.Name, service.PreviousImage))
 		fmt.Fprintln(s.Out)
 	}
 }
 
-func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volume.Step) {
+func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volumerestore.Step) {
 	for _, step := range steps {
 		if step.Done {
 			fmt.Fprint(s.Out, s.Screen.Paragraph(step.String()))

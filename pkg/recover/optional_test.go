@@ -3,7 +3,7 @@ package recover_test
 import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -12,7 +12,7 @@ var (
 	_ recovery.WorkerJoiner  = engine.Daemon{}
 	_ recovery.AddressLister = engine.Daemon{}
 	_ recovery.BindReader    = engine.Daemon{}
-	_ recovery.DataFinder    = (*volume.Recovery)(nil)
+	_ recovery.DataFinder    = (*volumerestore.Recovery)(nil)
 	_ recovery.Preflighter   = (*dockerd.Outage)(nil)
 	_ recovery.StopChecker   = (*dockerd.Outage)(nil)
 )

@@ -89,7 +89,7 @@ func listPass(o options, pass string, packages []string) ([]job, error) {
 // longestFirst has the packages that start first, so that short ones keep the processors busy at the end.
 var longestFirst = []string{
 	"e2e/systemd", "e2e/data", "e2e/recovery", "e2e/agents", "e2e/manual", "e2e/backups", "e2e/history",
-	"ops/volume", "dev/packaging", "e2e/monitoring", "store/s3",
+	"volume/restore", "volume/backup", "dev/packaging", "e2e/monitoring", "store/s3",
 }
 
 func (j job) rank() int {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -28,7 +28,7 @@ type Options struct {
 	// CheckKit is set in a kit drill, and runs first.
 	CheckKit func(ctx context.Context) error
 	// RestoreVolumes, if set, runs last.
-	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) (volume.Verification, error)
+	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) (volumerestore.Verification, error)
 	// Services, if set, makes the drill start services on their restored data.
 	Services *ServiceOptions
 	// Inside is the command line of a process that calls the function Inside.

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -85,8 +86,8 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 		s.point = recovery.DataPoint
 	}
 	if req.Volumes {
-		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) (volume.Verification, error) {
-			return volume.Verify(ctx, h, model, volume.VerifyOptions{Source: data, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
+		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) (volumerestore.Verification, error) {
+			return volumerestore.Verify(ctx, h, model, volumerestore.VerifyOptions{Source: data, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
 		}
 	}
 	r, failed := Run(ctx, o)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -190,7 +190,7 @@ func (r *Report) dataWithoutBackup() []workload.ServiceData {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool {
-		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
+		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volumerestore.Verified) bool { return v.Service == d.Service })
 	})
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -72,7 +72,7 @@ type Report struct {
 	// comparison, and in the reports of older versions.
 	Services *workload.Summary `json:"services,omitempty"`
 	// Volumes are the backups of the services' data that the drill has restored, if requested.
-	Volumes []volume.Verified `json:"volumes,omitempty"`
+	Volumes []volumerestore.Verified `json:"volumes,omitempty"`
 	// Started has the result for each service that a drill with ServiceOptions has selected. History has the last results
 	// of this and earlier drills.
 	Started []ServiceResult       `json:"started,omitempty"`

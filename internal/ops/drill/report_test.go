@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -90,7 +90,7 @@ func TestReportSummary(t *testing.T) {
 func TestReportSummarySaysAFailureOnce(t *testing.T) {
 	r := &Report{
 		Error:   "the data cannot be restored: service db on m1: the backup is suspect",
-		Volumes: []volume.Verified{{Service: "db", Hostname: "m1", Error: "the backup is suspect"}},
+		Volumes: []volumerestore.Verified{{Service: "db", Hostname: "m1", Error: "the backup is suspect"}},
 		AtRisk:  []inventory.Verdict{{Service: "db", Reason: "its backup is suspect"}, {Service: "web", Reason: "it has moved"}},
 	}
 	if text := fmt.Sprint(r.Summary("")); strings.Count(text, "suspect") != 1 || !strings.Contains(text, "it has moved") {

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -72,7 +73,7 @@ type ServiceResult struct {
 // subject is a service that the drill tries to start.
 type subject struct {
 	workload.Service
-	*volume.Sample
+	*volumerestore.Sample
 	result ServiceResult
 	policy workload.DrillPolicy
 	// supports means that it only runs for the others, and is not reported.
@@ -98,7 +99,7 @@ func startable(all []*subject) []*subject {
 type rehearsal struct {
 	*driller
 	*ServiceOptions
-	trial *volume.Trial
+	trial *volumerestore.Trial
 	specs map[string]engine.Spec
 	// images has the IDs of the loaded images, by their names in the specs.
 	images map[string]string
@@ -204,8 +205,8 @@ func (r *rehearsal) open(ctx context.Context) (err error) {
 		return err
 	}
 	source.At = r.point(&recovery.Evidence{Snapshot: &recovery.Fetched{Created: r.manifest.Created, Replayed: r.opened.Replayed}})
-	o := volume.RestoreOptions{Source: source, Cluster: r.manifest.Contents.ClusterID, Wait: r.Timeout, Progress: r.progress}
-	r.trial, err = volume.NewTrial(ctx, h, r.services, volume.Sandbox{Client: r.client(), Send: r.host.callNode}, o)
+	o := volumerestore.Options{Source: source, Cluster: r.manifest.Contents.ClusterID, Wait: r.Timeout, Progress: r.progress}
+	r.trial, err = volumerestore.NewTrial(ctx, h, r.services, volumerestore.Sandbox{Client: r.client(), Send: r.host.callNode}, o)
 	return err
 }
 
@@ -263,7 +264,7 @@ func (r *rehearsal) start(ctx context.Context, subjects []*subject) error {
 	if err != nil {
 		return err
 	}
-	var restored []*volume.Sample
+	var restored []*volumerestore.Sample
 	for _, s := range subjects {
 		if s.Unrequested == "" && r.create(ctx, s, self.NodeID) && s.Backup != nil {
 			restored = append(restored, s.Sample)

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -16,7 +16,7 @@ func (r *Report) findUncovered(model *workload.Model) (all []string) {
 	}
 	var data, unstarted []string
 	for _, s := range model.DataServices() {
-		isVerified := slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == s.Name })
+		isVerified := slices.ContainsFunc(r.Volumes, func(v volumerestore.Verified) bool { return v.Service == s.Name })
 		switch {
 		case isVerified:
 		case !hasPassed(s.Name):

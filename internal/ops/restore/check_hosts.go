@@ -12,8 +12,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
@@ -37,7 +37,7 @@ type hostCheck struct {
 	url      string
 	client   *engine.Client
 	dockerd  recovery.Manager
-	restores []volume.Forecast
+	restores []volumerestore.Forecast
 	// inspect is nil if swarmdr cannot be started there.
 	inspect   func(further ...node.Mount) (node.Result, error)
 	version   string
@@ -52,7 +52,7 @@ type hostCheck struct {
 
 // checkHosts refuses a plan if a host cannot join or get its data. Anything else, and anything uncertain, is a warning:
 // the managers must be recoverable with nothing but dockerd on them.
-func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) (checks []*hostCheck, err error) {
+func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []volumerestore.Forecast, o Options) (checks []*hostCheck, err error) {
 	if o.SkipChecks {
 		return nil, nil
 	}
@@ -61,7 +61,7 @@ func (t *Target) checkHosts(ctx context.Context, p *recovery.Plan, forecasts []v
 			continue
 		}
 		c := &hostCheck{MappedHost: h, url: t.urlOf(h), client: t.clientOf(h), version: t.host.Options().Version}
-		c.restores = slices.DeleteFunc(slices.Clone(forecasts), func(f volume.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
+		c.restores = slices.DeleteFunc(slices.Clone(forecasts), func(f volumerestore.Forecast) bool { return !f.Restores || !slices.Contains(p.NodesOn(h), f.NodeID) })
 		c.dockerd, _ = find.First(slices.Concat(p.Evidence.Managers, p.Evidence.NewWorkers), func(m recovery.Manager) bool { return m.Name == h.Option && m.Host == h.Host })
 		if h.IsHere() {
 			c.dockerd.Status.State = p.Evidence.Engine.State

@@ -10,8 +10,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -29,10 +29,10 @@ func TestSpaceForImages(t *testing.T) {
 	client, err := engine.Connect(dockerd.Listener.Addr().String(), engine.Options{FromContext: true})
 	require.NoError(t, err)
 	defer client.Close()
-	var restores []volume.Forecast
+	var restores []volumerestore.Forecast
 	for name, size := range map[string]int64{"missing-a": 46, "missing-b": 10, "present": 1000} {
 		b := &volumes.Backup{Method: workload.Save, Image: &volumes.Image{Name: name}, Contents: volumes.Contents{Bytes: size}}
-		restores = append(restores, volume.Forecast{Backup: b}, volume.Forecast{Backup: b}) // two services use it
+		restores = append(restores, volumerestore.Forecast{Backup: b}, volumerestore.Forecast{Backup: b}) // two services use it
 	}
 	for free, want := range map[int64]struct{ obstacles, warnings int }{70: {1, 0}, 100: {0, 1}, 112: {0, 0}} {
 		c := &hostCheck{client: client, restores: restores}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -37,7 +37,7 @@ type Report struct {
 	Source host.Candidate
 	Writes StoredWrites
 	// Forecasts are what the plan does with the backups of volumes.
-	Forecasts []volume.Forecast
+	Forecasts []volumerestore.Forecast
 	// Verdicts are what the backups show for the services that need them.
 	Verdicts []inventory.Verdict
 	// Restarts names the services with tasks on the InterruptedHosts.
@@ -163,7 +163,7 @@ func (t *Target) newPlan(ctx context.Context, e *recovery.Evidence, o Options) (
 }
 
 // completePlan adds what the backups and the checks of the hosts show. It refuses a plan whose hosts are not ready.
-func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts []volume.Forecast, o Options) error {
+func (t *Target) completePlan(ctx context.Context, p *recovery.Plan, forecasts []volumerestore.Forecast, o Options) error {
 	p.Warn(t.data.Warnings(p)...)
 	checks, err := t.checkHosts(ctx, p, forecasts, o)
 	if err != nil {

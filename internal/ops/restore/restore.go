@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -58,7 +58,7 @@ type Target struct {
 	managers []host.Manager
 	workers  []host.Manager
 	agents   *agents
-	data     *volume.Recovery
+	data     *volumerestore.Recovery
 	snapshot *host.OpenedSnapshot // nil until the recovery needs it
 	// settingsMutex guards data while the hosts are set up.
 	settingsMutex sync.Mutex

@@ -11,7 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -28,11 +28,11 @@ func planRetiredData(ctx context.Context, h *host.Host, e *recovery.Evidence, r 
 	}
 	inv := inventory.New(model, nil)
 	if len(model.Services()) > 0 { // only the records show the backups that continue without their labels
-		if inv, err = volume.InventoryOf(ctx, h, r.ClusterID, model); err != nil {
+		if inv, err = volumebackup.InventoryOf(ctx, h, r.ClusterID, model); err != nil {
 			return err
 		}
 	}
-	for _, s := range volume.Writers(inv) {
+	for _, s := range volumebackup.Writers(inv) {
 		if _, held := s.Hold(); held {
 			return fmt.Errorf("service %s %w", s.Name, ErrServiceHeld)
 		}
@@ -104,7 +104,7 @@ func localPath(d workload.Data, volumes string) string {
 
 func (r retirer) prepareData(ctx context.Context) error {
 	r.announce(RetirePrepare)
-	move, err := volume.OpenMove(ctx, r.host, r.progress)
+	move, err := volumebackup.OpenMove(ctx, r.host, r.progress)
 	if err != nil {
 		return err
 	}
@@ -145,8 +145,8 @@ func (r retirer) startServices(ctx context.Context) (stillHeld []error, err erro
 	return move.Start(ctx, r.Stops)
 }
 
-func (r retirer) openMove(ctx context.Context) (volume.Move, error) {
-	move, err := volume.OpenMove(ctx, r.host, r.progress)
+func (r retirer) openMove(ctx context.Context) (volumebackup.Move, error) {
+	move, err := volumebackup.OpenMove(ctx, r.host, r.progress)
 	if err != nil {
 		return move, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -24,10 +25,10 @@ func (o Options) DataPoint(e *recovery.Evidence) time.Time {
 	}
 }
 
-func (t *Target) newData(o Options) *volume.Recovery {
+func (t *Target) newData(o Options) *volumerestore.Recovery {
 	source := volume.Source{Identities: o.Snapshot.Identities, AnySigner: o.Snapshot.AnySigner}
-	return &volume.Recovery{
-		Host: t.host, Point: o.DataPoint, RestoreOptions: volume.RestoreOptions{Source: source, Hosts: t.otherHosts()},
+	return &volumerestore.Recovery{
+		Host: t.host, Point: o.DataPoint, Options: volumerestore.Options{Source: source, Hosts: t.otherHosts()},
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
@@ -174,9 +174,9 @@ func (r *run) showFound(owner string, f node.Found, policy *workload.BackupPolic
 	case err != nil:
 		r.warnf("%s: %s is left out: %v", owner, f.Data, err)
 	case f.SearchTruncated:
-		r.progressf(DataLabel, "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+		r.progressf(DataLabel, "%s: %s, more than %s; %s", owner, f.Data, units.Size(f.Size), volumebackup.DescribeMethod(f, policy))
 	default:
-		r.progressf(DataLabel, "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volume.DescribeMethod(f, policy))
+		r.progressf(DataLabel, "%s: %s, %s; %s", owner, f.Data, units.Size(f.Size), volumebackup.DescribeMethod(f, policy))
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
-	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -201,7 +201,7 @@ func systemOf(h *host.Host) (system, error) {
 			return a.Client, a.Peers, nil
 		},
 		data:       localData{client, node.Node{Host: h, Engine: client}},
-		checkNodes: volume.CheckNodes,
+		checkNodes: volumebackup.CheckNodes,
 		openSocket: func(path string) localAgent { return rpc.OpenSocket(path) },
 		backUpDirectly: func(ctx context.Context) error {
 			configured, err := host.Open(h.Options())

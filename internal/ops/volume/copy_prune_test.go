@@ -1,4 +1,4 @@
-package volume
+package volume_test
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -54,27 +56,27 @@ func (s *prunedStore) List(ctx context.Context, prefix string) iter.Seq2[snapsho
 func TestCopyDuringPrune(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	w := newWorld(t, "n1")
-	dir := w.deployApp()
+	dir := w.DeployApp()
 	want := files{"photo": strings.Repeat("other", 2000)}
-	w.write(dir, want)
-	w.backUp("")
+	w.Write(dir, want)
+	w.BackUp("")
 	before := t.TempDir()
-	require.NoError(t, os.CopyFS(before, os.DirFS(w.store)))
-	notes, err := filepath.Glob(w.nodes["n1"].Host.Config.StateDir + "/volume-pruned-*")
+	require.NoError(t, os.CopyFS(before, os.DirFS(w.Store)))
+	notes, err := filepath.Glob(w.Nodes["n1"].Host.Config.StateDir + "/volume-pruned-*")
 	require.NoError(t, err)
 	for _, note := range notes { // makes a prune due
 		require.NoError(t, os.Remove(note))
 	}
-	w.host.Config.Retention = config.Retention{Last: 2}
-	_, err = w.tryBackUp(BackupOptions{AllowShrink: true})
+	w.Host.Config.Retention = config.Retention{Last: 2}
+	_, err = w.TryBackUp(volumebackup.Options{AllowShrink: true})
 	require.NoError(t, err)
-	pruned := file.New(w.store)
+	pruned := file.New(w.Store)
 
 	for _, request := range []string{"list /snapshots/", "list /index/", "list /data/", "get /data/", "get /index/", "get /snapshots/"} {
 		from := &prunedStore{Store: file.New(before), pruned: pruned}
 		from.method, from.part, _ = strings.Cut(request, " ")
-		w.useStores(t.TempDir())
-		o := volumes.CopyOptions{From: from, To: file.New(w.store), Cluster: w.cluster, Signer: w.host.Signer}
+		useStores(w, t.TempDir())
+		o := volumes.CopyOptions{From: from, To: file.New(w.Store), Cluster: w.Cluster, Signer: w.Host.Signer}
 		n, err := volumes.Copy(t.Context(), o)
 		if errors.Is(err, snapshot.ErrNotExist) {
 			n, err = volumes.Copy(t.Context(), o)
@@ -82,8 +84,8 @@ func TestCopyDuringPrune(t *testing.T) {
 		if n != 1 || err != nil {
 			t.Fatalf("%s: copied %d backups: %v", request, n, err)
 		}
-		w.empty(dir)
-		w.mustRestore("app", RestoreOptions{})
-		w.want(dir, want)
+		w.Empty(dir)
+		w.MustRestore("app", volumerestore.Options{})
+		w.Want(dir, want)
 	}
 }

@@ -16,13 +16,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
+// ErrNoBackup means that the stores have no backup that fits.
+var ErrNoBackup = errors.New("there is no backup")
+
 // ReadIndex lists the backups in the stores of h. The default is the kit's cluster, or this host's. The index
 // includes every timeline until it follows one.
 func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Index, error) {
-	return readIndex(ctx, h, cluster, volumes.Cache{})
+	return ReadIndexWith(ctx, h, cluster, volumes.Cache{})
 }
 
-func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.Cache) (*volumes.Index, error) {
+// ReadIndexWith is ReadIndex with a cache of the records.
+func ReadIndexWith(ctx context.Context, h *host.Host, cluster string, cache volumes.Cache) (*volumes.Index, error) {
 	if k := h.Kit(); k != nil {
 		cluster = cmp.Or(cluster, k.Cluster)
 	}
@@ -46,8 +50,8 @@ func readIndex(ctx context.Context, h *host.Host, cluster string, cache volumes.
 	return cache.Read(ctx, stores, cluster, trusted)
 }
 
-// serviceError names a service in an error about its backups. If the index has none, it adds the services that have some.
-func serviceError(index *volumes.Index, name string, err error) error {
+// ServiceError names a service in an error about its backups. If the index has none, it adds the services that have some.
+func ServiceError(index *volumes.Index, name string, err error) error {
 	err = fmt.Errorf("service %s: %w", name, err)
 	if known := index.Services(); errors.Is(err, ErrNoBackup) && !slices.Contains(known, name) {
 		return host.UnknownServiceError{Err: err, Name: name, Known: known}
@@ -55,9 +59,9 @@ func serviceError(index *volumes.Index, name string, err error) error {
 	return err
 }
 
-// readSnapshotInventory is readInventory for the swarm in a snapshot or a log. It uses no cache, because it tests the stores.
-func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*inventory.Inventory, *volumes.Index, error) {
-	inv, index, _, err := readInventory(ctx, model, by, func(ctx context.Context) (*volumes.Index, error) {
+// ReadSnapshotInventory is ReadInventory for the swarm in a snapshot or a log. It uses no cache, because it tests the stores.
+func ReadSnapshotInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (*inventory.Inventory, *volumes.Index, error) {
+	inv, index, _, err := ReadInventory(ctx, model, by, func(ctx context.Context) (*volumes.Index, error) {
 		index, err := ReadIndex(ctx, h, cluster)
 		if err == nil {
 			index.FollowSwarm(model.Lineage(), model.Policy().Runs.Log, time.Time{})
@@ -67,8 +71,8 @@ func readSnapshotInventory(ctx context.Context, h *host.Host, cluster string, mo
 	return inv, index, err
 }
 
-// readInventory returns an inventory without backups after an error. read returns the index of one swarm.
-func readInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *inventory.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+// ReadInventory returns an inventory without backups after an error. read returns the index of one swarm.
+func ReadInventory(ctx context.Context, model *workload.Model, by time.Time, read func(context.Context) (*volumes.Index, error)) (_ *inventory.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
 	var records volumes.Records
 	if index, err = read(ctx); err == nil {
 		records, err = index.RecordsFor(ctx, model, by)
@@ -88,8 +92,8 @@ type Source struct {
 // ErrUnknownSigner means that it is not known who has signed a backup.
 var ErrUnknownSigner = errors.New("this host has no trusted signers, so the backup could be forged")
 
-// password returns the password of a backup's repository, if the backup can be trusted.
-func (s Source) password(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (string, error) {
+// Password returns the password of a backup's repository, if the backup can be trusted.
+func (s Source) Password(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (string, error) {
 	if len(h.Config.TrustedSigners) == 0 && !s.AnySigner && !h.IsOwnSigner(b.Signer) {
 		return "", ErrUnknownSigner
 	}
@@ -103,13 +107,13 @@ func (s Source) password(ctx context.Context, h *host.Host, index *volumes.Index
 	return index.Password(ctx, b, identities)
 }
 
-// open returns the repository of a backup for this host's restic.
-func (s Source) open(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (r *restic.Repository, err error) {
+// Open returns the repository of a backup for this host's restic.
+func (s Source) Open(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (r *restic.Repository, err error) {
 	r = &restic.Repository{Path: b.Repository, KeyHint: volumes.KeyHint(ctx, b.Store, b.Repository)}
 	if r.Program, err = restic.Find(ctx, h.Config.Volumes.Restic); err != nil {
 		return nil, err
 	}
-	if r.Password, err = s.password(ctx, h, index, b); err != nil {
+	if r.Password, err = s.Password(ctx, h, index, b); err != nil {
 		return nil, err
 	}
 	r.Backend, err = host.ResticBackend(b.Store)
@@ -119,8 +123,8 @@ func (s Source) open(ctx context.Context, h *host.Host, index *volumes.Index, b 
 // ErrNoIdentity means that neither a kit nor an identity was given.
 var ErrNoIdentity = errors.New("the backups of volumes are encrypted")
 
-// checkStored verifies that the store still has the restic snapshots of a backup.
-func checkStored(ctx context.Context, b *volumes.Backup) error {
+// CheckStored verifies that the store still has the restic snapshots of a backup.
+func CheckStored(ctx context.Context, b *volumes.Backup) error {
 	for _, id := range b.SnapshotIDs() {
 		if _, err := volumes.FindSnapshot(ctx, b.Store, b.Repository, id); err != nil {
 			return err
@@ -128,3 +132,6 @@ func checkStored(ctx context.Context, b *volumes.Backup) error {
 	}
 	return nil
 }
+
+// SharesOnly precedes the name of a backup in a hold if the node gets only the parts that are on shares.
+const SharesOnly = "shares of "

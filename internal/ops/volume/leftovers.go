@@ -33,8 +33,8 @@ type Leftovers struct {
 
 // FindLeftovers returns what it can read in a bounded time. known must have a verdict. It needs no swarm, and writes nothing.
 func FindLeftovers(ctx context.Context, h *host.Host, known standing.Known) Leftovers {
-	backups, storeErr := readOrAbandon(ctx, func(ctx context.Context) (inventory.Succession, error) { return readSuccession(ctx, h, known) })
-	data, dataErr := readOrAbandon(ctx, func(ctx context.Context) ([]node.Leftover, error) {
+	backups, storeErr := ReadOrAbandon(ctx, func(ctx context.Context) (inventory.Succession, error) { return readSuccession(ctx, h, known) })
+	data, dataErr := ReadOrAbandon(ctx, func(ctx context.Context) ([]node.Leftover, error) {
 		docker, err := h.Engine()
 		if err != nil {
 			return nil, err
@@ -96,8 +96,8 @@ func readIndexWithKitSigners(ctx context.Context, h *host.Host, cluster, anchor 
 	return volumes.Read(ctx, stores, cluster, trusted)
 }
 
-// readOrAbandon returns even if read hangs in a system call, as it does on a share whose server is gone.
-func readOrAbandon[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
+// ReadOrAbandon returns even if read hangs in a system call, as it does on a share whose server is gone.
+func ReadOrAbandon[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, readTimeout, errors.New("a host or a file system does not answer"))
 	defer cancel()
 	return await.OrAbandon(ctx, read)

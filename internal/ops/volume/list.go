@@ -51,7 +51,7 @@ type Series struct {
 
 // List returns the backups of the named services, or of all. It needs no identity.
 func List(ctx context.Context, h *host.Host, cluster string, services []string) (l Listing, err error) {
-	index, err := readIndex(ctx, h, cluster, health.RecordCache(h))
+	index, err := ReadIndexWith(ctx, h, cluster, health.RecordCache(h))
 	if err != nil {
 		return l, err
 	}
@@ -61,15 +61,15 @@ func List(ctx context.Context, h *host.Host, cluster string, services []string) 
 	if err != nil || len(l.Backups) == 0 {
 		return l, err
 	}
-	if s := managedSwarm(ctx, h, index.Cluster()); s != nil {
-		s.limitToOwn(index)
+	if s := ManagedSwarm(ctx, h, index.Cluster()); s != nil {
+		s.LimitToOwn(index)
 		own := slices.DeleteFunc(slices.Clone(l.Backups), func(b *volumes.Backup) bool { return !index.Includes(b) })
 		l.Timeline = index.Lineage().Own().ID
-		l.Foreign = countBackups(l.Backups) - countBackups(own)
+		l.Foreign = CountBackups(l.Backups) - CountBackups(own)
 		l.IsOwn = index.Includes
-		s.index = index
-		s.inventory = inventory.New(s.inventory.Model, own)
-		l.IsStillFailing = func(b *volumes.Backup) bool { return s.inventory.IsStillFailing(b, b.NodeID) }
+		s.Index = index
+		s.Inventory = inventory.New(s.Inventory.Model, own)
+		l.IsStillFailing = func(b *volumes.Backup) bool { return s.Inventory.IsStillFailing(b, b.NodeID) }
 		l.Unused = slices.DeleteFunc(s.summarize(own), func(one Series) bool { return one.Reason == "" })
 		l.CoverageOf = s.coverages(ctx)
 	}
@@ -87,7 +87,7 @@ func backupsOf(ctx context.Context, index *volumes.Index, services []string) (al
 			return nil, err
 		}
 		if len(found) == 0 || name == "" {
-			return nil, serviceError(index, name, ErrNoBackup)
+			return nil, ServiceError(index, name, ErrNoBackup)
 		}
 		all = append(all, found...)
 	}
@@ -95,9 +95,9 @@ func backupsOf(ctx context.Context, index *volumes.Index, services []string) (al
 }
 
 // summarize groups backups into series. They must be in the order of Index.All.
-func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
+func (s *Swarm) summarize(backups []*volumes.Backup) (all []Series) {
 	for i, b := range backups {
-		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID || s.index.Includes(b) != s.index.Includes(backups[i-1]) {
+		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID || s.Index.Includes(b) != s.Index.Includes(backups[i-1]) {
 			all = append(all, Series{Service: b.Service, NodeID: b.NodeID, Hostname: b.Hostname, Newest: b.Started, Bytes: b.Bytes, Reason: s.whyUnused(b)})
 		}
 		if i == 0 || b.Name() != backups[i-1].Name() {
@@ -107,13 +107,13 @@ func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
 	return all
 }
 
-func (s *swarm) whyUnused(b *volumes.Backup) string {
-	_, isMember := s.node(b.NodeID)
-	service := s.inventory.Service(b.Service)
+func (s *Swarm) whyUnused(b *volumes.Backup) string {
+	_, isMember := s.Node(b.NodeID)
+	service := s.Inventory.Service(b.Service)
 	switch {
-	case !s.index.Includes(b):
-		return "another swarm has made them, in timeline " + s.index.TimelineOf(b)
-	case s.inventory.Needs(b):
+	case !s.Index.Includes(b):
+		return "another swarm has made them, in timeline " + s.Index.TimelineOf(b)
+	case s.Inventory.Needs(b):
 		return ""
 	case b.Method == workload.Save:
 		return "no service runs the image"
@@ -127,8 +127,8 @@ func (s *swarm) whyUnused(b *volumes.Backup) string {
 	return "the service uses other data now"
 }
 
-// countBackups counts the copies of a backup as one.
-func countBackups(all []*volumes.Backup) int {
+// CountBackups counts the copies of a backup as one.
+func CountBackups(all []*volumes.Backup) int {
 	names := map[string]bool{}
 	for _, b := range all {
 		names[b.Name()] = true
@@ -137,13 +137,13 @@ func countBackups(all []*volumes.Backup) int {
 }
 
 // coverages reads the backups of all services at the first call, because any of them may have the good copy of a share.
-func (s *swarm) coverages(ctx context.Context) func(*volumes.Backup) inventory.Coverage {
+func (s *Swarm) coverages(ctx context.Context) func(*volumes.Backup) inventory.Coverage {
 	assess := sync.OnceValue(func() []inventory.Coverage {
-		newest, err := s.index.Newest(ctx, "", time.Time{})
+		newest, err := s.Index.Newest(ctx, "", time.Time{})
 		if err != nil {
 			return nil
 		}
-		return inventory.New(s.inventory.Model, newest).Assess()
+		return inventory.New(s.Inventory.Model, newest).Assess()
 	})
 	return func(b *volumes.Backup) inventory.Coverage {
 		c, _ := find.First(assess(), func(c inventory.Coverage) bool { return c.Service == b.Service && (c.NodeID == b.NodeID || c.OnShare) })

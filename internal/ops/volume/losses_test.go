@@ -1,4 +1,4 @@
-package volume
+package volume_test
 
 import (
 	"crypto/rand"
@@ -9,6 +9,9 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -18,34 +21,34 @@ import (
 func newWorldWithHistory(t *testing.T) *world {
 	t.Parallel()
 	w := newWorld(t, "n1")
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.addService("web")
-	w.backUpPlainly()
-	w.write(w.nodes["n1"].VolumeDir("web"), files{"file": rand.Text()})
-	w.backUpPlainly()
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.AddService("web")
+	w.BackUpPlainly()
+	w.Write(w.Nodes["n1"].VolumeDir("web"), files{"file": rand.Text()})
+	w.BackUpPlainly()
 	return w
 }
 
-func (w *world) changeStore(script string) {
+func changeStore(w *world, script string) {
 	w.Helper()
-	require.NoError(w, exec.Command("env", "-C", w.store, "sh", "-ec", "chmod -R u+w .; "+script).Run())
+	require.NoError(w, exec.Command("env", "-C", w.Store, "sh", "-ec", "chmod -R u+w .; "+script).Run())
 }
 
-func (w *world) wantLossReported(want bool) {
+func wantLossReported(w *world, want bool) {
 	w.Helper()
-	all := w.report().Problems()
+	all := w.Report().Problems()
 	if slices.ContainsFunc(all, func(f quorum.Finding) bool { return f.Code == quorum.CodeDataDamaged }) != want {
 		w.Fatalf("want a finding about a loss: %v, got %+v", want, all)
 	}
 }
 
-func (w *world) mustRemove(o RemoveOptions) {
+func mustRemove(w *world, o volume.RemoveOptions) {
 	w.Helper()
-	o.Progress = w.progress
-	_, err := w.open().removeSelected(w.Context(), o)
-	if unconfirmed, ok := errors.AsType[UnconfirmedError](err); ok {
+	o.Progress = w.Progress
+	_, err := w.Open().RemoveSelected(w.Context(), o)
+	if unconfirmed, ok := errors.AsType[volume.UnconfirmedError](err); ok {
 		o.Token = unconfirmed.Token
-		_, err = w.open().removeSelected(w.Context(), o)
+		_, err = w.Open().RemoveSelected(w.Context(), o)
 	}
 	require.NoError(w, err)
 }
@@ -61,26 +64,26 @@ func TestLossIsReportedUntilAccepted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorldWithHistory(t)
-			w.changeStore(script)
+			changeStore(w, script)
 			for range 2 {
-				w.backUpPlainly()
-				w.wantLossReported(true)
+				w.BackUpPlainly()
+				wantLossReported(w, true)
 			}
-			w.mustRemove(RemoveOptions{Damaged: true})
-			w.wantLossReported(false)
-			w.backUpPlainly()
-			w.wantLossReported(false)
+			mustRemove(w, volume.RemoveOptions{Damaged: true})
+			wantLossReported(w, false)
+			w.BackUpPlainly()
+			wantLossReported(w, false)
 		})
 	}
 }
 
 func TestRemovalIsNoLoss(t *testing.T) {
 	w := newWorldWithHistory(t)
-	w.host.Config.Retention = config.Retention{Last: 1}
-	w.backUp("")
-	w.mustRemove(RemoveOptions{Services: []string{"web"}})
-	w.backUp("")
-	w.wantLossReported(false)
+	w.Host.Config.Retention = config.Retention{Last: 1}
+	w.BackUp("")
+	mustRemove(w, volume.RemoveOptions{Services: []string{"web"}})
+	w.BackUp("")
+	wantLossReported(w, false)
 }
 
 func TestRepairOfIndex(t *testing.T) {
@@ -96,24 +99,24 @@ func TestRepairOfIndex(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorldWithHistory(t)
-			first := w.backups("web")[1]
-			w.changeStore(oldest + c.script)
-			if err := w.tryBackUpPlainly(); !errors.Is(err, restic.ErrIndexDamaged) {
+			first := w.Backups("web")[1]
+			changeStore(w, oldest+c.script)
+			if err := w.TryBackUpPlainly(); !errors.Is(err, restic.ErrIndexDamaged) {
 				t.Fatalf("got %v, want a damaged index", err)
 			}
-			w.wantFinding("web", "`swarmdr volume backup --repair`")
-			_, err := w.tryBackUp(BackupOptions{Repair: true})
+			w.WantFinding("web", "`swarmdr volume backup --repair`")
+			_, err := w.TryBackUp(volumebackup.Options{Repair: true})
 			if !c.isRepairable {
-				w.wantError(err, "still missing")
-				w.wantFinding("web", "`swarmdr volume remove --damaged`")
+				w.WantError(err, "still missing")
+				w.WantFinding("web", "`swarmdr volume remove --damaged`")
 				return
 			}
 			require.NoError(t, err)
-			w.wantLossReported(false)
-			o := w.restoreOptions(RestoreOptions{IntoVolume: "copy"})
+			wantLossReported(w, false)
+			o := w.RestoreOptions(volumerestore.Options{IntoVolume: "copy"})
 			o.At = first.Finished
-			w.mustRestore("web", o)
-			w.want(w.nodes["n1"].VolumeDir("copy"), files{"file": "web"})
+			w.MustRestore("web", o)
+			w.Want(w.Nodes["n1"].VolumeDir("copy"), files{"file": "web"})
 		})
 	}
 }

@@ -40,35 +40,36 @@ type RemoveOptions struct {
 // Remove removes backups and their data, and returns what it has selected, even with an error. It returns
 // an UnconfirmedError unless it has the token. An interrupted removal can be repeated.
 func Remove(ctx context.Context, h *host.Host, o RemoveOptions) ([]Series, error) {
-	s, err := openSwarm(ctx, h)
+	s, err := Open(ctx, h)
 	if err != nil {
 		return nil, err
 	}
-	return s.removeSelected(ctx, o)
+	return s.RemoveSelected(ctx, o)
 }
 
-func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, error) {
-	defer s.reportWarnings()
-	if err := s.readBackups(ctx, time.Time{}); err != nil {
+// RemoveSelected is Remove for a swarm that is open.
+func (s *Swarm) RemoveSelected(ctx context.Context, o RemoveOptions) ([]Series, error) {
+	defer s.ReportWarnings()
+	if err := s.ReadBackups(ctx, time.Time{}); err != nil {
 		return nil, err
 	}
 	if o.Unreadable {
 		return s.removeUnreadable(ctx, o.Token)
 	}
-	all, claims, err := s.readClaims(ctx, s.index, o.Gone)
+	all, claims, err := s.ReadClaims(ctx, s.Index, o.Gone)
 	if err != nil {
 		return nil, err
 	}
-	toRemove, err := backupsOf(ctx, s.index, o.Services)
+	toRemove, err := backupsOf(ctx, s.Index, o.Services)
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range s.index.UntrustedCopies() {
+	for _, b := range s.Index.UntrustedCopies() {
 		if len(o.Services) == 0 || slices.Contains(o.Services, b.Service) {
 			toRemove = append(toRemove, b)
 		}
 	}
-	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !s.index.Includes(b) })
+	own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !s.Index.Includes(b) })
 	isOnNode := func(b *volumes.Backup) bool { return o.Node == "" || b.Hostname == o.Node || b.NodeID == o.Node }
 	if o.Node != "" && !slices.ContainsFunc(toRemove, isOnNode) {
 		return nil, fmt.Errorf("%w from %s", ErrNoBackup, o.Node)
@@ -77,15 +78,15 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		switch {
 		case !isOnNode(b):
 			return true
-		case !s.index.Includes(b):
-			return o.Damaged || !slices.Contains(o.Gone, s.index.TimelineOf(b))
+		case !s.Index.Includes(b):
+			return o.Damaged || !slices.Contains(o.Gone, s.Index.TimelineOf(b))
 		case o.Damaged:
 			return !b.Damaged || !isReplaced(b, own)
 		}
-		return len(o.Services) == 0 && s.inventory.Needs(b)
+		return len(o.Services) == 0 && s.Inventory.Needs(b)
 	})
-	toRemove = o.withoutLastGood(toRemove, s.inventory.LastGoodCopies(own))
-	toRemove = withoutClaimed(toRemove, claims, func(count, timeline string) {
+	toRemove = o.withoutLastGood(toRemove, s.Inventory.LastGoodCopies(own))
+	toRemove = WithoutClaimed(toRemove, claims, func(count, timeline string) {
 		o.Progress(fmt.Sprintf("Keeping %s, because timeline %s may belong to a swarm that still runs. Only if that swarm is gone, add --timeline %[2]s.", count, timeline))
 	})
 	acceptsLosses := o.Damaged && len(o.Services) == 0 && o.Node == ""
@@ -104,13 +105,13 @@ func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		}
 		names = append(names, b.Name(), b.Store.URL())
 	}
-	if err := confirm(o.Token, s.self.ClusterID+" remove", names); err != nil {
+	if err := Confirm(o.Token, s.Self.ClusterID+" remove", names); err != nil {
 		return s.summarize(toRemove), err
 	}
 	if err := s.beginRemoval(ctx, toRemove); err != nil {
 		return s.summarize(toRemove), err
 	}
-	_, err = s.remove(ctx, removal{all: all, toRemove: toRemove, progress: o.Progress})
+	_, err = s.Remove(ctx, Removal{All: all, ToRemove: toRemove, Progress: o.Progress})
 	if err == nil && acceptsLosses {
 		err = s.acceptLosses(ctx, o.Progress)
 	}
@@ -132,39 +133,39 @@ func (o RemoveOptions) withoutLastGood(selected []*volumes.Backup, lastGood map[
 }
 
 // beginRemoval lowers the counts of records first, so that a killed removal does not look like a loss.
-func (s *swarm) beginRemoval(ctx context.Context, toRemove []*volumes.Backup) error {
-	s.noteLosses(ctx)
-	s.toRemove = toRemove
-	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		s.countRecords(&p.Runs, nil)
+func (s *Swarm) beginRemoval(ctx context.Context, toRemove []*volumes.Backup) error {
+	s.NoteLosses(ctx)
+	s.ToRemove = toRemove
+	_, err := s.Manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		s.CountRecords(&p.Runs, nil)
 		return nil
 	})
 	return err
 }
 
 // noteRemoval makes all managers discard their saved listings, even after an interruption.
-func (s *swarm) noteRemoval(ctx context.Context) {
+func (s *Swarm) noteRemoval(ctx context.Context) {
 	const timeout = 10 * time.Second
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	_, err := s.manager.EditPolicy(ctx, func(p *workload.Policy) error {
-		s.countRecords(&p.Runs, nil)
+	_, err := s.Manager.EditPolicy(ctx, func(p *workload.Policy) error {
+		s.CountRecords(&p.Runs, nil)
 		p.Runs.Ended = time.Now().UTC()
 		return nil
 	})
 	if err != nil {
-		s.host.Noticef("warning: the removal is not recorded in the swarm, so the agents may report these backups until the next run: %v", err)
+		s.Host.Noticef("warning: the removal is not recorded in the swarm, so the agents may report these backups until the next run: %v", err)
 	}
 }
 
-func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []Series, err error) {
-	if _, err := s.index.Everything(ctx, ""); err != nil {
+func (s *Swarm) removeUnreadable(ctx context.Context, token string) (selected []Series, err error) {
+	if _, err := s.Index.Everything(ctx, ""); err != nil {
 		return nil, err
 	}
-	if err := s.host.CheckSigners(ctx); err != nil {
+	if err := s.Host.CheckSigners(ctx); err != nil {
 		return nil, err
 	}
-	records := s.index.Unreadable()
+	records := s.Index.Unreadable()
 	var names []string
 	var toRemove []*volumes.Backup
 	for _, u := range records {
@@ -176,7 +177,7 @@ func (s *swarm) removeUnreadable(ctx context.Context, token string) (selected []
 	if len(records) == 0 {
 		return nil, nil
 	}
-	if err := confirm(token, s.self.ClusterID+" remove unreadable", names); err != nil {
+	if err := Confirm(token, s.Self.ClusterID+" remove unreadable", names); err != nil {
 		return selected, err
 	}
 	if err := s.beginRemoval(ctx, toRemove); err != nil {
@@ -195,27 +196,27 @@ func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
 	})
 }
 
-// removal describes the backups to remove. toRemove is a subset of all, which has the backups of all timelines as
-// readClaims returns them.
-type removal struct {
-	all, toRemove []*volumes.Backup
-	progress      func(string)
-	// isRoutine means that a busy node and a repository that cannot be deleted are no errors.
-	isRoutine bool
+// Removal describes the backups to remove. toRemove is a subset of all, which has the backups of all timelines as
+// ReadClaims returns them.
+type Removal struct {
+	All, ToRemove []*volumes.Backup
+	Progress      func(string)
+	// IsRoutine means that a busy node and a repository that cannot be deleted are no errors.
+	IsRoutine bool
 }
 
-// remove lets the hosts work concurrently, and returns the backups whose records it has removed.
-func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backup, failed error) {
+// Remove lets the hosts work concurrently, and returns the backups whose records it has removed.
+func (s *Swarm) Remove(ctx context.Context, r Removal) (removed []*volumes.Backup, failed error) {
 	byHost := map[string][]*volumes.Backup{}
 	isDoomed := map[*volumes.Backup]bool{}
-	for _, b := range r.toRemove {
+	for _, b := range r.ToRemove {
 		prefix := path.Dir(b.Repository) + "/"
 		byHost[prefix], isDoomed[b] = append(byHost[prefix], b), true
 	}
-	kept := slices.DeleteFunc(slices.Clone(r.all), func(b *volumes.Backup) bool { return isDoomed[b] })
+	kept := slices.DeleteFunc(slices.Clone(r.All), func(b *volumes.Backup) bool { return isDoomed[b] })
 	var mutex sync.Mutex
 	var g errgroup.Group
-	g.SetLimit(maxNodes)
+	g.SetLimit(MaxNodes)
 	for prefix, toRemove := range byHost {
 		g.Go(func() error {
 			err := s.removeData(ctx, r, prefix, toRemove, kept)
@@ -229,8 +230,8 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 			mutex.Lock()
 			defer mutex.Unlock()
 			removed = append(removed, toRemove[:done]...)
-			if r.isRoutine && errors.Is(err, node.ErrBusy) {
-				r.progress(fmt.Sprintf("%s: a later run removes the expired backups, because %v", toRemove[0].Hostname, err))
+			if r.IsRoutine && errors.Is(err, node.ErrBusy) {
+				r.Progress(fmt.Sprintf("%s: a later run removes the expired backups, because %v", toRemove[0].Hostname, err))
 			} else if err != nil {
 				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", toRemove[0].Hostname, err))
 			}
@@ -243,15 +244,15 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 
 // removeData has the host prune its current repositories, which only it can open. Another repository is
 // deleted as a whole with its last backup.
-func (s *swarm) removeData(ctx context.Context, r removal, prefix string, toRemove, kept []*volumes.Backup) error {
-	step := func(text string) { r.progress(toRemove[0].Hostname + ": " + text) }
-	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.self.ClusterID, n.Name()) == prefix }
-	n, isReady := find.First(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
-	if owner, isListed := find.First(s.nodes, isOwner); isListed && !isReady {
+func (s *Swarm) removeData(ctx context.Context, r Removal, prefix string, toRemove, kept []*volumes.Backup) error {
+	step := func(text string) { r.Progress(toRemove[0].Hostname + ": " + text) }
+	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.Self.ClusterID, n.Name()) == prefix }
+	n, isReady := find.First(s.Nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
+	if owner, isListed := find.First(s.Nodes, isOwner); isListed && !isReady {
 		return fmt.Errorf("%w. If it is lost, first run `docker node rm %s`", ErrNodeDown, owner.ID)
 	}
 	if ids := unsharedSnapshots(toRemove, kept); isReady && len(ids) > 0 {
-		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids, Automatic: r.isRoutine}, step); err != nil {
+		if _, err := s.Call(ctx, n, node.Request{Op: node.Forget, Cluster: s.Self.ClusterID, Hostname: n.Name(), Snapshots: ids, Automatic: r.IsRoutine}, step); err != nil {
 			return err
 		}
 	}
@@ -265,10 +266,10 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, toRemo
 			if !isReady {
 				step("the data stays in " + b.Repository + " until the last backup in it is removed")
 			}
-		case isReady && !b.Damaged && errors.Is(checkStored(ctx, b), volumes.ErrNotStored): // the node has pruned it
+		case isReady && !b.Damaged && errors.Is(CheckStored(ctx, b), volumes.ErrNotStored): // the node has pruned it
 		default:
 			step("removing the repository " + b.Repository + " from " + b.Store.URL())
-			if err := volumes.DeleteRepository(ctx, b); err != nil && r.isRoutine { // a manager need not have that permission
+			if err := volumes.DeleteRepository(ctx, b); err != nil && r.IsRoutine { // a manager need not have that permission
 				step(fmt.Sprintf("warning: remove %s by hand, because this has failed: %v", b.Repository, err))
 			} else if err != nil {
 				return err

@@ -9,26 +9,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-var errNoRootPassword = errors.New("no variable of its container has root's password")
+var ErrNoRootPassword = errors.New("no variable of its container has root's password")
 
-// lacksRootPassword reports whether the server has refused a built-in command for the backup b.
-func lacksRootPassword(b *volumes.Backup, err error) bool {
+// LacksRootPassword reports whether the server has refused a built-in command for the backup b.
+func LacksRootPassword(b *volumes.Backup, err error) bool {
 	exit, _ := errors.AsType[engine.ExitError](err)
 	return b.BuiltInDump == node.MySQL && exit.Code == node.ExitNoRootPassword
 }
 
-// rootPasswordCommands also remove each variable that the official images would prefer to the new one, or refuse beside it.
-func rootPasswordCommands(service string) string {
+// RootPasswordCommands also remove each variable that the official images would prefer to the new one, or refuse beside it.
+func RootPasswordCommands(service string) string {
 	return fmt.Sprintf("`docker secret create %s-root PASSWORDFILE` and `docker service update --detach"+
 		" --env-rm MYSQL_RANDOM_ROOT_PASSWORD --env-rm MYSQL_ROOT_PASSWORD --env-rm MARIADB_RANDOM_ROOT_PASSWORD"+
 		" --env-rm MARIADB_ROOT_PASSWORD --env-rm MARIADB_ROOT_PASSWORD_FILE --env-rm MARIADB_ROOT_PASSWORD_HASH"+
 		" --secret-add %[1]s-root --env-add MYSQL_ROOT_PASSWORD_FILE=/run/secrets/%[1]s-root %[1]s`", service)
-}
-
-// explainRefusedDump replaces the exit code of a refused dump with an error that lists the remedies.
-func (j *job) explainRefusedDump() {
-	if lacksRootPassword(&j.template, j.err) {
-		j.err = fmt.Errorf("%w, and a dump is impossible, because %w. Allow a longer pause with %s. Or supply the password with %s. Then run `swarmdr volume backup %s`",
-			ErrTooLargeToPause, errNoRootPassword, j.longerPause, rootPasswordCommands(j.Service), j.Service)
-	}
 }

@@ -1,24 +1,9 @@
-// Package volume backs up and restores the local data of services. It runs on a manager, which reads
-// the inventory, asks each node to do the file work (see package node), and keeps the signed index.
+// Package volume has what the backups and the restores of the services' data share: a manager's view of the swarm and of the
+// signed records, and its calls to the nodes. It also lists and removes backups. Its packages are:
 //
-// The prefix of a file names its job:
-//
-//	backup     plans a run, sends its jobs to the nodes, signs the records, and applies the retention
-//	restore    plans and runs the restore of a service in a running swarm
-//	recovery   restores data and images as a step of a recovery
-//	move       stops the writers and makes the last backups, before the swarm moves to new hosts
-//	drill      verifies backups, and restores them into a sandbox
-//	policy     changes the policy, and reports the effects of the change
-//
-// A manualRestore, a recoveryRun or a Trial chooses what to restore. A preparation then checks that and changes nothing, and
-// an execution stops the services and replaces their data. They use these terms:
-//
-//	home       a node on which a service has data or waits for it, with that data (workload.Home)
-//	step       the restore of one home
-//	place      the files that a mount stands for, whatever its name is (workload.Place)
-//	delegated  a mount that another step restores, because both have the same place
-//	dependent  a home without a step, whose tasks must wait because they use the place of one
-//	promise    a restore in the confirmed plan of a recovery, which the run must make or account for
+//	backup    makes the backups, applies the retention, and changes the policy
+//	restore   restores a service, by hand, in a recovery or in a drill
+//	node      does the file work on the node that has the data
 package volume
 
 import (
@@ -44,80 +29,82 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
+	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// manager is the part of engine.Client that is needed beside recovery.ServiceEditor.
-type manager interface {
+// Manager is the part of engine.Client that is needed beside recovery.ServiceEditor.
+type Manager interface {
 	Hold(ctx context.Context, serviceID string) (h workload.Hold, held bool, err error)
 	EditPolicy(ctx context.Context, edit func(*workload.Policy) error) (changed bool, err error)
 }
 
-// swarm is a running swarm, and the ways to its nodes. Only call is safe for concurrent use.
-type swarm struct {
-	host    *host.Host
-	editor  recovery.ServiceEditor
-	manager manager
-	self    engine.Status
-	// send takes and returns the JSON of package node.
-	send func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error)
-	// agentRuns reports whether the agent of a node proves its identity. It is set by connect.
-	agentRuns func(ctx context.Context, n workload.Node) bool
-	// logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
+// Swarm is a running swarm, and the ways to its nodes. Only Call is safe for concurrent use.
+type Swarm struct {
+	Host    *host.Host
+	Editor  recovery.ServiceEditor
+	Manager Manager
+	Self    engine.Status
+	// Send takes and returns the JSON of package node.
+	Send func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error)
+	// AgentRuns reports whether the agent of a node proves its identity. It is set by Connect.
+	AgentRuns func(ctx context.Context, n workload.Node) bool
+	// Logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
 	// other nodes are reached through their agents.
-	logins map[string]string
+	Logins map[string]string
 
-	cache volumes.Cache
+	Cache volumes.Cache
 
-	// showsCommandOutput means that the operator gets the error output of commands.
-	showsCommandOutput bool
+	// ShowsCommandOutput means that the operator gets the error output of commands.
+	ShowsCommandOutput bool
 
-	// now is the time by which other timelines are judged.
-	now func() time.Time
+	// Now is the time by which other timelines are judged.
+	Now func() time.Time
 
-	// included, if set, replaces the included data of the policy.
-	included []string
+	// Included, if set, replaces the included data of the policy.
+	Included []string
 
-	// refreshed is when nodes, runs, machines and inventory were read.
-	refreshed time.Time
-	nodes     []workload.Node
-	runs      workload.RunLog
-	machines  workload.Machines
-	// inventory knows no backups until readBackups has set index and newest.
-	inventory *inventory.Inventory
-	index     *volumes.Index
-	newest    []*volumes.Backup
-	// listed is what noteLosses has compared.
+	// Refreshed is when Nodes, Runs, Machines and Inventory were read.
+	Refreshed time.Time
+	Nodes     []workload.Node
+	Runs      workload.RunLog
+	Machines  workload.Machines
+	// Inventory knows no backups until ReadBackups has set Index and Newest.
+	Inventory *inventory.Inventory
+	Index     *volumes.Index
+	Newest    []*volumes.Backup
+	// listed is what NoteLosses has compared.
 	listed []workload.RecordListing
-	// toRemove are the backups that this command has begun to remove.
-	toRemove []*volumes.Backup
+	// ToRemove are the backups that this command has begun to remove.
+	ToRemove []*volumes.Backup
 }
 
-func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
-	s, err := connect(ctx, h)
+// Open connects to this manager, and reads the swarm.
+func Open(ctx context.Context, h *host.Host) (*Swarm, error) {
+	s, err := Connect(ctx, h)
 	if err != nil {
 		return nil, err
 	}
-	return s, s.refresh(ctx)
+	return s, s.Refresh(ctx)
 }
 
-// connect returns a swarm without nodes and inventory.
-func connect(ctx context.Context, h *host.Host) (*swarm, error) {
+// Connect returns a swarm without nodes and inventory.
+func Connect(ctx context.Context, h *host.Host) (*Swarm, error) {
 	client, err := h.Engine()
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}, showsCommandOutput: true, now: time.Now}
-	s.cache = health.RecordCache(h)
-	if s.self, err = client.Status(ctx); err != nil {
+	s := &Swarm{Host: h, Editor: engine.Daemon{Client: client}, Manager: client, Logins: map[string]string{}, ShowsCommandOutput: true, Now: time.Now}
+	s.Cache = health.RecordCache(h)
+	if s.Self, err = client.Status(ctx); err != nil {
 		return nil, err
 	}
-	s.addLogin(s.self.NodeID, client)
+	s.AddLogin(s.Self.NodeID, client)
 	identity := sync.OnceValues(func() (*rpc.Identity, error) { return s.loadIdentity(ctx, client) })
-	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
-		if url, ok := s.logins[n.ID]; ok {
-			return callAsRoot(ctx, h, url, request, onStep)
+	s.Send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+		if url, ok := s.Logins[n.ID]; ok {
+			return CallAsRoot(ctx, h, url, request, onStep)
 		}
 		id, err := identity()
 		if err != nil {
@@ -125,48 +112,50 @@ func connect(ctx context.Context, h *host.Host) (*swarm, error) {
 		}
 		return s.callAgent(ctx, id, n, request, onStep)
 	}
-	s.agentRuns = func(ctx context.Context, n workload.Node) bool {
+	s.AgentRuns = func(ctx context.Context, n workload.Node) bool {
 		id, err := identity()
 		return err == nil && rpc.Runs(ctx, id, s.agentOf(n))
 	}
 	return s, nil
 }
 
-func (s *swarm) refresh(ctx context.Context) error {
-	s.refreshed = time.Now()
-	w, err := s.editor.Workloads(ctx)
-	s.runs = w.Policy.Runs.Log
-	s.machines = w.Policy.Runs.Machines
-	if s.included != nil {
-		w.Policy = workload.Policy{Include: s.included}
+// Refresh reads the swarm again, and keeps the backups that were read.
+func (s *Swarm) Refresh(ctx context.Context) error {
+	s.Refreshed = time.Now()
+	w, err := s.Editor.Workloads(ctx)
+	s.Runs = w.Policy.Runs.Log
+	s.Machines = w.Policy.Runs.Machines
+	if s.Included != nil {
+		w.Policy = workload.Policy{Include: s.Included}
 	}
-	s.nodes, s.inventory = w.Nodes, inventory.New(workload.New(w), s.newest)
+	s.Nodes, s.Inventory = w.Nodes, inventory.New(workload.New(w), s.Newest)
 	return err
 }
 
-// readBackups adds the newest backups that had finished by a time to the inventory.
-func (s *swarm) readBackups(ctx context.Context, by time.Time) (err error) {
-	s.inventory, s.index, s.newest, err = readInventory(ctx, s.inventory.Model, by, s.readOwnIndex)
+// ReadBackups adds the newest backups that had finished by a time to the inventory.
+func (s *Swarm) ReadBackups(ctx context.Context, by time.Time) (err error) {
+	s.Inventory, s.Index, s.Newest, err = ReadInventory(ctx, s.Inventory.Model, by, s.ReadOwnIndex)
 	return err
 }
 
-func (s *swarm) reportWarnings() {
-	if s.index == nil {
+func (s *Swarm) ReportWarnings() {
+	if s.Index == nil {
 		return
 	}
-	for _, text := range slices.Concat(s.index.Warnings, s.index.Notes) {
-		s.host.Noticef("warning: %s", text)
+	for _, text := range slices.Concat(s.Index.Warnings, s.Index.Notes) {
+		s.Host.Noticef("warning: %s", text)
 	}
 }
 
-func (s *swarm) addLogin(nodeID string, c *engine.Client) {
+// AddLogin notes that a node can be reached as root, if the client is local or uses ssh.
+func (s *Swarm) AddLogin(nodeID string, c *engine.Client) {
 	if c.IsLocal() || strings.HasPrefix(c.Host(), "ssh://") {
-		s.logins[nodeID] = c.Host()
+		s.Logins[nodeID] = c.Host()
 	}
 }
 
-func (s *swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.Identity, error) {
-	dir, err := s.host.SwarmDir(ctx)
+func (s *Swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.Identity, error) {
+	dir, err := s.Host.SwarmDir(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -180,17 +169,17 @@ func (s *swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.I
 	return rpc.SwarmIdentity(ctx, client, rpc.IdentityOptions{Dir: dir, Key: key})
 }
 
-func (s *swarm) node(id string) (workload.Node, bool) {
-	return find.First(s.nodes, func(n workload.Node) bool { return n.ID == id })
+func (s *Swarm) Node(id string) (workload.Node, bool) {
+	return find.First(s.Nodes, func(n workload.Node) bool { return n.ID == id })
 }
 
-func (s *swarm) service(name string) (*inventory.Service, error) {
-	if found := s.inventory.Service(name); found != nil {
+func (s *Swarm) Service(name string) (*inventory.Service, error) {
+	if found := s.Inventory.Service(name); found != nil {
 		return found, nil
 	}
 
 	var withData []workload.Service
-	for _, one := range s.inventory.Services {
+	for _, one := range s.Inventory.Services {
 		withData = append(withData, one.Service)
 	}
 	return nil, host.UnknownService(host.Usagef("the swarm has no service %q with a local volume or a bind mount", name), name, withData)
@@ -199,36 +188,36 @@ func (s *swarm) service(name string) (*inventory.Service, error) {
 // ErrNoAgent means that a node was asked through its agent, which did not answer.
 var ErrNoAgent = errors.New("its agent is unreachable")
 
-// call carries out a request on a node.
-func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onStep func(string)) (node.Result, error) {
+// Call carries out a request on a node.
+func (s *Swarm) Call(ctx context.Context, n workload.Node, r node.Request, onStep func(string)) (node.Result, error) {
 	request, err := json.Marshal(r)
 	if err != nil {
 		return node.Result{}, err
 	}
-	answer, err := s.send(ctx, n, request, onStep)
+	answer, err := s.Send(ctx, n, request, onStep)
 	if err != nil {
 		return node.Result{}, err
 	}
 	result, err := node.ParseResult(answer)
-	if result.CommandOutput != "" && s.showsCommandOutput {
-		s.host.Confide("the error output of "+s.describeCommand(r)+" on "+n.Name(), result.CommandOutput)
+	if result.CommandOutput != "" && s.ShowsCommandOutput {
+		s.Host.Confide("the error output of "+s.describeCommand(r)+" on "+n.Name(), result.CommandOutput)
 	}
 	return result, err
 }
 
-func (s *swarm) describeCommand(r node.Request) string {
+func (s *Swarm) describeCommand(r node.Request) string {
 	kind := "the dump command"
 	if r.Op == node.Load {
 		kind = "the restore command"
 	}
-	if service, found := find.First(s.inventory.Model.Services(), func(one workload.Service) bool { return one.ID == r.ServiceID }); found {
+	if service, found := find.First(s.Inventory.Model.Services(), func(one workload.Service) bool { return one.ID == r.ServiceID }); found {
 		return kind + " of service " + service.Name
 	}
 	return kind
 }
 
-// callAsRoot sends a request to this host, or to the host of an ssh:// URL.
-func callAsRoot(ctx context.Context, h *host.Host, dockerHost string, request []byte, onStep func(string)) (result []byte, err error) {
+// CallAsRoot sends a request to this host, or to the host of an ssh:// URL.
+func CallAsRoot(ctx context.Context, h *host.Host, dockerHost string, request []byte, onStep func(string)) (result []byte, err error) {
 	run := func(cmd *exec.Cmd) (err error) {
 		result, err = node.Call(ctx, cmd, request, onStep)
 		return err
@@ -244,14 +233,14 @@ func callAsRoot(ctx context.Context, h *host.Host, dockerHost string, request []
 	return result, err
 }
 
-func (s *swarm) agentOf(n workload.Node) rpc.Peer {
+func (s *Swarm) agentOf(n workload.Node) rpc.Peer {
 	// A manager may connect to itself through loopback, which the swarm then shows as its address.
-	addr, _, _ := net.SplitHostPort(s.self.Remotes[n.ID])
-	_, port, _ := net.SplitHostPort(s.host.Config.Agent.Listen)
+	addr, _, _ := net.SplitHostPort(s.Self.Remotes[n.ID])
+	_, port, _ := net.SplitHostPort(s.Host.Config.Agent.Listen)
 	return rpc.Peer{NodeID: n.ID, Hostname: n.Hostname, Addr: net.JoinHostPort(cmp.Or(addr, n.Addr), cmp.Or(port, rpc.DefaultPort))}
 }
 
-func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+func (s *Swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
 	peer := s.agentOf(n)
 	result, err := rpc.CallVolumes(ctx, identity, peer, request, onStep)
 	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
@@ -263,18 +252,40 @@ func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workloa
 	return result, err
 }
 
-// isService reports whether the swarm has a service with this name or ID, even one without data.
-func (s *swarm) isService(name string) bool {
-	return slices.ContainsFunc(s.inventory.Model.Services(), func(one workload.Service) bool { return one.Name == name || one.ID == name })
+// IsService reports whether the swarm has a service with this name or ID, even one without data.
+func (s *Swarm) IsService(name string) bool {
+	return slices.ContainsFunc(s.Inventory.Model.Services(), func(one workload.Service) bool { return one.Name == name || one.ID == name })
 }
 
-// stepsOf returns a function that reports the steps for one service on one node.
-func stepsOf(progress func(string), service, hostname string) func(string) {
+// StepsOf returns a function that reports the steps for one service on one node.
+func StepsOf(progress func(string), service, hostname string) func(string) {
 	return func(text string) { progress(fmt.Sprintf("%s on %s: %s", service, hostname, text)) }
 }
 
-// itemOf returns the service's data on the node of home, or nil.
-func itemOf(s *inventory.Service, home workload.Home) *inventory.Item {
+// ItemOf returns the service's data on the node of home, or nil.
+func ItemOf(s *inventory.Service, home workload.Home) *inventory.Item {
 	it, _ := find.First(s.Items, func(it *inventory.Item) bool { return it.NodeID == home.NodeID })
 	return it
 }
+
+// MaxNodes is how many nodes work at the same time.
+const MaxNodes = 64
+
+// ErrNodeDown means that the swarm does not list a node as ready.
+var ErrNodeDown = errors.New("the node is down")
+
+// Describe names a service or an image on a host. hostname may be empty.
+func Describe(service, hostname string) string {
+	if hostname == "" {
+		return workload.ParseSubject(service).Describe()
+	}
+	return workload.ParseSubject(service).Describe() + " on " + hostname
+}
+
+// IsUnavailable reports whether a node cannot reach a share.
+func IsUnavailable(err error) bool {
+	return errors.Is(err, node.ErrNotMounted) || errors.Is(err, mounts.ErrBlocked)
+}
+
+// CheckTimeout limits the wait for an answer that a command can do without.
+const CheckTimeout = 5 * time.Second

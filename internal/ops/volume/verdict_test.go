@@ -1,4 +1,4 @@
-package volume
+package volume_test
 
 import (
 	"path/filepath"
@@ -12,9 +12,11 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	"github.com/swarmdr/swarmdr/internal/host"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 func TestVerdict(t *testing.T) {
@@ -26,92 +28,87 @@ func TestVerdict(t *testing.T) {
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1")) }
 	}
-	concurrently(t, tests)
-}
-
-func (w *world) verdictOf(r *health.Report, service string) health.Protection {
-	v, _ := find.First(r.Protection(), func(v health.Protection) bool { return v.Service == service })
-	return v
+	volumetest.Concurrently(t, tests)
 }
 
 func testMistypedLabel(w *world) {
-	w.deploy("new", labels(".exlude=*.log"), volumeAt("new", "/data"))
-	w.wantStatus("new=unprotected")
+	w.Deploy("new", volumetest.Labels(".exlude=*.log"), volumetest.VolumeAt("new", "/data"))
+	w.WantStatus("new=unprotected")
 
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("db", dumpLabels(".dump.mounts=/db"), volumeAt("rows", "/db"))
-	w.deploy("web", nil, volumeAt("site", "/site"))
-	dirs := []string{w.nodes["n1"].VolumeDir("rows"), w.nodes["n1"].VolumeDir("site"), w.nodes["n1"].VolumeDir("new")}
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("db", volumetest.DumpLabels(".dump.mounts=/db"), volumetest.VolumeAt("rows", "/db"))
+	w.Deploy("web", nil, volumetest.VolumeAt("site", "/site"))
+	dirs := []string{w.Nodes["n1"].VolumeDir("rows"), w.Nodes["n1"].VolumeDir("site"), w.Nodes["n1"].VolumeDir("new")}
 	writeAll := func(text string) {
 		for _, dir := range dirs {
-			w.write(dir, files{"rows": text})
+			w.Write(dir, files{"rows": text})
 		}
 	}
 	writeAll("1")
-	w.backUp("no such label")
-	w.edit("db", func(s *workload.Service) { s.Labels["swarmdr.backup.exlude"] = "*.log" })
-	w.edit("web", func(s *workload.Service) { s.Labels = labels(".exlude=*.log") })
+	w.BackUp("no such label")
+	w.Edit("db", func(s *workload.Service) { s.Labels["swarmdr.backup.exlude"] = "*.log" })
+	w.Edit("web", func(s *workload.Service) { s.Labels = volumetest.Labels(".exlude=*.log") })
 	writeAll("2")
-	w.backUp("no such label")
-	if got := len(health.ServicesIn(w.report().Protection(), health.NotKnown)); got != 3 {
-		w.Errorf("%d of 3 services with invalid labels are in doubt: %v", got, w.report().Protection())
+	w.BackUp("no such label")
+	if got := len(health.ServicesIn(w.Report().Protection(), health.NotKnown)); got != 3 {
+		w.Errorf("%d of 3 services with invalid labels are in doubt: %v", got, w.Report().Protection())
 	}
 	writeAll("3")
 	for i, service := range []string{"db", "web", "new"} {
-		w.mustRestore(service, RestoreOptions{KeepOld: true})
-		w.want(dirs[i], files{"rows": "2"})
+		w.MustRestore(service, volumerestore.Options{KeepOld: true})
+		w.Want(dirs[i], files{"rows": "2"})
 	}
 }
 
 // testReplacedPolicy removes the config of the policy, and then creates a new one as the finding advises.
 func testReplacedPolicy(w *world) {
-	w.write(w.nodes["n1"].VolumeDir("certificates"), files{"key": "1"})
-	w.deploy("db", nil, volumeAt("rows", "/db"))
-	w.setPolicy(workload.AllData, PolicyChange{Include: []string{"certificates"}, Set: []string{"db:pause=true"}})
-	w.backUp("")
+	w.Write(w.Nodes["n1"].VolumeDir("certificates"), files{"key": "1"})
+	w.Deploy("db", nil, volumetest.VolumeAt("rows", "/db"))
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Include: []string{"certificates"}, Set: []string{"db:pause=true"}})
+	w.BackUp("")
 	for _, p := range []workload.Policy{{}, {Volumes: workload.AllData, Created: time.Now()}} {
-		w.state.Policy = p
+		w.State.Policy = p
 		for range 2 {
-			if outcomes := w.backUp(""); len(outcomes) != 2 || outcomes[0].Backup.Method != workload.Pause {
+			if outcomes := w.BackUp(""); len(outcomes) != 2 || outcomes[0].Backup.Method != workload.Pause {
 				w.Fatalf("with the policy %+v, the backups do not continue as before: %+v", p, outcomes)
 			}
 		}
-		w.wantFinding("db", "`swarmdr volume policy --set db:pause=true`")
-		w.wantFinding("_certificates", "`swarmdr volume policy --include certificates`")
+		w.WantFinding("db", "`swarmdr volume policy --set db:pause=true`")
+		w.WantFinding("_certificates", "`swarmdr volume policy --include certificates`")
 	}
-	w.setPolicy(workload.AllData, PolicyChange{Include: []string{"certificates"}, Set: []string{"db:pause=true"}})
-	w.wantStatus("db=protected _certificates=protected")
-	w.backUp("")
-	w.setPolicy(workload.AllData, PolicyChange{Remove: []string{"certificates", "db:pause"}})
-	w.wantStatus("db=protected")
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Include: []string{"certificates"}, Set: []string{"db:pause=true"}})
+	w.WantStatus("db=protected _certificates=protected")
+	w.BackUp("")
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Remove: []string{"certificates", "db:pause"}})
+	w.WantStatus("db=protected")
 }
 
 func testNothingOnDisk(w *world) {
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("cache", nil, volumeAt("cache", "/data"))
-	w.backUp("")
-	if v := w.verdictOf(w.report(), "cache"); !strings.Contains(v.Note, "were empty") {
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("cache", nil, volumetest.VolumeAt("cache", "/data"))
+	w.BackUp("")
+	if v := w.VerdictOf(w.Report(), "cache"); !strings.Contains(v.Note, "were empty") {
 		w.Errorf("without files, the verdict is %+v", v)
 	}
-	w.write(w.nodes["n1"].VolumeDir("cache"), files{"appendonly.aof": "keys"})
-	w.backUp("")
-	if v := w.verdictOf(w.report(), "cache"); v.Note != "" || v.State != health.Protected {
+	w.Write(w.Nodes["n1"].VolumeDir("cache"), files{"appendonly.aof": "keys"})
+	w.BackUp("")
+	if v := w.VerdictOf(w.Report(), "cache"); v.Note != "" || v.State != health.Protected {
 		w.Errorf("with files, the verdict is %+v", v)
 	}
 }
 
 func testUnreachableNode(w *world) {
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("web", nil)
-	w.wantStatus("web=protected")
-	w.state.Nodes[0].Ready = false // its task stays, and could have an anonymous volume
-	w.wantStatus("web=unknown")
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("web", nil)
+	w.WantStatus("web=protected")
+	w.State.Nodes[0].Ready = false // its task stays, and could have an anonymous volume
+	w.WantStatus("web=unknown")
 }
 
 func testOtherNeeds(w *world) {
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("db", nil, volumeAt("rows", "/db"))
-	w.backUp("")
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("db", nil, volumetest.VolumeAt("rows", "/db"))
+	w.BackUp("")
 	for want, change := range map[string]func(*health.Report){
 		"service db is protected":               func(*health.Report) {},
 		"not protected: no snapshot":            func(r *health.Report) { r.Snapshots = nil },
@@ -121,9 +118,9 @@ func testOtherNeeds(w *world) {
 			r.Drill = &health.Drill{Services: []health.ServiceDrill{{Service: "db", Result: health.Failed}}}
 		},
 	} {
-		r := w.report()
+		r := w.Report()
 		change(r)
-		if got := w.verdictOf(r, "db").String(); !strings.Contains(got, want) {
+		if got := w.VerdictOf(r, "db").String(); !strings.Contains(got, want) {
 			w.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -131,48 +128,48 @@ func testOtherNeeds(w *world) {
 
 // testSharedBackup has services whose data only the backup of another service could have.
 func testSharedBackup(w *world) {
-	top := w.nodes["n1"].Binds
-	w.write(top, files{"photos/a": "1", "cache/b": "2"})
-	w.deploy("outer", labels(".exclude=cache"), bindAt(top, "/top"))
-	w.deploy("cache", nil, bindAt(top+"/cache", "/data"))
-	w.deploy("photos", nil, bindAt(top+"/photos", "/data"))
-	w.backUp("")
-	w.wantStatus("cache=unprotected outer=protected photos=protected data-unprotected")
-	r := w.report()
+	top := w.Nodes["n1"].Binds
+	w.Write(top, files{"photos/a": "1", "cache/b": "2"})
+	w.Deploy("outer", volumetest.Labels(".exclude=cache"), volumetest.BindAt(top, "/top"))
+	w.Deploy("cache", nil, volumetest.BindAt(top+"/cache", "/data"))
+	w.Deploy("photos", nil, volumetest.BindAt(top+"/photos", "/data"))
+	w.BackUp("")
+	w.WantStatus("cache=unprotected outer=protected photos=protected data-unprotected")
+	r := w.Report()
 	r.Data.At = r.Data.At.Add(73 * time.Hour)
-	if v := w.verdictOf(r, "photos"); v.State != health.Unprotected {
+	if v := w.VerdictOf(r, "photos"); v.State != health.Unprotected {
 		w.Errorf("with an old shared backup, the verdict is %+v", v)
 	}
 }
 
 func testPolicyReview(w *world) {
-	top := w.nodes["n1"].Binds
-	w.write(top, files{"shop/photo": "1", "shop/access.log": "2", "wiki/page": "3"})
-	w.setPolicy(workload.AllData, PolicyChange{})
-	w.deploy("shop", nil, bindAt(top+"/shop", "/data"), volumeAt("thumbnails", "/thumbnails"))
-	w.deploy("wiki", labels("=true"), bindAt(top+"/wiki", "/data"))
+	top := w.Nodes["n1"].Binds
+	w.Write(top, files{"shop/photo": "1", "shop/access.log": "2", "wiki/page": "3"})
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("shop", nil, volumetest.BindAt(top+"/shop", "/data"), volumetest.VolumeAt("thumbnails", "/thumbnails"))
+	w.Deploy("wiki", volumetest.Labels("=true"), volumetest.BindAt(top+"/wiki", "/data"))
 	for _, c := range []struct {
-		PolicyChange
+		volumebackup.PolicyChange
 		stops   []string
 		warning string
 	}{
-		{PolicyChange{Exclude: []string{"mount:" + top}}, []string{"path " + top + "/shop of service shop"}, ""},
-		{PolicyChange{Exclude: []string{"target:wiki:/data"}}, []string{"path " + top + "/wiki of service wiki"}, ""},
-		{PolicyChange{Set: []string{"shop:mounts=/data"}}, []string{"volume thumbnails of service shop"}, ""},
-		{PolicyChange{Exclude: []string{"files:*.log"}}, []string{"the files that match *.log in shop and wiki"}, ""},
-		{PolicyChange{Exclude: []string{"files:*.lg"}}, []string{"the files that match *.lg in shop and wiki"}, "files:*.lg matches no file"},
-		{PolicyChange{Exclude: []string{"service:wiki"}}, nil, "the labels of wiki override it"},
-		{PolicyChange{Exclude: []string{"mount:thumbnail"}}, nil, "mount:thumbnail matches nothing"},
-		{PolicyChange{Exclude: []string{"target:shop:/date"}}, nil, "target:shop:/date matches nothing"},
-		{PolicyChange{Exclude: []string{"image:ngnix"}}, nil, "image:ngnix matches nothing"},
-		{PolicyChange{Exclude: []string{"container:traefik"}}, nil, "container:traefik matches nothing"},
-		{PolicyChange{Include: []string{"certificates"}}, nil, "no node has that data"},
-		{PolicyChange{Set: []string{"shp:pause.max=1m"}}, nil, "no service shp"},
+		{volumebackup.PolicyChange{Exclude: []string{"mount:" + top}}, []string{"path " + top + "/shop of service shop"}, ""},
+		{volumebackup.PolicyChange{Exclude: []string{"target:wiki:/data"}}, []string{"path " + top + "/wiki of service wiki"}, ""},
+		{volumebackup.PolicyChange{Set: []string{"shop:mounts=/data"}}, []string{"volume thumbnails of service shop"}, ""},
+		{volumebackup.PolicyChange{Exclude: []string{"files:*.log"}}, []string{"the files that match *.log in shop and wiki"}, ""},
+		{volumebackup.PolicyChange{Exclude: []string{"files:*.lg"}}, []string{"the files that match *.lg in shop and wiki"}, "files:*.lg matches no file"},
+		{volumebackup.PolicyChange{Exclude: []string{"service:wiki"}}, nil, "the labels of wiki override it"},
+		{volumebackup.PolicyChange{Exclude: []string{"mount:thumbnail"}}, nil, "mount:thumbnail matches nothing"},
+		{volumebackup.PolicyChange{Exclude: []string{"target:shop:/date"}}, nil, "target:shop:/date matches nothing"},
+		{volumebackup.PolicyChange{Exclude: []string{"image:ngnix"}}, nil, "image:ngnix matches nothing"},
+		{volumebackup.PolicyChange{Exclude: []string{"container:traefik"}}, nil, "container:traefik matches nothing"},
+		{volumebackup.PolicyChange{Include: []string{"certificates"}}, nil, "no node has that data"},
+		{volumebackup.PolicyChange{Set: []string{"shp:pause.max=1m"}}, nil, "no service shp"},
 	} {
 		var notices []string
-		s := w.open()
-		s.host = host.New(w.host.Config, host.Options{Notice: func(text string) { notices = append(notices, text) }})
-		result, err := s.changePolicy(w.Context(), c.PolicyChange)
+		s := w.Open()
+		s.Host = host.New(w.Host.Config, host.Options{Notice: func(text string) { notices = append(notices, text) }})
+		result, err := volumebackup.ChangePolicyIn(w.Context(), s, c.PolicyChange)
 		require.NoError(w, err)
 		if diff := cmp.Diff(c.stops, slices.Clip(result.Stops), cmpopts.EquateEmpty()); diff != "" {
 			w.Errorf("%+v stops other backups than expected:\n%s", c.PolicyChange, diff)
@@ -180,18 +177,18 @@ func testPolicyReview(w *world) {
 		if got := strings.Join(notices, "\n"); !strings.Contains(got, c.warning) || (c.warning == "") != (got == "") {
 			w.Errorf("%+v: got the warnings %q, want %q", c.PolicyChange, got, c.warning)
 		}
-		w.state.Policy = workload.Policy{Volumes: workload.AllData}
+		w.State.Policy = workload.Policy{Volumes: workload.AllData}
 	}
-	_, err := w.open().changePolicy(w.Context(), PolicyChange{Set: []string{"shop:dump=SECRET"}})
-	w.wantError(err, "must both be set")
+	_, err := volumebackup.ChangePolicyIn(w.Context(), w.Open(), volumebackup.PolicyChange{Set: []string{"shop:dump=SECRET"}})
+	w.WantError(err, "must both be set")
 }
 
 func testDamagedRecord(w *world) {
-	w.deploy("db", labels("=true"), volumeAt("rows", "/db"))
-	w.write(w.nodes["n1"].VolumeDir("rows"), files{"table": "1"})
-	w.backUp("")
-	records, _ := filepath.Glob(w.store + "/volume-index/*/db/*/*")
+	w.Deploy("db", volumetest.Labels("=true"), volumetest.VolumeAt("rows", "/db"))
+	w.Write(w.Nodes["n1"].VolumeDir("rows"), files{"table": "1"})
+	w.BackUp("")
+	records, _ := filepath.Glob(w.Store + "/volume-index/*/db/*/*")
 	require.WriteFile(w.T, records[0], "{")
-	w.wantStatus("db=unprotected")
-	w.wantOneVerdict(w.state)
+	w.WantStatus("db=unprotected")
+	w.WantOneVerdict(w.State)
 }
