@@ -54,10 +54,10 @@ func (p Pile) String() string {
 	return fmt.Sprintf("the %d tasks of service %s run on %d of %d nodes", p.Tasks, p.Name, p.Nodes, p.Free)
 }
 
-// Piles returns the services whose tasks ended up on few nodes while the others were unavailable.
+// findPiles returns the services whose tasks ended up on few nodes while the others were unavailable.
 // dockerd does not move running tasks. free are the IDs of the nodes that accept tasks. Global
 // services, and those that are bound to nodes, do not count.
-func Piles(services []Service, free []string) []Pile {
+func findPiles(services []Service, free []string) []Pile {
 	var piles []Pile
 	for _, s := range services {
 		if !s.Replicated || s.Bound {
@@ -94,7 +94,7 @@ func (v *verifier) piles(ctx context.Context) ([]Pile, error) {
 			free = append(free, n.ID)
 		}
 	}
-	return Piles(services, free), nil
+	return findPiles(services, free), nil
 }
 
 // rebalance updates the services that pile up, one after the other. After an interruption

@@ -34,14 +34,14 @@ func TestPiles(t *testing.T) {
 		"global":                {global, ""},
 	} {
 		var got string
-		for _, p := range Piles([]Service{c.service}, free) {
+		for _, p := range findPiles([]Service{c.service}, free) {
 			got += p.String()
 		}
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
-	if piles := Piles([]Service{on(map[string]int{"a": 9})}, nil); len(piles) > 0 {
+	if piles := findPiles([]Service{on(map[string]int{"a": 9})}, nil); len(piles) > 0 {
 		t.Errorf("without nodes: %v", piles)
 	}
 }
