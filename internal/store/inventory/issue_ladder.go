@@ -138,8 +138,11 @@ func (c Coverage) failingIssue() Issue {
 	return i
 }
 
-// restore returns a clause.
-func (c Coverage) restore() remedy.Remedy { return c.Remedies.Restore.Then(backUp(c.Service)) }
+// restore returns a clause. A coverage that was decoded from a report may have no command.
+func (c Coverage) restore() remedy.Remedy {
+	plain := remedy.Cmd("swarmdr volume restore", c.Service, "--keep-old", "--kit", "FILE")
+	return c.Remedies.Restore.Or(remedy.Say("%s", plain)).Then(backUp(c.Service))
+}
 
 // moveRemedy puts the old node first, because a backup lacks the last writes.
 func (c Coverage) moveRemedy() remedy.Remedy {
