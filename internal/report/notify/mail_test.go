@@ -139,7 +139,7 @@ func TestMailURLs(t *testing.T) {
 	} {
 		url, m := "smtp://"+c.login+"127.0.0.1:"+ports[c.server]+"/?"+c.query, notify.Message{Title: fmt.Sprintf("case %d.", i), Text: "text"}
 		require.NoError(t, notify.CheckURL(url))
-		err := child(t)(limited(t), target(t, url), m)
+		err := child(t)(limited(t), target(t, url).Recipients()[0], m)
 		if c.failure != "" {
 			wantFailure(t, err, c.failure)
 			continue
