@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -108,11 +109,18 @@ func showDrill(name string, failure error, more int) func(*testing.T, *terminal.
 	}
 }
 
+var restoreOfShop = remedy.Say("%s", remedy.Cmd("swarmdr volume restore shop_web --at 2027-01-01T00:00:09.385Z --keep-old --kit FILE"))
+
 func showServices(name string, more int) func(*testing.T, *terminal.Streams) {
 	return func(t *testing.T, s *terminal.Streams) {
 		r := readEverydayReport[services.Report](t, name)
 		for i := range r.DataBackups {
-			r.DataBackups[i].MethodName = "instant" // JSON omits it
+			b := &r.DataBackups[i]
+			b.MethodName = "instant" // JSON omits it
+			if len(b.Suspect) > 0 {  // the recorded report has only the texts of the commands
+				b.Remedies.Restore = restoreOfShop
+				b.Remedies.Shrink = remedy.Say("%s", remedy.Cmd("swarmdr volume policy --set", "shop_web:compare.except=/data"))
+			}
 		}
 		for i := range more {
 			one := r.Services[1]
@@ -134,7 +142,7 @@ func showVolumeList(withSuspect bool, more int) func(*testing.T, *terminal.Strea
 	return func(t *testing.T, s *terminal.Streams) {
 		p := volumeListPage{listingPage: listingPage{screen: s.Screen}}
 		for _, b := range recordedVolumeList(t) {
-			b.coverage.RestoreRemedy = "`swarmdr volume restore shop_web --at 2027-01-01T00:00:09.385Z --keep-old --kit FILE`"
+			b.coverage.Remedies.Restore = restoreOfShop
 			if withSuspect || len(b.Suspect) == 0 {
 				p.list = append(p.list, b)
 			}
