@@ -20,7 +20,14 @@ import (
 // marks. Bytes of other encodings stay as they are. Use it for files whose values are
 // ASCII, such as keys: there, an umlaut in a comment does no harm.
 func Normalize(data []byte) []byte {
+	// The newline that echo >> adds to a file in UTF-16 is a single byte, which would decode as U+FFFD.
+	var added []byte
+	if last := len(data) - 1; last%2 == 0 && data[last] == '\n' {
+		data, added = data[:last], data[last:]
+	}
 	data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // these decoders never fail
+	data = append(data, added...)
+
 	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	// Files that were joined with cat have a byte-order mark at the start of each part.

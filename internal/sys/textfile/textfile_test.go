@@ -20,6 +20,7 @@ func TestDecode(t *testing.T) {
 func TestNormalize(t *testing.T) {
 	for _, c := range []struct{ name, data, want string }{
 		{"joined files", "\uFEFFa\r\n\uFEFFb\r\n", "a\nb\n"},
+		{"a newline added to UTF-16", "\xff\xfea\x00\n", "a\n"},
 		{"Latin-1", "# Z\xfcrich\r\n", "# Z\xfcrich\n"},
 		{"Latin-1 after a mark", "\uFEFFZ\xfc", "Z\xfc"},
 		{"only a mark", "\uFEFF", ""},
