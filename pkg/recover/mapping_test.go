@@ -134,6 +134,21 @@ func TestSetUpOfAnotherHostIsRepeated(t *testing.T) {
 	})
 }
 
+func TestFailedSetUpCanBeGivenUp(t *testing.T) {
+	bubble(t, "with --no-setup", func(t *testing.T) {
+		o := newScheduledSwarm(t, "m1", nil).options(t, PlanOptions{SetUp: func(MappedHost) bool { return true }})
+		o.SetUp = func(_ context.Context, _ *Journal, h MappedHost) error { return map[string]error{"m1": errDown}[h.Name] }
+		j, err := runScheduled(t, o)
+		if !errors.Is(err, ErrServicesDown) {
+			t.Fatalf("got %v", err)
+		}
+		o.Plan.SetUp = nil
+		if j, err = Run(t.Context(), j.Plan.Token, o); err != nil || j.IsUnfinished() {
+			t.Errorf("got %v with %+v", err, j.Problems)
+		}
+	})
+}
+
 func TestWhichManagerANewHostBecomes(t *testing.T) {
 	for _, test := range []struct {
 		name, as string

@@ -190,6 +190,12 @@ func (p *Plan) planSetUp(o PlanOptions, isDone func(step int) bool) {
 	}
 }
 
+// hasDroppedSetUp reports whether a problem is the failed setup of a host that the plan no longer sets up.
+func (p *Plan) hasDroppedSetUp(problem Problem) bool {
+	isPlanned := func(h MappedHost) bool { return h.subject() == problem.Node && p.hasStep(StepSetUp, h.Option) }
+	return problem.Step == StepSetUp && !slices.ContainsFunc(p.Mapping, isPlanned)
+}
+
 // noteFailure records the result of a step for a host.
 func (p *placer) noteFailure(ctx context.Context, kind StepKind, h MappedHost, what string, err error) error {
 	var problems []Problem

@@ -273,6 +273,7 @@ func (r *run) adopt() error {
 	j.Checked = j.Recovered()
 	j.reopenFailed()
 	p.planSetUp(r.o.Plan, j.IsDone)
+	j.Problems = slices.DeleteFunc(j.Problems, p.hasDroppedSetUp)
 	switch {
 	case len(p.Steps) == steps && len(j.Done) == done:
 		return nil
