@@ -144,7 +144,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 	case cluster == "":
 		return nil, errors.New("the cluster ID is not known")
 	}
-	return queryStores(stores, func(s snapshot.Store) (storeContents, error) {
+	all, failed := queryStores(stores, func(s snapshot.Store) (storeContents, error) {
 		listed := listings.Listings(ctx, s, cluster, model)
 		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
@@ -155,11 +155,20 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		for _, text := range index.Warnings {
 			slog.Warn(text)
 		}
+		if err != nil && records.Newest == nil {
+			return storeContents{}, err
+		}
 		if err == nil {
 			listed.Save(records.Newest)
 		}
-		return storeContents{s.URL(), records.Newest}, err
+		return storeContents{s.URL(), records.Newest, err}, nil
 	})
+	for _, store := range all {
+		if store.imageErr != nil {
+			failed = errors.Join(failed, store.imageErr)
+		}
+	}
+	return all, failed
 }
 
 // All returns Services, or nil if d is nil.

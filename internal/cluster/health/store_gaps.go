@@ -23,6 +23,8 @@ const recordTime = time.Minute
 type storeContents struct {
 	url    string
 	newest []*volumes.Backup
+	// imageErr is why the record of an earlier image could not be read. It hides no other finding.
+	imageErr error
 }
 
 // findStoreGaps reports each node whose newest backups are missing from a store. The finding is advice if no other host may

@@ -43,7 +43,7 @@ func TestStoreGaps(t *testing.T) {
 			a.policy.Runs.Failures = map[string]workload.Failure{"db": {}}
 		}
 		cfg := config.Config{Stores: []config.Store{{URL: "s3://first"}, {URL: c.url}}}
-		a.findStoreGaps(cfg, []storeContents{{"s3://first", c.first}, {c.url, c.second}})
+		a.findStoreGaps(cfg, []storeContents{{url: "s3://first", newest: c.first}, {url: c.url, newest: c.second}})
 
 		got := quorum.Finding{Status: none}
 		if len(a.Findings) > 0 {

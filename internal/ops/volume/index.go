@@ -77,7 +77,10 @@ func ReadInventory(ctx context.Context, model *workload.Model, by time.Time, rea
 	if index, err = read(ctx); err == nil {
 		records, err = index.RecordsFor(ctx, model, by)
 	}
-	return inventory.FromRecords(model, records), index, records.Newest, err
+	if err != nil {
+		return inventory.New(model, nil), index, nil, err
+	}
+	return inventory.FromRecords(model, records), index, records.Newest, nil
 }
 
 // Source describes which backups are read, and with what.

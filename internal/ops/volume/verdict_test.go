@@ -1,9 +1,11 @@
 package volume_test
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	"github.com/swarmdr/swarmdr/internal/host"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
@@ -24,7 +27,7 @@ func TestVerdict(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"mistyped label": testMistypedLabel, "replaced policy": testReplacedPolicy, "nothing on disk": testNothingOnDisk,
 		"other needs": testOtherNeeds, "shared backup": testSharedBackup, "review": testPolicyReview,
-		"unreachable node": testUnreachableNode, "damaged record": testDamagedRecord,
+		"unreachable node": testUnreachableNode, "damaged record": testDamagedRecord, "unreadable image": testUnreadableImageRecord,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1")) }
 	}
@@ -191,4 +194,37 @@ func testDamagedRecord(w *world) {
 	require.WriteFile(w.T, records[0], "{")
 	w.WantStatus("db=unprotected")
 	w.WantOneVerdict(w.State)
+}
+
+func testUnreadableImageRecord(w *world) {
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	dir := w.DeployApp()
+	deploy := func(image string) {
+		w.RemoveService("web")
+		w.BuildImage("n1", image, image)
+		w.DeployImage("web", image, "n1")
+	}
+	deploy("web:1")
+	w.BackUp("")
+	deploy("web:2")
+	w.Empty(dir)
+	w.BackUp("is suspect")
+	deploy("web:3")
+	state, err := w.Workloads(w.Context())
+	require.NoError(w, err)
+	records, _ := filepath.Glob(w.Store + "/volume-index/*/_image.web/*/*")
+	require.NoError(w, os.RemoveAll(health.RecordCache(w.Host).Dir))
+	makeUnreadable(w, records[0])
+
+	data := health.ReadDataBackups(w.Context(), w.Host, w.Cluster, workload.New(state), nil)
+	if data.Error == "" || len(data.Services[0].Suspect) == 0 {
+		w.Errorf("got the error %q and %+v", data.Error, data.Services)
+	}
+}
+
+// makeUnreadable mounts a file over a record that fails each read with EIO.
+func makeUnreadable(w *world, path string) {
+	tier.NeedRoot(w.T)
+	require.NoError(w, syscall.Mount("/proc/self/mem", path, "", syscall.MS_BIND, ""))
+	w.Cleanup(func() { require.NoError(w, syscall.Unmount(path, syscall.MNT_DETACH)) })
 }

@@ -17,7 +17,8 @@ type Records struct {
 	HasFailedStore bool
 }
 
-// RecordsFor returns the records that had finished by a time. The zero time means now.
+// RecordsFor returns the records that had finished by a time. The zero time means now. If only the record of an earlier image
+// is unreadable, it returns the others with the error.
 func (x *Index) RecordsFor(ctx context.Context, model *workload.Model, by time.Time) (Records, error) {
 	newest, err := x.Newest(ctx, "", by)
 	if err != nil {
@@ -26,7 +27,7 @@ func (x *Index) RecordsFor(ctx context.Context, model *workload.Model, by time.T
 	for _, s := range model.Services() {
 		found, err := x.ImagesNamed(ctx, s.Name, s.Image, by) // after a rollback, that is not the newest image
 		if err != nil {
-			return Records{}, err
+			return Records{Newest: newest, HasFailedStore: true}, err
 		}
 		for _, b := range found {
 			if !slices.Contains(newest, b) {
