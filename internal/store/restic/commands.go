@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -247,17 +248,25 @@ func (r *Repository) ListExactly(ctx context.Context, id string, paths []string)
 		return nil, err
 	}
 	for i, e := range all {
-		var path string
-		for range strings.Count(e.Path, "\n") + 1 {
-			line, _ := plain.ReadString('\n') // an early end fails the comparison
-			path += line
-		}
-		if Printed(path) != e.Path+"\n" {
+		all[i].Path = readPath(&plain, strings.Count(e.Path, "\n"))
+		if Printed(all[i].Path) != e.Path {
 			return nil, errors.New("list the names that are not UTF-8: restic's two listings differ")
 		}
-		all[i].Path = strings.TrimSuffix(path, "\n")
 	}
 	return all, nil
+}
+
+// readPath reads a path with this number of newlines from a plain listing. After 0.20.0, restic quotes unusual paths.
+func readPath(listing *bytes.Buffer, newlines int) string {
+	path, _ := listing.ReadString('\n') // an early end fails the caller's comparison
+	if unquoted, err := strconv.Unquote(strings.TrimSuffix(path, "\n")); err == nil {
+		return unquoted
+	}
+	for range newlines {
+		line, _ := listing.ReadString('\n')
+		path += line
+	}
+	return strings.TrimSuffix(path, "\n")
 }
 
 // Probe checks that restic can read and decrypt the repository.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -116,6 +117,7 @@ func (r *Repository) restore(ctx context.Context, args []string, dir string, ver
 	allAreHarmless := false
 	var message, other []byte
 	errs := &lineWriter{handle: func(line []byte) {
+		line = unquotePath(line)
 		total := errorTotal.FindSubmatch(line)
 		if total != nil || fileError.Match(line) {
 			if other == nil && fileError.Match(message) {
@@ -146,6 +148,18 @@ func (r *Repository) restore(ctx context.Context, args []string, dir string, ver
 		return true, fmt.Errorf("restic restore: %s", explain(string(other), nil))
 	}
 	return isUnfinished, err
+}
+
+// unquotePath returns the error of a file with its plain path. After 0.20.0, restic quotes unusual paths.
+func unquotePath(line []byte) []byte {
+	const prefix = "ignoring error for "
+	rest, isError := strings.CutPrefix(string(line), prefix)
+	quoted, err := strconv.QuotedPrefix(rest)
+	if !isError || err != nil {
+		return line
+	}
+	path, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
+	return []byte(prefix + path + rest[len(quoted):])
 }
 
 // isTimeOfLink reports whether an error is about the time of a symbolic link, which Linux cannot set on SMB.

@@ -72,6 +72,24 @@ func TestRestoreUnderSELinux(t *testing.T) {
 	}
 }
 
+// A script stands in for the restic after 0.20.0, which is not released. Its output is that of commit 3f72cdf0f.
+func TestQuotedPaths(t *testing.T) {
+	r := newRepository(t)
+	r.Program.Version = "0.20.1"
+	r.Program.Path = script(t, `case "$*" in
+		*restore*--overwrite*) ;;
+		*restore*) printf '%s\n' 'ignoring error for "/a\xff": xattr.LRemove /t/a security.selinux: permission denied' 'Fatal: There were 1 errors' >&2; exit 1;;
+		*--json*) printf '%s\n' '{}' '{"type":"file","path":"/a\ufffd"}' '{"type":"file","path":"/b\nc"}' '{"type":"file","path":"/d"}';;
+		*) printf '%s\n' '"/a\xff"' '"/b\nc"' /d;;
+	esac`)
+	entries, err := r.ListExactly(t.Context(), "id", nil)
+	require.NoError(t, err)
+	if len(entries) != 3 || entries[0].Path != "/a\xff" || entries[1].Path != "/b\nc" || entries[2].Path != "/d" {
+		t.Errorf("got %+v", entries)
+	}
+	require.NoError(t, r.Restore(t.Context(), "id", nil, t.TempDir(), false))
+}
+
 // A script prints restic's messages, because only a real NFS mount causes them.
 func TestRestoreKeepsImposedAttributes(t *testing.T) {
 	for message, isHarmless := range map[string]bool{
