@@ -197,11 +197,7 @@ func (p *BackupPolicy) set(key, value string) (err error) {
 	case CompareLabel:
 		p.Varies, err = isOff(value)
 	case VaryingLabel:
-		for name := range strings.SplitSeq(value, ",") {
-			if name = strings.TrimSpace(name); name != "" {
-				p.Varying = append(p.Varying, path.Clean(name))
-			}
-		}
+		p.Varying = splitNames(value)
 	case IsolateLabel:
 		p.Connected, err = isOff(value)
 	default:

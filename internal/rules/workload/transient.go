@@ -35,8 +35,30 @@ func (d DataService) Compares(data Data, target string) bool {
 	if d.Policy == nil {
 		return true
 	}
-	isNamed := func(name string) bool {
-		return name == target || name == path.Clean(data.Source) || d.Labels[StackLabel]+"_"+name == data.Source
+	names := []string{target, path.Clean(data.Source)}
+	if short, isOfStack := strings.CutPrefix(data.Source, d.Labels[StackLabel]+"_"); isOfStack {
+		names = append(names, short)
 	}
-	return !d.Policy.Varies && !slices.ContainsFunc(d.Policy.Varying, isNamed)
+	return !d.Policy.Varies && !slices.ContainsFunc(names, d.Policy.listsAsVarying)
+}
+
+// listsAsVarying also finds a path with commas, which the label has as several entries in a row.
+func (p *BackupPolicy) listsAsVarying(name string) bool {
+	entries := splitNames(name)
+	for i := 0; len(entries) > 0 && i+len(entries) <= len(p.Varying); i++ {
+		if slices.Equal(p.Varying[i:i+len(entries)], entries) {
+			return true
+		}
+	}
+	return false
+}
+
+// splitNames returns the names and paths in a list with commas.
+func splitNames(list string) (names []string) {
+	for name := range strings.SplitSeq(list, ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			names = append(names, path.Clean(name))
+		}
+	}
+	return names
 }

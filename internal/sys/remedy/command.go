@@ -1,8 +1,10 @@
 package remedy
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
@@ -36,9 +38,27 @@ func (c Command) On(host string) Command {
 func (c Command) Line() string {
 	line := c.Name
 	for _, arg := range c.Args {
-		line += " " + sanitize.ShellWord(arg)
+		line += " " + spellOut(sanitize.ShellWord(arg))
 	}
 	return line
+}
+
+// spellOut lets the shell produce the characters of a quoted word that a screen would escape, such as a wide space. A
+// newline stays, because the shell would drop it.
+func spellOut(quoted string) string {
+	var b strings.Builder
+	for _, r := range quoted {
+		if unicode.IsPrint(r) || r == '\n' {
+			b.WriteRune(r)
+			continue
+		}
+		b.WriteString(`'"$(printf '`)
+		for _, c := range []byte(string(r)) {
+			fmt.Fprintf(&b, `\%03o`, c)
+		}
+		b.WriteString(`')"'`)
+	}
+	return b.String()
 }
 
 // String returns the line in backquotes, and the host.

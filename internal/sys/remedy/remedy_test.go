@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 var (
@@ -35,8 +36,9 @@ func TestWords(t *testing.T) {
 }
 
 func TestShellGetsTheArguments(t *testing.T) {
-	for _, name := range []string{"plain", "two words", "it's", "$(id)", "a;b", "*", "node.hostname==w1"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", remedy.Cmd("printf %s", name).Line()).Output()
+	for _, name := range []string{"plain", "two words", "it's", "$(id)", "a;b", "*", "node.hostname==w1", "/in\u3000out", "'\u200c'", "a\tb"} {
+		onScreen := sanitize.Text(remedy.Cmd("printf %s", name).Line())
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", onScreen).Output()
 		if err != nil || string(out) != name {
 			t.Errorf("the shell has read %q as %q: %v", name, out, err)
 		}

@@ -93,14 +93,14 @@ func testDatabaseInCache(w *world) {
 
 func testVaryingMount(w *world) {
 	n := w.Nodes["n1"]
-	w.Deploy("app", nil, volumetest.VolumeAt("queue", "/queue"), volumetest.VolumeAt("uploads", "/up"))
+	w.Deploy("app", nil, volumetest.VolumeAt("queue", "/in,out"), volumetest.VolumeAt("uploads", "/up"))
 	w.Write(n.VolumeDir("uploads"), volumetest.Photos)
 	w.Write(n.VolumeDir("queue"), files{"job": longText})
 	w.BackUp("")
 	w.Empty(n.VolumeDir("queue"))
 	w.BackUp("is suspect")
 	w.WantStatus("app=unprotected data-backup-suspect")
-	const rule = "app:compare.except=/queue"
+	const rule = "app:compare.except=/in,out"
 	w.WantFinding("app", "`swarmdr volume policy --set "+rule+"`")
 	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Set: []string{rule}})
 	w.WantStatus("app=protected")
