@@ -322,10 +322,31 @@ func (p Policy) ShortPause() time.Duration {
 }
 
 func checkPattern(pattern string) error {
-	if _, err := path.Match(pattern, ""); err != nil || strings.Contains(pattern, "**") || strings.Trim(pattern, "/*.") == "" {
+	if !isFilePattern(pattern) {
 		return fmt.Errorf("%q is not a valid pattern: use a name such as *.log, a path such as cache/thumbnails, or /tmp for the top of a mount", pattern)
 	}
 	return nil
+}
+
+// isFilePattern reports whether MatchesFile and restic read a pattern alike, and whether it leaves any file in the backup.
+func isFilePattern(pattern string) bool {
+	if strings.Contains(pattern, "**") || strings.Trim(pattern, "/*.") == "" {
+		return false
+	}
+	for name := range strings.SplitSeq(strings.Trim(pattern, "/"), "/") {
+		if _, err := path.Match(name, ""); err != nil {
+			return false
+		}
+		if name == "" || name == "." || name == ".." { // restic resolves these
+			return false
+		}
+	}
+	return true
+}
+
+// validPatterns leaves out the patterns that only an earlier release has accepted.
+func validPatterns(stored []string) []string {
+	return slices.DeleteFunc(slices.Clone(stored), func(pattern string) bool { return !isFilePattern(pattern) })
 }
 
 // MatchesFile reports whether a pattern matches a path that is relative to its mount, or a directory above that path. A

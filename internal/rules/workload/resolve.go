@@ -142,7 +142,7 @@ func (p Policy) evaluate(s Service, settings map[string]string, byPolicy bool) D
 	}
 	b.mounts = slices.DeleteFunc(b.mounts, func(m Mount) bool { return p.excludesMount(s, m, byPolicy) })
 	if _, isSet := settings[ExcludeLabel]; !isSet {
-		b.ExcludeFiles = p.excluded("files")
+		b.ExcludeFiles = validPatterns(p.excluded("files"))
 	}
 	if _, isSet := settings[MaxPauseLabel]; !isSet {
 		b.ShortPause = p.ShortPause()
@@ -182,7 +182,7 @@ func (p Policy) remember(s Service, last *Recorded, problem error) DataService {
 	d.Remembered = true
 	d.Settings = last.Settings
 	if d.IsPolicyLost() && len(d.Policy.ExcludeFiles) == 0 {
-		d.Policy.ExcludeFiles = last.ExcludeFiles
+		d.Policy.ExcludeFiles = validPatterns(last.ExcludeFiles)
 	}
 	return d
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -53,4 +54,24 @@ func excluding(pattern string) map[string]string {
 		return volumetest.Labels("=true")
 	}
 	return volumetest.Labels(".exclude=" + pattern)
+}
+
+// Earlier releases have stored patterns that restic reads in another way.
+func TestAmbiguousPatternLeavesNothingOut(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "n1")
+	patterns := []string{"./cache", "acme//cache", "other/../cache", "cache/.", "acme[/]cache"}
+	for _, pattern := range patterns {
+		w.WantError(new(workload.Policy).AddExclusion("files:"+pattern), "is not a valid pattern")
+		w.State.Policy.Exclude = append(w.State.Policy.Exclude, "files:"+pattern)
+	}
+	w.Deploy("app", excluding(""), volumetest.VolumeAt("uploads", "/up"))
+	all := files{"cache/page": "1", "acme/cache/invoice": "2"}
+	w.Write(w.Uploads(), all)
+	if recorded := w.BackUp("")[0].Backup.Parts[0].Files; recorded != 2 {
+		t.Errorf("the record has %d files", recorded)
+	}
+	w.Empty(w.Uploads())
+	w.MustRestore("app", volumerestore.Options{})
+	w.Want(w.Uploads(), all)
 }
