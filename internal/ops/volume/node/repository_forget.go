@@ -55,12 +55,11 @@ func (mt *maintainer) forgetIn(ctx context.Context, r *repository) error {
 	if err != nil || isElsewhere {
 		return err
 	}
-	if mt.Automatic || len(ids) == 0 { // a damaged repository may need what it seems to have in excess
-		if err := mt.checkRepository(ctx, r); errors.Is(err, restic.ErrDamaged) {
-			return errors.Join(err, volumes.MarkDamaged(ctx, r.store, r.Path, err))
-		} else if err != nil {
-			return err
-		}
+	// A damaged repository may need what it seems to have in excess.
+	if err := mt.checkRepository(ctx, r); errors.Is(err, restic.ErrDamaged) {
+		return errors.Join(err, volumes.MarkDamaged(ctx, r.store, r.Path, err))
+	} else if err != nil {
+		return err
 	}
 	if len(ids) > 0 {
 		mt.step("removing expired data from %s", r.store.URL())

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -216,8 +217,14 @@ func TestPruneHidesNoLoss(t *testing.T) {
 				}
 				l := newHistoryRig(r)
 				l.spoil(damage)
-				l.fails("restic forget", node.Request{Op: node.Forget, Snapshots: []string{fullID(r, l.first)}})
-				l.wantDamage()
+				before := l.packs(l.first)
+				l.fails("the repository is damaged", node.Request{Op: node.Forget, Snapshots: []string{fullID(r, l.first)}})
+				if after := l.packs(l.first); !slices.Equal(after, before) {
+					t.Errorf("the packs have changed from %q to %q", before, after)
+				}
+				if next := l.backUpRows("again"); next.Repository == l.last.Repository {
+					t.Error("the next backup has used the damaged repository")
+				}
 			})
 		}
 	}
