@@ -72,6 +72,7 @@ func (b *backup) backUp(ctx context.Context) error {
 	if err := b.holdBandwidth(ctx); err != nil {
 		return err
 	}
+	b.removePrefetched(ctx) // before the wait for a restore, whose download is then complete
 	if err := b.holdMounts(ctx, durable.LockShared); err != nil {
 		return err
 	}

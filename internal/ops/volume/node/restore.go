@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -356,7 +358,6 @@ func (rs *restorer) restoreTo(ctx context.Context, t target, j journal) error {
 // keepOld continues an interrupted move, so that the old data stays together.
 func (rs *restorer) keepOld(t target, j journal) error {
 	old := j[rs.oldKey(t)]
-	rs.result.Untouched = false
 	isNew := !pathExists(old) || t.resumed
 	if isNew {
 		old = t.newOldPath()
@@ -369,6 +370,14 @@ func (rs *restorer) keepOld(t target, j journal) error {
 	}
 	rs.step("moving the old data to %s", t.shown(old))
 	err := moveAside(t.path, old, slices.Concat(t.own, readMounts().inside(t.path), []string{t.stagingDir(), old}))
+	if err != nil {
+		_ = unix.Rmdir(old) // it stays if anything has moved
+	}
+	if !pathExists(old) && !t.resumed {
+		delete(j, rs.oldKey(t))
+		return errors.Join(err, rs.saveJournal(j))
+	}
+	rs.result.Untouched = false
 	if isNew && pathExists(old) {
 		rs.result.OldPaths = append(rs.result.OldPaths, t.shown(old))
 	}

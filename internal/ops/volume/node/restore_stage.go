@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -84,6 +85,39 @@ func (rs *restorer) forgetPrefetched(t target, j journal) error {
 	}
 	delete(j, t.prefetchDir())
 	return rs.saveJournal(j)
+}
+
+// removePrefetched removes what an interrupted restore has downloaded beside the mounts of a backup. It leaves the mounts that
+// are locked. A restore that is between two requests downloads the files again.
+func (b *backup) removePrefetched(ctx context.Context) {
+	for _, m := range b.Mounts {
+		l, err := b.locate(ctx, m)
+		t := target{Mount: m, location: l}
+		if err != nil || !isDir(t.path) || !pathExists(t.prefetchDir()) {
+			continue
+		}
+		if err := (&restorer{worker: b.worker}).removePrefetched(t); err != nil && !errors.Is(err, durable.ErrLocked) {
+			b.step("warning: %s is left of an interrupted restore, and cannot be removed: %v", t.prefetchDir(), err)
+		}
+	}
+}
+
+func (rs *restorer) removePrefetched(t target) error {
+	lock, err := tryLock(statePath(rs.Host, mountLock(t.Data)), durable.Lock)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	j, err := rs.readJournal()
+	if err != nil {
+		return err
+	}
+	rs.savedJournal = maps.Clone(j)
+	if err := rs.forgetPrefetched(t, j); err != nil {
+		return err
+	}
+	rs.step("removing %s, which an interrupted restore has left", t.prefetchDir())
+	return durable.Remove(t.prefetchDir())
 }
 
 func (t target) prefetchDir() string { return t.path + datadir.StagingName }

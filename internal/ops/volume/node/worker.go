@@ -198,18 +198,20 @@ func (w *worker) hold(ctx context.Context, name string, lock lockFunc) error {
 func (w *worker) holdMounts(ctx context.Context, lock lockFunc) error {
 	names := map[string]bool{}
 	for _, m := range w.Mounts {
-		names[digest(m.Data.String())] = true
+		names[mountLock(m.Data)] = true
 	}
 	if w.Method == workload.Dump {
-		names[digest(w.ServiceID)] = true
+		names["volume-locks/"+digest(w.ServiceID)] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if err := w.hold(ctx, "volume-locks/"+name, lock); err != nil {
+		if err := w.hold(ctx, name, lock); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func mountLock(d workload.Data) string { return "volume-locks/" + digest(d.String()) }
 
 func digest(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 

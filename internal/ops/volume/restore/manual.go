@@ -1,17 +1,23 @@
 package restore
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -42,7 +48,35 @@ func Run(ctx context.Context, h *host.Host, service string, o Options) ([]*Step,
 
 // RunIn is Run for a swarm that is open.
 func RunIn(ctx context.Context, s *volume.Swarm, service string, o Options) ([]*Step, error) {
+	lock, err := lockTarget(ctx, s, cmp.Or(o.IntoService, o.IntoVolume, service), o.Progress)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
 	return newManualRestore(ctx, s, o).restore(ctx, service)
+}
+
+// lockTarget waits until no other restore of a service runs on this manager, and then reads the swarm again.
+// Otherwise one would take the other's release for a deployment that has ended its hold.
+func lockTarget(ctx context.Context, s *volume.Swarm, name string, progress func(string)) (io.Closer, error) {
+	if service := s.Inventory.Service(name); service != nil { // name may be an ID
+		name = service.Name
+	}
+	dir, err := s.Host.StateDir()
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(dir, fmt.Sprintf("restore-%.8x.lock", sha256.Sum256([]byte(name))))
+	notice := time.AfterFunc(time.Second, func() { progress("waiting for another restore of " + name) })
+	lock, err := durable.Lock(ctx, path)
+	notice.Stop()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Refresh(ctx); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
 }
 
 func (r *manualRestore) restore(ctx context.Context, service string) (steps []*Step, err error) {

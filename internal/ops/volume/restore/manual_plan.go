@@ -89,12 +89,21 @@ func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (work
 		names = []string{r.On}
 	}
 	if n, found := readyNode(r.Swarm, names...); found {
-		return n, nil
+		return n, r.checkConstraints(s, n)
 	}
 	if r.On != "" {
 		return workload.Node{}, host.Usagef("--on %s: the swarm must have exactly one ready node with that host name or ID", r.On)
 	}
 	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
+}
+
+// checkConstraints refuses a node that the operator has named, if the service could not start on its data there.
+func (r *manualRestore) checkConstraints(s *inventory.Service, n workload.Node) error {
+	startsTasks := r.IntoVolume == "" && !isNeverHeld(s) && (s.Global || s.Replicas > 0)
+	if r.On == "" || !startsTasks || r.model().MayRun(s.Service, n.ID) {
+		return nil
+	}
+	return host.Usagef("--on %s: the constraints of service %s exclude that node. Change them first with `docker service update`, or name another node", r.On, s.Name)
 }
 
 // planSteps leaves out the homes whose data another step restores on a share.
@@ -146,9 +155,12 @@ func (r *manualRestore) chooseStep(s *inventory.Service, home workload.Home) (*S
 	return step, err
 }
 
-// asksForMore reports whether a new step would change more than the finished one on the same node has. step is nil if
+// asksForMore reports whether a new step would change more than the finished one has. step is nil if
 // the options choose no backup.
 func (r *manualRestore) asksForMore(step, finished *Step) bool {
+	if r.On != "" && r.On != finished.node.ID && r.On != finished.node.Hostname {
+		return true
+	}
 	if !r.KeepOld && len(r.Mounts) == 0 {
 		return false
 	}
