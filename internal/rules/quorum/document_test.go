@@ -136,7 +136,7 @@ func codeSections() []codeSection {
 			{CodeNoDataBackup, mild, "The policy or a service's labels request a backup of a mount that is in no backup, or only in part, or in an untested built-in dump. Advice for up to 30 minutes while an agent is about to back up new data or a new image."},
 			{CodeDataStale, warning, f("The newest backup of a service's data is older than %d intervals.", staleWarn)},
 			{CodeDataLabels, warning, "A service's backup labels are invalid, have no effect, or were dropped by a deployment, or the policy is gone."},
-			{CodeDataSuspect, warning, "A service has moved away from its data, or its newest backup has shrunk sharply, is of another volume or file system, or dates from ongoing task failures."},
+			{CodeDataSuspect, warning, "A service has moved away from its data, several tasks write to one database server's directory, or its newest backup has shrunk sharply, is of another volume or file system, or dates from ongoing task failures."},
 			{CodeDataDamaged, warning, "Backups of a service's data are in a damaged repository, or have vanished from a store."},
 			{CodeDataUnscheduled, warning, "A service requests a backup, but no schedule runs `volume backup` for it."},
 		}},

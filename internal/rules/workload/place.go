@@ -213,6 +213,37 @@ func (m *Model) OtherWritersOf(serviceName string, at Place) (names []string) {
 	return slices.Compact(names)
 }
 
+// CompetingTasks returns the service of each running task that writes to the data of a service on a node with the same program, which
+// is the same image at the same directory. It includes the service's own tasks, and no sidecar with another image.
+func (m *Model) CompetingTasks(serviceName, nodeID string, d Data) (services []string) {
+	own := m.service(serviceName)
+	if own == nil {
+		return nil
+	}
+	at := m.PlaceOf(serviceName, nodeID, d)
+	for _, s := range m.services {
+		if withoutDigest(s.Image) != withoutDigest(own.Image) {
+			continue
+		}
+		expand := m.expander(s)
+		for _, t := range m.liveTasks(s) {
+			writesThere := func(mount Mount) bool {
+				p := m.place(Data{mount.Type, expand(mount.Source, t.Slot, t.NodeID)}, mount.Options, t.NodeID)
+				return !mount.ReadOnly && mount.Subpath == own.MountOf(d).Subpath && p.Is(at)
+			}
+			if t.State == "running" && slices.ContainsFunc(s.Mounts, writesThere) {
+				services = append(services, s.Name)
+			}
+		}
+	}
+	return services
+}
+
+func withoutDigest(image string) string {
+	name, _, _ := strings.Cut(image, "@")
+	return name
+}
+
 // liveTasks includes the tasks that have yet to start or to stop.
 func (m *Model) liveTasks(s *service) (all []*Task) {
 	for _, t := range s.tasks {

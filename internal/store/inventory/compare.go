@@ -136,7 +136,14 @@ func (s *Service) comparePart(was past, b *volumes.Backup, p volumes.Part) (doub
 	if !was.isRestored && s.shares[p.Data] == nil { // each node describes a share differently
 		add(volumes.Replaced, s.replaced(was.base, b.NodeID, p))
 	}
-	add(volumes.Replaced, s.initializedAgain(was, b, p))
+	isRestored := was.isRestored || s.wasRestoredSince(b.NodeID, p.Data, was.base.Started)
+	switch {
+	case isRestored: // the load of a dump changes all identities
+	case isInitializedAgain(was.base, p):
+		add(volumes.Replaced, fmt.Sprintf("%s has a database server that was initialized again", p.Data))
+	case hasLostDatabases(old, p):
+		add(volumes.Shrunk, fmt.Sprintf("%s has a database server that has lost all the databases of its users", p.Data))
+	}
 	add(shrinkKind(old), shrunk(was.base, b, p))
 	return doubts
 }
@@ -247,17 +254,23 @@ func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) 
 	return fmt.Sprintf("%s was removed and created again", p.Data)
 }
 
-// initializedAgain describes a database server whose directory is not the one of the last good copy, or returns "". The size
+// isInitializedAgain reports whether the directory of a database server is not the one of the last good copy. The size
 // does not show that, because an empty server may have more bytes than all the lost rows.
-func (s *Service) initializedAgain(was past, b *volumes.Backup, p volumes.Part) string {
-	old, _ := was.base.Part(p.Data)
-	hasLostOne := slices.ContainsFunc(old.Servers, func(id string) bool { return !slices.Contains(p.Servers, id) })
-	isNew := hasLostOne && slices.ContainsFunc(p.Servers, func(id string) bool { return !slices.Contains(old.Servers, id) })
+func isInitializedAgain(base *volumes.Backup, p volumes.Part) bool {
+	old, _ := base.Part(p.Data)
+	if len(p.Servers) == 0 {
+		return false
+	}
 	if len(old.Servers) == 0 && old.Database == p.Database && !old.DatabaseCreated.IsZero() { // from an earlier release
-		isNew = p.DatabaseCreated.After(old.DatabaseCreated) && p.DatabaseCreated.After(was.base.Finished)
+		return p.DatabaseCreated.After(old.DatabaseCreated) && p.DatabaseCreated.After(base.Finished)
 	}
-	if !isNew || len(p.Servers) == 0 || was.isRestored || s.wasRestoredSince(b.NodeID, p.Data, was.base.Started) {
-		return ""
-	}
-	return fmt.Sprintf("%s has a database server that was initialized again", p.Data)
+	hasLostOne := slices.ContainsFunc(old.Servers, func(id string) bool { return !slices.Contains(p.Servers, id) })
+	return hasLostOne && slices.ContainsFunc(p.Servers, func(id string) bool { return !slices.Contains(old.Servers, id) })
+}
+
+// hasLostDatabases reports whether a server is left with none of the databases that its users had. A new one does not count,
+// because an intruder leaves one with the ransom note.
+func hasLostDatabases(old, p volumes.Part) bool {
+	hasKeptOne := slices.ContainsFunc(old.UserDatabases, func(id string) bool { return slices.Contains(p.UserDatabases, id) })
+	return len(old.UserDatabases) > 0 && len(p.Servers) > 0 && !hasKeptOne
 }

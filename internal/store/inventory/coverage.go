@@ -56,6 +56,8 @@ type Coverage struct {
 	Omitted  []volumes.Omission `json:"omitted,omitempty"`
 	Suspect  []string           `json:"suspect,omitempty"`
 	LastGood time.Time          `json:"last_good,omitzero"`
+	// Rivals is a clause if several tasks write to the directory of one database server now.
+	Rivals string `json:"rivals,omitempty"`
 	// Unverified means that the node is new, and that neither a restore nor a backup has shown that it has the data.
 	Unverified bool `json:"unverified,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
@@ -196,6 +198,9 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		x.addFailingCause(&c)
 		c.Remedies.Shrink = s.shrinkRemedy(it.Backup)
 		c.DumpNeedsTask = it.Backup.Method == workload.Dump && !s.Global && s.Replicas == 0
+		for _, p := range it.Backup.Parts {
+			c.Rivals = cmp.Or(c.Rivals, x.describeRivals(s, it.NodeID, p))
+		}
 	}
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })

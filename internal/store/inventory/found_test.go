@@ -85,7 +85,7 @@ func TestSurvivorMayBeInitializedAgain(t *testing.T) {
 		f.Policy.Runs.AddRestoredMount(workload.RestoredMount{Placed: workload.Placed{Service: "db", NodeID: "n1"}, Data: pg, At: hour(2), FoundOn: foundOn})
 		p := f.backup.Parts[0]
 		p.Servers = []string{"new"}
-		wantText(t, "doubt", f.inventory().Service("db").initializedAgain(past{base: f.backup}, f.backup, p), want)
+		wantText(t, "doubt", strings.Join(volumes.DescribeDoubts(f.inventory().Service("db").comparePart(past{base: f.backup}, f.backup, p)), "; "), want)
 	}
 }
 

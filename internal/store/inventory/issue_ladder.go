@@ -110,6 +110,14 @@ func (c Coverage) doubtIssue() Issue {
 			Text:   fmt.Sprintf("service %s has moved from %s to %s, and Swarm does not move data", c.Service, c.MovedFrom, c.Hostname),
 			Remedy: c.moveRemedy().And(remedy.RunAfter("Only if the data is right", accept)),
 		}
+	case c.Rivals != "":
+		return Issue{
+			Kind:   Suspect,
+			Reason: c.Rivals,
+			Text:   fmt.Sprintf("the data of service %s on %s is being damaged, because %s", c.Service, c.Hostname, c.Rivals),
+			Remedy: remedy.Say("Stop all but one of them, which %s lists", remedy.Cmd("docker service ps", c.Service)).
+				Say("Then check the database, and run %s", backUp(c.Service)),
+		}
 	case suspicion != "":
 		return Issue{
 			Kind:   Suspect,

@@ -79,6 +79,8 @@ type Measurement struct {
 	DatabaseCreated time.Time `json:"database_created,omitzero"`
 	// Servers identifies the directories of database servers. An identity changes when its directory is initialized again.
 	Servers []string `json:"servers,omitempty"`
+	// UserDatabases identifies the databases that users have created in those servers. Earlier versions have not listed them.
+	UserDatabases []string `json:"user_databases,omitempty"`
 	// Modified is the newest modification time of a file.
 	Modified time.Time `json:"modified,omitzero"`
 	// Allocated is the disk space in bytes. Owner describes the top directory.

@@ -176,6 +176,7 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 	if good := cmp.Or(j.item.Good, j.item.Left); good != nil && len(b.Suspect) == 0 && r.startedEarly(j) {
 		b.AddDoubts(good.NodeID, volumes.Doubt{Kind: volumes.Unverified, Text: "an update of the service ended its hold before its data was restored"})
 	}
+	r.Inventory.DoubtRivals(j.service, b)
 }
 
 // startedEarly reports whether the hold of a service has ended while it waited for the data of a job.

@@ -32,11 +32,12 @@ type totals struct {
 // measure describes the files that the patterns do not exclude. If live is not zero, it is when a live copy began.
 func (s source) measure(live time.Time, exclude []string) (volumes.Measurement, error) {
 	t, err := s.tally(live, exclude)
+	servers, databases := findServers(s.path, s.own)
 	return volumes.Measurement{
 		Files: t.files, Size: t.size, Allocated: t.allocated, Changed: t.changed, Modified: t.modified, ACLs: t.acls,
 		WAL: t.wal, Transient: &t.transient, DatabaseLogs: &t.databaseLogs, NAS: s.measureNAS(exclude),
 		Owner: ownerOf(s.path), FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir),
-		DatabaseCreated: s.databaseCreated(), Servers: serverIdentities(s.path, s.own),
+		DatabaseCreated: s.databaseCreated(), Servers: servers, UserDatabases: databases,
 	}, err
 }
 

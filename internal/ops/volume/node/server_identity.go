@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -27,30 +28,62 @@ const (
 	maxServerSiblings = 64
 )
 
-// serverIdentities returns the sorted, distinct identities of the database servers in a mount. It omits those that it
-// cannot read. except has the absolute paths of directories to skip.
-func serverIdentities(dir string, except []string) (all []string) {
+// findServers returns the identities of the database servers in a mount, and those of their users' databases. It omits those
+// that it cannot read. except has the absolute paths of directories to skip.
+func findServers(dir string, except []string) (servers, databases []string) {
 	if !isDir(dir) {
-		return nil
+		return nil, nil
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
 	defer func() { _ = root.Close() }()
 	queue := []string{"."}
 	for i := 0; i < min(len(queue), maxServerDirs); i++ {
 		id, isServer := serverIdentity(root, queue[i])
 		if id != "" {
-			all = append(all, id)
+			servers = append(servers, id)
+		}
+		if isServer {
+			databases = append(databases, userDatabases(root, queue[i])...)
 		}
 		if !isServer && strings.Count(queue[i], "/")+1 < maxServerDepth {
 			queue = append(queue, serverCandidates(dir, queue[i], except)...)
 		}
 	}
+	return firstDistinct(servers), firstDistinct(databases)
+}
+
+func firstDistinct(all []string) []string {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	return all[:min(len(all), maxReported)]
+}
+
+// firstUserOID is the lowest number that PostgreSQL gives to an object which initdb has not made.
+const firstUserOID = 16384
+
+var mysqlOwnDirectory = regexp.MustCompile(`^([#.].*|mysql|sys|performance_schema|lost\+found)$`)
+
+// userDatabases returns a digest for each database in the directory of a server that is not the server's own. The files of MongoDB
+// do not show its databases.
+func userDatabases(root *os.Root, dir string) (all []string) {
+	isOfUser := func(name string) bool { return !mysqlOwnDirectory.MatchString(name) }
+	if _, err := root.Lstat(dir + "/ibdata1"); err != nil {
+		dir = filepath.Join(dir, "base")
+		isOfUser = func(name string) bool {
+			oid, _ := strconv.ParseUint(name, 10, 32)
+			return oid >= firstUserOID
+		}
+	}
+	entries, _ := readDir(filepath.Join(root.Name(), dir), maxSearched) // the backup reports unreadable directories
+	for _, e := range entries {
+		if e.IsDir() && isOfUser(e.Name()) {
+			all = append(all, digest(e.Name()))
+		}
+	}
+	return all
 }
 
 // serverCandidates sorts the subdirectories, so that the search ends at the same place in a copy. dir and the result are

@@ -27,6 +27,8 @@ func TestServerIdentities(t *testing.T) {
 		"maria/ibdata1": "", "maria/aria_log_control": "\xfe\xfe\x0c\x01" + strings.Repeat("\xab", 30),
 		"skipped/PG_VERSION": "", "skipped/global/pg_control": "12345678",
 		"short/PG_VERSION": "", "short/global/pg_control": "1",
+		"18/docker/base/5/1259": "", "18/docker/base/16384/1259": "", "18/docker/base/pgsql_tmp/1": "",
+		"mysql/shop/orders.ibd": "", "mysql/sys/a": "", "mysql/mysql/a": "", "mysql/#innodb_redo/a": "", "mysql/performance_schema/a": "",
 		"fifo/ibdata1": "", "link/PG_VERSION": "",
 	} {
 		require.WriteFile(t, filepath.Join(dir, name), text)
@@ -37,13 +39,21 @@ func TestServerIdentities(t *testing.T) {
 		require.NoError(t, os.MkdirAll(fmt.Sprintf("%s/0-uploads/%d", dir, i), 0o700))
 	}
 	want := []string{"MariaDB " + strings.Repeat("ab", 16), "MySQL " + uuid, "PostgreSQL 7"}
-	if got := serverIdentities(dir, []string{dir + "/skipped"}); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	servers, databases := findServers(dir, []string{dir + "/skipped"})
+	if !slices.Equal(servers, want) {
+		t.Errorf("got %q, want %q", servers, want)
+	}
+	if want := firstDistinct([]string{digest("16384"), digest("shop")}); !slices.Equal(databases, want) {
+		t.Errorf("got the databases %q, want %q", databases, want)
 	}
 }
 
 // realServer has shell commands that run in the parent of the directory data. write fails until the server is ready.
-type realServer struct{ initialize, start, write string }
+type realServer struct {
+	initialize, start, write string
+	// databases is the number of databases that write creates, and that the files show.
+	databases int
+}
 
 func realServers() map[string]realServer {
 	const (
@@ -56,21 +66,24 @@ func realServers() map[string]realServer {
 		"chown 65534 data; " + asNobody + "initdb --no-sync -U a data",
 		asNobody + "postgres -D data -k '' -h 127.0.0.1",
 		"psql -h 127.0.0.1 postgres a -c 'CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES (1)'",
+		0,
 	}
 	return map[string]realServer{
 		"postgresql-13": postgres,
 		"postgresql-18": postgres,
-		"mysql":         {mysqld + " --initialize-insecure", mysqld + " --socket=socket --mysqlx=OFF", "mysql" + sql},
+		"mysql":         {mysqld + " --initialize-insecure", mysqld + " --socket=socket --mysqlx=OFF", "mysql" + sql, 1},
 		"mariadb": {
 			"chroot . mariadb-install-db" + maria + " --auth-root-authentication-method=normal --skip-test-db --cross-bootstrap",
 			"chroot . mariadbd" + maria + " --socket=/tmp/socket --skip-name-resolve",
 			"chroot . mariadb" + sql,
+			1,
 		},
 		"mongodb": {
 			":",
 			// The diagnostics call statfs on each mount, so a mount that another test blocks would keep mongod from exiting.
 			"mongod --dbpath data --nounixsocket --setParameter diagnosticDataCollectionEnabled=false",
 			`mongo --norc --eval 'assert.writeOK(db.t.insert({}, {writeConcern: {j: true}}))'`,
+			0,
 		},
 	}
 }
@@ -92,7 +105,11 @@ func TestIdentitiesOfRealServers(t *testing.T) {
 				if out, err := cmd.CombinedOutput(); err != nil {
 					t.Fatalf("%s: %v\n%s", script, err, out)
 				}
-				return strings.Join(serverIdentities(dir+"/data", nil), ", ")
+				servers, databases := findServers(dir+"/data", nil)
+				if len(databases) != s.databases {
+					t.Errorf("got %d databases of users, want %d", len(databases), s.databases)
+				}
+				return strings.Join(servers, ", ")
 			}
 			initialize := "rm -rf data; mkdir data; " + s.initialize + "; "
 			// The lock files have process IDs, which the next namespace uses again.

@@ -1,0 +1,51 @@
+package backup_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// The files only have the layout of a server. TestIdentitiesOfRealServers checks that of MySQL and MariaDB.
+func TestDroppedDatabases(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "n1")
+	w.Deploy("db", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("db", "/data"))
+	dir := w.Nodes["n1"].VolumeDir("db")
+	w.Write(dir, files{"PG_VERSION": "17", "global/pg_control": "12345678", "base/5/1": longText})
+	w.BackUp("")
+	w.Write(dir, files{"base/16384/1": "shop", "base/16390/1": "blog"})
+	w.BackUp("")
+	require.NoError(t, os.RemoveAll(dir+"/base/16390"))
+	w.BackUp("")
+
+	require.NoError(t, os.RemoveAll(dir+"/base/16384"))
+	w.Write(dir, files{"base/16400/1": "ransom note"})
+	w.BackUp("has lost all the databases of its users")
+	w.BackUp("is suspect")
+}
+
+func TestTwoServersOnOneDirectory(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "n1")
+	w.Deploy("db", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("db", "/data"))
+	w.Deploy("sidecar", nil, volumetest.VolumeAt("db", "/data"))
+	w.Edit("sidecar", func(s *workload.Service) { s.Image = "archiver" })
+	w.Write(w.Nodes["n1"].VolumeDir("db"), files{"PG_VERSION": "17", "global/pg_control": "12345678"})
+	w.BackUp("")
+	w.WantFinding("db", "")
+
+	const rivals = "2 tasks of db write to the directory of one database server in volume db"
+	w.Scale("db", 2)
+	w.WantFinding("db", rivals)
+	w.BackUp(rivals)
+	w.Scale("db", 1)
+	w.WantFinding("db", "is suspect")
+	_, err := w.TryBackUp(volumebackup.Options{Services: []string{"db"}, Accept: true})
+	require.NoError(t, err)
+	w.WantFinding("db", "")
+}
