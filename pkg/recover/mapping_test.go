@@ -137,7 +137,9 @@ func TestSetUpOfAnotherHostIsRepeated(t *testing.T) {
 func TestFailedSetUpCanBeGivenUp(t *testing.T) {
 	bubble(t, "with --no-setup", func(t *testing.T) {
 		o := newScheduledSwarm(t, "m1", nil).options(t, PlanOptions{SetUp: func(MappedHost) bool { return true }})
-		o.SetUp = func(_ context.Context, _ *Journal, h MappedHost) error { return map[string]error{"m1": errDown}[h.Name] }
+		o.SetUp = func(_ context.Context, _ *Journal, h MappedHost) error {
+			return map[string]error{"m1": errDown}[h.Name]
+		}
 		j, err := runScheduled(t, o)
 		if !errors.Is(err, ErrServicesDown) {
 			t.Fatalf("got %v", err)

@@ -44,9 +44,7 @@ func newOutage() *outage {
 func (o *outage) incidents() []Incident {
 	x := inventory.New(workload.New(o.Swarm), o.backups)
 	r := &Report{Data: &DataBackups{At: o.Read}}
-	for _, c := range x.Assess() {
-		r.Data.Services = append(r.Data.Services, c)
-	}
+	r.Data.Services = append(r.Data.Services, x.Assess()...)
 	o.report.Node = o.Nodes[0]
 	(&assessment{r.Data, x, o.Policy, []NodeReport{o.report}}).run()
 	return r.Incidents(slices.DeleteFunc(r.Data.Findings, func(f quorum.Finding) bool { return IsHealedByBackup(f.Code) }))

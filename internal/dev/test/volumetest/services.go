@@ -20,7 +20,7 @@ func (w *World) DeployOnChosenShare() (dir string) {
 	if out, err := exec.Command("bindfs", "-o", "subtype=glusterfs,fsname=server:/gv0", w.TempDir(), share).CombinedOutput(); err != nil {
 		tier.Missing(w.T, "bindfs does not work: "+string(out))
 	}
-	w.Cleanup(func() { syscall.Unmount(share, syscall.MNT_DETACH) })
+	w.Cleanup(func() { _ = syscall.Unmount(share, syscall.MNT_DETACH) })
 	for _, n := range w.Nodes {
 		n.Host.Config.Volumes.TaskBinds = true
 	}
@@ -86,7 +86,7 @@ func (w *World) MountedDirectory(kind string) string {
 	if out, err := exec.Command("bindfs", "-o", "subtype="+kind+",fsname=server:/gv0", w.TempDir(), point).CombinedOutput(); err != nil {
 		tier.Missing(w.T, fmt.Sprintf("bindfs does not work: %v: %s", err, out))
 	}
-	w.Cleanup(func() { syscall.Unmount(point, syscall.MNT_DETACH) })
+	w.Cleanup(func() { _ = syscall.Unmount(point, syscall.MNT_DETACH) })
 	for _, n := range w.Nodes {
 		n.Host.Config.Volumes.BindPaths = append(n.Host.Config.Volumes.BindPaths, point)
 	}

@@ -21,16 +21,16 @@ func (m *model) allFindings() (all []volumetest.Finding) {
 	for _, b := range r.Data.Services {
 		if b.Requested && !b.ByPolicy { // Problems takes these from the report of the quorum
 			for _, f := range b.Findings(inventory.Due{}) {
-				all = append(all, volumetest.Finding{b.Service, f.Text})
+				all = append(all, volumetest.Finding{Subject: b.Service, Text: f.Text})
 			}
 		}
 	}
 	var failures []volumetest.Finding
 	for _, f := range r.Problems() {
 		if f.Code == quorum.CodeDataFailed {
-			failures = append(failures, volumetest.Finding{f.Subject, f.Text})
+			failures = append(failures, volumetest.Finding{Subject: f.Subject, Text: f.Text})
 		} else {
-			all = append(all, volumetest.Finding{f.Subject, f.Text})
+			all = append(all, volumetest.Finding{Subject: f.Subject, Text: f.Text})
 		}
 	}
 	return append(all, failures...)
