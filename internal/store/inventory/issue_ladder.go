@@ -115,8 +115,7 @@ func (c Coverage) doubtIssue() Issue {
 			Kind:   Suspect,
 			Reason: c.Rivals,
 			Text:   fmt.Sprintf("the data of service %s on %s is being damaged, because %s", c.Service, c.Hostname, c.Rivals),
-			Remedy: remedy.Say("Stop all but one of them, which %s lists", remedy.Cmd("docker service ps", c.Service)).
-				Say("Then check the database, and run %s", backUp(c.Service)),
+			Remedy: remedy.Say("Scale these services down to one task in all").Say("Then check the database, and run %s", backUp(c.Service)),
 		}
 	case suspicion != "":
 		return Issue{
