@@ -4,6 +4,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -81,7 +82,7 @@ func (m *model) withCopy(mapping map[string]string, then func(*world)) {
 	c.Nodes["n1"].Binds = binds
 	restore := c.LoseAll(mapping)
 	for _, n := range c.Nodes {
-		n.Engine = startingEngine{n, map[string]bool{}}
+		n.Engine = startingEngine{n, new(sync.Map)}
 	}
 	problems := restore()
 	for _, p := range problems {

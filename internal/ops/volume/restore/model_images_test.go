@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -127,14 +128,19 @@ func (m *model) setLacksLayers(lacks bool) {
 // startingEngine notes which of the images that it loads no task could start.
 type startingEngine struct {
 	*nodetest.Node
-	incomplete map[string]bool // by ID
+	incomplete *sync.Map // by ID. A node loads several images at once.
 }
 
 func (e startingEngine) LoadImage(ctx context.Context, from io.Reader) (string, error) {
 	var archive bytes.Buffer
 	id, err := e.Node.LoadImage(ctx, io.TeeReader(from, &archive))
-	e.incomplete[id] = !strings.Contains(archive.String(), nodetest.Archive(id)["layer.tar"])
+	e.incomplete.Store(id, !strings.Contains(archive.String(), nodetest.Archive(id)["layer.tar"]))
 	return id, err
+}
+
+func (e startingEngine) isIncomplete(id string) bool {
+	found, _ := e.incomplete.Load(id)
+	return found == true
 }
 
 // checkImage requires that a node of a recovered swarm can start the image that the service has run, or would have.
@@ -156,7 +162,7 @@ func (m *model) checkImage(c *world, service, nodeID string) {
 	switch got := imageID(c, nodeID, tag); {
 	case got == "", isKnown && got != want:
 		m.Errorf("%s is called protected, but after a recovery %s has %q as %s, want %s", service, nodeID, got, tag, want)
-	case c.Nodes[nodeID].Engine.(startingEngine).incomplete[got]:
+	case c.Nodes[nodeID].Engine.(startingEngine).isIncomplete(got):
 		m.Errorf("%s is called protected, but after a recovery its image has no layers", service)
 	}
 }
