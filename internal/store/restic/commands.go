@@ -27,6 +27,8 @@ const DumpFile = "/dump"
 type Snapshot struct {
 	ID    string `json:"snapshot_id"`
 	Bytes int64  `json:"total_bytes_processed"`
+	// Files counts the regular files.
+	Files int64 `json:"total_files_processed"`
 }
 
 // Init creates the repository.

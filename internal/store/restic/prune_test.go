@@ -130,7 +130,7 @@ func TestRepeatedRestoreOfAHardLink(t *testing.T) {
 	%s "$@" && dd if=/dev/zero of=%s/film bs=1M count=1 conv=notrunc status=none; exit 1
 fi;; esac
 exec %[2]s "$@"`, expired, current.Path, target+source))
-	require.NoError(t, r.Restore(t.Context(), stored.ID, nil, target, false))
+	require.NoError(t, r.Restore(t.Context(), stored.ID, nil, target))
 	for _, name := range []string{"/film", "/second-name"} {
 		if got, err := os.ReadFile(target + source + name); !bytes.Equal(got, film) {
 			t.Errorf("%s differs from its backup: %v", name, err)

@@ -112,6 +112,9 @@ type Repository struct {
 	Retrying func(message string)
 	// MayLoseOwner, if set, reports whether Restore succeeds although it cannot set the owner of this path of a snapshot.
 	MayLoseOwner func(path string) bool
+	// NotReadBack, if set, lets Restore succeed without reading the files back, and is called then. That happens only if a file
+	// system refuses some metadata, and restic is older than 0.17.
+	NotReadBack func()
 	// Admit, if set, is called before each process of restic, and may wait. release is called when that has exited.
 	// A process in the background gets a low priority for the processors and the disks.
 	Admit func(context.Context) (inBackground bool, release func(), err error)

@@ -84,12 +84,12 @@ func TestFilesWithTheOperatorsVariables(t *testing.T) {
 	require.WriteFile(t, filepath.Join(from, "file"), "content")
 	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{from}}, "test")
 	require.NoError(t, err)
-	require.NoError(t, r.Restore(t.Context(), s.ID, nil, to, true))
+	require.NoError(t, r.Restore(t.Context(), s.ID, nil, to))
 	if got, _ := os.ReadFile(filepath.Join(to, from, "file")); string(got) != "content" || s.Bytes != 7 {
 		t.Errorf("restored %q from %+v", got, s)
 	}
 	r.Password += "-wrong"
-	if err := r.Restore(t.Context(), s.ID, nil, to, false); err == nil || !strings.Contains(err.Error(), "wrong password") || strings.Contains(err.Error(), password) {
+	if err := r.Restore(t.Context(), s.ID, nil, to); err == nil || !strings.Contains(err.Error(), "wrong password") || strings.Contains(err.Error(), password) {
 		t.Errorf("with a wrong password: %v", err)
 	}
 	if log, err := os.ReadFile(r.Program.Path + ".log"); err != nil || bytes.Contains(log, []byte(password)) {
@@ -204,9 +204,14 @@ func TestRestoreMayLoseOwner(t *testing.T) {
 	require.NoError(t, err)
 	r.Program.Path = script(t, `exec setpriv --bounding-set -chown --inh-caps -chown `+r.Program.Path+` "$@"`)
 	r.MayLoseOwner = func(path string) bool { return path != dir+"/rows" }
-	if r.Restore(t.Context(), s.ID, nil, t.TempDir(), false) == nil {
+	if r.Restore(t.Context(), s.ID, nil, t.TempDir()) == nil {
 		t.Error("the file has lost its owner without an error")
 	}
 	r.MayLoseOwner = func(string) bool { return true }
-	require.NoError(t, r.Restore(t.Context(), s.ID, nil, t.TempDir(), false))
+	isReadBack := true
+	r.NotReadBack = func() { isReadBack = false }
+	require.NoError(t, r.Restore(t.Context(), s.ID, nil, t.TempDir()))
+	if canReadBack := r.Program.Version >= "0.17"; isReadBack != canReadBack {
+		t.Errorf("restic %s has read the files back: %t", r.Program.Version, isReadBack)
+	}
 }

@@ -24,9 +24,9 @@ const NFS4ACL = "system.nfs4_acl"
 var imposedAttributes = []string{SELinuxLabel, NFS4ACL, "system.nfs4_dacl", "system.nfs4_sacl"}
 
 // Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
-// empty, it writes just those paths. With verify, restic reads the files back. Like Dump, it needs only
+// empty, it writes just those paths. restic then reads the files back. Like Dump, it needs only
 // read access to the store. It may remove what dir has already.
-func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string, verify bool) error {
+func (r *Repository) Restore(ctx context.Context, id string, only []string, dir string) error {
 	hasBegun := false
 	return r.despitePrune(ctx, id, func(ctx context.Context, r *Repository) error {
 		// Over a partial download, restic 0.17.0 to 0.19.1 zeroes parts of a hard-linked file, and exits with 0 (restic#22085).
@@ -36,7 +36,7 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 			}
 		}
 		hasBegun = true
-		return r.restoreOnce(ctx, id, only, dir, verify)
+		return r.restoreOnce(ctx, id, only, dir)
 	})
 }
 
@@ -51,11 +51,8 @@ func removeContents(dir string) error {
 	return nil
 }
 
-func (r *Repository) restoreOnce(ctx context.Context, id string, only []string, dir string, verify bool) error {
-	failed := r.restorePaths(ctx, id, only, dir, verify)
-	if failed != nil && !verify {
-		return failed
-	}
+func (r *Repository) restoreOnce(ctx context.Context, id string, only []string, dir string) error {
+	failed := r.restorePaths(ctx, id, only, dir)
 	rounds, err := r.findFalseLinks(ctx, id, dir)
 	if err != nil || len(rounds) == 0 {
 		return cmp.Or(failed, err)
@@ -65,14 +62,14 @@ func (r *Repository) restoreOnce(ctx context.Context, id string, only []string, 
 			return err
 		}
 	}
-	return r.restoreApart(ctx, id, rounds, dir, verify)
+	return r.restoreApart(ctx, id, rounds, dir)
 }
 
 // restorePaths is restoreOnce, with the hard links that restic chooses.
 //
 // A file keeps the imposedAttributes that the snapshot lacks, although restic tries to remove them since 0.17.
 // Excluding them from the start would drop the labels and ACLs of the snapshots that have them.
-func (r *Repository) restorePaths(ctx context.Context, id string, only []string, dir string, verify bool) error {
+func (r *Repository) restorePaths(ctx context.Context, id string, only []string, dir string) error {
 	common := []string{"restore", "--no-lock", "--target", dir}
 	for _, path := range only {
 		common = append(common, "--include", Literal(path))
@@ -81,21 +78,33 @@ func (r *Repository) restorePaths(ctx context.Context, id string, only []string,
 		common = append(common, "--sparse")
 	}
 	args := func(flags ...string) []string { return slices.Concat(common, flags, []string{"--", id}) }
-	isUnfinished, err := r.restore(ctx, args("--quiet", fmt.Sprint("--verify=", verify)), dir, verify)
-	if err != nil || !isUnfinished {
+	ignored, err := r.restore(ctx, args("--quiet", "--verify"), dir)
+	if err != nil || ignored.count == 0 {
 		return err
 	}
-	if r.Program.atLeast("0.18") { // restic reports only the first error of a file, so set the metadata again
+	if ignored.hidesOthers && r.Program.atLeast("0.18") { // restic reports only the first error of a file, so set the metadata again
 		flags := []string{"--quiet", "--overwrite=if-changed"}
 		for _, name := range imposedAttributes {
 			flags = append(flags, "--exclude-xattr", name)
 		}
-		_, err = r.restore(ctx, args(flags...), dir, verify)
+		if _, err := r.restore(ctx, args(flags...), dir); err != nil {
+			return err
+		}
 	}
-	if err != nil || !verify {
-		return err
+	if !r.canCompare() {
+		r.NotReadBack()
+		return nil
 	}
 	return r.compare(ctx, args("--dry-run", "--json")) // restic verifies nothing after an error
+}
+
+func (r *Repository) canCompare() bool { return r.Program.atLeast("0.17") }
+
+// harmlessErrors are the errors of a restore that leave the contents of the files intact.
+type harmlessErrors struct {
+	count int
+	// hidesOthers means that they may have kept restic from setting other metadata.
+	hidesOthers bool
 }
 
 // restic goes on after an error with one file, and prints the number of these errors at its end.
@@ -108,12 +117,10 @@ var (
 	errorTotal = regexp.MustCompile(`^Fatal: There were (\d+) errors`)
 )
 
-// restore runs restic once. It succeeds if all errors are harmless. isUnfinished means that they may have kept restic
-// from setting other metadata, and from verifying.
-func (r *Repository) restore(ctx context.Context, args []string, dir string, verify bool) (isUnfinished bool, err error) {
-	const maxMessage = 16 << 10                       // it has the path twice
-	canFinish := !verify || r.Program.atLeast("0.17") // compare needs a dry run
-	harmless := 0
+// restore runs restic once. It succeeds if all errors are harmless.
+func (r *Repository) restore(ctx context.Context, args []string, dir string) (harmless harmlessErrors, err error) {
+	const maxMessage = 16 << 10 // it has the path twice
+	canFinish := r.canCompare() || r.NotReadBack != nil
 	allAreHarmless := false
 	var message, other []byte
 	errs := &lineWriter{handle: func(line []byte) {
@@ -131,23 +138,24 @@ func (r *Repository) restore(ctx context.Context, args []string, dir string, ver
 		owner := ownerError.FindSubmatch(line)
 		switch {
 		case total != nil:
-			allAreHarmless = string(total[1]) == fmt.Sprint(harmless)
-		case imposedError.Match(message), canFinish && isTimeOfLink(line, dir):
-			isUnfinished = true
+			allAreHarmless = string(total[1]) == fmt.Sprint(harmless.count)
+		case !canFinish:
+		case imposedError.Match(message), isTimeOfLink(line, dir):
+			harmless.hidesOthers = true
 			fallthrough
-		case owner != nil && !verify && r.MayLoseOwner != nil && r.MayLoseOwner(string(owner[1])):
-			harmless++
+		case owner != nil && r.MayLoseOwner != nil && r.MayLoseOwner(string(owner[1])):
+			harmless.count++
 			message = nil
 		}
 	}}
 	err = r.run(ctx, call{args: args, errs: errs, reportsWritten: true})
 	switch {
 	case allAreHarmless, ctx.Err() != nil:
-		return isUnfinished, context.Cause(ctx)
-	case err != nil && isUnfinished && other != nil: // err has only the first lines, which may all be harmless
-		return true, fmt.Errorf("restic restore: %s", explain(string(other), nil))
+		return harmless, context.Cause(ctx)
+	case err != nil && harmless.hidesOthers && other != nil: // err has only the first lines, which may all be harmless
+		return harmless, fmt.Errorf("restic restore: %s", explain(string(other), nil))
 	}
-	return isUnfinished, err
+	return harmless, err
 }
 
 // unquotePath returns the error of a file with its plain path. After 0.20.0, restic quotes unusual paths.

@@ -59,7 +59,7 @@ func linkedFiles(dir string) map[string]uint64 {
 	return inodes
 }
 
-// verifyWithout repeats a verified restore without some files.
+// verifyWithout repeats a restore without some files.
 func (r *Repository) verifyWithout(ctx context.Context, id string, only []string, dir string, omitted []string) error {
 	only = slices.Clone(only)
 	if len(only) == 0 {
@@ -71,18 +71,18 @@ func (r *Repository) verifyWithout(ctx context.Context, id string, only []string
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	return r.restorePaths(ctx, id, only, dir, true)
+	return r.restorePaths(ctx, id, only, dir)
 }
 
 // restoreApart replaces the files of each round in a separate run of restic.
-func (r *Repository) restoreApart(ctx context.Context, id string, rounds [][]string, dir string, verify bool) error {
+func (r *Repository) restoreApart(ctx context.Context, id string, rounds [][]string, dir string) error {
 	for _, paths := range rounds {
 		for _, path := range paths {
 			if err := os.RemoveAll(filepath.Join(dir, path)); err != nil {
 				return err
 			}
 		}
-		if err := r.restorePaths(ctx, id, paths, dir, verify); err != nil {
+		if err := r.restorePaths(ctx, id, paths, dir); err != nil {
 			return err
 		}
 	}

@@ -57,7 +57,7 @@ func TestRestoreUnderSELinux(t *testing.T) {
 			r.Program.Version = current.Version
 			r.Program.Path = script(t, fmt.Sprintf("cd %s\n%s\nexec strace -f -o /dev/null -e inject=lremovexattr:error=EACCES %s %s \"$@\"",
 				dir+source, c.before, c.inject, current.Path))
-			err := r.Restore(t.Context(), s.ID, nil, dir, true)
+			err := r.Restore(t.Context(), s.ID, nil, dir)
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Fatalf("got %v, want %q", err, c.want)
 			}
@@ -72,12 +72,13 @@ func TestRestoreUnderSELinux(t *testing.T) {
 	}
 }
 
-// A script stands in for the restic after 0.20.0, which is not released. Its output is that of commit 3f72cdf0f.
+// A script stands in for the restic after 0.20.0, which is not released. It prints what commit 3f72cdf0f prints.
 func TestQuotedPaths(t *testing.T) {
 	r := newRepository(t)
 	r.Program.Version = "0.20.1"
 	r.Program.Path = script(t, `case "$*" in
 		*restore*--overwrite*) ;;
+		*restore*--dry-run*) echo '{"message_type":"summary"}';;
 		*restore*) printf '%s\n' 'ignoring error for "/a\xff": xattr.LRemove /t/a security.selinux: permission denied' 'Fatal: There were 1 errors' >&2; exit 1;;
 		*--json*) printf '%s\n' '{}' '{"type":"file","path":"/a\ufffd"}' '{"type":"file","path":"/b\nc"}' '{"type":"file","path":"/d"}';;
 		*) printf '%s\n' '"/a\xff"' '"/b\nc"' /d;;
@@ -87,7 +88,7 @@ func TestQuotedPaths(t *testing.T) {
 	if len(entries) != 3 || entries[0].Path != "/a\xff" || entries[1].Path != "/b\nc" || entries[2].Path != "/d" {
 		t.Errorf("got %+v", entries)
 	}
-	require.NoError(t, r.Restore(t.Context(), "id", nil, t.TempDir(), false))
+	require.NoError(t, r.Restore(t.Context(), "id", nil, t.TempDir()))
 }
 
 // A script prints restic's messages, because only a real NFS mount causes them.
@@ -99,11 +100,11 @@ func TestRestoreKeepsImposedAttributes(t *testing.T) {
 		"LRemove /to/mnt system.posix_acl_access: permission denied": false,
 		"LSet /to/mnt system.nfs4_acl: invalid argument":             false,
 	} {
-		path := script(t, `case "$*" in *"--exclude-xattr system.nfs4_acl"*) exit; esac
+		path := script(t, `case "$*" in *"--exclude-xattr system.nfs4_acl"*) exit;; *--dry-run*) exec echo '{"message_type":"summary"}'; esac
 printf 'ignoring error for /mnt: xattr.`+message+`\nFatal: There were 1 errors\n' >&2; exit 1`)
 		for _, version := range []string{"0.17.3", "0.18.1"} {
 			r := restic.Repository{Program: restic.Program{Path: path, Version: version}}
-			if err := r.Restore(t.Context(), "id", nil, "/to", false); (err == nil) != isHarmless {
+			if err := r.Restore(t.Context(), "id", nil, "/to"); (err == nil) != isHarmless {
 				t.Errorf("%s with restic %s: got %v", message, version, err)
 			}
 		}
@@ -121,15 +122,13 @@ func TestRestoreWithoutTimeOfLink(t *testing.T) {
 	require.NoError(t, err)
 	r.Program.Version = current.Version
 	for name, isHarmless := range map[string]bool{"/link": true, "/file": false} {
-		for _, verify := range []bool{false, true} {
-			dir := t.TempDir()
-			r.Program.Path = script(t, fmt.Sprintf(`exec strace -f -o /dev/null -P %s -e inject=utimensat:error=EOPNOTSUPP %s "$@"`, dir+source+name, current.Path))
-			if err := r.Restore(t.Context(), s.ID, nil, dir, verify); (err == nil) != isHarmless {
-				t.Errorf("without the time of %s: got %v", name, err)
-			}
-			if target, err := os.Readlink(dir + source + "/link"); target != "missing" {
-				t.Errorf("the link is not restored: %v", err)
-			}
+		dir := t.TempDir()
+		r.Program.Path = script(t, fmt.Sprintf(`exec strace -f -o /dev/null -P %s -e inject=utimensat:error=EOPNOTSUPP %s "$@"`, dir+source+name, current.Path))
+		if err := r.Restore(t.Context(), s.ID, nil, dir); (err == nil) != isHarmless {
+			t.Errorf("without the time of %s: got %v", name, err)
+		}
+		if target, err := os.Readlink(dir + source + "/link"); target != "missing" {
+			t.Errorf("the link is not restored: %v", err)
 		}
 	}
 }
@@ -147,5 +146,21 @@ func TestBackupGivesResticsReason(t *testing.T) {
 		if text := fmt.Sprint(err); !strings.HasPrefix(text, "restic cannot read "+file) || !strings.HasSuffix(text, ": invalid argument") {
 			t.Errorf("got %v", err)
 		}
+	}
+}
+
+// strace imitates a file system that confirms a write, and loses it.
+func TestRestoreReadsBack(t *testing.T) {
+	currentRestic(t) // for strace
+	r := newRepository(t)
+	source := t.TempDir()
+	require.WriteFile(t, source+"/file", "rows")
+	s, err := r.Backup(t.Context(), restic.Files{Paths: []string{source}}, "test")
+	require.NoError(t, err)
+
+	dir := t.TempDir()
+	r.Program.Path = script(t, fmt.Sprintf(`exec strace -f -o /dev/null -P %s -e inject=pwrite64:retval=4 %s "$@"`, dir+source+"/file", r.Program.Path))
+	if err := r.Restore(t.Context(), s.ID, nil, dir); err == nil {
+		t.Error("a write that has not reached the file is no error")
 	}
 }

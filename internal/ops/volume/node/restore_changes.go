@@ -30,7 +30,7 @@ func restorePart(ctx context.Context, r *restic.Repository, p volumes.Part, dir 
 		only = p.Paths()
 	}
 	if err == nil {
-		err = r.Restore(ctx, p.Snapshot, append(only, outdated...), dir, false)
+		err = r.Restore(ctx, p.Snapshot, append(only, outdated...), dir)
 	}
 	if err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
@@ -79,7 +79,7 @@ func addChanges(ctx context.Context, r *restic.Repository, p volumes.Part, dir s
 	if err := durable.SyncFileSystem(dir); err != nil { // some file systems free the space only now
 		return err
 	}
-	if err := r.Restore(ctx, p.ChangesSnapshot, p.ChangesPaths(), later, false); err != nil {
+	if err := r.Restore(ctx, p.ChangesSnapshot, p.ChangesPaths(), later); err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
 	}
 	for _, name := range p.ChangesPaths() {

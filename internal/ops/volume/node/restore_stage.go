@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/datadir"
@@ -244,6 +245,10 @@ func (rs *restorer) download(ctx context.Context, t target, dir string) error {
 	if t.isOnShare() {
 		r.MayLoseOwner = func(path string) bool { return !t.isContent(path) }
 	}
+	r.NotReadBack = sync.OnceFunc(func() {
+		text := fmt.Sprintf("The files of %s were not read back, because its file system refuses some metadata. That needs restic 0.17 or later.", t.Data)
+		rs.result.RestoreWarnings = append(rs.result.RestoreWarnings, text)
+	})
 	rs.reportProgress(r, stepRestoring+t.Data.String())
 	return syncDuring(dir, func() error {
 		if err := restorePart(ctx, r, t.Part, dir); err != nil {

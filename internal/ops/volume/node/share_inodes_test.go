@@ -62,7 +62,7 @@ func TestEqualInodeNumbers(t *testing.T) {
 			require.NoError(t, err)
 			repository := restic.Repository{Program: program, Backend: restic.Backend{URL: r.stores[0]}, Path: c.Repository, Password: restore.Password}
 			verified := t.TempDir()
-			require.NoError(t, repository.Restore(t.Context(), c.Parts[0].Snapshot, nil, verified, true))
+			require.NoError(t, repository.Restore(t.Context(), c.Parts[0].Snapshot, nil, verified))
 			for _, dir := range []string{r.Binds + "/restored", verified + c.Parts[0].Path} {
 				r.want(dir, want)
 				if !haveOneInode(dir+"/c/linked", dir+"/c/second") {

@@ -157,7 +157,7 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	for _, id := range b.SnapshotIDs() {
 		restore := func(dir string) error {
 			r.CacheDir = filepath.Join(dir, "cache") // a new one, so that everything is read from the store
-			err := r.Restore(ctx, id, nestedPaths(b, id), filepath.Join(dir, "files"), true)
+			err := r.Restore(ctx, id, nestedPaths(b, id), filepath.Join(dir, "files"))
 			if err != nil || b.Method != workload.Save {
 				return err
 			}

@@ -144,7 +144,7 @@ func (x *extraction) download(ctx context.Context) error {
 		if len(only) > maxIncludes {
 			only = nil
 		}
-		if err := x.repository.Restore(ctx, id, only, filepath.Join(dir, id), true); err != nil {
+		if err := x.repository.Restore(ctx, id, only, filepath.Join(dir, id)); err != nil {
 			return err
 		}
 	}
