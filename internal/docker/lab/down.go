@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
@@ -63,6 +64,7 @@ func (l *Lab) killAll(ctx context.Context) error {
 		for _, comm := range []string{dockerdComm, containerdComm, ""} {
 			signal(found, comm)
 		}
+		sandbox.Thaw(l.cgroupPrefix())
 		killed = append(killed, found...)
 		left = slices.DeleteFunc(slices.Clone(killed), func(p process) bool { return !p.alive() })
 		return len(found) == 0 && len(left) == 0, nil

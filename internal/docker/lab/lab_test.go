@@ -258,10 +258,11 @@ func testUnknownNode(t *testing.T, l *lab.Lab) {
 	}
 }
 
-// testDown leaves one manager locked, one killed with an orphaned task, and a
+// testDown leaves one manager locked, one killed with an orphaned and paused task, and a
 // user's process on the last one.
 func testDown(t *testing.T, l *lab.Lab) {
 	require.Until(t, "a task runs on m1", func() bool { return countProcesses(t, l, "m1", "containerd-shim") > 0 })
+	require.NoError(t, node(t, l, "m1").Command(t.Context(), "sh", "-c", "docker pause $(docker ps -q)").Run())
 	require.NoError(t, l.Stop(t.Context(), lab.StopTimeout, "m2"))
 	require.NoError(t, l.Start(t.Context(), "m2"))
 	require.NoError(t, l.Kill("m1"))

@@ -33,6 +33,17 @@ func Cgroups(prefix string) (found []string, err error) {
 	return found, err
 }
 
+// Thaw lets the paused processes in the result of Cgroups run. With cgroup v1, they cannot even be killed before that.
+func Thaw(prefix string) {
+	all, _ := Cgroups(prefix) // the caller notices a process that stays
+	for _, dir := range all {
+		if f, err := os.OpenFile(dir+"/freezer.state", os.O_WRONLY, 0); err == nil {
+			_, _ = f.WriteString("THAWED")
+			f.Close()
+		}
+	}
+}
+
 // RemoveCgroups removes the result of Cgroups. That fails while one of them has a process.
 func RemoveCgroups(prefix string) error {
 	all, failed := Cgroups(prefix)
