@@ -99,6 +99,13 @@ linters:
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: a procedure knows neither who runs it nor how its result is shown
+        audit:
+          files: ["**/internal/ops/volume/audit/**", "!$test"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr/pkg/recover
+              desc: the audit does not believe the planner
+            - pkg: github.com/swarmdr/swarmdr/internal/ops/volume/restore
+              desc: the audit does not believe the planner
         report:
           list-mode: lax
           files: ["**/internal/report/**", "!$test"]

@@ -42,6 +42,7 @@ func printJournal(s *terminal.Streams, j *recovery.Journal, flags string, format
 	isRecovered := j.Undo == nil && !j.Recovered().IsZero()
 	if isRecovered {
 		printKeptData(b, &j.Plan)
+		printAudit(b, j)
 		printKeyAdvice(b, &j.Plan)
 	}
 	printRollback(b, j, flags)

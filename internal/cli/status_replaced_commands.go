@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
@@ -90,7 +91,7 @@ func shellWords(words []string) string {
 // returnCommands begin with the node, so that a wrong ID reaches no constraint.
 func (r *replacedReport) returnCommands() []string {
 	v := r.Replaced
-	labels := map[string]string{workload.ReplacesLabel(v.NodeID): v.Hostname}
+	labels := map[string]string{successor.Label(v.NodeID): v.Hostname}
 	if r.listing != nil {
 		maps.Copy(labels, r.listing.Labels)
 	}

@@ -68,7 +68,7 @@ func (e *Evidence) listedNodes() (all []reach.Node) {
 		if listed.Leader {
 			n.Answer = reach.HasLeader
 		}
-		n.IsReplaced = !listed.alive() && successor(e.Serving.Nodes, listed).ID != ""
+		n.IsReplaced = !listed.alive() && rejoinedAs(e.Serving.Nodes, listed).ID != ""
 		all = append(all, n)
 	}
 	return all

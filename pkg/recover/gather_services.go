@@ -57,9 +57,12 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 		return nil //nolint:nilerr // an object that this version cannot decode must not prevent the recovery
 	}
 	e.services = workload.New(swarm)
+	var recorded map[string][]workload.Home
 	if o.Data != nil {
 		e.backups, e.backupsErr = o.Data.Choose(ctx, e, e.services)
+		recorded = o.Data.RecordedHomes()
 	}
+	e.services = e.services.ForRecovery(recorded)
 	needs := e.services.Requirements()
 	hosts := e.hosts(o)
 	needs[hosts[0].nodeID] = e.addOrphanedImages(needs[hosts[0].nodeID], needs)

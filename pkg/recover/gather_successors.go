@@ -20,7 +20,7 @@ func (e *Evidence) askSuccessors(ctx context.Context, restorer DataRestorer, nee
 		return
 	}
 	for _, old := range e.Serving.Nodes {
-		to := successor(e.Serving.Nodes, old)
+		to := rejoinedAs(e.Serving.Nodes, old)
 		isInspected := slices.ContainsFunc(e.Hosts, func(h HostNeeds) bool { return h.NodeID == old.ID })
 		local := slices.DeleteFunc(slices.Clone(needs[old.ID]), func(r workload.Requirement) bool { return r.Kind == workload.Image })
 		local = withoutShareVolumes(e.services, local, e.mayHaveLostShare)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -46,6 +47,8 @@ type Journal struct {
 	Relabeled bool `json:"relabeled,omitempty"`
 	// Problems are left to the operator. Run checks them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
+	// Audit is nil until the data was checked, and in the journals of releases up to 103ffecc.
+	Audit *workload.Audit `json:"audit,omitempty"`
 	// Args are the caller's arguments that continue the recovery. They are nil only if IsOfEarlierRelease.
 	Args []string `json:"args,omitzero"`
 

@@ -22,12 +22,21 @@ type fakeData struct {
 	movedFrom string
 	// err fails the restore as a whole.
 	err error
+	// These are the results of Audit.
+	audit    workload.Audit
+	auditErr error
 }
 
 func (d *fakeData) Choose(_ context.Context, _ *Evidence, m *workload.Model) ([]DataBackup, error) {
 	s, _ := find.First(m.DataServices(), func(s workload.DataService) bool { return s.Name == "db" })
 	old, _ := find.First(m.Nodes(), func(n workload.Node) bool { return n.Hostname == d.movedFrom })
 	return []DataBackup{{Service: "db", NodeID: s.Homes[0].NodeID, Name: d.name, MovedFrom: old.ID}}, nil
+}
+
+func (d *fakeData) RecordedHomes() map[string][]workload.Home { return nil }
+
+func (d *fakeData) Audit(context.Context, *Journal) (workload.Audit, error) {
+	return d.audit, d.auditErr
 }
 
 func (d *fakeData) Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error) {

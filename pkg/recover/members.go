@@ -111,7 +111,7 @@ func (m members) removeGone(ctx context.Context, id string) error {
 	case node.ID == "":
 		return nil
 	}
-	if to := successor(s.Nodes, node); to.ID != "" {
+	if to := rejoinedAs(s.Nodes, node); to.ID != "" {
 		node.Availability = "" // the operator has joined that host, and may have chosen another
 		if err := m.handOver(ctx, node, to.ID); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/holds"
 )
@@ -45,7 +46,7 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 	if old.Availability == "" {
 		maps.Copy(labels, n.Labels)
 	}
-	if key := workload.ReplacesLabel(old.ID); m.mayRewrite != nil && old.Hostname != "" && labels[key] == "" {
+	if key := successor.Label(old.ID); m.mayRewrite != nil && old.Hostname != "" && labels[key] == "" {
 		isHome, err := m.isHome(ctx, old.ID)
 		if err != nil {
 			return err
@@ -77,7 +78,7 @@ func (m members) share(ctx context.Context, old Node, to string) error {
 	labels := maps.Collect(maps.All(old.Labels))
 	maps.DeleteFunc(labels, func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) })
 	maps.Copy(labels, n.Labels)
-	labels[workload.ReplacesLabel(old.ID)] = old.Hostname
+	labels[successor.Label(old.ID)] = old.Hostname
 	if old.Availability == workload.Active {
 		n.Availability = workload.Active
 	}

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -272,19 +273,33 @@ func (p *placer) checkServices(ctx context.Context) error {
 		}
 		return slices.Contains([]string{problemOldAddresses, problemOutsideGossip, problemDemotedDown}, old.Kind)
 	}
-	if err := p.replaceProblems(ctx, isOld, slices.Concat(workers, split, problems)...); err != nil {
+	if err := p.audit(ctx, end, isOld, slices.Concat(workers, split, problems)); err != nil {
 		return err
 	}
-	switch {
-	case len(p.journal.Problems) == 0:
-		p.o.Progress(fmt.Sprintf("The services are back: %d of %s as before.", len(before), words.Count(len(before), "runs", "run")))
-	case len(workers) == 0:
-		p.o.Progress(fmt.Sprintf("All tasks are running for %d of %s.", len(before)-len(short), words.Count(len(before), "service", "services")))
+	if len(workers) == 0 {
+		p.reportServices(before, short)
 	}
 	if p.plan().serves() {
 		return nil
 	}
 	return p.verifier.reportPiles(ctx)
+}
+
+// reportServices also counts the services that were down before.
+func (p *placer) reportServices(before map[string]int, short []workload.Shortfall) {
+	down := map[string]bool{}
+	for _, f := range slices.Concat(short, cmp.Or(p.journal.Audit, &workload.Audit{}).Short) {
+		down[f.ServiceID] = true
+	}
+	all := maps.Clone(down)
+	for id := range before {
+		all[id] = true
+	}
+	if len(p.journal.Problems)+len(down) == 0 {
+		p.o.Progress(fmt.Sprintf("The services are back: %d of %s as before.", len(all), words.Count(len(all), "runs", "run")))
+		return
+	}
+	p.o.Progress(fmt.Sprintf("All tasks are running for %d of %s.", len(all)-len(down), words.Count(len(all), "service", "services")))
 }
 
 // hasCheckedServices reports whether the plan checks the services, and no such step is left.

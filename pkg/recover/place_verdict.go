@@ -6,8 +6,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
-	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
-	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
@@ -28,7 +26,7 @@ func (o outcome) verdict() (problems []Problem, release []string) {
 	fates := o.plan.Fates()
 	held := o.model.Held()
 	needsHold := slices.DeleteFunc(slices.Clone(o.short), func(f workload.Shortfall) bool { return f.EndsHold })
-	keepsHold := slices.Concat(o.failed, o.shortfallProblems(needsHold, nil), o.remainingHolds(held), o.brokenPromises())
+	keepsHold := slices.Concat(o.failed, o.shortfallProblems(needsHold, nil), o.remainingHolds(held))
 	var stillHeld []workload.Held
 	for _, h := range held {
 		if hasProblem(keepsHold, h.Name) {
@@ -39,7 +37,7 @@ func (o outcome) verdict() (problems []Problem, release []string) {
 	}
 
 	problems, short := o.absentDemoted()
-	found := slices.Concat(o.endedHolds(), o.shortfallProblems(short, stillHeld), o.remainingHolds(held), o.brokenPromises(), o.moves(fates))
+	found := slices.Concat(o.endedHolds(), o.shortfallProblems(short, stillHeld), o.remainingHolds(held), o.moves(fates))
 	for _, p := range found {
 		if !o.isExplained(p.Service, fates) && !hasProblem(problems, p.Service) {
 			problems = append(problems, p)
@@ -107,45 +105,19 @@ func (o outcome) remainingHolds(held []workload.Held) (problems []Problem) {
 	return problems
 }
 
-// brokenPromises reports each restore of the plan that was neither done nor kept for a reason.
-func (o outcome) brokenPromises() (problems []Problem) {
-	for _, b := range o.plan.openRestores() {
-		name := sanitize.ShellWord(b.Service)
-		accept := "swarmdr services release " + name
-		if b.Stopped {
-			accept = "swarmdr volume backup " + name + " --accept"
-		}
-		problems = append(problems, Problem{
-			Service: b.Service,
-			Reason:  fmt.Sprintf("The plan promised to restore its data from %s, but that has not happened.", o.plan.nodeName(b.NodeID)),
-			Remedy: fmt.Sprintf("Run %s. Only if the present data is right, run `%s`. Then repeat this command.",
-				o.model.LocalRestore(b.Service), accept),
-		})
-	}
-	return problems
-}
-
-// moves reports the moved services without a usable backup. The DataRestorer reports the others.
+// moves reports the moved services without a backup. The audit reports the others.
 func (o outcome) moves(fates workload.Fates) (problems []Problem) {
 	for _, b := range o.plan.Services.Moved {
 		isRestored := o.model.Policy().Runs.RestoredAt(b.Service, b.NodeID).After(b.Started)
-		if b.Name != "" || isRestored || !o.model.HasService(b.Service) {
+		if b.Name != "" || b.Unreadable || isRestored || !o.model.HasService(b.Service) {
 			continue
 		}
 		f := fates.Of(b.Service, b.NodeID)
 		problems = append(problems, Problem{
 			Service: b.Service,
 			Reason:  workload.DescribeMove(f.Home.Hostname, f.MovedFrom),
-			Remedy:  o.remedyForMove(b, f.MovedFrom),
+			Remedy:  fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run %s.", f.MovedFrom, o.model.LocalRestore(b.Service)),
 		})
 	}
 	return problems
-}
-
-func (o outcome) remedyForMove(b DataBackup, from string) string {
-	restore := o.model.LocalRestore(b.Service)
-	if b.Unreadable {
-		return fmt.Sprintf("To restore its backup of %s, and keep the present files under another name, run %s.", units.Time(b.Started), restore)
-	}
-	return fmt.Sprintf("Keep the disk of %s, which may have the only copy. If the service has a backup, run %s.", from, restore)
 }

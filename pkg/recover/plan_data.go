@@ -16,10 +16,14 @@ import (
 type DataRestorer interface {
 	// Choose returns a backup for each service and node that has one. It changes nothing.
 	Choose(ctx context.Context, e *Evidence, services *workload.Model) ([]DataBackup, error)
+	// RecordedHomes returns where the backups of the last call of Choose have seen the data of each service.
+	RecordedHomes() map[string][]workload.Home
 	// Restore carries out Services.Restores of the plan, and can be repeated. nodeIDs maps the old nodes to
 	// those that have their places now. The services are held, and a service whose restore fails stays so. It sets
 	// Restored or Kept in each element that needs nothing more.
 	Restore(ctx context.Context, p *Plan, nodeIDs map[string]string) ([]Problem, error)
+	// Audit compares what the services have now with their backups. It uses no conclusion of the plan.
+	Audit(ctx context.Context, j *Journal) (workload.Audit, error)
 }
 
 // DataBackup is the backup of one service's data on one node.
@@ -79,6 +83,7 @@ func (p *Plan) planData() {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("the backups of the volumes cannot be read, so their services may stay held: %v", err))
 	}
 	s := p.Services
+	s.HasBackups = len(p.Evidence.backups) > 0
 	fates := p.Fates()
 	for _, b := range p.Evidence.backups {
 		switch action := fates.Of(b.Service, b.NodeID).Action; {
@@ -138,6 +143,9 @@ func (e *Evidence) unsettledMoves() (all []workload.Move) {
 	}
 	return all
 }
+
+// ExpectsBackups reports whether the plan has seen a backup of some data.
+func (p *Plan) ExpectsBackups() bool { return p.Services != nil && p.Services.HasBackups }
 
 // openRestores returns the restores that were neither done nor found needless.
 func (p *Plan) openRestores() []DataBackup {

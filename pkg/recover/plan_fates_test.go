@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -235,10 +234,8 @@ func TestVerdict(t *testing.T) {
 		failed          []Problem
 		want            []string
 	}{
-		"a restore has vanished":            {service: "running", backup: "usable", want: []string{"promised to restore its data from m2"}},
-		"the restore of idle data vanished": {service: "stopped", backup: "usable", want: []string{"promised to restore"}},
-		"a move without a backup":           {service: "moved", backup: "none", want: []string{"on m1, without the data that it had on m2"}},
-		"the store is unavailable":          {service: "running", backup: "usable", short: short, failed: []Problem{{Node: "m1", Step: StepRestoreData}}},
+		"a move without a backup":  {service: "moved", backup: "none", want: []string{"on m1, without the data that it had on m2"}},
+		"the store is unavailable": {service: "running", backup: "usable", short: short, failed: []Problem{{Node: "m1", Step: StepRestoreData}}},
 		"one restore has failed": {
 			service: "running", backup: "usable", short: short, failed: []Problem{{Service: "db", Step: StepRestoreData}}, want: []string{"0 of 1"},
 		},
@@ -262,20 +259,4 @@ func TestUnavailableStoreIsOneProblem(t *testing.T) {
 		require.NoError(t, err)
 		d.s.f.want(t, "db", "on m1")
 	})
-}
-
-func TestRemedyForAMoveNamesTheBackup(t *testing.T) {
-	model := workload.New(schedulerWith("m2", "m1", "m2").Swarm)
-	p := planFor(t, "new", "missing", "moved", "none")
-	for isUnreadable, want := range map[bool]string{
-		false: "Keep the disk of m2, which may have the only copy.",
-		true:  "To restore its backup of 2027-01-02 03:04:05 UTC,",
-	} {
-		p.Services.Moved[0].Unreadable = isUnreadable
-		p.Services.Moved[0].Started = time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
-		got, _ := outcome{plan: p, model: model}.verdict()
-		if len(got) != 1 || !strings.HasPrefix(got[0].Remedy, want) {
-			t.Errorf("got %+v, want %q", got, want)
-		}
-	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // FoundData is the part of a backup that stays unused, because a host without this swarm's raft directory has files under the
-// same names, or because its service runs on a new node already. The DataRestorer reports them unless they are the old ones.
+// same names, or because its service runs on a new node already. The DataRestorer audits them early.
 type FoundData struct {
 	Backup DataBackup `json:"backup"`
 	Data   LocalData  `json:"data"`

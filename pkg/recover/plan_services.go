@@ -22,6 +22,9 @@ type ServicePlan struct {
 	Stranded []workload.Affected `json:"stranded,omitempty"`
 	// Running counts the tasks that ran before, by service ID.
 	Running map[string]int `json:"running"`
+	// Nodes are the IDs of all nodes before the recovery. HasBackups means that some data or image has a backup.
+	Nodes      []string `json:"nodes,omitempty"`
+	HasBackups bool     `json:"has_backups,omitempty"`
 	// GlobalNodes are the sorted IDs of the nodes that must run their global tasks again.
 	GlobalNodes []string `json:"global_nodes,omitempty"`
 	// Restores are the backups that the hosts get, unless they have the data by then.
@@ -70,6 +73,7 @@ func (p *Plan) planServices() {
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
 	p.Services.Model = model
+	p.Services.Nodes = model.NodeIDs()
 	p.Services.Homes = map[string][]workload.Home{}
 	for _, s := range model.DataServices() {
 		if s.Requested() {
@@ -172,7 +176,7 @@ func (p *Plan) successorOf(id string) string {
 		return ""
 	}
 	n, _ := p.Evidence.Serving.node(id)
-	return successor(p.Evidence.Serving.Nodes, n).ID
+	return rejoinedAs(p.Evidence.Serving.Nodes, n).ID
 }
 
 func (p *Plan) hasStep(kind StepKind, target string) bool {

@@ -139,7 +139,7 @@ func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	for _, n := range c.Nodes {
 		isUnavailable := n.Down && !n.Reachable
 		isStale := n.Manager && !n.Voter && !c.isAbsent(n)
-		if isUnavailable && (isStale || successor(c.Nodes, n).ID != "") {
+		if isUnavailable && (isStale || rejoinedAs(c.Nodes, n).ID != "") {
 			gone = append(gone, n)
 		}
 	}
@@ -193,7 +193,7 @@ func (c *cleanup) demote(n Node) error {
 
 func (c *cleanup) removeNode(n Node) {
 	text := fmt.Sprintf("remove %s (node %s, not a voter)", n.label(), n.ID)
-	to := successor(c.Nodes, n)
+	to := rejoinedAs(c.Nodes, n)
 	switch {
 	case len(n.Labels) > 0 && to.ID != "":
 		text += fmt.Sprintf(", and give its labels (%s) to node %s", n.labelNames(), to.ID)

@@ -120,6 +120,9 @@ func (r *run) finish(ctx context.Context) (err error) {
 	if err == nil && r.plan().Services == nil { // otherwise checkServices does it
 		err = r.placer.startContainers(ctx)
 	}
+	if err == nil && r.plan().Services == nil && (r.journal.Audit == nil || len(r.journal.Problems) > 0) {
+		err = r.placer.audit(ctx, outcome{plan: r.plan()}, hasKind(problemNotVerified), nil)
+	}
 	if err == nil && len(r.journal.Problems) > 0 {
 		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)
 	}

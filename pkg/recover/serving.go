@@ -149,9 +149,9 @@ func (n Node) describeRole() string {
 // listed as ready for a while after its death.
 func (n Node) alive() bool { return n.Reachable || (n.Ready && !n.Voter) }
 
-// successor returns the node under which the same host is in the swarm now, zero if there
+// rejoinedAs returns the node under which the same host is in the swarm now, zero if there
 // is none.
-func successor(nodes []Node, n Node) Node {
+func rejoinedAs(nodes []Node, n Node) Node {
 	to, _ := find.First(nodes, func(o Node) bool { return o.entry().Succeeds(n.entry()) })
 	return to
 }

@@ -14,7 +14,7 @@ type Problem struct {
 	Remedy  string `json:"remedy"`
 	// Step is set if a step has failed. A repeated run tries it again.
 	Step StepKind `json:"step,omitempty"`
-	// Kind identifies the check that has found a problem of a node, so that a repeated check can
+	// Kind identifies the check that has found a problem of a node or a mount, so that a repeated check can
 	// replace it. It is empty for other problems.
 	Kind string `json:"kind,omitempty"`
 }
@@ -28,6 +28,7 @@ const (
 	problemOldAddresses  = "old-addresses"
 	problemOutsideGossip = "outside-gossip"
 	problemContainer     = "container-stopped"
+	problemNotVerified   = "not-verified"
 )
 
 // NeedsRedirect reports whether it is about a worker that knows only the old addresses of the managers.

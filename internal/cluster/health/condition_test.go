@@ -77,7 +77,7 @@ func TestStateOfAnUnreachableManager(t *testing.T) {
 			// Only a reply with a node ID is given again.
 			AskAgents: func(ctx context.Context) map[string]health.Local {
 				if _, isLimited := ctx.Deadline(); !isLimited {
-					t.Errorf("%s: the agents get time beyond that of the check", name)
+					t.Errorf("%s: the agents get more time than the check has", name)
 				}
 				return map[string]health.Local{c.reply.NodeID: c.reply}
 			},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -43,7 +44,7 @@ func describeRemoval(ctx context.Context, client *engine.Client, nodeID string) 
 		return r, err
 	}
 	for _, n := range nodes {
-		if n.Labels[workload.ReplacesLabel(nodeID)] != "" {
+		if n.Labels[successor.Label(nodeID)] != "" {
 			r.Successor = cmp.Or(n.Hostname, n.NodeID)
 			return r, nil
 		}

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -39,5 +40,22 @@ func Release(ctx context.Context, h *host.Host, service string, o recovery.Relea
 		return err
 	}
 	o.Self = status.NodeID
-	return recovery.Release(ctx, engine.Daemon{Client: client}, service, o)
+	err = recovery.Release(ctx, engine.Daemon{Client: client}, service, o)
+	if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
+		return err
+	}
+	return errors.Join(err, acceptReleased(ctx, client, swarm, swarm.Services[found].Name, o.Force))
+}
+
+// acceptReleased records that the operator has confirmed the data that a service was held for.
+func acceptReleased(ctx context.Context, client *engine.Client, swarm workload.Swarm, service string, isForced bool) error {
+	isReleased := func(note workload.OpenMount) bool { return note.Service == service && (note.Awaited || isForced) }
+	if !slices.ContainsFunc(swarm.Policy.Runs.OpenMounts, isReleased) {
+		return nil
+	}
+	_, err := client.EditPolicy(ctx, func(p *workload.Policy) error {
+		p.Runs.AcceptMounts(isReleased)
+		return nil
+	})
+	return err
 }

@@ -3,6 +3,7 @@
 //
 //	backup    makes the backups, applies the retention, and changes the policy
 //	restore   restores a service, by hand, in a recovery or in a drill
+//	audit     verifies the data at the end of a recovery
 //	node      does the file work on the node that has the data
 package volume
 

@@ -1,5 +1,7 @@
 package quorum
 
+import "github.com/swarmdr/swarmdr/internal/rules/successor"
+
 // NodeEntry is a line of the swarm's list of nodes.
 type NodeEntry struct {
 	ID, Hostname string
@@ -8,10 +10,11 @@ type NodeEntry struct {
 	Ready bool
 }
 
-// Succeeds reports whether the host of an old node has joined again as n. Host name and address must both match,
-// because some machines share a host name.
+// Succeeds reports whether the host of an old node has joined again as n.
 func (n NodeEntry) Succeeds(old NodeEntry) bool {
-	hasAddress := old.Host != "" && old.Host != "0.0.0.0"
-	isSameHost := hasAddress && n.Host == old.Host && n.Hostname == old.Hostname
-	return isSameHost && n.Ready && n.ID != old.ID
+	return n.node().Succeeds(old.node(), successor.SameHost)
+}
+
+func (n NodeEntry) node() successor.Node {
+	return successor.Node{ID: n.ID, Hostname: n.Hostname, Address: n.Host, Ready: n.Ready}
 }

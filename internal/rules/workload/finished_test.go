@@ -3,6 +3,8 @@ package workload
 import (
 	"testing"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 )
 
 func TestFinished(t *testing.T) {
@@ -22,7 +24,7 @@ func TestFinished(t *testing.T) {
 		"always restarted":    {false, 1, []string{"complete"}, false},
 	} {
 		swarm := Swarm{
-			Nodes:    []Node{{ID: "new", Hostname: "new", Labels: map[string]string{ReplacesLabel("old"): "old"}}},
+			Nodes:    []Node{{ID: "new", Hostname: "new", Labels: map[string]string{successor.Label("old"): "old"}}},
 			Services: []Service{{ID: "init", Name: "init", OneShot: c.oneShot, Replicas: c.replicas, Constraints: []string{"node.hostname==old"}}},
 		}
 		for i, state := range c.states {

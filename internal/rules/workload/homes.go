@@ -15,25 +15,7 @@ func (m *Model) homes(s *service) []Home {
 		return nil
 	}
 	byID := map[string]Home{}
-	expand := m.expander(s)
-	type place struct {
-		nodeID string
-		data   Data
-	}
-	seen := map[place]bool{}
-	add := func(id string, slot int) {
-		h := byID[id]
-		_, exists := m.byID[id]
-		h.NodeID, h.Hostname, h.Awaited = id, m.nodeName(id), !exists
-		h.Tasks++
-		for _, d := range s.data {
-			d.Source = expand(d.Source, slot, id)
-			if !seen[place{id, d}] {
-				h.Data, seen[place{id, d}] = append(h.Data, d), true
-			}
-		}
-		byID[id] = h
-	}
+	add := func(id string, slot int) { addHome(byID, m.homeOn(s, id, slot)) }
 	awaited := m.awaited(s)
 	for _, t := range s.slots {
 		id := m.successor(t.home)
@@ -54,6 +36,9 @@ func (m *Model) homes(s *service) []Home {
 			add(n.ID, 0)
 		}
 	}
+	for _, h := range m.missingHomes(s, byID) {
+		addHome(byID, h)
+	}
 	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
 	for _, h := range awaited {
 		_, exists := m.byID[h.NodeID]
@@ -66,6 +51,34 @@ func (m *Model) homes(s *service) []Home {
 	})
 }
 
+func (m *Model) homeOn(s *service, nodeID string, slot int) Home {
+	_, exists := m.byID[nodeID]
+	h := Home{NodeID: nodeID, Hostname: m.nodeName(nodeID), Tasks: 1, Awaited: !exists}
+	expand := m.expander(s)
+	for _, d := range s.data {
+		if d.Source = expand(d.Source, slot, nodeID); !slices.Contains(h.Data, d) {
+			h.Data = append(h.Data, d)
+		}
+	}
+	return h
+}
+
+// addHome merges two homes on one node.
+func addHome(byID map[string]Home, more Home) {
+	h, exists := byID[more.NodeID]
+	if !exists {
+		byID[more.NodeID] = more
+		return
+	}
+	h.Tasks += more.Tasks
+	for _, d := range more.Data {
+		if !slices.Contains(h.Data, d) {
+			h.Data = append(h.Data, d)
+		}
+	}
+	byID[more.NodeID] = h
+}
+
 // idleHomes returns nodes that have data of a service, although no task may be meant for them:
 // those with the label of its hold, and those that ran a global service until they went down.
 func (m *Model) idleHomes(s *service) []*node {
@@ -74,7 +87,7 @@ func (m *Model) idleHomes(s *service) []*node {
 		all = m.labeled(hold)
 	}
 	for _, id := range s.stoppedOn {
-		if i, ok := m.byID[id]; ok && s.awaitsReturnOf(&m.nodes[i]) {
+		if i, ok := m.byID[id]; ok && s.awaitsReturnOf(&m.nodes[i]) && !m.runsOnRejoined(s, &m.nodes[i]) {
 			all = append(all, &m.nodes[i])
 		}
 	}

@@ -4,21 +4,22 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/constraint"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Model answers questions about one state of a swarm. It may be used concurrently.
 type Model struct {
 	nodes    []node
-	byID     map[string]int // index in nodes
-	services []*service     // by name
-	included []*service     // see Service.IsIncluded
+	byID     map[string]int   // index in nodes
+	entries  []successor.Node // in the order of nodes
+	services []*service       // by name
+	included []*service       // see Service.IsIncluded
 	policy   Policy
 	lineage  Lineage
 	read     time.Time
@@ -26,8 +27,9 @@ type Model struct {
 	recorded map[string]*Recorded
 	// left is the argument of WithLeftData.
 	left map[string]LeftData
-	// replacedBy has the ID of the node with each ReplacesLabel.
-	replacedBy map[string]string
+	// These are set by ForRecovery.
+	isForRecovery bool
+	recordedHomes map[string][]Home
 }
 
 // node is a Node, also in the form that swarmkit's constraints take.
@@ -81,16 +83,12 @@ type slot struct {
 
 // New indexes a swarm. The model shares the maps and slices of s, and does not change them.
 func New(s Swarm) *Model {
-	m := &Model{byID: make(map[string]int, len(s.Nodes)), replacedBy: map[string]string{}, policy: s.Policy, lineage: s.Lineage, read: s.Read}
+	m := &Model{byID: make(map[string]int, len(s.Nodes)), policy: s.Policy, lineage: s.Lineage, read: s.Read}
 	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
 	}) {
 		m.nodes, m.byID[n.ID] = append(m.nodes, newNode(n)), i
-		for key := range n.Labels {
-			if strings.HasPrefix(key, ReplacesLabel("")) {
-				m.replacedBy[key] = n.ID
-			}
-		}
+		m.entries = append(m.entries, n.entry())
 	}
 	tasks := map[string][]*Task{}
 	for i := range s.Tasks {

@@ -46,20 +46,6 @@ func operatorOn(constraint, key, value string) string {
 	return ""
 }
 
-// ReplacesLabel returns the label of a node that has replaced the node with this ID, if that had data or another
-// host name. Its value is the old name. The old node's backups count as its own.
-func ReplacesLabel(nodeID string) string { return "swarmdr.replaces." + nodeID }
-
-// HasReplaced reports whether the node has taken the place of one with this ID or this host name.
-func (n Node) HasReplaced(nodeID, hostname string) bool {
-	for key, name := range n.Labels {
-		if key == ReplacesLabel(nodeID) || (name == hostname && strings.HasPrefix(key, ReplacesLabel(""))) {
-			return true
-		}
-	}
-	return false
-}
-
 // PinnedByName returns the node.hostname constraints of the services, by service ID. It leaves out the
 // names that several nodes have, because the other nodes must keep matching.
 func (m *Model) PinnedByName() map[string][]string {
@@ -123,12 +109,4 @@ func (s *Service) ChangeConstraints(changes ConstraintChanges) {
 	for i, c := range s.Constraints {
 		s.Constraints[i] = cmp.Or(changes[c], c)
 	}
-}
-
-// successor returns the ID of the node that has replaced a removed one, or else id.
-func (m *Model) successor(id string) string {
-	if _, exists := m.byID[id]; exists {
-		return id
-	}
-	return cmp.Or(m.replacedBy[ReplacesLabel(id)], id)
 }

@@ -81,9 +81,10 @@ type Runs struct {
 	Losses []RecordLoss  `json:"losses,omitempty"`
 	// Shared has the data that is on shares, whether or not it is backed up.
 	Shared []SharedData `json:"shared,omitempty"`
-	// Restored and RestoredMounts have the oldest note first.
+	// Restored, RestoredMounts and OpenMounts have the oldest note first.
 	Restored       []Restored      `json:"restored,omitempty"`
 	RestoredMounts []RestoredMount `json:"restored_mounts,omitempty"`
+	OpenMounts     []OpenMount     `json:"open_mounts,omitempty"`
 }
 
 // Failure is a failed backup.

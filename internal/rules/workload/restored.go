@@ -22,6 +22,8 @@ type RestoredMount struct {
 	At   time.Time `json:"at"`
 	// Finished is the time of the restored backup. Releases up to 982b1626 have not noted it.
 	Finished time.Time `json:"finished,omitzero"`
+	// Chosen is the name of that backup if the operator has typed the restore.
+	Chosen string `json:"chosen,omitempty"`
 	// FoundOn is the file system of such verified files.
 	FoundOn string `json:"found_on,omitempty"`
 	Gaps
@@ -53,8 +55,9 @@ func (r *Runs) NoteRestored(service, nodeID string, at time.Time) {
 	r.AddRestored(Restored{Placed: Placed{service, nodeID}, At: at.UTC()})
 }
 
-// AddRestoredMount replaces the earlier note of that service, node and data.
+// AddRestoredMount replaces the earlier notes of that service, node and data.
 func (r *Runs) AddRestoredMount(note RestoredMount) {
+	r.CloseMount(note.Placed, note.Data)
 	all := slices.DeleteFunc(slices.Clone(r.RestoredMounts), func(old RestoredMount) bool { return old.Placed == note.Placed && old.Data == note.Data })
 	all = append(all, note)
 	r.RestoredMounts = all[max(len(all)-2*maxRestored, 0):]

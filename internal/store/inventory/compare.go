@@ -244,7 +244,7 @@ func (s *Service) replaced(base *volumes.Backup, nodeID string, p volumes.Part) 
 	switch {
 	case !isElsewhere && !isNew:
 		return ""
-	case isUnchanged(old.Measurement, p.Measurement): // as after a move of Docker's data root
+	case p.IsUnchanged(old.Measurement): // as after a move of Docker's data root
 		return ""
 	case s.hasSurvived(base, nodeID, p):
 		return ""

@@ -58,8 +58,12 @@ type Coverage struct {
 	LastGood time.Time          `json:"last_good,omitzero"`
 	// Rivals is a clause if several tasks write to the directory of one database server now.
 	Rivals string `json:"rivals,omitempty"`
+	// IsOwnRival means that the service has several of these tasks itself, and has no other home.
+	IsOwnRival bool `json:"own_rival,omitempty"`
 	// Unverified means that the node is new, and that neither a restore nor a backup has shown that it has the data.
 	Unverified bool `json:"unverified,omitempty"`
+	// Open is a clause if the audit of a recovery could not verify a mount, and no backup is suspect for that yet.
+	Open string `json:"open,omitempty"`
 	// MovedFrom is the host that had the data before it came into use on this node.
 	MovedFrom string `json:"moved_from,omitempty"`
 	// MovedWithoutBackup means that no backup has that data.
@@ -201,6 +205,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		for _, p := range it.Backup.Parts {
 			c.Rivals = cmp.Or(c.Rivals, x.describeRivals(s, it.NodeID, p))
 		}
+		c.IsOwnRival = c.Rivals != "" && it.Tasks > 1 && len(s.Homes) == 1
 	}
 	wanted := s.Wanted(it)
 	c.Omitted = slices.DeleteFunc(slices.Clone(c.Omitted), func(o volumes.Omission) bool { return !slices.Contains(wanted, o.Data) })
@@ -223,14 +228,17 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 			}
 		}
 	}
-	c.Unknown = x.hasFailedStore && !c.GetsNoBackups() && c.At.IsZero() && !c.hasOnlySharedData()
+	c.Unknown = x.records.HasFailedStore && !c.GetsNoBackups() && c.At.IsZero() && !c.hasOnlySharedData()
 	if c.Unknown && c.MovedWithoutBackup { // that store may show that the data belongs here
 		c.MovedFrom = ""
 	}
 	if len(c.Suspect) > 0 || c.MovedFrom != "" {
 		c.Remedies.Remount = x.RemountRemedy(s, it)
 		c.Remedies.Restore = x.RestoreRemedy(s, it)
-	} else if data := x.UnverifiedData(s, it); len(data) > 0 {
+	} else {
+		x.addOpen(&c, s, it)
+	}
+	if data := x.UnverifiedData(s, it); len(data) > 0 && c.Remedies.Restore == nil {
 		c.Unverified = true
 		c.Remedies.Restore = remedy.Say("%s", x.RestoreOf(s, it.Home, it.Good, data))
 	}

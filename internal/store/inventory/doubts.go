@@ -15,6 +15,9 @@ import (
 
 // accepts reports whether the settings now allow what has raised a doubt about b.
 func (s *Service) accepts(b *volumes.Backup, doubt volumes.Doubt) bool {
+	if doubt.Kind == volumes.Open {
+		return false
+	}
 	if doubt.Kind != volumes.FilesShrunk {
 		return s.Policy != nil && s.Policy.Varies
 	}

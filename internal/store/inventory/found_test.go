@@ -16,37 +16,6 @@ func newMeasuredFixture() *fixture {
 	return f
 }
 
-func TestEvidenceForFoundFiles(t *testing.T) {
-	const other, lacking, unknown = "nothing shows", "lacks much", "could not be compared"
-	for name, c := range map[string]struct {
-		change func(*FoundFiles)
-		want   string
-	}{
-		"old directory":                   {func(now *FoundFiles) { now.Created = hour(0) }, ""},
-		"old directory with many files":   {func(now *FoundFiles) { now.Created, now.IsMeasured = hour(0), false }, ""},
-		"older image of the old disk":     {func(now *FoundFiles) { now.Created, now.Modified = hour(-2), hour(-1) }, other},
-		"queue without its newest file":   {func(now *FoundFiles) { now.Created, now.Modified, now.Rearranged = hour(-2), hour(-1), hour(2) }, ""},
-		"emptied directory":               {func(now *FoundFiles) { now.Created, now.Files = hour(0), 1 }, lacking},
-		"directory of the host's image":   {func(now *FoundFiles) { now.Created, now.DatabaseCreated = hour(0), hour(2) }, other},
-		"old directory of another disk":   {func(now *FoundFiles) { now.Created, now.FileSystem = hour(0), "xfs" }, other},
-		"new directory":                   {func(*FoundFiles) {}, other},
-		"new directory with a copy":       {func(now *FoundFiles) { now.Modified = hour(0) }, ""},
-		"new directory with equal bytes":  {func(now *FoundFiles) { now.HasSameContents = true }, ""},
-		"new directory, but not measured": {func(now *FoundFiles) { now.IsMeasured = false }, unknown},
-	} {
-		for _, isReadOnly := range []bool{false, true} {
-			f := newMeasuredFixture()
-			f.db.Mounts[0].ReadOnly = isReadOnly
-			f.db.Mounts[0].Options = boundDirectory
-			now := FoundFiles{Part: f.backup.Parts[0], IsMeasured: true}
-			now.Created = hour(2)
-			now.Modified = hour(2)
-			c.change(&now)
-			wantText(t, "reason for the "+name, f.inventory().Service("db").WhyOtherFiles(f.backup, "n1", now), c.want)
-		}
-	}
-}
-
 func TestDataOnAnotherFileSystem(t *testing.T) {
 	verify := func(fileSystem string) func(*fixture, *volumes.Part) {
 		return func(f *fixture, _ *volumes.Part) {

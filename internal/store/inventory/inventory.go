@@ -24,7 +24,8 @@
 //	renamed.go                   which data a service mounts in place of the data in a backup
 //	copies.go                    which copy a restore takes of data that several services have
 //	state.go                     whether the files on a node still match a backup
-//	found.go                     whether the files on a new host or node are the old ones
+//	found.go                     whether the files on a new node are verified
+//	open_mounts.go               what follows if the audit of a recovery could not verify them
 //	last_good.go                 which backups of shares the retention must keep
 //	moves.go                     whether a service has left its data, or has gone back to it
 //	image_*.go                   which images need a backup, and which backup a node gets
@@ -35,9 +36,12 @@ package inventory
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
 // Inventory lists the local data of a swarm: each volume and host path on each node, with the services
@@ -51,8 +55,8 @@ type Inventory struct {
 	// newest has the result of volumes.Index.Newest by service, with the newest and undamaged backups first.
 	newest map[string][]*volumes.Backup
 	nodes  []workload.Node
-	// hasFailedStore is as in volumes.Records.
-	hasFailedStore bool
+	// records are those from which the inventory was built.
+	records volumes.Records
 }
 
 // Service is a service with local data.
@@ -86,13 +90,16 @@ type Item struct {
 // FromRecords builds the inventory by which the services of a swarm are judged.
 func FromRecords(model *workload.Model, r volumes.Records) *Inventory {
 	x := New(model, r.Newest)
-	x.hasFailedStore = r.HasFailedStore
+	x.records = r
 	return x
 }
 
+// WithModel returns the inventory of another model of the swarm, with the same backups.
+func (x *Inventory) WithModel(model *workload.Model) *Inventory { return FromRecords(model, x.records) }
+
 // New builds an inventory from any backups. newest is usually the result of volumes.Index.Newest, for one or more indexes.
 func New(model *workload.Model, newest []*volumes.Backup) *Inventory {
-	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes()}
+	x := &Inventory{newest: map[string][]*volumes.Backup{}, nodes: model.Nodes(), records: volumes.Records{Newest: newest}}
 	recorded := map[string]*workload.Recorded{}
 	newest = volumes.NewestFirst(newest)
 	rejudgeFailovers(newest)
@@ -186,9 +193,9 @@ func (x *Inventory) forHome(s *Service, home workload.Home) (found *volumes.Back
 
 // follows reports whether a home has the host name of a backup's node, or has replaced that node.
 func (x *Inventory) follows(home workload.Home, b *volumes.Backup) bool {
-	return home.Hostname == b.Hostname || slices.ContainsFunc(x.nodes, func(n workload.Node) bool {
-		return n.ID == home.NodeID && n.HasReplaced(b.NodeID, b.Hostname)
-	})
+	n, _ := find.First(x.nodes, func(n workload.Node) bool { return n.ID == home.NodeID })
+	n.Hostname = home.Hostname // a hold knows the name of a node that has left
+	return n.Succeeds(b.NodeID, b.Hostname, successor.Any)
 }
 
 // LastGood returns b, or the backup that it was compared with if it is suspect. That may be nil.
@@ -218,6 +225,42 @@ func (x *Inventory) Newest(service string) (all []*volumes.Backup) {
 	return all
 }
 
+// NewestGood is Newest for the backups that are not suspect.
+func (x *Inventory) NewestGood(service string) (all []*volumes.Backup) {
+	for _, b := range x.newest[service] {
+		if b == x.goodOn(service, b.NodeID) {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// Record returns the backup with this name if it is among the newest ones, or nil.
+func (x *Inventory) Record(name string) *volumes.Backup {
+	service, _, _ := strings.Cut(name, "/")
+	b, _ := find.First(x.newest[service], func(b *volumes.Backup) bool { return b.Name() == name })
+	return b
+}
+
+// RecordedHomes returns the argument of workload.Model.ForRecovery.
+func (x *Inventory) RecordedHomes() map[string][]workload.Home {
+	all := map[string][]workload.Home{}
+	for _, s := range x.Services {
+		for _, b := range x.NewestGood(s.Name) {
+			home := x.homeOf(b)
+			for _, p := range b.Parts {
+				if !p.Shared && b.WasUsed() && s.MountOf(p.Data).Source != "" && !x.IsSuperseded(s, b, p.Data) {
+					home.Data = append(home.Data, p.Data)
+				}
+			}
+			if len(home.Data) > 0 {
+				all[s.Name] = append(all[s.Name], home)
+			}
+		}
+	}
+	return all
+}
+
 // addRecorded adds the data that backups know of, although no task uses it.
 func (x *Inventory) addRecorded(s *Service) {
 	for _, b := range x.Newest(s.Name) {
@@ -238,7 +281,7 @@ func (x *Inventory) addRecorded(s *Service) {
 				if !slices.ContainsFunc(s.Items, func(other *Item) bool { return slices.Contains(other.Data, p.Data) }) {
 					it.add(p.Data)
 				}
-			} else if x.isSuperseded(s, b, p.Data) {
+			} else if x.IsSuperseded(s, b, p.Data) {
 				it.superseded = append(it.superseded, p.Data)
 			} else if s.MountOf(p.Data).Source != "" {
 				it.add(p.Data)
@@ -301,9 +344,9 @@ func (x *Inventory) homeOf(b *volumes.Backup) workload.Home {
 	return home
 }
 
-// isSuperseded reports whether d has come into use on another node since it was last used on the node of
+// IsSuperseded reports whether d has come into use on another node since it was last used on the node of
 // b, and has a good backup there. The old copy then keeps its backups, but gets no new ones.
-func (x *Inventory) isSuperseded(s *Service, b *volumes.Backup, d workload.Data) bool {
+func (x *Inventory) IsSuperseded(s *Service, b *volumes.Backup, d workload.Data) bool {
 	if x.hasReturned(s, b, d) {
 		return true
 	}
@@ -330,7 +373,7 @@ func (x *Inventory) findLeft(s *Service, it *Item) (left *volumes.Backup) {
 			p, _ := b.Usage(d)
 			isInUseThere := there != nil && slices.Contains(there.InUse, d)
 			hasOtherBackup := other != nil && (other != it.Good || !showsMove(it.Backup))
-			if there == it || isInUseThere || !hasOtherBackup || x.isSuperseded(s, b, d) {
+			if there == it || isInUseThere || !hasOtherBackup || x.IsSuperseded(s, b, d) {
 				continue
 			}
 			if p.UsedUntil.After(own.UsedUntil) {
@@ -351,7 +394,7 @@ func (x *Inventory) Add(s *Service, n workload.Node, d workload.Data) {
 		if slices.ContainsFunc(s.Items, func(it *Item) bool { return slices.Contains(it.InUse, d) }) {
 			return
 		}
-	} else if b != nil && x.isSuperseded(s, b, d) {
+	} else if b != nil && x.IsSuperseded(s, b, d) {
 		return
 	}
 	if i < 0 {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -81,7 +81,7 @@ func TestItems(t *testing.T) {
 		"replaced by another host": {
 			change: func(f *fixture) {
 				f.Nodes = f.Nodes[1:]
-				f.Nodes[0].Labels = map[string]string{workload.ReplacesLabel("n1"): "w1"}
+				f.Nodes[0].Labels = map[string]string{successor.Label("n1"): "w1"}
 				f.runOn("n2")
 			},
 			want: "n2 backup=n1@1",

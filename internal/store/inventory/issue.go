@@ -56,9 +56,9 @@ const (
 )
 
 type traits struct {
-	// state is that of the verdict.
+	// state is for the verdict.
 	state string
-	// code is that of the finding.
+	// code is for the finding.
 	code string
 	// word stands in a column, beside the age of the backup unless hidesAge is set.
 	word     string

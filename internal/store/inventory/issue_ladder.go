@@ -115,7 +115,7 @@ func (c Coverage) doubtIssue() Issue {
 			Kind:   Suspect,
 			Reason: c.Rivals,
 			Text:   fmt.Sprintf("the data of service %s on %s is being damaged, because %s", c.Service, c.Hostname, c.Rivals),
-			Remedy: remedy.Say("Scale these services down to one task in all").Say("Then check the database, and run %s", backUp(c.Service)),
+			Remedy: c.rivalsRemedy().Say("Then check the database, and run %s", backUp(c.Service)),
 		}
 	case suspicion != "":
 		return Issue{
@@ -124,10 +124,24 @@ func (c Coverage) doubtIssue() Issue {
 			Text:   fmt.Sprintf("the newest data backup of service %s on %s is suspect: %s", c.Service, c.Hostname, suspicion),
 			Remedy: c.suspectRemedy(accept),
 		}
+	case c.Open != "":
+		return Issue{
+			Kind:   Suspect,
+			Reason: c.Open,
+			Text:   fmt.Sprintf("service %s may not have its data on %s: %s", c.Service, c.Hostname, c.Open),
+			Remedy: c.suspectRemedy(accept),
+		}
 	case c.Remedies.Failing != nil:
 		return c.failingIssue()
 	}
 	return Issue{}
+}
+
+func (c Coverage) rivalsRemedy() remedy.Remedy {
+	if c.IsOwnRival {
+		return remedy.Run(remedy.Cmd("docker service scale", c.Service+"=1"))
+	}
+	return remedy.Say("Scale these services down to one task in all")
 }
 
 func (c Coverage) failingIssue() Issue {

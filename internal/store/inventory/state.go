@@ -9,7 +9,7 @@ import (
 // value if the node has found no file. Data that may be empty in normal operation is then still intact.
 func (s *Service) StateOf(base *volumes.Backup, nodeID string, d workload.Data, found volumes.Measurement) workload.DataState {
 	old, _ := base.Part(d)
-	if isUnchanged(old.Measurement, found) {
+	if found.IsUnchanged(old.Measurement) {
 		return workload.Unchanged
 	}
 	p := old
@@ -27,9 +27,4 @@ func (s *Service) StateOf(base *volumes.Backup, nodeID string, d workload.Data, 
 		return workload.Empty
 	}
 	return workload.Depleted
-}
-
-// isUnchanged compares the number, the size and the newest time of the files.
-func isUnchanged(old, now volumes.Measurement) bool {
-	return !old.Modified.IsZero() && old.Modified.Equal(now.Modified) && old.Files == now.Files && old.Size == now.Size
 }

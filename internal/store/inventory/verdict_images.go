@@ -63,7 +63,7 @@ func (x *Inventory) imageNeed(it ImageItem, e Evidence) Need {
 		return doubt
 	case x.Model.Policy().ExcludesImage(s.Image):
 		return Need{State: Excluded, Reason: "its image is excluded, or is backed up in another way"}
-	case x.hasFailedStore:
+	case x.records.HasFailedStore:
 		return Need{State: NotKnown, Reason: StoreFailed}
 	}
 	if unreachable != nil && unreachable.UsesCron {

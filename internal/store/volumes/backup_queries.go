@@ -87,3 +87,6 @@ func (b *Backup) HasWhole(p Part, d workload.Data) bool {
 func IsWithin(name, dir string) bool {
 	return dir != "" && strings.HasPrefix(name+"/", strings.TrimSuffix(dir, "/")+"/")
 }
+
+// NodeOf returns the node ID in the name of a backup.
+func NodeOf(name string) string { return path.Base(path.Dir(name)) }

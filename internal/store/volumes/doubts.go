@@ -33,6 +33,8 @@ const (
 	Replaced DoubtKind = "replaced"
 	// MethodChanged means that a live copy has followed a consistent one.
 	MethodChanged DoubtKind = "method-changed"
+	// Open means that the audit of a recovery could not verify the data. No setting ends this doubt.
+	Open DoubtKind = "open"
 	// Unverified stands for any other reason.
 	Unverified DoubtKind = "unverified"
 )

@@ -93,6 +93,8 @@ type Measurement struct {
 	// FileSystem identifies the file system, and Created is when Docker created the volume.
 	FileSystem string    `json:"file_system,omitempty"`
 	Created    time.Time `json:"created,omitzero"`
+	// Measured follows the clock of the node, which remembers it. Releases up to 103ffecc have not recorded it.
+	Measured time.Time `json:"measured,omitzero"`
 	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
 	Restore string `json:"restore,omitempty"`
 }
@@ -108,6 +110,11 @@ func (m Measurement) Padding(blockSize int64) int64 {
 // Describe returns the number and the size of the files.
 func (m Measurement) Describe() string {
 	return words.Count(m.Files, "file", "files") + " with " + units.Size(m.Size)
+}
+
+// IsUnchanged compares the number, the size and the newest time of the files.
+func (m Measurement) IsUnchanged(old Measurement) bool {
+	return !old.Modified.IsZero() && old.Modified.Equal(m.Modified) && old.Files == m.Files && old.Size == m.Size
 }
 
 // exFATTime matches the type and the birth time at the start of a FileSystem. exFAT shows the time of the mount there.

@@ -37,7 +37,15 @@ func ClusterIndexPrefix(cluster string) string { return indexPrefix + cluster + 
 // RepositoryPath returns where a host keeps its first repository with this password. A host that has
 // lost its password begins another repository.
 func RepositoryPath(cluster, hostname, password string) string {
-	return fmt.Sprintf("%s%.8x", HostPrefix(cluster, hostname), sha256.Sum256([]byte(password)))
+	return HostPrefix(cluster, hostname) + KeyID(password)
+}
+
+// KeyID identifies the password of a host's repositories. It is no secret.
+func KeyID(password string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(password))) }
+
+// HasKey reports whether the host with this KeyID has made the backup.
+func (b *Backup) HasKey(id string) bool {
+	return id != "" && strings.HasPrefix(b.Repository, HostPrefix(b.Cluster, b.Hostname)+id)
 }
 
 // IsRepositoryOf reports whether a host may have a repository at this path.

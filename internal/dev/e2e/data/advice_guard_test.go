@@ -43,6 +43,7 @@ var followedElsewhere = map[string]string{
 	"docker service update --constraint-add --detach --mount-add": "TestDatabaseInContainer",
 
 	"docker service update --constraint-add --detach": "TestKindsOfServices",
+	"docker service scale":                            "TestEveryday",
 
 	"docker service logs":                  "TestDestroyedCheckpoint",
 	"swarmdr services release --on":        "TestRecoveryKeepsData",
@@ -111,7 +112,13 @@ func findFiles(t *testing.T, pattern string) []string {
 // printedIn returns the commands of the files that match a pattern, or of one of their functions.
 func printedIn(t *testing.T, pattern, function string) []printed.Command {
 	paths := findFiles(t, pattern)
-	all := slices.DeleteFunc(printed.In(t, filepath.Dir(paths[0])), func(c printed.Command) bool {
+	var all []printed.Command
+	for i, path := range paths {
+		if i == 0 || filepath.Dir(path) != filepath.Dir(paths[i-1]) {
+			all = append(all, printed.In(t, filepath.Dir(path))...)
+		}
+	}
+	all = slices.DeleteFunc(all, func(c printed.Command) bool {
 		return !slices.Contains(paths, c.File) || (function != "" && c.Function != function)
 	})
 	if len(all) == 0 {

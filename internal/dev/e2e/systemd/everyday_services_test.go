@@ -98,6 +98,22 @@ func (s *everydaySwarm) awaitRestoreAdvice(t *testing.T) (screen string) {
 	return screen
 }
 
+// twoServers has a database of its own, because the second server may destroy it. The lock file keeps that server out only
+// if its process has another ID, and the network of the host would give both the same port.
+var twoServers = everydayRow{
+	name: "32 two servers", alarm: "ledger",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		s.hosts[m1].follow(t, "docker service create --detach --name ledger --no-resolve-image --stop-signal SIGINT --constraint node.hostname==w1 "+
+			"--mount src=ledger,dst=/var/lib/postgresql/data --env POSTGRES_DB=app 127.0.0.1/postgres /entrypoint")
+		s.hosts[w1].await(t, "the server answers", "docker exec $(docker ps -q --filter name=ledger) pg_isready -h 127.0.0.1")
+		s.hosts[m1].follow(t, "swarmdr volume backup ledger", scaleService+"ledger=2")
+	},
+	first: content{names: []string{"2 tasks of ledger", "volume ledger", "docker service scale ledger=1"}},
+	look: func(t *testing.T, s *everydaySwarm) {
+		s.hosts[m1].follow(t, "swarmdr volume backup ledger 2>&1 | grep suspect")
+	},
+}
+
 const noLoss = "no loss is known"
 
 var workerReinstalled = everydayRow{

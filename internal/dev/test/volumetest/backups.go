@@ -62,7 +62,9 @@ func (w *World) WantRecords(want int) []string {
 }
 
 func (w *World) TryBackUp(o volumebackup.Options) ([]*volumebackup.Outcome, error) {
-	w.Steps, o.Progress, o.AllowShrink = nil, w.Progress, true
+	w.Steps = nil
+	o.Progress = w.Progress
+	o.AllowShrink = true
 	return volumebackup.RunIn(w.Context(), w.Open(), o)
 }
 

@@ -1,6 +1,7 @@
 package volumetest
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -8,7 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -25,11 +28,12 @@ func (w *World) NewRecovery() *volumerestore.Recovery {
 }
 
 // LoseAll does what a recovery does before it restores data: it holds the services, and gives the place of each
-// node to an empty host. The function that it returns is the step that restores the data.
+// node to an empty host. The function that it returns restores the data, and audits it.
 func (w *World) LoseAll(mapping map[string]string, edits ...func(*recovery.Plan)) func() []recovery.Problem {
+	begun := time.Now()
 	model := w.Inventory().Model
 	r := w.NewRecovery()
-	p := &recovery.Plan{Services: &recovery.ServicePlan{Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
+	p := &recovery.Plan{Services: &recovery.ServicePlan{Nodes: model.NodeIDs(), Guards: model.Guards(func(workload.Home) bool { return false }, true)}}
 	p.Evidence.Contents.ClusterID = w.Cluster
 	chosen, err := r.Choose(w.Context(), &p.Evidence, model)
 	require.NoError(w, err)
@@ -60,20 +64,41 @@ func (w *World) LoseAll(mapping map[string]string, edits ...func(*recovery.Plan)
 	for old, now := range mapping {
 		w.ReplaceHost(old, now)
 	}
-	return func() []recovery.Problem {
+	j := &recovery.Journal{Plan: *p, Begun: begun}
+	return func() []recovery.Problem { return w.finishRecovery(r, j, mapping, nil) }
+}
+
+// FinishRecovery carries out a plan that gives no node to a new host.
+func (w *World) FinishRecovery(r *volumerestore.Recovery, p *recovery.Plan) []recovery.Problem {
+	return w.finishRecovery(r, &recovery.Journal{Plan: *p, Begun: time.Now()}, nil, nil)
+}
+
+// finishRecovery restores the data and audits it. It has a problem for each open mount of a service without another problem.
+func (w *World) finishRecovery(r *volumerestore.Recovery, j *recovery.Journal, mapping map[string]string, beforeAudit func()) []recovery.Problem {
+	open := func() *volume.Swarm {
 		s := w.Open()
 		for _, now := range mapping {
 			s.Logins[now] = "unix:///"
 		}
-		problems, err := r.RestoreIn(w.Context(), s, p, mapping)
-		require.NoError(w, err)
-		for _, b := range p.Services.Restores {
-			if len(problems) == 0 && mapping[b.NodeID] != "" && !b.Restored && b.Kept == "" {
-				w.Errorf("the restore of %s on %s has no result", b.Service, b.NodeID)
-			}
-		}
-		return problems
+		return s
 	}
+	failed, err := r.RestoreIn(w.Context(), open(), &j.Plan, mapping)
+	require.NoError(w, err)
+	if beforeAudit != nil {
+		beforeAudit()
+	}
+
+	audit, err := r.AuditIn(w.Context(), open(), j)
+	require.NoError(w, err)
+	j.Audit = &audit
+	w.LastAudit = audit
+	problems := slices.Clone(failed)
+	for _, m := range audit.Open() {
+		if !slices.ContainsFunc(failed, func(p recovery.Problem) bool { return p.Service == m.Service }) {
+			problems = append(problems, recovery.Problem{Service: m.Service, Reason: fmt.Sprint(m.Data, " on ", m.Hostname, " ", m.Reason), Remedy: m.Remedy})
+		}
+	}
+	return problems
 }
 
 func (w *World) ReplaceHost(old, now string) {
@@ -82,17 +107,24 @@ func (w *World) ReplaceHost(old, now string) {
 	fresh.Binds, fresh.Host.Config.Volumes.BindPaths = lost.Binds, []string{lost.Binds}
 	w.Change(func() {
 		w.Nodes[now] = fresh
-		if old == now {
-			return
-		}
-		n := &w.State.Nodes[slices.IndexFunc(w.State.Nodes, func(n workload.Node) bool { return n.ID == old })]
-		n.ID, n.Hostname, n.Labels[workload.ReplacesLabel(old)] = now, now, old
-		for i := range w.State.Services {
-			s := &w.State.Services[i]
-			s.MoveHomeTo(old, *n)
-			s.ChangeConstraints(workload.RenameHosts(s.Constraints, map[string]string{old: now}))
-		}
+		w.renameNode(old, now)
 	})
+}
+
+// renameNode gives a node another ID and name. The caller holds the mutex.
+func (w *World) renameNode(old, now string) {
+	if old == now {
+		return
+	}
+	n := &w.State.Nodes[slices.IndexFunc(w.State.Nodes, func(n workload.Node) bool { return n.ID == old })]
+	n.ID = now
+	n.Hostname = now
+	n.Labels[successor.Label(old)] = old
+	for i := range w.State.Services {
+		s := &w.State.Services[i]
+		s.MoveHomeTo(old, *n)
+		s.ChangeConstraints(workload.RenameHosts(s.Constraints, map[string]string{old: now}))
+	}
 }
 
 func (w *World) MustRecover(restore func() []recovery.Problem) {

@@ -95,7 +95,9 @@ func (w *World) WantRestored(name string, o volumerestore.Options) {
 }
 
 func (w *World) RestoreOptions(o volumerestore.Options) volumerestore.Options {
-	o.Identities.Files, o.Wait, o.Progress = []string{w.Identity}, 10*time.Second, w.Progress
+	o.Identities.Files = []string{w.Identity}
+	o.Wait = 10 * time.Second
+	o.Progress = w.Progress
 	return o
 }
 

@@ -88,6 +88,9 @@ func (w *World) Change(edit func()) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	edit()
+	if w.isStopped {
+		return
+	}
 	model := workload.New(w.State)
 	fits := func(s workload.Service, id string) bool {
 		n, _ := find.First(w.State.Nodes, func(n workload.Node) bool { return n.ID == id })
@@ -109,6 +112,12 @@ func (w *World) Change(edit func()) {
 		}
 	}
 	for _, s := range w.State.Services {
+		for _, n := range w.State.Nodes {
+			hasTask := slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.NodeID == n.ID && fillsSlot(t) })
+			if s.Global && !hasTask && fits(s, n.ID) {
+				tasks = append(tasks, w.startTask(s, 0, n.ID))
+			}
+		}
 		for slot := 1; slot <= s.Replicas; slot++ {
 			if !slices.ContainsFunc(tasks, func(t workload.Task) bool { return t.ServiceID == s.ID && t.Slot == slot && fillsSlot(t) }) {
 				id, _ := find.First(append([]string{w.Preferred}, slices.Sorted(maps.Keys(w.Nodes))...), func(id string) bool {

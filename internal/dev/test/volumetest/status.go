@@ -118,7 +118,8 @@ func (w *World) Findings(service string) string {
 
 func (w *World) WantFinding(service, words string) {
 	w.Helper()
-	if got := w.Findings(service); !strings.Contains(got, words) || words == "" && got != "" {
+	got := w.Findings(service)
+	if !strings.Contains(got, words) || (got == "") != (words == "") {
 		w.Errorf("service %s has the findings %q, want %q", service, got, words)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -42,7 +43,11 @@ type World struct {
 	Point time.Time
 	// Elapsed is added to the time by which other timelines are judged.
 	Elapsed time.Duration
-	// problems are those of the recovery that has made this copy.
+	// LastAudit is the result of the last recovery.
+	LastAudit workload.Audit
+	// isStopped means that the swarm has no leader, so that no task changes.
+	isStopped bool
+	// problems come from the recovery that has made this copy.
 	problems []recovery.Problem
 	// OnStep, if set, is called while a node waits at a step.
 	OnStep func(string)
@@ -97,7 +102,9 @@ func (w *World) CountSteps(text string) int { return strings.Count(strings.Join(
 
 func (w *World) WantError(err error, words string) {
 	w.Helper()
-	if (err == nil) != (words == "") || err != nil && (!strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "SECRET")) {
+	text := errlist.Text(err)
+	isAsWanted := (err == nil) == (words == "") && strings.Contains(text, words)
+	if !isAsWanted || strings.Contains(text, "SECRET") {
 		w.Fatalf("got the error %v, want %q", err, words)
 	}
 }

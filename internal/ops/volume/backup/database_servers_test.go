@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// The files only have the layout of a server. TestIdentitiesOfRealServers checks that of MySQL and MariaDB.
+// The files only have the layout of a server. TestIdentitiesOfRealServers uses real ones of MySQL and MariaDB.
 func TestDroppedDatabases(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "n1")
@@ -42,6 +42,7 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	const rivals = "2 tasks of db write to the directory of one database server in volume db"
 	w.Scale("db", 2)
 	w.WantFinding("db", rivals)
+	w.WantFinding("db", "`docker service scale db=1`")
 	w.BackUp(rivals)
 	w.Scale("db", 1)
 	w.WantFinding("db", "is suspect")

@@ -66,6 +66,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	r.lastGood = r.Inventory.LastGoodCopies(inTimeline)
 	r.advised = namedBeforeFailures(inTimeline)
 	maps.Copy(r.advised, r.Inventory.NamedAfterMoves())
+	maps.Copy(r.advised, r.Inventory.NamedByOpenMounts())
 	for _, b := range inTimeline {
 		if r.isLongRemoved(b) && r.lastGood[b] == nil {
 			expired = append(expired, b)

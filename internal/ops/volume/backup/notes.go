@@ -63,6 +63,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 		p.Runs.Failures = all
 		r.noteAcceptedMoves(&p.Runs, jobs)
+		p.Runs.AcceptMounts(r.accepts)
 		r.CountRecords(&p.Runs, backupsByStore(jobs))
 		if len(jobs)+len(r.ToRemove) > 0 {
 			p.Runs.Ended = time.Now().UTC()
@@ -86,6 +87,12 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		return nil
 	})
 	return err
+}
+
+// accepts reports whether the operator has named the service of an open mount.
+func (r *backupRun) accepts(note workload.OpenMount) bool {
+	s := r.Inventory.Service(note.Service)
+	return r.Accept && s != nil && r.isNamed(s.Service)
 }
 
 func (j *job) describeFailure(err error) workload.Failure {

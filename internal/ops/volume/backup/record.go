@@ -98,7 +98,9 @@ func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes
 			b.Omitted = append(b.Omitted, volumes.Omission{Data: f.Data, Reason: "the node could not copy it"})
 			continue
 		}
-		p.Dumped, p.Target, p.Shared = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target), f.Share != ""
+		p.Dumped = j.dumped[f.Data]
+		p.Target = path.Clean(j.service.MountOf(f.Data).Target)
+		p.Shared = f.Share != ""
 		p.Ambiguous = slices.Contains(j.ambiguous, f.Data)
 		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
 		if p.HasFiles() && !slices.ContainsFunc(slices.Concat(j.files, j.postgresMounts()), isOuter) {
@@ -164,7 +166,11 @@ func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
 		b.Commands = j.item.Backup.Commands
 	}
 	j.item.NoteUsage(b, r.Refreshed)
-	if r.Accept || j.service.Policy.Varies {
+	if r.Accept {
+		return
+	}
+	defer r.Inventory.DoubtOpen(j.service, j.item, b) // it adds only what no other doubt covers
+	if j.service.Policy.Varies {
 		return
 	}
 	r.indexMutex.Lock()

@@ -263,7 +263,11 @@ func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) e
 		b.reportProgress(r.Repository, "copying "+root.Data.String())
 		files := root.files()
 		files.Parent = b.lastUpload(ctx, r, root).ID
+		begin := time.Now()
 		stored, err := b.uploadFiles(ctx, r, files)
+		if err == nil {
+			err = b.checkLiveCount(r, root, stored, begin)
+		}
 		if err == nil {
 			err = b.rememberUpload(r, root, upload{Snapshot: stored})
 		}
@@ -301,6 +305,7 @@ func (b *backup) measure(live time.Time) error {
 			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
 		m.Restore = restores[s.path]
+		m.Measured = b.noteMeasured(s.path)
 		if b.ExcludedBefore != nil {
 			t, err := tally(s.path, append(s.ownPatterns(), *b.ExcludedBefore...)...)
 			if err != nil {

@@ -110,6 +110,9 @@ func (b *backup) uploadLive(ctx context.Context, c *liveCopy) (err error) {
 	isUnchanged := c.before.isSame(c.after)
 	b.eachStore(func(r *repository) error {
 		if isUnchanged {
+			if err := c.checkCount(c.after, c.uploads[r].Snapshot); err != nil {
+				return fmt.Errorf("copy %s: %w", c.Data, err)
+			}
 			c.uploads[r] = upload{Snapshot: c.uploads[r].Snapshot}
 			return nil
 		}

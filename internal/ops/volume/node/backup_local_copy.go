@@ -254,6 +254,9 @@ func (in *instant) uploadLocal(ctx context.Context, r *repository, l *localCopy,
 		in.reportProgress(r.Repository, "copying "+l.Data.String())
 	}
 	stored, err := r.Backup(ctx, restic.Files{Paths: []string{l.dir}, Reread: true}, "swarmdr")
+	if err == nil {
+		err = in.checkStagedCount(r, l.dir, stored)
+	}
 	if err != nil {
 		return fmt.Errorf("copy %s: %w", l.Data, err)
 	}

@@ -11,6 +11,7 @@
 //	postgres     makes the base backup of a running PostgreSQL
 //	dump         has the commands of the built-in dumps
 //	restore      downloads files, moves them into place, and loads dumps
+//	look         describes the files of a mount, and where they come from
 //	repository   opens, checks, repairs and prunes the restic repositories
 //	path         resolves host paths, and decides which of them may be read or written
 //	share        recognizes network and cluster file systems, mounts their volumes, and checks what they refuse
@@ -55,6 +56,8 @@ const (
 	// Survey changes nothing, and needs no restic. It reports which of the mounts exist, and what the
 	// containers of the services really have mounted.
 	Survey Op = "survey"
+	// Look changes nothing, and needs no restic. It describes the files of the mounts, for the audit of a recovery.
+	Look Op = "look"
 	// Backup copies the mounts, or a dump, into each store of this host. A mount that is inside another
 	// one is not copied again.
 	Backup Op = "backup"
@@ -142,8 +145,9 @@ type Request struct {
 	KeyHint string `json:"key_hint,omitempty"`
 	// SharesCache keeps restic's cache for the next restore. Clean removes it, and so does a backup.
 	SharesCache bool `json:"shares_cache,omitempty"`
-	// RestoreID is the same when an interrupted restore is repeated.
-	RestoreID string `json:"restore_id,omitempty"`
+	// RestoreID is the same when an interrupted restore is repeated. BackupName is the backup that has the Snapshots.
+	RestoreID  string `json:"restore_id,omitempty"`
+	BackupName string `json:"backup_name,omitempty"`
 	// KeepOld renames existing data, so that it can be replaced.
 	KeepOld bool `json:"keep_old,omitempty"`
 	// Except are the paths that other requests fill. Inside a mount, they are left as they are.
@@ -220,13 +224,14 @@ type Result struct {
 	Paths []string `json:"paths,omitempty"`
 	// Measured describes the files of the mounts, if a Check or an Inspect names no backup. It may lack any mount.
 	Measured []volumes.Part `json:"measured,omitempty"`
-	// Origins has the measured mounts on the node's own disks, and those that took too long.
-	Origins []Origin `json:"origins,omitempty"`
+	// Sights are the result of Look, in the order of the mounts. KeyID is the volumes.KeyID of this host's repositories.
+	Sights []Sight `json:"sights,omitempty"`
+	KeyID  string  `json:"key_id,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump.
 	Placed []workload.Data `json:"placed,omitempty"`
-	// RestoreWarnings are sentences about the databases in these mounts.
+	// RestoreWarnings are sentences about the files in these mounts.
 	RestoreWarnings []string `json:"restore_warnings,omitempty"`
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`

@@ -341,6 +341,7 @@ func (rs *restorer) restoreTo(ctx context.Context, t target, j journal) error {
 	}
 	rs.result.Untouched = false
 	j[t.path] = rs.RestoreID
+	j.noteSource(t.path, rs.BackupName)
 	delete(j, t.stagingDir())
 	if err := rs.saveJournal(j); err != nil {
 		return err

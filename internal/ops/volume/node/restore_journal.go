@@ -3,6 +3,9 @@ package node
 import (
 	"context"
 	"maps"
+	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
@@ -11,12 +14,30 @@ import (
 // contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
 // to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
 // It has a volumeKey for each volume that a restore has created on existing data, and maps each complete
-// stagingDir that is not yet in use to its stagedValue.
+// stagingDir that is not yet in use to its stagedValue. Each sourceKey has the time and the backup of the last restore.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
 
 func (rs *restorer) oldKey(t target) string { return rs.RestoreID + " " + t.path }
+
+func sourceKey(path string) string { return "source " + path }
+
+func (j journal) noteSource(path, backup string) {
+	j[sourceKey(path)] = time.Now().UTC().Format(time.RFC3339Nano) + " " + backup
+}
+
+// lastSource returns the newest restore of a path, or of a directory above it. Releases up to 103ffecc have noted none.
+func (j journal) lastSource(path string) (backup string, at time.Time) {
+	for ; path != "/"; path = filepath.Dir(path) {
+		text, name, _ := strings.Cut(j[sourceKey(path)], " ")
+		if taken, _ := time.Parse(time.RFC3339Nano, text); taken.After(at) {
+			backup = name
+			at = taken
+		}
+	}
+	return backup, at
+}
 
 func (w *worker) readJournal() (journal, error) {
 	all := journal{}

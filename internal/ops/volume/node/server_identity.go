@@ -28,7 +28,7 @@ const (
 	maxServerSiblings = 64
 )
 
-// findServers returns the identities of the database servers in a mount, and those of their users' databases. It omits those
+// findServers returns the identities of the database servers in a mount and of their users' databases. It omits the servers
 // that it cannot read. except has the absolute paths of directories to skip.
 func findServers(dir string, except []string) (servers, databases []string) {
 	if !isDir(dir) {

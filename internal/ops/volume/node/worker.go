@@ -100,6 +100,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return err
 	case Survey:
 		return w.survey(ctx)
+	case Look:
+		return w.look(ctx)
 	case Grant:
 		return w.grant()
 	case Clean:
@@ -217,9 +219,11 @@ func digest(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byt
 
 func statePath(h *host.Host, name string) string { return filepath.Join(h.Config.StateDir, name) }
 
+const keyFile = "volume.key"
+
 // ownPassword returns the password of this host's repositories, and creates it on the first call.
 func (w *worker) ownPassword() (string, error) {
-	path := statePath(w.Host, "volume.key")
+	path := statePath(w.Host, keyFile)
 	if !pathExists(path) {
 		if err := durable.CreateSecret(path, []byte(rand.Text()+rand.Text()+"\n")); err != nil && !pathExists(path) {
 			return "", err

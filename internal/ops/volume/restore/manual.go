@@ -32,6 +32,7 @@ type manualRestore struct {
 
 func newManualRestore(ctx context.Context, s *volume.Swarm, o Options) *manualRestore {
 	r := newRestorer(ctx, s, o)
+	r.isTyped = true
 	return &manualRestore{restorer: r, prepared: r.newPreparation()}
 }
 

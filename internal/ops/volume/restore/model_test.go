@@ -40,8 +40,8 @@ var (
 //
 // A restore brings back the bytes of the backup, or else changes nothing. checkClaims recovers each service that is called
 // protected, and followRemedies runs the commands of each finding. At the end all hosts are lost, and after the recovery
-// each task has its own data, also on a host with another name and ID. A shareModel, a holdModel and a foundModel have
-// rules of their own.
+// each task has its own data, also on a host with another name and ID. A shareModel, a holdModel, a foundModel and a
+// disasterModel have rules of their own.
 func TestModel(t *testing.T) {
 	seeds := slices.Concat(modelSeeds, regressionSeeds)
 	if *seedCount > 0 {
@@ -59,6 +59,7 @@ func TestModel(t *testing.T) {
 		if *seedCount > 0 {
 			tests[fmt.Sprint(seed, "-found")] = randomFoundCase(seed).run
 		}
+		tests[fmt.Sprint(seed, "-disaster")] = randomDisaster(seed).run
 		tests[fmt.Sprint(seed)] = func(t *testing.T) {
 			t.Logf("to repeat: go test ./internal/ops/volume/restore -run TestModel -seed %d -seeds 1 -v", seed)
 			if seed >= firstShareSeed {
@@ -174,12 +175,7 @@ func running(w *world, service string) []workload.Task {
 	return slices.DeleteFunc(slices.Clone(w.State.Tasks), func(t workload.Task) bool { return t.ServiceID != service || t.State != "running" })
 }
 
-func pathOf(w *world, p place) string {
-	if p.data.Kind == workload.Bind {
-		return p.data.Source
-	}
-	return w.Nodes[p.nodeID].VolumeDir(p.data.Source)
-}
+func pathOf(w *world, p place) string { return w.PathOf(p.nodeID, p.data) }
 
 // filesAt leaves out what --keep-old has kept.
 func filesAt(w *world, p place) files {

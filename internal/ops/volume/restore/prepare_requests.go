@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -102,7 +103,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 func (s *Step) data(all []*Step) []workload.Data {
 	needed := slices.Clone(volume.ItemOf(s.service, s.home).Data)
 	for _, p := range s.Backup.Parts { // a stopped service may have had data on several nodes that now share a host
-		isReplaced := s.node.HasReplaced(s.Backup.NodeID, s.Backup.Hostname)
+		isReplaced := s.node.Succeeds(s.Backup.NodeID, s.Backup.Hostname, successor.Replaced)
 		if len(s.service.Homes) == 0 && isReplaced && s.service.MountOf(p.Data).Source != "" && !slices.Contains(needed, p.Data) {
 			needed = append(needed, p.Data)
 		}

@@ -27,6 +27,7 @@ type Recovery struct {
 	index     *volumes.Index
 	forecasts []Forecast
 	shares    map[string]recovery.ShareChecks
+	homes     map[string][]workload.Home
 	// inventory is the one from the last call of Choose, or nil.
 	inventory *inventory.Inventory
 }
@@ -77,6 +78,8 @@ func (r *Recovery) Choose(ctx context.Context, e *recovery.Evidence, model *work
 	if err != nil {
 		return nil, err
 	}
+	r.homes = inv.RecordedHomes()
+	inv = inv.WithModel(model.ForRecovery(r.homes))
 	r.index = index
 	r.inventory = inv
 	r.forecasts = nil
@@ -153,6 +156,9 @@ func localData(b *volumes.Backup) (all recovery.LocalData) {
 	}
 	return all
 }
+
+// RecordedHomes implements recovery.DataRestorer.
+func (r *Recovery) RecordedHomes() map[string][]workload.Home { return r.homes }
 
 // Warnings returns the warnings about the stores and the moved services, for the plan from the last call of Choose.
 func (r *Recovery) Warnings(p *recovery.Plan) (all workload.Warnings) {

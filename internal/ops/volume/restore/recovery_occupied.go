@@ -9,7 +9,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -122,7 +121,7 @@ func (r *recoveryRun) movedStep(ctx context.Context, b *recovery.DataBackup, nod
 	return step
 }
 
-// movedWarnings announces the problems of movedProblems. It also names the services whose backups cannot be decrypted.
+// movedWarnings names the services that run without the data of a lost node, which the audit will report.
 func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings workload.Warnings) {
 	fates := p.Fates()
 	for _, f := range r.forecasts {
@@ -138,29 +137,4 @@ func (r *Recovery) movedWarnings(p *recovery.Plan) (warnings workload.Warnings) 
 		warnings = append(warnings, workload.Warning{Service: f.Service, Text: text})
 	}
 	return warnings
-}
-
-// movedProblems reports the services that run without the data of a lost node, until the operator has restored
-// that data or has accepted the new.
-func (r *recoveryRun) movedProblems(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (problems []recovery.Problem) {
-	for _, b := range p.Services.Moved {
-		s := r.Inventory.Service(b.Service)
-		if s == nil || b.Name == "" {
-			continue
-		}
-		home, runsThere := homeOn(s, nodeIDs[b.NodeID], b.NodeID)
-		if !runsThere || r.wasRestored(b, home.NodeID) || wasAccepted(s, b, home.NodeID) {
-			continue
-		}
-		left := r.Index.Find(ctx, b.Name)
-		command := r.Inventory.RestoreOf(s, home, left, nil)
-		if left == nil {
-			left = &volumes.Backup{Hostname: b.MovedFrom}
-		}
-		problems = append(problems, recovery.Problem{
-			Service: s.Name, Reason: workload.DescribeMove(home.Hostname, left.Hostname),
-			Remedy: replaceAdvice(command, home.Hostname) + acceptAdvice(s.Name) + " Then repeat this command.",
-		})
-	}
-	return problems
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -28,7 +29,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 	t.Parallel()
 	replace := func(w *world) { w.ReplaceHost("n1", "a") }
 	share := func(w *world) {
-		w.EditNode("n2", func(n *workload.Node) { n.Labels[workload.ReplacesLabel("n1")] = "n1" })
+		w.EditNode("n2", func(n *workload.Node) { n.Labels[successor.Label("n1")] = "n1" })
 		require.NoError(w, w.RemoveNode(w.Context(), "n1", true))
 	}
 	tests := map[string]func(*testing.T){}
@@ -73,8 +74,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 			w.EditNode("n1", func(n *workload.Node) { n.Ready = true })
 			c.takePlace(w)
 			restore := func() []recovery.Problem {
-				problems, err := r.RestoreIn(t.Context(), w.Open(), p, nil)
-				require.NoError(t, err)
+				problems := w.FinishRecovery(r, p)
 				return problems
 			}
 			if c.keepOld {
@@ -111,7 +111,7 @@ func TestMovedServiceIsAProblem(t *testing.T) {
 // The plan could not check these hosts. The volume "other" is always empty there.
 func TestLateHosts(t *testing.T) {
 	t.Parallel()
-	present := files{"photo": "present"}
+	present := files{"photo": strings.ToUpper(volumetest.Photos["photo"])}
 	tests := map[string]func(*testing.T){}
 	for name, c := range map[string]struct {
 		state                string
@@ -138,6 +138,10 @@ func TestLateHosts(t *testing.T) {
 				p.Evidence.Managers = []recovery.Manager{{Name: "a", Error: "stopped", Status: recovery.Status{State: c.state}}}
 			})
 			dir := w.Nodes["a"].VolumeDir("uploads")
+			require.NoError(t, os.MkdirAll(filepath.Dir(dir), 0o755))
+			if c.state == recovery.StateLocked {
+				require.NoError(t, os.Rename(w.Nodes["n1"].VolumeDir("uploads"), dir))
+			}
 			require.NoError(t, os.MkdirAll(dir, 0o755))
 			w.Write(dir, c.has)
 			if c.isProblem {

@@ -47,8 +47,8 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 	}
 	r.cachingNodes = map[string]workload.Node{}
 	defer r.removeCaches(ctx)
+	defer r.auditFound(ctx, p, nodeIDs)()
 	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
-	problems = append(r.movedProblems(ctx, p, nodeIDs), r.foundProblems(ctx, p, nodeIDs)...)
 	chosen := p.Services.Restores
 	var steps []*Step
 	promises := map[*Step]*recovery.DataBackup{}
@@ -72,12 +72,12 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 	for _, step := range steps {
 		r.cachingNodes[step.node.ID] = step.node
 	}
-	r.removeCaches(ctx) // a power cut may have damaged those of an earlier attempt
+	r.removeCaches(ctx) // a power cut may have damaged the caches of an earlier attempt
 	prepared := r.preparationFor(p)
 	prepared.prepare(ctx, steps)
 	steps = slices.DeleteFunc(steps, func(s *Step) bool { return r.settleIdle(s, promises[s]) })
 	r.carryOutBatches(ctx, p, prepared, images, steps)
-	problems = slices.Concat(imageProblems(images), problems, r.recordResults(ctx, steps, promises))
+	problems = append(imageProblems(images), r.recordResults(ctx, steps, promises)...)
 	isGuarded := func(s *inventory.Service) bool {
 		return slices.ContainsFunc(p.Services.Guards, func(g workload.Guard) bool { return g.ServiceID == s.ID })
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -97,7 +98,7 @@ func nodeOrSuccessor(model *workload.Model, p *recovery.Plan, nodeID string) wor
 // isFromPredecessor allows for a predecessor that Swarm still lists as down.
 func isFromPredecessor(model *workload.Model, n workload.Node, b *volumes.Backup) bool {
 	isRunning := slices.ContainsFunc(model.Nodes(), func(other workload.Node) bool { return other.ID == b.NodeID && other.Ready })
-	return !isRunning && (b.Hostname == n.Hostname || n.HasReplaced(b.NodeID, b.Hostname))
+	return !isRunning && n.Succeeds(b.NodeID, b.Hostname, successor.Any)
 }
 
 // inferSettings allows the paths in a node's own backups, and its paths on shares that have a backup. It returns nil if

@@ -47,11 +47,11 @@ func testRecovery(w *world) {
 	w.MustRecover(restore)
 	for _, name := range []string{"uploads", "stopped"} {
 		w.Want(w.Nodes["a"].VolumeDir(name), volumetest.Photos)
-		w.Write(w.Nodes["a"].VolumeDir(name), files{"photo": "newer"})
+		w.Write(w.Nodes["a"].VolumeDir(name), files{"photo": strings.Repeat("newer", 2000)})
 	}
 	w.MustRecover(restore)
 	for _, name := range []string{"uploads", "stopped"} {
-		w.Want(w.Nodes["a"].VolumeDir(name), files{"photo": "newer"})
+		w.Want(w.Nodes["a"].VolumeDir(name), files{"photo": strings.Repeat("newer", 2000)})
 	}
 	w.WantFinding("stopped", "")
 }

@@ -63,6 +63,8 @@ var ErrDoubtRemains = errors.New("the restore has kept suspect data")
 type restorer struct {
 	*restoreView
 	images imageLoads
+	// isTyped means that the operator has chosen the backups, and no planner.
+	isTyped bool
 }
 
 func newRestorer(ctx context.Context, s *volume.Swarm, o Options) *restorer {
@@ -89,7 +91,11 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 		for _, s := range done {
 			at := workload.Placed{Service: s.Service, NodeID: s.node.ID}
 			for _, c := range s.copiesOf(s.dataWhere(isPlaced)) {
-				p.Runs.AddRestoredMount(workload.RestoredMount{Placed: at, Data: c.Data, At: now, Finished: c.Backup.Finished, Gaps: c.Gaps()})
+				note := workload.RestoredMount{Placed: at, Data: c.Data, At: now, Finished: c.Backup.Finished, Gaps: c.Gaps()}
+				if r.isTyped {
+					note.Chosen = c.Backup.Name()
+				}
+				p.Runs.AddRestoredMount(note)
 			}
 			if s.settlesNode() {
 				p.Runs.AddRestored(workload.Restored{Placed: at, At: now, ByMount: true})

@@ -119,6 +119,7 @@ func (v *restoreView) setSource(ctx context.Context, step *Step, dl *download) (
 	request.Repository = b.Repository
 	request.Snapshots = b.SnapshotIDs()
 	request.RestoreID = step.restoring.ID
+	request.BackupName = b.Name()
 	if v.cachingNodes != nil {
 		request.SharesCache = true
 		v.cachingNodes[step.node.ID] = step.node

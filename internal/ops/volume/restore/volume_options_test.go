@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 
 func TestVolumeCreatedByHand(t *testing.T) {
 	t.Parallel()
-	newer := files{"rows": "newer"}
+	newer := files{"photo": volumetest.Photos["photo"], "rows": "newer"}
 	tests := map[string]func(*testing.T){}
 	for name, c := range map[string]struct {
 		labels          map[string]string
@@ -41,8 +42,13 @@ func TestVolumeCreatedByHand(t *testing.T) {
 			record, err := json.Marshal(w.Backups("app"))
 			require.NoError(t, err)
 
+			disk := t.TempDir() + "/disk"
+			require.NoError(t, os.Rename(dir, disk))
 			restore := w.LoseAll(renamed)
-			w.Write(dir, c.surviving)
+			if c.surviving != nil {
+				require.NoError(t, os.Rename(disk, dir))
+				w.Write(dir, c.surviving)
+			}
 			problems := append(restore(), restore()...)
 			if runs := w.Inventory().Model.Running()["app"] > 0; runs == c.isDevice || runs != (len(problems) == 0) {
 				t.Errorf("the service runs: %v, with the problems %v", runs, problems)

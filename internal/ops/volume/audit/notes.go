@@ -1,0 +1,94 @@
+package audit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// maxReasonBytes limits a note, which is in an object of the raft log.
+const maxReasonBytes = 300
+
+// Note stores the result of checked mounts. An open mount then makes each backup suspect. Files that were verified on a new host
+// or a new node stay verified when their service writes to them.
+func (a *Auditor) Note(runs *workload.Runs, mounts []*Mount, now time.Time) {
+	for _, m := range mounts {
+		switch {
+		case m.State == workload.MountAccepted:
+		case m.State == workload.MountOpen:
+			runs.AddOpenMount(workload.OpenMount{
+				Placed: m.Placed, Data: m.Data, At: now, Backup: m.Backup, Directory: m.directory(), Awaited: m.isAwaited(),
+				Reason: strings.ToValidUTF8(m.Reason[:min(len(m.Reason), maxReasonBytes)], ""),
+			})
+		case a.needsNote(m):
+			runs.AddRestoredMount(workload.RestoredMount{Placed: m.Placed, Data: m.Data, At: now, FoundOn: m.sight.FileSystem})
+		default:
+			runs.CloseMount(m.Placed, m.Data)
+		}
+	}
+}
+
+// needsNote reports whether status or the next backup would doubt verified files.
+func (a *Auditor) needsNote(m *Mount) bool {
+	if m.State == workload.MountRestored || m.sight.FileSystem == "" || a.wasVerified(m) {
+		return false
+	}
+	hasDoubt := slices.ContainsFunc(a.Inventory.Newest(m.Service), func(b *volumes.Backup) bool {
+		return b.NodeID == m.base.Backup.NodeID && len(b.Suspect) > 0
+	})
+	if hasDoubt && m.State != workload.MountEqual { // the note would end that doubt, and the old directory is no reason to
+		return false
+	}
+	isAsBefore := m.base.Shared || (m.madeBase && m.NodeID == m.base.Backup.NodeID && !m.sight.Created.After(m.base.Backup.Finished))
+	return !isAsBefore || len(a.openNotes(m)) > 0
+}
+
+// directory identifies the files of a mount, or is "" if there are none to judge.
+func (m *Mount) directory() string {
+	if !m.sight.HasFiles || m.base.Shared {
+		return ""
+	}
+	return fmt.Sprint(m.sight.FileSystem, " ", m.sight.Created.UnixNano())
+}
+
+func (m *Mount) isAwaited() bool {
+	hold, isHeld := m.service.Hold()
+	return isHeld && (len(hold.Missing) > 0 || hold.IsRestoring(m.NodeID))
+}
+
+// openNotes also has those about a node that has left, in whose place the operator may have chosen another.
+func (a *Auditor) openNotes(m *Mount) []workload.OpenMount {
+	return slices.DeleteFunc(slices.Clone(a.Inventory.Model.Policy().Runs.OpenMounts), func(note workload.OpenMount) bool {
+		isSamePlace := note.NodeID == m.NodeID || m.base.Shared || (note.Backup == m.Backup && !a.node(note.NodeID).Ready)
+		return note.Service != m.Service || note.Data != m.Data || !isSamePlace
+	})
+}
+
+func (a *Auditor) isAccepted(m *Mount) bool {
+	return slices.ContainsFunc(a.openNotes(m), func(note workload.OpenMount) bool { return note.Accepted && note.At.After(a.Begun) })
+}
+
+// wasJudgedOpen reports whether an earlier audit has doubted these very files. What their service has written since is no evidence.
+func (a *Auditor) wasJudgedOpen(m *Mount) bool {
+	return slices.ContainsFunc(a.openNotes(m), func(note workload.OpenMount) bool {
+		return !note.Accepted && note.Directory != "" && note.Directory == m.directory()
+	})
+}
+
+// wasVerified ignores an earlier timeline, in which another host may have had the node ID.
+func (a *Auditor) wasVerified(m *Mount) bool {
+	model := a.Inventory.Model
+	return slices.ContainsFunc(model.Policy().Runs.RestoredMounts, func(note workload.RestoredMount) bool {
+		isCurrent := note.At.After(m.base.Backup.Started) && note.At.After(model.Lineage().Own().Started)
+		isSameDisk := note.FoundOn != "" && note.FoundOn == m.sight.FileSystem
+		isReplaced := m.sight.Created.After(note.At) || m.sight.Restored.After(note.At)
+		return note.Placed == m.Placed && note.Data == m.Data && isCurrent && isSameDisk && !isReplaced
+	})
+}
+
+// HasNote reports whether an audit has left a mount open before, even if the operator has accepted it since.
+func (a *Auditor) HasNote(m *Mount) bool { return len(a.openNotes(m)) > 0 }
