@@ -64,7 +64,7 @@ var followedElsewhere = map[string]string{
 
 // onlyNamed has the signatures of the commands that a text names, but that are no remedy, or that repeat the
 // operator's own command for another host.
-var onlyNamed = []string{"docker stack deploy", "swarmdr setup --volumes", "swarmdr status", "swarmdr volume node"}
+var onlyNamed = []string{"docker service update", "docker stack deploy", "swarmdr setup --volumes", "swarmdr status", "swarmdr volume node"}
 
 // TestAllAdviceIsFollowed fails if the source prints a command about data that no test runs.
 func TestAllAdviceIsFollowed(t *testing.T) {
