@@ -15,8 +15,9 @@ import (
 
 // accepts reports whether the settings now allow what has raised a doubt about b.
 func (s *Service) accepts(b *volumes.Backup, doubt volumes.Doubt) bool {
-	if doubt.Kind == volumes.Open {
-		return false
+	if doubt.Kind == volumes.Open { // it lasts exactly as long as its note
+		it := &Item{Home: workload.Home{NodeID: b.NodeID, Data: []workload.Data{doubt.Data}}}
+		return len(s.inventory.openMounts(s, it)) == 0
 	}
 	if doubt.Kind != volumes.FilesShrunk {
 		return s.Policy != nil && s.Policy.Varies

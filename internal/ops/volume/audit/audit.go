@@ -34,7 +34,7 @@ type Auditor struct {
 	// Ask may be called concurrently.
 	Ask func(context.Context, workload.Node, node.Request) (node.Result, error)
 	// HasDigest reports whether a copy has the files with this digest.
-	HasDigest func(context.Context, volumes.DataCopy, string) bool
+	HasDigest func(volumes.DataCopy, string) bool
 }
 
 // Mount is data that a service must have on a node.
@@ -71,7 +71,7 @@ func (a *Auditor) Check(ctx context.Context, mounts []*Mount) {
 	asking.Wait()
 
 	for _, m := range mounts {
-		m.State, m.Reason = a.judge(ctx, m)
+		m.State, m.Reason = a.judge(m)
 		if m.State == workload.MountRestored {
 			m.Backup = m.sight.Source
 		}

@@ -2,7 +2,6 @@ package audit
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 )
 
 // judge returns the state of a mount at which its node has looked, and the reason.
-func (a *Auditor) judge(ctx context.Context, m *Mount) (workload.MountState, string) {
+func (a *Auditor) judge(m *Mount) (workload.MountState, string) {
 	const open = workload.MountOpen
 	now := m.sight
 	switch {
@@ -41,7 +40,7 @@ func (a *Auditor) judge(ctx context.Context, m *Mount) (workload.MountState, str
 	switch {
 	case reason != "" && !a.wasJudgedOpen(m):
 		return workload.MountContinued, reason
-	case now.Digest != "" && a.HasDigest(ctx, *m.base, now.Digest):
+	case now.Digest != "" && a.HasDigest(*m.base, now.Digest):
 		return workload.MountEqual, "has the contents of the backup"
 	case m.hasOtherBackup():
 		return open, fmt.Sprintf("was filled from the backup %s, and not from %s", now.Source, m.Backup)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
@@ -39,7 +40,7 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 		}
 	}
 
-	a := run.newAuditor(&j.Plan, j.Begun)
+	a := run.newAuditor(ctx, &j.Plan, j.Begun)
 	if j.Audit != nil {
 		a.Earlier = j.Audit.Mounts
 	}
@@ -48,8 +49,8 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 	return a.Report(mounts), run.noteAudit(ctx, a, mounts)
 }
 
-func (r *recoveryRun) newAuditor(p *recovery.Plan, begun time.Time) *audit.Auditor {
-	a := &audit.Auditor{Inventory: r.Inventory, Begun: begun, Ask: r.askForAudit, HasDigest: r.hasDigest(r.Index)}
+func (r *recoveryRun) newAuditor(ctx context.Context, p *recovery.Plan, begun time.Time) *audit.Auditor {
+	a := &audit.Auditor{Inventory: r.Inventory, Begun: begun, Ask: r.askForAudit, HasDigest: r.hasDigest(ctx)}
 	if p.Services != nil {
 		a.Before = p.Services.Nodes
 	}
@@ -71,10 +72,15 @@ func (r *recoveryRun) askForAudit(ctx context.Context, n workload.Node, request 
 	return r.Call(ctx, n, request, func(string) {})
 }
 
-// hasDigest returns a function that is false if the backup cannot be read.
-func (r *recoveryRun) hasDigest(index *volumes.Index) func(context.Context, volumes.DataCopy, string) bool {
-	return func(ctx context.Context, c volumes.DataCopy, digest string) bool {
-		r.indexMutex.Lock()
+// hasDigest returns a function that is false if the backup cannot be read. It has an index of its own, because restores may be running.
+func (r *recoveryRun) hasDigest(ctx context.Context) func(volumes.DataCopy, string) bool {
+	readIndex := sync.OnceValues(func() (*volumes.Index, error) { return volume.ReadIndex(ctx, r.Host, r.Self.ClusterID) })
+	return func(c volumes.DataCopy, digest string) bool {
+		index, err := readIndex()
+		if err != nil {
+			return false
+		}
+		r.indexMutex.Lock() // a key may ask for its passphrase
 		repository, err := r.Open(ctx, r.Host, index, c.Backup)
 		r.indexMutex.Unlock()
 		if err != nil {
@@ -102,7 +108,7 @@ func (r *recoveryRun) noteAudit(ctx context.Context, a *audit.Auditor, mounts []
 // auditFound begins to audit the files that the hosts had before the recovery, because a copy equals its backup only until its
 // service writes to it. It returns a function that waits for that. The last audit reports the result.
 func (r *recoveryRun) auditFound(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (wait func()) {
-	a := r.newAuditor(p, r.Refreshed)
+	a := r.newAuditor(ctx, p, r.Refreshed)
 	mounts := slices.DeleteFunc(a.Owed(), func(m *audit.Mount) bool {
 		return !slices.ContainsFunc(p.Services.Found, func(f recovery.FoundData) bool {
 			isThere := m.NodeID == f.Backup.NodeID || m.NodeID == nodeIDs[f.Backup.NodeID]
