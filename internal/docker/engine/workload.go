@@ -246,6 +246,7 @@ func workloadService(s swarm.Service) workload.Service {
 	}
 	if c := task.ContainerSpec; c != nil {
 		w.Image, w.MisplacedLabels = c.Image, workload.HasBackupLabel(c.Labels)
+		w.Command = workload.DigestOfCommand(c.Command, c.Args)
 		if c.Healthcheck != nil && len(c.Healthcheck.Test) > 0 {
 			w.HealthCheck = c.Healthcheck.Test[0]
 		}

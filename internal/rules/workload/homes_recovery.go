@@ -1,6 +1,9 @@
 package workload
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Swarm starts the missing tasks of a service as soon as a recovered swarm has a leader. So a recovery must also know the home of a
 // replica that is between two tasks, or whose tasks Swarm has forgotten.
@@ -21,6 +24,9 @@ func (m *Model) ForRecovery(recorded map[string][]Home) *Model {
 func (m *Model) missingHomes(s *service, known map[string]Home) (all []Home) {
 	_, isHeld := s.Hold()
 	if !m.isForRecovery || s.Job || s.Finished || s.IsIncluded() || isHeld { // a hold has its homes
+		return nil
+	}
+	if len(m.recordedHomes[s.Name]) == 0 && s.hasNeverRun() {
 		return nil
 	}
 	if s.Global {
@@ -62,6 +68,12 @@ func (m *Model) missingHomes(s *service, known map[string]Home) (all []Home) {
 		return m.guessHomes(s)
 	}
 	return all
+}
+
+// hasNeverRun reports whether Swarm still has the first task of a service, and none has started.
+func (s *service) hasNeverRun() bool {
+	hasFirstTask := len(s.tasks) > 0 && !s.Created.IsZero() && s.tasks[len(s.tasks)-1].Created.Sub(s.Created) < time.Second
+	return hasFirstTask && !slices.ContainsFunc(s.tasks, (*Task).started)
 }
 
 // lastOfEmptySlots returns the newest assigned task of each replica that has no wanted one.

@@ -22,6 +22,7 @@ func TestHomesForARecovery(t *testing.T) {
 		"forgotten":                {Service{Replicas: 1}, nil, []string{"b", "a"}, "b"},
 		"forgotten, pinned":        {Service{Replicas: 1, Constraints: []string{"node.hostname==b"}}, nil, nil, "b"},
 		"forgotten, no backup":     {Service{Replicas: 1}, nil, nil, "an unknown node"},
+		"it has never run":         {Service{Replicas: 1, Created: time.Unix(0, 0)}, []string{"1 b rejected ready"}, nil, ""},
 		"no node may run it":       {Service{Replicas: 1, Constraints: []string{"node.hostname==c"}}, nil, nil, ""},
 		"scaled to zero":           {Service{}, []string{"1 a shutdown shutdown"}, []string{"a"}, ""},
 		"a failed migration":       {Service{Replicas: 1, OneShot: true}, []string{"1 a failed shutdown"}, []string{"a"}, ""},

@@ -214,7 +214,7 @@ func (m *Model) OtherWritersOf(serviceName string, at Place) (names []string) {
 }
 
 // CompetingTasks returns the service of each running task that writes to the data of a service on a node with the same program, which
-// is the same image at the same directory. It includes the service's own tasks, and no sidecar with another image.
+// is the same image and command at the same directory. It includes the service's own tasks, and no sidecar.
 func (m *Model) CompetingTasks(serviceName, nodeID string, d Data) (services []string) {
 	own := m.service(serviceName)
 	if own == nil {
@@ -222,7 +222,7 @@ func (m *Model) CompetingTasks(serviceName, nodeID string, d Data) (services []s
 	}
 	at := m.PlaceOf(serviceName, nodeID, d)
 	for _, s := range m.services {
-		if withoutDigest(s.Image) != withoutDigest(own.Image) {
+		if withoutDigest(s.Image) != withoutDigest(own.Image) || s.Command != own.Command {
 			continue
 		}
 		expand := m.expander(s)

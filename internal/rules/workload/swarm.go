@@ -15,6 +15,9 @@ package workload
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
 	"time"
 )
 
@@ -75,9 +78,11 @@ type Service struct {
 	// Global services have a task on each matching node, and their tasks never move.
 	Global bool
 	// Job means that the tasks are meant to complete.
-	Job         bool
-	Replicas    int // of a replicated service
-	Image       string
+	Job      bool
+	Replicas int // of a replicated service
+	Image    string
+	// Command is the result of DigestOfCommand.
+	Command     string `json:"-"`
 	Constraints []string
 	Platforms   []Platform
 	MaxPerNode  int // 0 for no limit
@@ -96,7 +101,7 @@ type Service struct {
 	// UpdateStarted is the zero time if it is not known.
 	UpdateStarted time.Time
 	// Restarts counts the forced updates. Exposed means that it has a network or a published port, and Isolated that
-	// IsolatedLabel has them. Only the Docker API supplies these and Created.
+	// IsolatedLabel has them. Only the Docker API supplies these three.
 	Created           time.Time
 	Restarts          uint64
 	Exposed, Isolated bool
@@ -114,6 +119,11 @@ type Service struct {
 	EndedHold *Hold
 	// Previous is nil for a new service, and after a rollback. Only the Docker API supplies it.
 	Previous *PreviousSpec `json:"-"`
+}
+
+// DigestOfCommand tells the programs of one image apart. Their arguments may contain secrets.
+func DigestOfCommand(command, args []string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", slices.Concat(command, args))))
 }
 
 // PreviousSpec is what `docker service rollback` would bring back.

@@ -63,6 +63,9 @@ func decodeService(s *api.Service) Service {
 		Global: spec.GetGlobal() != nil || spec.GetGlobalJob() != nil, Job: spec.GetReplicatedJob() != nil || spec.GetGlobalJob() != nil,
 	}
 	w.Uses = decodeHostUses(spec)
+	if created, err := gogotypes.TimestampFromProto(s.Meta.CreatedAt); err == nil {
+		w.Created = created
+	}
 	if u := s.UpdateStatus; u != nil {
 		w.Updating = u.State == api.UpdateStatus_UPDATING || u.State == api.UpdateStatus_ROLLBACK_STARTED
 	}
@@ -85,6 +88,7 @@ func decodeService(s *api.Service) Service {
 	}
 	if c := spec.Task.GetContainer(); c != nil {
 		w.Image, w.MisplacedLabels = c.Image, HasBackupLabel(c.Labels)
+		w.Command = DigestOfCommand(c.Command, c.Args)
 		for _, m := range c.Mounts {
 			mount := Mount{Type: dockerName(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil {

@@ -76,6 +76,18 @@ func (x *Inventory) GoodCopies(at workload.Place) (all []volumes.DataCopy) {
 	return all
 }
 
+// UncountedFiles returns the patterns that the measurements of a backup leave out. Services whose data a node has copied at once
+// exclude only what they all exclude.
+func (x *Inventory) UncountedFiles(b *volumes.Backup) []string {
+	patterns := slices.Clone(b.ExcludedFiles)
+	for _, other := range x.records.Newest {
+		if len(patterns) > 0 && slices.ContainsFunc(other.SnapshotIDs(), func(id string) bool { return slices.Contains(b.SnapshotIDs(), id) }) {
+			patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return !slices.Contains(other.ExcludedFiles, pattern) })
+		}
+	}
+	return patterns
+}
+
 // NewestShared returns the newest backup of data on a share even if it is suspect, or nil.
 func (s *Service) NewestShared(d workload.Data) *volumes.Backup {
 	if h := s.shares[d]; h != nil {

@@ -29,6 +29,8 @@ type Auditor struct {
 	Begun     time.Time
 	// Before are the IDs of the nodes that the swarm had when the recovery began. Named are those whose hosts took part in it.
 	Before, Named []string
+	// FromSnapshot means that no manager has survived.
+	FromSnapshot bool
 	// Earlier is the result of the last audit of this recovery.
 	Earlier []workload.AuditedMount
 	// Ask may be called concurrently.
@@ -53,7 +55,7 @@ type Mount struct {
 func (a *Auditor) Check(ctx context.Context, mounts []*Mount) {
 	requests := map[string][]*Mount{}
 	for _, m := range mounts {
-		key := fmt.Sprintf("%s %q", m.NodeID, m.base.Backup.ExcludedFiles)
+		key := fmt.Sprintf("%s %q", m.NodeID, a.Inventory.UncountedFiles(m.base.Backup))
 		requests[key] = append(requests[key], m)
 	}
 	byNode := map[string][][]*Mount{}
@@ -89,7 +91,7 @@ func (a *Auditor) Check(ctx context.Context, mounts []*Mount) {
 
 // look asks a node about mounts whose backups have the same exclusions.
 func (a *Auditor) look(ctx context.Context, mounts []*Mount) {
-	request := node.Request{Op: node.Look, ExcludeFiles: mounts[0].base.Backup.ExcludedFiles}
+	request := node.Request{Op: node.Look, ExcludeFiles: a.Inventory.UncountedFiles(mounts[0].base.Backup)}
 	for _, m := range mounts {
 		asked := node.Mount{Part: m.base.Part, Options: m.service.MountOf(m.Data).Options}
 		asked.Data = m.Data
@@ -115,13 +117,13 @@ func (a *Auditor) look(ctx context.Context, mounts []*Mount) {
 	}
 }
 
-// verifiedWriter returns the mount of the service that writes the data which m only reads, if that mount is verified. The
+// verifiedWriter returns the mount of the service that writes exactly the data which m only reads, if that mount is verified. The
 // backups of the two services may be from different times.
 func (a *Auditor) verifiedWriter(m *Mount, all []*Mount) *Mount {
 	model := a.Inventory.Model
 	i := slices.IndexFunc(all, func(other *Mount) bool {
 		isCandidate := m.State == workload.MountOpen && other.State != workload.MountOpen && other.service.Writes(other.Data)
-		return isCandidate && model.PlaceOf(other.Service, other.NodeID, other.Data).Contains(model.PlaceOf(m.Service, m.NodeID, m.Data))
+		return isCandidate && model.PlaceOf(other.Service, other.NodeID, other.Data).Is(model.PlaceOf(m.Service, m.NodeID, m.Data))
 	})
 	if i < 0 || m.service.Writes(m.Data) {
 		return nil

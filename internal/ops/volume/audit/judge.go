@@ -24,6 +24,8 @@ func (a *Auditor) judge(m *Mount) (workload.MountState, string) {
 		return open, "has no host, because no node has taken that place"
 	case now.Error != "" && a.isUntouched(m):
 		return workload.MountContinued, "could not be inspected, but the recovery has changed neither its node nor its tasks"
+	case now.IsUnmounted && m.madeBase:
+		return workload.MountContinued, "is a volume on a device of the same host, which Docker mounts only for a task"
 	case now.Error != "":
 		return open, "could not be compared with the backup: " + strings.ReplaceAll(now.Error, "\n", "; ")
 	case a.hasChosenBackup(m):
@@ -117,9 +119,11 @@ func (a *Auditor) whyContinued(m *Mount) string {
 		return ""
 	case base.Shared:
 		return "is on a share that has not lost its files"
-	case !(volumes.Measurement{FileSystem: now.FileSystem}).HasFileSystemOf(base.Measurement), now.Created.After(base.Backup.Finished):
+	case !(volumes.Measurement{FileSystem: now.FileSystem}).HasFileSystemOf(base.Measurement), m.isOlderThanBackup(), m.hasNewDatabase():
 		return ""
-	case m.isOlderThanBackup(), m.hasNewDatabase():
+	case m.Data.Kind == workload.Bind && a.isSurvivor(m): // an editor or a deployment replaces a path
+		return "is the path that was backed up, on a node that has survived"
+	case now.Created.After(base.Backup.Finished):
 		return ""
 	case m.madeBase:
 		return "is the directory that was backed up, on the same host"
@@ -127,6 +131,11 @@ func (a *Auditor) whyContinued(m *Mount) string {
 		return "is the directory that was backed up"
 	}
 	return ""
+}
+
+func (a *Auditor) isSurvivor(m *Mount) bool {
+	wasRebuilt := a.FromSnapshot && slices.Contains(a.Named, m.NodeID)
+	return m.madeBase && m.NodeID == m.base.Backup.NodeID && !wasRebuilt
 }
 
 // isOlderThanBackup recognizes an earlier image of the old disk.

@@ -17,8 +17,9 @@ func (a *Auditor) Owed() (all []*Mount) {
 		copies := a.currentCopies(s)
 		mounts := a.ofTasks(s, tasks, copies)
 		for _, c := range copies {
-			isTaken := slices.ContainsFunc(mounts, func(m *Mount) bool { return m.base == c })
-			if n := a.heirOf(s, c); !isTaken && a.isOwedWithoutTask(s, len(tasks), n) {
+			n := a.heirOf(s, c)
+			isCovered := slices.ContainsFunc(mounts, func(m *Mount) bool { return m.base == c || (m.NodeID == n.ID && m.Data == c.Data) })
+			if !isCovered && a.isOwedWithoutTask(s, len(tasks), n) {
 				mounts = append(mounts, newMount(s, n, c.Data, c))
 			}
 		}

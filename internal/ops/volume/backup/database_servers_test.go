@@ -35,6 +35,8 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	w.Deploy("db", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("db", "/data"))
 	w.Deploy("sidecar", nil, volumetest.VolumeAt("db", "/data"))
 	w.Edit("sidecar", func(s *workload.Service) { s.Image = "archiver" })
+	w.Deploy("cron", nil, volumetest.VolumeAt("db", "/data"))
+	w.Edit("cron", func(s *workload.Service) { s.Command = workload.DigestOfCommand(nil, []string{"crond"}) })
 	w.Write(w.Nodes["n1"].VolumeDir("db"), files{"PG_VERSION": "17", "global/pg_control": "12345678"})
 	w.BackUp("")
 	w.WantFinding("db", "")

@@ -161,7 +161,7 @@ func (w *worker) findSource(ctx context.Context, m Mount, containers []engine.Co
 	if s.path == "" {
 		return s, ErrAbsent
 	} else if s.onDevice && !isMounted {
-		return s, errors.New("its device is mounted only while a task runs")
+		return s, errUnmounted
 	}
 	info, err := os.Stat(s.path)
 	if errors.Is(err, os.ErrNotExist) {

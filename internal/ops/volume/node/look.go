@@ -19,6 +19,8 @@ import (
 type Sight struct {
 	// Failure explains why the node cannot look at the mount.
 	Failure
+	// IsUnmounted means that the mount is a volume on a device, and that no task uses it.
+	IsUnmounted bool `json:"unmounted,omitempty"`
 	// Files is nil if they could not be counted in time. It is zero for a mount that does not exist.
 	Files    *volumes.Measurement `json:"files,omitempty"`
 	HasFiles bool                 `json:"has_files,omitempty"`
@@ -55,7 +57,7 @@ func (w *worker) look(ctx context.Context) error {
 		t, err := w.findVisible(ctx, m)
 		switch {
 		case err != nil:
-			w.result.Sights[i].Failure = newFailure(err)
+			w.result.Sights[i] = Sight{Failure: newFailure(err), IsUnmounted: errors.Is(err, errUnmounted)}
 		case t.path == "", !pathExists(t.path):
 			w.result.Sights[i].Files = &volumes.Measurement{}
 		default:
@@ -73,13 +75,15 @@ func (w *worker) look(ctx context.Context) error {
 	return nil
 }
 
+var errUnmounted = errors.New("its device is mounted only while a task runs")
+
 func (w *worker) findVisible(ctx context.Context, m Mount) (t target, err error) {
 	t.Mount = m
 	if t.location, err = w.locate(ctx, m); err != nil || t.path == "" {
 		return t, err
 	}
 	if t.onDevice && !isMountPoint(t.path) {
-		return t, errors.New("its device is mounted only while a task runs")
+		return t, errUnmounted
 	}
 	t.own, _ = w.ownInside(t.location) // a mount inside swarmdr's own files has no backup
 	t.present, err = hasData(t.path, t.own...)

@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"bytes"
+	"os"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -16,6 +17,7 @@ func TestAudit(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"no answer": testAuditWithoutAnswer, "untouched node": testUntouchedNode, "accepted": testAcceptedMount, "share": testSurvivingShare,
+		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -89,4 +91,47 @@ func testSurvivingShare(w *world) {
 	w.Write(dir, files{"later": "upload"})
 	wantState(w, w.LoseAll(renamed)(), workload.MountContinued)
 	w.Want(dir, files{"photo": volumetest.Photos["photo"], "later": "upload"})
+}
+
+func testReplacedPath(w *world) {
+	dir := w.Nodes["n1"].Binds + "/site"
+	w.Write(dir, rowsOf(1))
+	w.Deploy("site", volumetest.Labels("=true"), volumetest.BindAt(dir, "/site"))
+	w.BackUp("")
+	require.NoError(w, os.Rename(dir, dir+".old"))
+	w.Write(dir, rowsOf(2))
+	w.Write(dir, files{"new": "page"})
+	wantState(w, w.Recover(volumetest.Disaster{})(), workload.MountContinued)
+}
+
+// One copy serves both services, so the record of app counts the files that it excludes.
+func testInnerPath(w *world) {
+	dir := w.Nodes["n1"].Binds + "/app"
+	w.Write(dir, files{"settings": "1"})
+	w.Write(dir+"/uploads", volumetest.Photos)
+	uploads := volumetest.BindAt(dir+"/uploads", "/uploads")
+	uploads.ReadOnly = true
+	w.Deploy("app", volumetest.Labels("=true", ".exclude=uploads"), volumetest.BindAt(dir, "/app"))
+	w.Deploy("web", volumetest.Labels("=true"), uploads)
+	w.BackUp("")
+	finish := w.LoseAll(renamed)
+	w.MustRecover(finish)
+
+	w.Write(dir, volumetest.Photos)
+	w.Write(dir+"/uploads", files{"photo": "placeholder"})
+	if problems := finish(); len(problems) != 1 || problems[0].Service != "web" {
+		w.Errorf("got the problems %+v, want one of web", problems)
+	}
+}
+
+// The backup of the first host is still in the store when its replacement is lost.
+func testSecondLoss(w *world) {
+	w.Deploy("app", volumetest.Labels("=true"), volumetest.VolumeAt("uploads", "/up"))
+	w.Write(w.Nodes["n1"].VolumeDir("uploads"), volumetest.Photos)
+	w.Scale("app", 0)
+	w.BackUp("")
+	w.MustRecover(w.LoseAll(map[string]string{"n1": "a"}))
+	w.Write(w.Nodes["a"].VolumeDir("uploads"), files{"later": "upload"})
+	w.BackUp("")
+	wantState(w, w.LoseAll(map[string]string{"a": "a"})(), workload.MountRestored)
 }

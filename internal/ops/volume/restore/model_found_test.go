@@ -168,6 +168,9 @@ func (m *foundModel) checkNewHost() {
 	}
 	problems := restore()
 	m.Refuses = nil
+	if m.arrival == unreadable && len(problems) > 0 { // the remedy says to repeat the run first
+		problems = restore()
+	}
 	data, uploads := m.dirs()
 	m.Want(data, want)
 	m.Want(uploads, volumetest.Photos)

@@ -51,6 +51,7 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 
 func (r *recoveryRun) newAuditor(ctx context.Context, p *recovery.Plan, begun time.Time) *audit.Auditor {
 	a := &audit.Auditor{Inventory: r.Inventory, Begun: begun, Ask: r.askForAudit, HasDigest: r.hasDigest(ctx)}
+	a.FromSnapshot = p.Evidence.Snapshot != nil
 	if p.Services != nil {
 		a.Before = p.Services.Nodes
 	}
