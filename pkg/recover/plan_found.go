@@ -8,10 +8,18 @@ import (
 )
 
 // FoundData is the part of a backup that stays unused, because a host without this swarm's raft directory has files under the
-// same names, or because its service runs on a new node already. The DataRestorer audits them early.
+// same names, or because its service runs on a new node already. They are audited before a service starts on them.
 type FoundData struct {
 	Backup DataBackup `json:"backup"`
 	Data   LocalData  `json:"data"`
+}
+
+// MayHaveFound reports whether the new host of a node may have some data already.
+func (p *Plan) MayHaveFound(at workload.Placed, d workload.Data) bool {
+	_, isMapped := p.HostOf(at.NodeID)
+	isFound := slices.ContainsFunc(p.Services.Found, func(f FoundData) bool { return f.Backup.placed() == at && slices.Contains(f.Data, d) })
+	isFinal := slices.ContainsFunc(p.Services.Restores, func(b DataBackup) bool { return b.placed() == at && b.Final })
+	return isMapped && (isFound || isFinal)
 }
 
 // planFound sets ServicePlan.Found.

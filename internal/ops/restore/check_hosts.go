@@ -112,6 +112,14 @@ func isSSH(url string) bool { return strings.HasPrefix(url, "ssh://") }
 // urlOf resolves the name of a docker context.
 func (t *Target) urlOf(h recovery.MappedHost) string { return t.clientOf(h).Host() }
 
+// viewerOf looks at the files of a host that need not be in the swarm.
+func (t *Target) viewerOf(h recovery.MappedHost) volumerestore.Viewer {
+	if c := t.clientOf(h); c.IsLocal() || isSSH(c.Host()) {
+		return t.data.AsRoot(c.Host())
+	}
+	return func(context.Context, node.Request) (node.Result, error) { return node.Result{}, errors.ErrUnsupported }
+}
+
 func (t *Target) clientOf(h recovery.MappedHost) *engine.Client {
 	if m, found := find.First(slices.Concat(t.managers, t.workers), func(m host.Manager) bool { return m.Name == h.Option && m.Target == h.Host }); found {
 		return m.Client

@@ -232,6 +232,9 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 			if _, err := t.checkPartition(ctx, &p.Evidence, o); err != nil {
 				return err
 			}
+			var auditing sync.WaitGroup
+			defer auditing.Wait()
+			auditing.Go(func() { t.data.AuditFound(ctx, p, t.viewerOf) })
 			return t.completePlan(ctx, p, t.data.Forecasts(p), o)
 		},
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {

@@ -1,11 +1,14 @@
 package volumetest
 
 import (
+	"context"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -40,6 +43,12 @@ func (w *World) Recover(d Disaster) func() []recovery.Problem {
 	if d.Sabotage != nil {
 		d.Sabotage(p)
 	}
+
+	r.AuditFound(w.Context(), p, func(h recovery.MappedHost) volumerestore.Viewer {
+		return func(_ context.Context, request node.Request) (node.Result, error) {
+			return w.Nodes[h.Option].Do(request)
+		}
+	})
 
 	w.isStopped = true
 	for _, g := range p.Services.Guards {

@@ -89,6 +89,3 @@ func (a *Auditor) wasVerified(m *Mount) bool {
 		return note.Placed == m.Placed && note.Data == m.Data && isCurrent && isSameDisk && !isReplaced
 	})
 }
-
-// HasNote reports whether an audit has left a mount open before, even if the operator has accepted it since.
-func (a *Auditor) HasNote(m *Mount) bool { return len(a.openNotes(m)) > 0 }

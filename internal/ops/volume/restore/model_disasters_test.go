@@ -205,9 +205,7 @@ func (m *disasterModel) strike() func() []recovery.Problem {
 		m.Preferred = "n2" // so that a forgotten home has consequences
 	}
 	finish := m.Recover(d)
-	if m.disk != exactCopy { // the early audit of a copy races with its service
-		m.startService()
-	}
+	m.startService()
 	return finish
 }
 

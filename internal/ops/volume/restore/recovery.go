@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/audit"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -28,6 +29,8 @@ type Recovery struct {
 	forecasts []Forecast
 	shares    map[string]recovery.ShareChecks
 	homes     map[string][]workload.Home
+	// found is the result of AuditFound, until it is stored.
+	found []*audit.Mount
 	// inventory is the one from the last call of Choose, or nil.
 	inventory *inventory.Inventory
 }
@@ -222,6 +225,7 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 
 // RestoreIn is Restore for a swarm that is open.
 func (r *Recovery) RestoreIn(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) ([]recovery.Problem, error) {
+	r.noteFound(ctx, s, p, nodeIDs)
 	o := r.Options
 	o.At = r.Point(&p.Evidence)
 	return newRecoveryRun(ctx, s, o).recover(ctx, p, nodeIDs)

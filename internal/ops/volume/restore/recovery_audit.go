@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
@@ -28,7 +27,7 @@ func (r *Recovery) Audit(ctx context.Context, j *recovery.Journal) (workload.Aud
 
 // AuditIn is Audit for a swarm that is open.
 func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Journal) (workload.Audit, error) {
-	run := newRecoveryRun(ctx, s, r.Options)
+	addLogins(ctx, s, r.Hosts)
 	by := r.Point(&j.Plan.Evidence)
 	if by.IsZero() || by.After(j.Begun) { // a later backup may have the wrong files
 		by = j.Begun
@@ -40,18 +39,20 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 		}
 	}
 
-	a := run.newAuditor(ctx, &j.Plan, j.Begun)
+	a := r.newAuditor(ctx, s.Inventory, &j.Plan, j.Begun)
+	a.Ask = func(ctx context.Context, n workload.Node, request node.Request) (node.Result, error) {
+		return askInTime(ctx, ViewerOn(s, n.ID), request)
+	}
 	if j.Audit != nil {
 		a.Earlier = j.Audit.Mounts
 	}
 	mounts := a.Owed()
 	a.Check(ctx, mounts)
-	return a.Report(mounts), run.noteAudit(ctx, a, mounts)
+	return a.Report(mounts), noteAudit(ctx, s, a, mounts)
 }
 
-func (r *recoveryRun) newAuditor(ctx context.Context, p *recovery.Plan, begun time.Time) *audit.Auditor {
-	a := &audit.Auditor{Inventory: r.Inventory, Begun: begun, Ask: r.askForAudit, HasDigest: r.hasDigest(ctx)}
-	a.FromSnapshot = p.Evidence.Snapshot != nil
+func (r *Recovery) newAuditor(ctx context.Context, inv *inventory.Inventory, p *recovery.Plan, begun time.Time) *audit.Auditor {
+	a := &audit.Auditor{Inventory: inv, Begun: begun, FromSnapshot: p.Evidence.Snapshot != nil, HasDigest: r.hasDigest(ctx)}
 	if p.Services != nil {
 		a.Before = p.Services.Nodes
 	}
@@ -61,29 +62,25 @@ func (r *recoveryRun) newAuditor(ctx context.Context, p *recovery.Plan, begun ti
 	return a
 }
 
-// auditTimeout is longer than a node needs to count the files, and to notice a share that hangs.
-const auditTimeout = time.Minute
-
-func (r *recoveryRun) askForAudit(ctx context.Context, n workload.Node, request node.Request) (node.Result, error) {
-	if !n.Ready {
-		return node.Result{}, volume.ErrNodeDown
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, auditTimeout, errors.New("the node does not answer"))
+// askInTime allows more than a node needs to count the files, and to notice a share that hangs.
+func askInTime(ctx context.Context, view Viewer, request node.Request) (node.Result, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("the node does not answer"))
 	defer cancel()
-	return r.Call(ctx, n, request, func(string) {})
+	return view(ctx, request)
 }
 
-// hasDigest returns a function that is false if the backup cannot be read. It has an index of its own, because restores may be running.
-func (r *recoveryRun) hasDigest(ctx context.Context) func(volumes.DataCopy, string) bool {
-	readIndex := sync.OnceValues(func() (*volumes.Index, error) { return volume.ReadIndex(ctx, r.Host, r.Self.ClusterID) })
+// hasDigest returns a function that is false if the backup cannot be read. It has an index of its own, because the hosts may be
+// checked meanwhile.
+func (r *Recovery) hasDigest(ctx context.Context) func(volumes.DataCopy, string) bool {
+	var index *volumes.Index
 	return func(c volumes.DataCopy, digest string) bool {
-		index, err := readIndex()
-		if err != nil {
+		if index == nil {
+			index, _ = volume.ReadIndex(ctx, r.Host, c.Backup.Cluster)
+		}
+		if index == nil {
 			return false
 		}
-		r.indexMutex.Lock() // a key may ask for its passphrase
 		repository, err := r.Open(ctx, r.Host, index, c.Backup)
-		r.indexMutex.Unlock()
 		if err != nil {
 			return false
 		}
@@ -92,11 +89,11 @@ func (r *recoveryRun) hasDigest(ctx context.Context) func(volumes.DataCopy, stri
 	}
 }
 
-func (r *recoveryRun) noteAudit(ctx context.Context, a *audit.Auditor, mounts []*audit.Mount) error {
+func noteAudit(ctx context.Context, s *volume.Swarm, a *audit.Auditor, mounts []*audit.Mount) error {
 	if len(mounts) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	_, err := r.Manager.EditPolicy(ctx, func(p *workload.Policy) error {
+	_, err := s.Manager.EditPolicy(ctx, func(p *workload.Policy) error {
 		a.Note(&p.Runs, mounts, time.Now().UTC())
 		return nil
 	})
@@ -106,21 +103,32 @@ func (r *recoveryRun) noteAudit(ctx context.Context, a *audit.Auditor, mounts []
 	return nil
 }
 
-// auditFound begins to audit the files that the hosts had before the recovery, because a copy equals its backup only until its
-// service writes to it. It returns a function that waits for that. The last audit reports the result.
-func (r *recoveryRun) auditFound(ctx context.Context, p *recovery.Plan, nodeIDs map[string]string) (wait func()) {
-	a := r.newAuditor(ctx, p, r.Refreshed)
-	mounts := slices.DeleteFunc(a.Owed(), func(m *audit.Mount) bool {
-		return !slices.ContainsFunc(p.Services.Found, func(f recovery.FoundData) bool {
-			isThere := m.NodeID == f.Backup.NodeID || m.NodeID == nodeIDs[f.Backup.NodeID]
-			return f.Backup.Service == m.Service && isThere && slices.Contains(f.Data, m.Data)
-		}) || a.HasNote(m)
-	})
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		a.Check(ctx, mounts)
-		_ = r.noteAudit(ctx, a, mounts) // without the notes, the last audit finds less evidence
-	}()
-	return func() { <-done }
+// AuditFound audits the files that new hosts have before the recovery, because a copy equals its backup only until its service
+// writes to it. It must follow Choose, and changes nothing. Restore stores the result, and the last audit reports it.
+func (r *Recovery) AuditFound(ctx context.Context, p *recovery.Plan, viewerOf func(recovery.MappedHost) Viewer) {
+	r.found = nil
+	if r.inventory == nil || p.Services == nil {
+		return
+	}
+	a := r.newAuditor(ctx, r.inventory, p, time.Now())
+	a.Ask = func(ctx context.Context, n workload.Node, request node.Request) (node.Result, error) {
+		h, _ := p.HostOf(n.ID)
+		return askInTime(ctx, viewerOf(h), request)
+	}
+	mounts := slices.DeleteFunc(a.Owed(), func(m *audit.Mount) bool { return !p.MayHaveFound(m.Placed, m.Data) })
+	a.Check(ctx, mounts)
+	r.found = slices.DeleteFunc(mounts, func(m *audit.Mount) bool { return !m.HasFiles() })
+}
+
+// noteFound takes the IDs that the hosts have now.
+func (r *Recovery) noteFound(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) {
+	if len(r.found) == 0 {
+		return
+	}
+	joined := slices.DeleteFunc(r.found, func(m *audit.Mount) bool { return nodeIDs[m.NodeID] == "" })
+	for _, m := range joined {
+		m.NodeID = nodeIDs[m.NodeID]
+	}
+	r.found = nil
+	_ = noteAudit(ctx, s, r.newAuditor(ctx, r.inventory.WithModel(s.Inventory.Model), p, time.Now()), joined) // the last audit then finds less evidence
 }

@@ -36,6 +36,6 @@ func (r *Recovery) Inspection(ctx context.Context, dockerHost, dataRoot string, 
 	return func(further ...node.Mount) (node.Result, error) {
 		request := request
 		request.Mounts = slices.Concat(further, request.Mounts)
-		return r.asRoot(dockerHost)(ctx, request)
+		return r.AsRoot(dockerHost)(ctx, request)
 	}, nil
 }

@@ -47,7 +47,6 @@ func (r *recoveryRun) recover(ctx context.Context, p *recovery.Plan, nodeIDs map
 	}
 	r.cachingNodes = map[string]workload.Node{}
 	defer r.removeCaches(ctx)
-	defer r.auditFound(ctx, p, nodeIDs)()
 	images := r.recoveredImageSteps(ctx, p.Services.Images, nodeIDs)
 	chosen := p.Services.Restores
 	var steps []*Step

@@ -114,7 +114,7 @@ func (r *Recovery) viewersFor(e *recovery.Evidence, pieces []*sharedPiece) []Vie
 	if r.Viewer != nil {
 		return []Viewer{r.Viewer}
 	}
-	all := []Viewer{r.asRoot(r.Host.DockerHost())}
+	all := []Viewer{r.AsRoot(r.Host.DockerHost())}
 	asked := map[string]bool{e.Contents.NodeID: true}
 	for _, p := range pieces {
 		for _, home := range p.service.Homes {
@@ -126,14 +126,14 @@ func (r *Recovery) viewersFor(e *recovery.Evidence, pieces []*sharedPiece) []Vie
 	}
 	for _, other := range r.Hosts {
 		if url := other.Client.Host(); strings.HasPrefix(url, "ssh://") {
-			all = append(all, r.asRoot(url))
+			all = append(all, r.AsRoot(url))
 		}
 	}
 	return all[:min(len(all), maxViewers)]
 }
 
-// asRoot takes a local docker host, or an ssh:// URL.
-func (r *Recovery) asRoot(dockerHost string) Viewer {
+// AsRoot returns the viewer for a local docker host, or an ssh:// URL.
+func (r *Recovery) AsRoot(dockerHost string) Viewer {
 	return func(ctx context.Context, request node.Request) (node.Result, error) {
 		text, err := json.Marshal(request)
 		if err != nil {

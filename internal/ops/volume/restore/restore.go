@@ -68,13 +68,16 @@ type restorer struct {
 }
 
 func newRestorer(ctx context.Context, s *volume.Swarm, o Options) *restorer {
-	r := &restorer{restoreView: &restoreView{Options: o, Swarm: s}}
-	for _, other := range o.Hosts {
+	addLogins(ctx, s, o.Hosts)
+	return &restorer{restoreView: &restoreView{Options: o, Swarm: s}}
+}
+
+func addLogins(ctx context.Context, s *volume.Swarm, hosts []host.Manager) {
+	for _, other := range hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
-			r.AddLogin(st.NodeID, other.Client)
+			s.AddLogin(st.NodeID, other.Client)
 		}
 	}
-	return r
 }
 
 // ErrNoNode means that the node of the data is not ready, and none has replaced it.
