@@ -204,6 +204,18 @@ func (p *Plan) expectedTasks() map[string]int {
 	return expected
 }
 
+// withoutGivenUp leaves out each service that was down before, has got no data, and is no longer held.
+func (p *Plan) withoutGivenUp(expected map[string]int, now []workload.Service) map[string]int {
+	for _, s := range now {
+		_, isHeld := s.Hold()
+		hasRestore := slices.ContainsFunc(p.Services.Restores, func(b DataBackup) bool { return b.Service == s.Name })
+		if p.Services.Running[s.ID] == 0 && !isHeld && s.EndedHold == nil && !hasRestore {
+			delete(expected, s.ID)
+		}
+	}
+	return expected
+}
+
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
 func (p *placer) checkServices(ctx context.Context) error {
@@ -214,7 +226,8 @@ func (p *placer) checkServices(ctx context.Context) error {
 	if err := p.startContainers(ctx); err != nil { // a service may need one, such as a registry
 		return err
 	}
-	before := p.plan().expectedTasks()
+	now, _ := d.Workloads(ctx) // an election may be under way, and the wait below reports a lasting error
+	before := p.plan().withoutGivenUp(p.plan().expectedTasks(), now.Services)
 	var excused []string
 	var workers []Problem
 	var nodes []workload.Node

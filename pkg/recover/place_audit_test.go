@@ -46,3 +46,26 @@ func TestFailedAuditIsAProblem(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestReleasedServiceThatWasDown(t *testing.T) {
+	guard := workload.Guard{ServiceID: "db", Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "db"}}
+	released := workload.Service{ID: "db", Name: "db"}
+	held := released
+	guard.Apply(&held)
+	for name, c := range map[string]struct {
+		plan       ServicePlan
+		now        workload.Service
+		isExpected bool
+	}{
+		"released":  {ServicePlan{}, released, false},
+		"held":      {ServicePlan{}, held, true},
+		"it was up": {ServicePlan{Running: map[string]int{"db": 1}}, released, true},
+		"restored":  {ServicePlan{Restores: []DataBackup{{Service: "db"}}}, released, true},
+	} {
+		c.plan.Guards = []workload.Guard{guard}
+		p := &Plan{Services: &c.plan}
+		if got := p.withoutGivenUp(p.expectedTasks(), []workload.Service{c.now}); (got["db"] > 0) != c.isExpected {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

@@ -169,13 +169,14 @@ func validSettings(settings map[string]string) map[string]string {
 	return valid
 }
 
-// remember continues with the settings of the last backup. If the mounts have changed since, it backs up all of them.
+// remember continues with the settings of the last backup, apart from those that only an earlier release has accepted.
+// If the mounts have changed since, it backs up all of them.
 func (p Policy) remember(s Service, last *Recorded, problem error) DataService {
 	allMounts := maps.Clone(last.Settings)
 	delete(allMounts, MountsLabel)
 	delete(allMounts, DumpMountsLabel)
 	allMounts[BackupLabel] = "true"
-	d := p.firstValid(s, last.ByPolicy, problem, last.Settings, allMounts)
+	d := p.firstValid(s, last.ByPolicy, problem, last.Settings, validSettings(last.Settings), allMounts, validSettings(allMounts))
 	if d.Action != BackUp {
 		return d
 	}
