@@ -10,6 +10,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -78,7 +79,7 @@ func (a *Auditor) Check(ctx context.Context, mounts []*Mount) {
 	for _, m := range mounts {
 		m.State, m.Reason = a.judge(m)
 		if m.State == workload.MountRestored {
-			m.Backup = m.sight.Source
+			m.Backup = cmp.Or(m.sight.Source, m.Backup)
 		}
 	}
 	for _, m := range mounts {

@@ -67,11 +67,17 @@ func (a *Auditor) isUntouched(m *Mount) bool {
 }
 
 func (a *Auditor) hasChosenBackup(m *Mount) bool {
-	name := m.sight.Source
-	isChosen := slices.ContainsFunc(a.Inventory.Model.Policy().Runs.RestoredMounts, func(note workload.RestoredMount) bool {
-		return note.NodeID == m.NodeID && note.Chosen == name && note.At.After(m.base.Backup.Started)
+	return m.sight.HasFiles && slices.ContainsFunc(a.Inventory.Model.Policy().Runs.RestoredMounts, func(note workload.RestoredMount) bool {
+		if note.Chosen == "" || note.NodeID != m.NodeID || !note.At.After(m.base.Backup.Started) {
+			return false
+		}
+		if m.sight.Source != "" {
+			return note.Chosen == m.sight.Source
+		}
+		// An agent may keep its journal in another directory than a login reads.
+		isOfThisMount := note.Service == m.Service && note.Data == m.Data
+		return isOfThisMount && note.At.After(a.Begun) && !m.sight.Created.IsZero() && !m.sight.Created.After(note.At) && !a.isLost(m)
 	})
-	return name != "" && isChosen && m.sight.HasFiles
 }
 
 // isLost reports whether the next backup would find a loss.
