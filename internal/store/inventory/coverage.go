@@ -203,7 +203,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		c.Remedies.Shrink = s.shrinkRemedy(it.Backup)
 		c.DumpNeedsTask = it.Backup.Method == workload.Dump && !s.Global && s.Replicas == 0
 		for _, p := range it.Backup.Parts {
-			c.Rivals = cmp.Or(c.Rivals, x.describeRivals(s, it.NodeID, p))
+			c.Rivals = cmp.Or(c.Rivals, x.describeRivals(s, it.NodeID, p, "write"))
 		}
 		c.IsOwnRival = c.Rivals != "" && it.Tasks > 1 && len(s.Homes) == 1
 	}

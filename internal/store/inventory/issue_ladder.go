@@ -115,7 +115,7 @@ func (c Coverage) doubtIssue() Issue {
 			Kind:   Suspect,
 			Reason: c.Rivals,
 			Text:   fmt.Sprintf("the data of service %s on %s is being damaged, because %s", c.Service, c.Hostname, c.Rivals),
-			Remedy: c.rivalsRemedy().Say("Then check the database, and run %s", backUp(c.Service)),
+			Remedy: c.rivalsRemedy().Say("Then check the database, and if it is sound, run %s", accept),
 		}
 	case suspicion != "":
 		return Issue{

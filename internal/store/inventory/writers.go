@@ -10,7 +10,7 @@ import (
 
 // describeRivals returns a clause if more tasks write to a part than it has database servers, or "". The lock file of a server
 // has its process ID, which keeps no server in another container out.
-func (x *Inventory) describeRivals(s *Service, nodeID string, p volumes.Part) string {
+func (x *Inventory) describeRivals(s *Service, nodeID string, p volumes.Part, verb string) string {
 	if len(p.Servers) == 0 || !s.compares(p) {
 		return ""
 	}
@@ -19,13 +19,13 @@ func (x *Inventory) describeRivals(s *Service, nodeID string, p volumes.Part) st
 		return ""
 	}
 	count := len(tasks)
-	return fmt.Sprintf("%d tasks of %s write to the directory of one database server in %s", count, words.List(slices.Compact(tasks)), p.Data)
+	return fmt.Sprintf("%d tasks of %s %s to the directory of one database server in %s", count, words.List(slices.Compact(tasks)), verb, p.Data)
 }
 
 // DoubtRivals makes a new backup suspect if several servers have written one directory.
 func (x *Inventory) DoubtRivals(s *Service, b *volumes.Backup) {
 	for _, p := range b.Parts {
-		if text := x.describeRivals(s, b.NodeID, p); text != "" && !isAnyAbout(b.Doubts, p.Data) {
+		if text := x.describeRivals(s, b.NodeID, p, "wrote"); text != "" && !isAnyAbout(b.Doubts, p.Data) {
 			b.AddDoubts(b.NodeID, volumes.Doubt{Kind: volumes.Unverified, Data: p.Data, Text: text})
 		}
 	}
