@@ -172,6 +172,7 @@ linters:
             - github.com/swarmdr/swarmdr/pkg/snapshot
             - github.com/swarmdr/swarmdr/pkg/unlock
             - github.com/swarmdr/swarmdr/internal/rules/quorum
+            - github.com/swarmdr/swarmdr/internal/rules/successor
             - github.com/swarmdr/swarmdr/internal/rules/workload
             - github.com/swarmdr/swarmdr/internal/config/document
             - github.com/swarmdr/swarmdr/internal/sys
