@@ -87,7 +87,7 @@ func (v *volumeBench) delayed(endpoint string, delay time.Duration) string {
 	return "http://" + l.Addr().String()
 }
 
-// restoreCosts has restic's restore with a sync, and swarmdr's until the data is in place and until it exits.
+// restoreCosts has restic's restore with --verify and a sync, and swarmdr's until the data is in place and until it exits.
 type restoreCosts struct {
 	bare, whole cost
 	inPlace     time.Duration
@@ -97,7 +97,7 @@ type restoreCosts struct {
 func (v *volumeBench) restore(c *restoreCosts, repository string) {
 	const sums = `(cd "$data"; find . -type f -exec cksum {} + | sort)`
 	v.sh(sums + ` >sums; find "$data" -mindepth 1 -delete; rm -rf cache "$state"/restic-cache; sync`)
-	v.timed(&c.bare, `restic restore -q latest --target restored --password-file "$state"/volume.key `+repository+` && sync -f restored`)
+	v.timed(&c.bare, `restic restore -q latest --verify --target restored --password-file "$state"/volume.key `+repository+` && sync -f restored`)
 	v.sh(`rm -r restored; sync`)
 	var plan struct{ Token string }
 	const command = "swarmdr volume restore files --identity identity.txt"
