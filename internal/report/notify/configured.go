@@ -23,14 +23,16 @@ func ReadTargets(ctx context.Context, cfg config.Notify) (targets []Target, ping
 	if err != nil {
 		failed = host.UsageError{Err: err}
 	}
+	var wrong errlist.List
 	for i, url := range urls {
 		t, err := ParseTarget(url)
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("notification URL %d: %w", i+1, err))
+			wrong.Add(fmt.Errorf("notification URL %d: %w", i+1, err))
 			continue
 		}
 		targets = append(targets, t.Recipients()...)
 	}
+	failed = errors.Join(failed, wrong.Err())
 
 	for _, h := range cfg.Heartbeats {
 		p, err := ReadPing(h)

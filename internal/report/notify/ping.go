@@ -58,12 +58,26 @@ func (p Ping) Send(ctx context.Context) error {
 	}
 	defer resp.Body.Close()
 	// The connection can be reused only if the response was read completely.
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	if isPermanent(resp.StatusCode) {
 		return fmt.Errorf("%s: %s (%w)", p, answered(resp.StatusCode), ErrRefused)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		return fmt.Errorf("%s: %s", p, answered(resp.StatusCode))
+	}
+	return p.checkRecorded(resp, string(body))
+}
+
+// checkRecorded takes an answer with a code for success. Healthchecks.io sends such a code for a ping that it drops.
+func (p Ping) checkRecorded(resp *http.Response, body string) error {
+	wasRedirected := resp.Request.Response != nil
+	switch {
+	case strings.HasPrefix(body, "OK (not found)"):
+		return fmt.Errorf("%s: the server knows no check with that URL (%w)", p, ErrRefused)
+	case strings.HasPrefix(body, "OK (rate limited)"):
+		return fmt.Errorf("%s: the server has dropped the ping, because it gets too many", p)
+	case wasRedirected && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"):
+		return fmt.Errorf("%s: the URL redirects to a web page, which may be the login of a proxy (%w)", p, ErrRefused)
 	}
 	return nil
 }

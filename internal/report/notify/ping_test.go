@@ -106,3 +106,23 @@ func TestPingURLs(t *testing.T) {
 		}
 	}
 }
+
+func TestPingMustBeRecorded(t *testing.T) {
+	pages := map[string]string{"/right": "OK", "/unknown": "OK (not found)", "/busy": "OK (rate limited)", "/page": "<html>Sign in</html>"}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if target, isMoved := strings.CutPrefix(r.URL.Path, "/moved"); isMoved {
+			http.Redirect(w, r, target, http.StatusFound)
+			return
+		}
+		fmt.Fprint(w, pages[r.URL.Path])
+	}))
+	t.Cleanup(s.Close)
+	for path, want := range map[string]string{
+		"/right": "", "/moved/right": "", "/page": "", "/unknown": "knows no check", "/busy": "too many", "/moved/page": "redirects to a web page",
+	} {
+		err := ping(t, s.URL+path).Send(t.Context())
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", path, err, want)
+		}
+	}
+}
