@@ -117,9 +117,13 @@ func read(ctx context.Context, h *host.Host, o Options) (swarm workload.Swarm, s
 		return swarm, state, err
 	}
 	client, err := h.Engine()
-	if err == nil {
-		swarm, err = client.Workloads(ctx)
+	if err != nil {
+		return swarm, state, err
 	}
+	if err := client.Ping(ctx); err != nil { // the listing would wait for minutes
+		return swarm, state, err
+	}
+	swarm, err = client.Workloads(ctx)
 	return swarm, state, err
 }
 
