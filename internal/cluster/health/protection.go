@@ -120,6 +120,10 @@ func (a *assessment) findNode(n NodeReport) {
 		problem, steps := remedy.FromRecord(n.NotMounted.Error())
 		a.warn(quorum.CodeDataNode, n.Name(), "%s lacks %s", n.Name(), problem).Fix(steps)
 	case n.Err == nil, n.UsesCron, len(services) == 0:
+	case !n.Manager && a.inventory.Model.HasRejoined(n.ID):
+		a.Findings.AddFor("worker-lost", quorum.StatusWarning, quorum.CodeDataNode, n.Name(), "the worker %s has joined again as a new node, without the labels of its old entry", n.Name()).
+			Fix(remedy.Run(remedy.Cmd("swarmdr recover plan").On("a manager"))).
+			Cause = quorum.CauseRejoined
 	case !n.Ready && !n.Manager && n.AgentRuns:
 		a.findAbsentWorker(n)
 	case !n.Ready && !n.Manager:

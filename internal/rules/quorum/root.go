@@ -51,7 +51,12 @@ func IsOutage(code string) bool {
 }
 
 // IsWorkerDown reports whether f is about a worker with data that is down.
-func (f Finding) IsWorkerDown() bool { return f.Runbook == "worker-lost" }
+func (f Finding) IsWorkerDown() bool { return f.isAboutOldWorker() && f.Cause != CauseRejoined }
+
+// CauseRejoined is the Finding.Cause of a worker whose host runs as another node.
+const CauseRejoined = "rejoined"
+
+func (f Finding) isAboutOldWorker() bool { return f.Runbook == "worker-lost" }
 
 func (f Finding) isAbsentStaleNode() bool {
 	return f.Code == CodeStaleNode && f.Runbook == "manager-broken"
@@ -64,7 +69,7 @@ func (f Finding) layer() int {
 		IsOutage(f.Code),
 		among(CodeCause, CodeUnfinished, CodeHeld),
 		among(CodeUnreachable) || f.isAbsentStaleNode(),
-		f.IsWorkerDown(),
+		f.isAboutOldWorker(),
 		among(CodeServiceHeld, CodeDataSuspect, CodeServiceDown),
 		among(CodeStore),
 		among(CodeOneWay, CodeCut, CodePort),

@@ -26,10 +26,22 @@ func (m *Model) InPlaceOf(old Node) Node {
 	return old
 }
 
+// HasRejoined reports whether a node is down, and its host is in the swarm as another node.
+func (m *Model) HasRejoined(nodeID string) bool { return m.rejoinedAs(nodeID) != "" }
+
+func (m *Model) rejoinedAs(nodeID string) string {
+	i, exists := m.byID[nodeID]
+	if !exists || m.nodes[i].Ready {
+		return ""
+	}
+	n, _ := successor.Find(m.nodes[i].entry(), m.entries, successor.SameHost)
+	return n.ID
+}
+
 // runsOnRejoined reports whether a service has a task on the node under which the host of an old one has joined again.
 func (m *Model) runsOnRejoined(s *service, old *node) bool {
-	n, evidence := successor.Find(old.entry(), m.entries, successor.SameHost)
-	return evidence != 0 && !old.Ready && slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == n.ID })
+	id := m.rejoinedAs(old.ID)
+	return id != "" && slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == id })
 }
 
 func (m *Model) hasNode(id string) bool {
