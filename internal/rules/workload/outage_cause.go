@@ -57,6 +57,9 @@ func (m *Model) CauseOf(name string, dataNodes []string) Cause {
 	if c := m.failedUpdate(s, homes); c.Reason != "" {
 		return c
 	}
+	if c := m.forgottenTask(s, homes); c.Reason != "" {
+		return c
+	}
 	return m.givenUp(s, homes)
 }
 
@@ -189,7 +192,11 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 
 	host := m.nodeName(failed.NodeID)
 	c := Cause{Reason: fmt.Sprintf("The path %s does not exist on %s", path, host)}
-	if home := m.onlyNode(homes); home != nil && home.ID != failed.NodeID { // Swarm tries each node that it may use
+	if home := m.onlyNode(homes); home != nil && !s.matches(home) {
+		c.Reason += ". Its data is on " + home.Name() + ", which its constraints exclude"
+		c.Remedy = m.followOrReturn(s, home, host)
+		return c
+	} else if home != nil && home.ID != failed.NodeID { // Swarm tries each node that it may use
 		host = home.Name()
 		c.Reason += ". Its data was on " + host
 	}
@@ -206,6 +213,18 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 		c.Remedy = c.Remedy.Say("Only if the files are lost, run %s", m.restoreOfPath(s, path))
 	}
 	return c
+}
+
+// followOrReturn is for a service that was pinned to a host without its data.
+func (m *Model) followOrReturn(s *service, home *node, host string) remedy.Remedy {
+	steps := m.ReturnSteps(s.Name, home.ID)
+	if m.Decide(s.Service).Action == BackUp && home.Ready {
+		restore := m.LocalRestore(s.Name)
+		restore.From = home.Name()
+		restore.On = host
+		steps = steps.Say("To take its newest data to %s instead, run %s", host, remedy.Cmd("swarmdr volume backup", s.Name)).Then(restore.Command())
+	}
+	return steps.Say("Do not create an empty directory on %s, because the service would start without its data", host)
 }
 
 // restoreOfPath leaves the other mounts of a service alone.
@@ -264,16 +283,32 @@ func (m *Model) givenUp(s *service, homes []string) Cause {
 	if !slices.ContainsFunc(m.nodes, func(n node) bool { return n.takesTasks() && s.matches(&n) }) { // a global service gets none then
 		return Cause{}
 	}
-	c := Cause{"Its restart policy allows no further task", LookAtTasks(s.Name)}
+	return Cause{"Its restart policy allows no further task", LookAtTasks(s.Name).And(m.startAgain(s, homes))}
+}
+
+// forgottenTask applies if a task waits for a node although one fits. The scheduler forgets a pending task after an update of its
+// service (moby#53722). The model does not know every reason to wait, so the task's own error comes first.
+func (m *Model) forgottenTask(s *service, homes []string) Cause {
+	isPending := func(t slot) bool { return t.NodeID == "" && m.read.Sub(t.Created) > longDelay }
+	hasNode := slices.ContainsFunc(m.nodes, func(n node) bool { return n.takesTasks() && s.matches(&n) })
+	if !hasNode || !slices.ContainsFunc(s.slots, isPending) {
+		return Cause{}
+	}
+	look := remedy.Say("%s shows why, but may be out of date", remedy.Cmd("docker service ps --no-trunc", s.Name))
+	return Cause{"Its task has no node, although a ready node meets its constraints", look.And(m.startAgain(s, homes))}
+}
+
+// startAgain returns no step if a new task could start without its data.
+func (m *Model) startAgain(s *service, homes []string) remedy.Remedy {
 	home := m.onlyNode(homes)
 	switch {
 	case !m.mayLeaveHomes(s, homes):
-		c.Remedy = c.Remedy.Say("To start it again, run %s", forceUpdate(s))
+		return remedy.Say("To start it again, run %s", forceUpdate(s))
 	case home != nil && s.Replicas == 1:
 		// Swarm creates no task for a new placement that the last task meets.
-		c.Remedy = c.Remedy.Say("To start it again on the node with its data, run %s", m.returnCommands(s, home, "--force"))
+		return remedy.Say("To start it again on the node with its data, run %s", m.returnCommands(s, home, "--force"))
 	}
-	return c
+	return nil
 }
 
 // mayLeaveHomes reports whether a new task could start without the data of its replica.

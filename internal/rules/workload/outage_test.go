@@ -153,6 +153,13 @@ func TestCauseOf(t *testing.T) {
 			rejectPath(s, "n2")
 		}, "mount that on w1", ""},
 
+		"pinned to a node without the path": {rejectLoop, func(s *Swarm) {
+			s.Services[0].Constraints = []string{"node.hostname==w2"}
+			rejectPath(s, "n2")
+		}, "--constraint-add node.hostname==w1 db`. To take its newest data to w2 instead, run `swarmdr volume backup db`, and then " +
+			"`swarmdr volume restore db --from w1 --on w2 --keep-old", "mount that"},
+		"forgotten task": {pending, func(s *Swarm) { s.Tasks[len(s.Tasks)-1].NodeID = "" }, "`docker service update --force db`", ""},
+
 		"recent update":          {crashLoop, func(s *Swarm) { update(s, time.Hour) }, rollback, "restore"},
 		"old update":             {crashLoop, func(s *Swarm) { update(s, 72*time.Hour) }, "", "update"},
 		"update that has worked": {"failed:1h " + crashLoop, func(s *Swarm) { update(s, 2*time.Hour) }, "", "update"},
