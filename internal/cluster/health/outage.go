@@ -11,7 +11,7 @@ import (
 func (a *assessment) findDown() {
 	for _, b := range a.Services {
 		hasBackup := !b.At.IsZero() || !b.SharedAt.IsZero()
-		if !b.Requested || !hasBackup || !a.inventory.Model.IsDown(b.Service) || a.explainsOutage(b.Service) {
+		if !b.Requested || !hasBackup || !a.inventory.IsDown(b.Service) || a.explainsOutage(b.Service) {
 			continue
 		}
 		c := a.inventory.CauseOf(b.Service)

@@ -1,6 +1,9 @@
 package workload
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // findFinished returns the nodes of a one-shot service if the last task of each replica has completed, and otherwise
 // nil. tasks has the newest first. A held service has not finished, because it is meant to run after its release.
@@ -31,3 +34,19 @@ func (m *Model) hasFinishedOn(serviceName, nodeID string) bool {
 	s := m.service(serviceName)
 	return s != nil && slices.ContainsFunc(s.finishedOn, func(id string) bool { return m.successor(id) == nodeID })
 }
+
+// WasLastServer reports whether a service has exited with 0 for good, and nothing serves its data on a node in its place. Of several
+// writers that have all exited, the one that ran longest was the server, and the others were migrations.
+func (m *Model) WasLastServer(serviceName, nodeID string, d Data) bool {
+	s := m.service(serviceName)
+	if s == nil || !m.hasFinishedOn(serviceName, nodeID) || !s.Writes(d) || m.read.Sub(s.tasks[0].Changed) <= longDelay {
+		return false
+	}
+	return !slices.ContainsFunc(m.OtherWritersOf(serviceName, m.PlaceOf(serviceName, nodeID, d)), func(name string) bool {
+		other := m.service(name)
+		return other == nil || !other.Finished || other.lastRun() > s.lastRun()
+	})
+}
+
+// lastRun returns how long the newest task of a Finished service has existed.
+func (s *service) lastRun() time.Duration { return s.tasks[0].Changed.Sub(s.tasks[0].Created) }

@@ -5,7 +5,19 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
+
+// IsDown extends Model.IsDown to a database server that has exited with 0, as it does at a reboot. Swarm takes that for finished
+// work unless the restart condition is "any".
+func (x *Inventory) IsDown(service string) bool {
+	return x.Model.IsDown(service) || slices.ContainsFunc(x.NewestGood(service), func(b *volumes.Backup) bool {
+		return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
+			hasServer := p.Database != "" && p.Database != volumes.SQLite
+			return hasServer && x.Model.WasLastServer(service, b.NodeID, p.Data)
+		})
+	})
+}
 
 // CauseOf returns why a service lacks tasks. The backups show where its data is, because failures soon push the last
 // working task out of Swarm's history.

@@ -103,15 +103,32 @@ func (s *everydaySwarm) awaitRestoreAdvice(t *testing.T) (screen string) {
 var twoServers = everydayRow{
 	name: "32 two servers", alarm: "ledger",
 	cause: func(t *testing.T, s *everydaySwarm) {
-		s.hosts[m1].follow(t, "docker service create --detach --name ledger --no-resolve-image --stop-signal SIGINT --constraint node.hostname==w1 "+
-			"--mount src=ledger,dst=/var/lib/postgresql/data --env POSTGRES_DB=app 127.0.0.1/postgres /entrypoint")
-		s.hosts[w1].await(t, "the server answers", "docker exec $(docker ps -q --filter name=ledger) pg_isready -h 127.0.0.1")
-		s.hosts[m1].follow(t, "swarmdr volume backup ledger", scaleService+"ledger=2")
+		s.addDatabase(t, "ledger", "")
+		s.hosts[m1].follow(t, scaleService+"ledger=2")
 	},
 	first: content{names: []string{"2 tasks of ledger", "volume ledger", "docker service scale ledger=1"}},
 	look: func(t *testing.T, s *everydaySwarm) {
 		s.hosts[m1].follow(t, "swarmdr volume backup ledger 2>&1 | grep suspect")
 	},
+}
+
+// addDatabase starts a further server on w1, and backs it up.
+func (s *everydaySwarm) addDatabase(t *testing.T, name, flags string) {
+	s.hosts[m1].follow(t, "docker service create --detach --name "+name+" --no-resolve-image --stop-signal SIGINT --constraint node.hostname==w1 "+
+		"--mount src="+name+",dst=/var/lib/postgresql/data --env POSTGRES_DB=app "+flags+" 127.0.0.1/postgres /entrypoint")
+	s.hosts[w1].await(t, "the server answers", "docker exec $(docker ps -q --filter name="+name+") pg_isready -h 127.0.0.1")
+	s.hosts[m1].follow(t, "swarmdr volume backup "+name)
+}
+
+// serverExited stops the container, because a reboot leaves that state only sometimes.
+var serverExited = everydayRow{
+	name: "27 server exited", alarm: "stock",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		s.addDatabase(t, "stock", "--restart-condition on-failure")
+		s.hosts[w1].follow(t, "docker stop $(docker ps -q --filter name=stock)")
+		s.hosts[m1].await(t, "the task has completed", "docker service ps stock | grep Complete")
+	},
+	first: content{names: []string{"stock", "no running task", "docker service update --force stock"}, never: []string{"finished"}},
 }
 
 const noLoss = "no loss is known"

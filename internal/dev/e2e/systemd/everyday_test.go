@@ -68,7 +68,7 @@ var everydayGroups = []everydayGroup{
 		managerDiskReadOnly, workerDiskReadOnly, managerDiskDead, workerDiskDead, pinChanged,
 	}},
 	{name: "services", warningDelay: shortDelay, rows: []everydayRow{
-		deployments, completedService, twoServers, vpnDown, badUpdate, labelLost, nodeRenamed, configEdited,
+		deployments, completedService, twoServers, serverExited, vpnDown, badUpdate, labelLost, nodeRenamed, configEdited,
 	}},
 }
 

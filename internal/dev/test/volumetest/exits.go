@@ -27,6 +27,23 @@ func (w *World) EndTasks(service, state string) {
 	}
 }
 
+// FinishTask lets the task of a service exit with 0 a minute ago, after it has run for some time. Its restart policy allows no further
+// task, which the simulated scheduler ignores at the next change.
+func (w *World) FinishTask(service string, ran time.Duration) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	i := slices.IndexFunc(w.State.Services, func(s workload.Service) bool { return s.ID == service })
+	w.State.Services[i].OneShot = true
+
+	task := &w.State.Tasks[slices.IndexFunc(w.State.Tasks, func(t workload.Task) bool { return t.ServiceID == service && t.State == "running" })]
+	w.Nodes[task.NodeID].Stop(task.ID)
+	task.State = TaskComplete
+	task.Desired = "shutdown"
+	task.Changed = time.Now().Add(-time.Minute)
+	task.Created = task.Changed.Add(-ran)
+	w.hasClock = true
+}
+
 const (
 	TaskComplete = "complete"
 	TaskFailed   = "failed"

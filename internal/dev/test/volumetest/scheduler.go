@@ -27,7 +27,7 @@ func (w *World) Workloads(context.Context) (workload.Swarm, error) {
 	w.applyExits()
 	s := workload.Swarm{Nodes: slices.Clone(w.State.Nodes), Services: slices.Clone(w.State.Services), Tasks: slices.Clone(w.State.Tasks), Policy: w.State.Policy}
 	s.Lineage = w.State.Lineage
-	if len(w.exits) > 0 {
+	if len(w.exits) > 0 || w.hasClock {
 		s.Read = time.Now()
 	}
 	for i := range s.Nodes {

@@ -55,6 +55,8 @@ type World struct {
 	Refuses func(request []byte) bool
 	// exits has the services whose tasks do not keep running.
 	exits map[string]TaskExit
+	// hasClock means that Workloads reports the time.
+	hasClock bool
 }
 
 func NewWorld(t *testing.T, nodes ...string) *World {

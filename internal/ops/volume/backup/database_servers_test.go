@@ -2,11 +2,14 @@ package backup_test
 
 import (
 	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -52,4 +55,34 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	_, err := w.TryBackUp(volumebackup.Options{Services: []string{"db"}, Accept: true})
 	require.NoError(t, err)
 	w.WantFinding("db", "")
+}
+
+func TestServerThatExitsWithZero(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "n1")
+	w.Deploy("db", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("db", "/data"))
+	w.Deploy("migrate", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("db", "/data"))
+	w.Edit("migrate", func(s *workload.Service) { s.Image = "migrations" })
+	w.Deploy("report", volumetest.Labels(".pause=1m"), volumetest.VolumeAt("report", "/data"))
+	w.Write(w.Nodes["n1"].VolumeDir("db"), files{"PG_VERSION": "17", "global/pg_control": "12345678"})
+	w.Write(w.Nodes["n1"].VolumeDir("report"), files{"report.txt": "done"})
+	w.BackUp("")
+
+	down := func() (all []string) {
+		for _, f := range w.Report().Problems() {
+			if f.Code == quorum.CodeServiceDown {
+				all = append(all, f.Text)
+			}
+		}
+		return all
+	}
+	w.FinishTask("migrate", time.Second)
+	w.FinishTask("report", time.Hour)
+	if got := down(); len(got) > 0 {
+		t.Errorf("services that have done their work are reported: %q", got)
+	}
+	w.FinishTask("db", time.Hour)
+	if got := down(); len(got) != 1 || !strings.Contains(got[0], "`docker service update --force db`") {
+		t.Errorf("got %q, want the forced update of db alone", got)
+	}
 }
