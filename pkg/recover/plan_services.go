@@ -34,6 +34,8 @@ type ServicePlan struct {
 	Moved []DataBackup `json:"moved,omitempty"`
 	// Found is the data that the hosts have already, although they may not be the old ones.
 	Found []FoundData `json:"found,omitempty"`
+	// Audited is what an audit has made of that data. The run sets it when it begins.
+	Audited workload.EarlyAudit `json:"audited,omitzero"`
 	// Shares is the data on shares that is not known to be intact. The run looks again, and restores what is lost.
 	Shares ShareChecks `json:"shares,omitempty"`
 	// Images are the backups of images that the hosts load, unless they have an image with that name.

@@ -232,10 +232,13 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 			if _, err := t.checkPartition(ctx, &p.Evidence, o); err != nil {
 				return err
 			}
-			var auditing sync.WaitGroup
-			defer auditing.Wait()
-			auditing.Go(func() { t.data.AuditFound(ctx, p, t.viewerOf) })
-			return t.completePlan(ctx, p, t.data.Forecasts(p), o)
+			audited := make(chan workload.EarlyAudit)
+			go func() { audited <- t.data.AuditFound(ctx, p, t.viewerOf) }()
+			err := t.completePlan(ctx, p, t.data.Forecasts(p), o)
+			if found := <-audited; p.Services != nil {
+				p.Services.Audited = found
+			}
+			return err
 		},
 		SetUp: func(ctx context.Context, j *recovery.Journal, h recovery.MappedHost) error {
 			return t.setUp(ctx, j, h, o, run)

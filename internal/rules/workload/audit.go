@@ -71,6 +71,36 @@ func (r *Runs) CloseMount(at Placed, d Data) {
 	r.OpenMounts = slices.DeleteFunc(slices.Clone(r.OpenMounts), func(old OpenMount) bool { return old.Placed == at && old.Data == d })
 }
 
+// EarlyAudit has the notes about the files that the hosts had before a recovery, when no swarm could store them.
+type EarlyAudit struct {
+	At       time.Time       `json:"at"`
+	Verified []RestoredMount `json:"verified,omitempty"`
+	Open     []OpenMount     `json:"open,omitempty"`
+}
+
+// AddEarlyAudit adds the notes about the hosts that have joined, under the node IDs that those have now. Later notes stay.
+func (r *Runs) AddEarlyAudit(e EarlyAudit, nodeIDs map[string]string, now time.Time) {
+	isDue := func(at Placed, d Data) bool {
+		isRestored := slices.ContainsFunc(r.RestoredMounts, func(old RestoredMount) bool { return old.Placed == at && old.Data == d && old.At.After(e.At) })
+		isOpen := slices.ContainsFunc(r.OpenMounts, func(old OpenMount) bool { return old.Placed == at && old.Data == d && old.At.After(e.At) })
+		return at.NodeID != "" && !isRestored && !isOpen
+	}
+	for _, note := range e.Verified {
+		note.NodeID = nodeIDs[note.NodeID]
+		note.At = now
+		if isDue(note.Placed, note.Data) {
+			r.AddRestoredMount(note)
+		}
+	}
+	for _, note := range e.Open {
+		note.NodeID = nodeIDs[note.NodeID]
+		note.At = now
+		if isDue(note.Placed, note.Data) {
+			r.AddOpenMount(note)
+		}
+	}
+}
+
 // AcceptMounts records the operator's choice for the selected open mounts.
 func (r *Runs) AcceptMounts(isChosen func(OpenMount) bool) {
 	r.OpenMounts = slices.Clone(r.OpenMounts)

@@ -26,6 +26,8 @@ type RestoredMount struct {
 	Chosen string `json:"chosen,omitempty"`
 	// FoundOn is the file system of such verified files.
 	FoundOn string `json:"found_on,omitempty"`
+	// Directory identifies them, as in an OpenMount.
+	Directory string `json:"directory,omitempty"`
 	Gaps
 }
 

@@ -44,7 +44,7 @@ func (w *World) Recover(d Disaster) func() []recovery.Problem {
 		d.Sabotage(p)
 	}
 
-	r.AuditFound(w.Context(), p, func(h recovery.MappedHost) volumerestore.Viewer {
+	p.Services.Audited = r.AuditFound(w.Context(), p, func(h recovery.MappedHost) volumerestore.Viewer {
 		return func(_ context.Context, request node.Request) (node.Result, error) {
 			return w.Nodes[h.Option].Do(request)
 		}

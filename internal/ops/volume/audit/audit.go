@@ -52,9 +52,6 @@ type Mount struct {
 	hasAnswered, madeBase bool
 }
 
-// HasFiles reports whether Check has seen any.
-func (m *Mount) HasFiles() bool { return m.sight.HasFiles }
-
 // Check sets the state of each mount. It changes nothing on the nodes or in the swarm.
 func (a *Auditor) Check(ctx context.Context, mounts []*Mount) {
 	requests := map[string][]*Mount{}

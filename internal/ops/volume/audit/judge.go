@@ -119,7 +119,7 @@ func (m *Mount) hasOtherBackup() bool {
 func (a *Auditor) whyContinued(m *Mount) string {
 	now, base := m.sight, m.base
 	switch {
-	case a.wasVerified(m):
+	case a.wasVerified(m) && !m.hasOnlyOlderFiles():
 		return "was verified before its service wrote to it"
 	case m.hasOtherBackup():
 		return ""
@@ -150,6 +150,11 @@ func (m *Mount) isOlderThanBackup() bool {
 	if m.madeBase && !now.LastBackup.IsZero() && !base.Measured.IsZero() {
 		return now.LastBackup.Before(base.Measured)
 	}
+	return m.hasOnlyOlderFiles()
+}
+
+func (m *Mount) hasOnlyOlderFiles() bool {
+	now, base := m.sight, m.base
 	lacksNewestFile := now.Files != nil && now.Files.Modified.Before(base.Modified)
 	return lacksNewestFile && !now.Rearranged.After(base.Backup.Started) // otherwise the service may have deleted that file
 }

@@ -20,16 +20,39 @@ func (a *Auditor) Note(runs *workload.Runs, mounts []*Mount, now time.Time) {
 		switch {
 		case m.State == workload.MountAccepted:
 		case m.State == workload.MountOpen:
-			runs.AddOpenMount(workload.OpenMount{
-				Placed: m.Placed, Data: m.Data, At: now, Backup: m.Backup, Directory: m.directory(), Awaited: m.isAwaited(),
-				Reason: strings.ToValidUTF8(m.Reason[:min(len(m.Reason), maxReasonBytes)], ""),
-			})
+			runs.AddOpenMount(m.openNote(now))
 		case a.needsNote(m):
-			runs.AddRestoredMount(workload.RestoredMount{Placed: m.Placed, Data: m.Data, At: now, FoundOn: m.sight.FileSystem})
+			runs.AddRestoredMount(m.verifiedNote(now))
 		default:
 			runs.CloseMount(m.Placed, m.Data)
 		}
 	}
+}
+
+// NoteEarly is Note for mounts that were checked before the recovery began. It leaves out those without files.
+func (a *Auditor) NoteEarly(mounts []*Mount) workload.EarlyAudit {
+	e := workload.EarlyAudit{At: a.Begun}
+	for _, m := range mounts {
+		switch {
+		case !m.sight.HasFiles:
+		case m.State == workload.MountOpen:
+			e.Open = append(e.Open, m.openNote(e.At))
+		case a.needsNote(m), a.wasVerified(m): // the notes of the old timeline will not count
+			e.Verified = append(e.Verified, m.verifiedNote(e.At))
+		}
+	}
+	return e
+}
+
+func (m *Mount) openNote(now time.Time) workload.OpenMount {
+	return workload.OpenMount{
+		Placed: m.Placed, Data: m.Data, At: now, Backup: m.Backup, Directory: m.directory(), Awaited: m.isAwaited(),
+		Reason: strings.ToValidUTF8(m.Reason[:min(len(m.Reason), maxReasonBytes)], ""),
+	}
+}
+
+func (m *Mount) verifiedNote(now time.Time) workload.RestoredMount {
+	return workload.RestoredMount{Placed: m.Placed, Data: m.Data, At: now, FoundOn: m.sight.FileSystem, Directory: m.directory()}
 }
 
 // needsNote reports whether status or the next backup would doubt verified files.
@@ -85,7 +108,8 @@ func (a *Auditor) wasVerified(m *Mount) bool {
 	return slices.ContainsFunc(model.Policy().Runs.RestoredMounts, func(note workload.RestoredMount) bool {
 		isCurrent := note.At.After(m.base.Backup.Started) && note.At.After(model.Lineage().Own().Started)
 		isSameDisk := note.FoundOn != "" && note.FoundOn == m.sight.FileSystem
-		isReplaced := m.sight.Created.After(note.At) || m.sight.Restored.After(note.At)
+		isOtherDirectory := note.Directory != "" && note.Directory != m.directory()
+		isReplaced := isOtherDirectory || m.sight.Created.After(note.At) || m.sight.Restored.After(note.At)
 		return note.Placed == m.Placed && note.Data == m.Data && isCurrent && isSameDisk && !isReplaced
 	})
 }

@@ -1,13 +1,13 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/audit"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -29,8 +29,6 @@ type Recovery struct {
 	forecasts []Forecast
 	shares    map[string]recovery.ShareChecks
 	homes     map[string][]workload.Home
-	// found is the result of AuditFound, until it is stored.
-	found []*audit.Mount
 	// inventory is the one from the last call of Choose, or nil.
 	inventory *inventory.Inventory
 }
@@ -225,8 +223,9 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 
 // RestoreIn is Restore for a swarm that is open.
 func (r *Recovery) RestoreIn(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) ([]recovery.Problem, error) {
-	r.noteFound(ctx, s, p, nodeIDs)
+	unnoted := noteFound(ctx, s, p, nodeIDs) // the restores do not need it
 	o := r.Options
 	o.At = r.Point(&p.Evidence)
-	return newRecoveryRun(ctx, s, o).recover(ctx, p, nodeIDs)
+	problems, err := newRecoveryRun(ctx, s, o).recover(ctx, p, nodeIDs)
+	return problems, cmp.Or(err, unnoted)
 }

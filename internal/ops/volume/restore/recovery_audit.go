@@ -104,31 +104,32 @@ func noteAudit(ctx context.Context, s *volume.Swarm, a *audit.Auditor, mounts []
 }
 
 // AuditFound audits the files that new hosts have before the recovery, because a copy equals its backup only until its service
-// writes to it. It must follow Choose, and changes nothing. Restore stores the result, and the last audit reports it.
-func (r *Recovery) AuditFound(ctx context.Context, p *recovery.Plan, viewerOf func(recovery.MappedHost) Viewer) {
-	r.found = nil
+// writes to it. It must follow Choose, and changes nothing. Its result belongs into ServicePlan.Audited.
+func (r *Recovery) AuditFound(ctx context.Context, p *recovery.Plan, viewerOf func(recovery.MappedHost) Viewer) workload.EarlyAudit {
 	if r.inventory == nil || p.Services == nil {
-		return
+		return workload.EarlyAudit{}
 	}
-	a := r.newAuditor(ctx, r.inventory, p, time.Now())
+	a := r.newAuditor(ctx, r.inventory, p, time.Now().UTC())
 	a.Ask = func(ctx context.Context, n workload.Node, request node.Request) (node.Result, error) {
 		h, _ := p.HostOf(n.ID)
 		return askInTime(ctx, viewerOf(h), request)
 	}
 	mounts := slices.DeleteFunc(a.Owed(), func(m *audit.Mount) bool { return !p.MayHaveFound(m.Placed, m.Data) })
 	a.Check(ctx, mounts)
-	r.found = slices.DeleteFunc(mounts, func(m *audit.Mount) bool { return !m.HasFiles() })
+	return a.NoteEarly(mounts)
 }
 
 // noteFound takes the IDs that the hosts have now.
-func (r *Recovery) noteFound(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) {
-	if len(r.found) == 0 {
-		return
+func noteFound(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) error {
+	if p.Services == nil || len(p.Services.Audited.Verified)+len(p.Services.Audited.Open) == 0 {
+		return nil
 	}
-	joined := slices.DeleteFunc(r.found, func(m *audit.Mount) bool { return nodeIDs[m.NodeID] == "" })
-	for _, m := range joined {
-		m.NodeID = nodeIDs[m.NodeID]
+	_, err := s.Manager.EditPolicy(ctx, func(policy *workload.Policy) error {
+		policy.Runs.AddEarlyAudit(p.Services.Audited, nodeIDs, time.Now().UTC())
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("store the audit of the hosts' files in the swarm: %w", err)
 	}
-	r.found = nil
-	_ = noteAudit(ctx, s, r.newAuditor(ctx, r.inventory.WithModel(s.Inventory.Model), p, time.Now()), joined) // the last audit then finds less evidence
+	return nil
 }
