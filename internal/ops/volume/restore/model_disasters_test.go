@@ -70,10 +70,26 @@ func TestDisasters(t *testing.T) {
 		"older image":            disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: olderImage, writes: true}.run,
 		"installer":              disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: installerFiles, label: ".compare=false"}.run,
 		"rsync":                  disasterCase{placement: pinned, tasks: taskRuns, loss: getsNewID, disk: exactCopy, writes: true}.run,
+		"written copy":           disasterCase{placement: pinned, tasks: taskRuns, loss: joinsByHand, disk: exactCopy, writes: true}.run,
+		"swapped copy":           testSwappedCopy,
 		"remounted":              disasterCase{placement: pinned, tasks: forgotten, loss: keepsID, disk: remountedDisk, isBind: true}.run,
 		"kept running":           disasterCase{placement: unpinned, tasks: taskRuns, loss: keepsRunning, disk: sameHost, rewritesAll: true}.run,
 	}
 	volumetest.Concurrently(t, tests)
+}
+
+// testSwappedCopy puts older files in the place of a right copy, after the run has looked at that.
+func testSwappedCopy(t *testing.T) {
+	c := disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: exactCopy, isBind: true, writes: true}
+	m := &disasterModel{world: newWorld(t, "n1", "n2"), disasterCase: c, nodeID: "n1", saved: t.TempDir(), want: rowsOf(2)}
+	m.deployAndBackUp()
+	finish := m.strike()
+
+	dir := m.dirs("n1")[0]
+	require.NoError(t, os.RemoveAll(dir))
+	m.command("cp", "-aT", m.saved+"/files", dir)
+	m.startService()
+	m.judge("the run", finish())
 }
 
 // disasterModel judges by bytes. A recovery without a problem must leave the right data, and one that leaves the right data
@@ -330,9 +346,14 @@ func (m *disasterModel) judge(run string, problems []recovery.Problem) {
 	switch isRight := m.hasRightData(); {
 	case len(problems) == 0 && !isRight:
 		m.Fatalf("false success: %s has no problem, but the data is wrong", run)
-	case len(problems) > 0 && isRight:
+	case len(problems) > 0 && isRight && !m.isBeyondProof():
 		m.Fatalf("false alarm: %s has a problem, but the data is right", run)
 	}
+}
+
+// isBeyondProof reports whether a service has written to a copy before any recovery could look at it. Nothing tells that from other files.
+func (c disasterCase) isBeyondProof() bool {
+	return c.loss == joinsByHand && c.disk == exactCopy && c.writes
 }
 
 // checkTrusted wants a good backup of the right data.
