@@ -56,6 +56,8 @@ func (c *Client) CreateVolume(ctx context.Context, name string, options map[stri
 type Container struct {
 	ID, Name string
 	ImageID  string
+	// Created is rounded down to a second.
+	Created time.Time
 	// ServiceID, its name Service, and Stack are empty unless the container belongs to a task.
 	ServiceID, Service, Stack string
 	Paused, Stopped           bool
@@ -89,6 +91,7 @@ func (c *Client) listContainers(ctx context.Context, o client.ContainerListOptio
 	list, err := query(ctx, c, "list containers", c.api.ContainerList, o)
 	for _, item := range list.Items {
 		one := Container{ID: item.ID, Name: item.ID, ImageID: item.ImageID, Paused: item.State == container.StatePaused, Starting: strings.Contains(item.Status, "health: starting")}
+		one.Created = time.Unix(item.Created, 0)
 		if len(item.Names) > 0 {
 			one.Name = strings.TrimPrefix(item.Names[0], "/")
 		}

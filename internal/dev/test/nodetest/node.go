@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -118,8 +119,9 @@ func (n *Node) Run(id, serviceID string, mounts ...engine.ContainerMount) {
 			require.NoError(n.t, os.MkdirAll(mounts[i].Path, 0o755))
 		}
 	}
+	created := time.Now().Add(-20 * time.Millisecond) // a real container needs longer to start, and the clock of file systems is coarse
 	n.edit(func() {
-		n.containers = append(n.containers, engine.Container{ID: id, Name: id, ServiceID: serviceID, Mounts: mounts})
+		n.containers = append(n.containers, engine.Container{ID: id, Name: id, ServiceID: serviceID, Created: created, Mounts: mounts})
 	})
 }
 
@@ -165,6 +167,10 @@ func (n *Node) CreateVolume(_ context.Context, name string, options map[string]s
 func (n *Node) Containers(context.Context) (all []engine.Container, _ error) {
 	n.edit(func() { all = slices.Clone(n.containers) })
 	return all, nil
+}
+
+func (n *Node) AllContainers(ctx context.Context) ([]engine.Container, error) {
+	return n.Containers(ctx)
 }
 
 func (n *Node) ContainerState(_ context.Context, id string) (s engine.ContainerState, _ error) {

@@ -24,6 +24,8 @@ type Disaster struct {
 	Stale map[string]string
 	// Sabotage, if set, changes the finished plan.
 	Sabotage func(*recovery.Plan)
+	// AfterLook, if set, is called when the files of the hosts have been audited, before any service starts.
+	AfterLook func()
 	// BeforeAudit, if set, is called when the restores have ended.
 	BeforeAudit func()
 }
@@ -49,6 +51,10 @@ func (w *World) Recover(d Disaster) func() []recovery.Problem {
 			return w.Nodes[h.Option].Do(request)
 		}
 	})
+
+	if d.AfterLook != nil {
+		d.AfterLook()
+	}
 
 	w.isStopped = true
 	for _, g := range p.Services.Guards {

@@ -76,7 +76,9 @@ func (a *Auditor) hasChosenBackup(m *Mount) bool {
 		}
 		// An agent may keep its journal in another directory than a login reads.
 		isOfThisMount := note.Service == m.Service && note.Data == m.Data
-		return isOfThisMount && note.At.After(a.Begun) && !m.sight.Created.IsZero() && !m.sight.Created.After(note.At) && !a.isLost(m)
+		isSameDirectory := !m.sight.Created.IsZero() && !m.sight.Created.After(note.At)
+		hasEarlierFile := !m.sight.OldestFile.IsZero() && m.sight.OldestFile.Before(a.Begun)
+		return isOfThisMount && note.At.After(a.Begun) && isSameDirectory && !hasEarlierFile && !a.isLost(m)
 	})
 }
 
@@ -119,7 +121,7 @@ func (m *Mount) hasOtherBackup() bool {
 func (a *Auditor) whyContinued(m *Mount) string {
 	now, base := m.sight, m.base
 	switch {
-	case a.wasVerified(m) && !m.hasOnlyOlderFiles():
+	case a.wasVerified(m) && !m.hasOnlyOlderFiles() && !a.wasChangedByOthers(m):
 		return "was verified before its service wrote to it"
 	case m.hasOtherBackup():
 		return ""
@@ -133,10 +135,16 @@ func (a *Auditor) whyContinued(m *Mount) string {
 		return ""
 	case m.madeBase:
 		return "is the directory that was backed up, on the same host"
-	case !now.InUseSince.IsZero() && !now.InUseSince.After(base.Backup.Finished): // an empty directory may come from the image of a host
+	case !now.Created.IsZero() && !now.OldestFile.After(base.Backup.Finished): // an empty directory may come from the image of a host
 		return "is the directory that was backed up"
 	}
 	return ""
+}
+
+// wasChangedByOthers reports whether the files have changed during the run, but not since a service could use them. By the time of
+// a later audit, Docker may have removed the first containers.
+func (a *Auditor) wasChangedByOthers(m *Mount) bool {
+	return len(a.Earlier) == 0 && m.sight.ChangedUnused.After(a.Begun)
 }
 
 func (a *Auditor) isSurvivor(m *Mount) bool {

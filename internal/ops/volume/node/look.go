@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/datadir"
@@ -26,13 +28,15 @@ type Sight struct {
 	HasFiles bool                 `json:"has_files,omitempty"`
 	// Digest is a volumes.Digest.Sum. It is set only if nothing else can tell the files from the backup.
 	Digest string `json:"digest,omitempty"`
-	// FileSystem is as in a volumes.Measurement. Created is the birth time of the directory, and InUseSince is since when it has
-	// had one of its present files. Both are zero if the file system does not record that.
+	// FileSystem is as in a volumes.Measurement. Created is the birth time of the directory, and OldestFile that of the
+	// oldest file in it. Both are zero if the file system does not record that.
 	FileSystem string    `json:"file_system,omitempty"`
 	Created    time.Time `json:"created,omitzero"`
-	InUseSince time.Time `json:"in_use_since,omitzero"`
+	OldestFile time.Time `json:"oldest_file,omitzero"`
 	// Rearranged is when one of its directories last gained or lost an entry.
 	Rearranged time.Time `json:"rearranged,omitzero"`
+	// ChangedUnused is its last change, if the node has had no task until after that. So no service has made that change.
+	ChangedUnused time.Time `json:"changed_unused,omitzero"`
 	// Source is the name of the backup with which the last restore has filled this directory, and Restored is its time.
 	Source   string    `json:"source,omitempty"`
 	Restored time.Time `json:"restored,omitzero"`
@@ -50,6 +54,7 @@ func (w *worker) look(ctx context.Context) error {
 		w.result.KeyID = volumes.KeyID(password)
 	}
 
+	firstTask := w.firstTask(ctx)
 	w.result.Sights = make([]Sight, len(w.Mounts))
 	targets := map[int]target{}
 	var present []int
@@ -61,7 +66,7 @@ func (w *worker) look(ctx context.Context) error {
 		case t.path == "", !pathExists(t.path):
 			w.result.Sights[i].Files = &volumes.Measurement{}
 		default:
-			w.result.Sights[i] = w.describeOrigin(t, j)
+			w.result.Sights[i] = w.describeOrigin(t, j, firstTask)
 			targets[i] = t
 			present = append(present, i)
 		}
@@ -90,12 +95,30 @@ func (w *worker) findVisible(ctx context.Context, m Mount) (t target, err error)
 	return t, err
 }
 
-func (w *worker) describeOrigin(t target, j journal) Sight {
+// firstTask returns when the oldest container of a task was created. It is the present time if there is none, and zero if dockerd does not tell.
+func (w *worker) firstTask(ctx context.Context) time.Time {
+	containers, err := w.Engine.AllContainers(ctx)
+	if err != nil {
+		return time.Time{}
+	}
+	first := time.Now()
+	for _, c := range containers {
+		if c.ServiceID != "" && c.Created.Before(first) {
+			first = c.Created
+		}
+	}
+	return first
+}
+
+func (w *worker) describeOrigin(t target, j journal, firstTask time.Time) Sight {
 	s := Sight{HasFiles: t.present && !pathExists(t.stagingDir()), FileSystem: describeFileSystem(t.path)}
 	if !t.isOnShare() { // the times on a share follow the clock of its server
 		s.Created = birthTime(t.path)
-		s.InUseSince = inUseSince(t.path)
-		s.Rearranged = lastRearranged(t.path)
+		s.OldestFile = oldestFile(t.path)
+		var changed time.Time
+		if s.Rearranged, changed = lastChanges(t.path); changed.Before(firstTask) {
+			s.ChangedUnused = changed
+		}
 	}
 	if backup, at := j.lastSource(t.path); !s.Created.After(at) { // a later directory only has the same name
 		s.Source = backup
@@ -142,9 +165,8 @@ func readTime(file string) time.Time {
 // maxAgedEntries limits the searches for an old file and for a new directory.
 const maxAgedEntries = 5000
 
-// inUseSince returns since when a directory has had one of its present files, or the zero time if its file system does not tell. The
-// age of the directory is not enough, because it may come from the image of the host.
-func inUseSince(top string) time.Time {
+// oldestFile returns the birth time of the oldest file, or zero if there is none or it proves nothing.
+func oldestFile(top string) time.Time {
 	var oldest time.Time
 	entries := 0
 	_ = filepath.WalkDir(top, func(file string, e fs.DirEntry, err error) error {
@@ -160,21 +182,32 @@ func inUseSince(top string) time.Time {
 		}
 		return nil
 	})
-	return slices.MaxFunc([]time.Time{birthTime(top), oldest}, time.Time.Compare)
+	return oldest
 }
 
-func lastRearranged(top string) (newest time.Time) {
+// lastChanges returns when a directory last gained or lost an entry, and when any entry last changed. The latter is zero unless it
+// has seen them all.
+func lastChanges(top string) (rearranged, changed time.Time) {
 	entries := 0
-	_ = filepath.WalkDir(top, func(_ string, e fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(top, func(file string, e fs.DirEntry, err error) error {
+		var st unix.Stat_t
 		if entries++; err != nil || entries > maxAgedEntries {
+			changed = time.Time{}
 			return fs.SkipAll
 		}
-		if info, err := e.Info(); err == nil && e.IsDir() && info.ModTime().After(newest) {
-			newest = info.ModTime()
+		if unix.Lstat(file, &st) != nil {
+			changed = time.Now() // it was deleted meanwhile
+			return nil
+		}
+		if at := time.Unix(st.Ctim.Unix()); at.After(changed) {
+			changed = at
+		}
+		if at := time.Unix(st.Mtim.Unix()); e.IsDir() && at.After(rearranged) {
+			rearranged = at
 		}
 		return nil
 	})
-	return newest
+	return rearranged, changed
 }
 
 // digestOf returns "" if a file cannot be read.

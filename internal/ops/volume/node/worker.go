@@ -38,6 +38,7 @@ type Engine interface {
 	VolumeNames(ctx context.Context) ([]string, error)
 	CreateVolume(ctx context.Context, name string, options map[string]string) (*engine.Volume, error)
 	Containers(ctx context.Context) ([]engine.Container, error)
+	AllContainers(ctx context.Context) ([]engine.Container, error)
 	ContainerState(ctx context.Context, id string) (engine.ContainerState, error)
 	Pause(ctx context.Context, id string) error
 	Unpause(ctx context.Context, id string) error

@@ -72,6 +72,8 @@ func TestDisasters(t *testing.T) {
 		"rsync":                  disasterCase{placement: pinned, tasks: taskRuns, loss: getsNewID, disk: exactCopy, writes: true}.run,
 		"written copy":           disasterCase{placement: pinned, tasks: taskRuns, loss: joinsByHand, disk: exactCopy, writes: true}.run,
 		"swapped copy":           testSwappedCopy,
+		"thinned copy":           testThinnedCopy,
+		"undone restore":         testUndoneRestore,
 		"remounted":              disasterCase{placement: pinned, tasks: forgotten, loss: keepsID, disk: remountedDisk, isBind: true}.run,
 		"kept running":           disasterCase{placement: unpinned, tasks: taskRuns, loss: keepsRunning, disk: sameHost, rewritesAll: true}.run,
 	}
@@ -92,6 +94,33 @@ func testSwappedCopy(t *testing.T) {
 	m.judge("the run", finish())
 }
 
+// testThinnedCopy deletes a file of a right copy after the run has looked at it, and before its service starts.
+func testThinnedCopy(t *testing.T) {
+	c := disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: exactCopy, isBind: true}
+	m := &disasterModel{world: newWorld(t, "n1", "n2"), disasterCase: c, nodeID: "n1", saved: t.TempDir(), want: rowsOf(2)}
+	m.deployAndBackUp()
+	m.afterLook = func() {
+		time.Sleep(20 * time.Millisecond)
+		require.NoError(t, os.Remove(m.dirs("n1")[0]+"/etc/key"))
+		time.Sleep(40 * time.Millisecond)
+	}
+	m.judge("the run", m.strike()())
+}
+
+// testUndoneRestore follows the printed restore, and then moves the old directory back.
+func testUndoneRestore(t *testing.T) {
+	c := disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: olderCopy, isBind: true}
+	m := &disasterModel{world: newWorld(t, "n1", "n2"), disasterCase: c, nodeID: "n1", saved: t.TempDir(), want: rowsOf(2)}
+	m.deployAndBackUp()
+	finish := m.strike()
+	m.RunPrinted(finish()[0].Remedy)
+
+	dir := m.dirs("n1")[0]
+	require.NoError(t, os.RemoveAll(dir))
+	require.NoError(t, os.Rename(m.oldDirs(dir)[0], dir))
+	m.judge("the repeated run", finish())
+}
+
 // disasterModel judges by bytes. A recovery without a problem must leave the right data, and one that leaves the right data
 // must have no problem. No survivor is replaced, no scheduled backup changes the result, and the printed restore solves a problem.
 type disasterModel struct {
@@ -101,6 +130,8 @@ type disasterModel struct {
 	nodeID, saved string
 	// want are the files that n1 has had last, if they have survived. Otherwise they are those in the backup.
 	want files
+	// afterLook is as in a Disaster.
+	afterLook func()
 }
 
 func (c disasterCase) run(t *testing.T) {
@@ -204,7 +235,7 @@ func (m *disasterModel) deployAndBackUp() {
 func (m *disasterModel) strike() func() []recovery.Problem {
 	m.nodeID = map[string]string{keepsID: "n1", keepsRunning: "n1", getsNewID: "a", joinsByHand: "a"}[m.loss]
 	m.prepareHost()
-	d := volumetest.Disaster{BeforeAudit: m.startService}
+	d := volumetest.Disaster{AfterLook: m.afterLook, BeforeAudit: m.startService}
 	switch m.loss {
 	case keepsID, getsNewID:
 		m.changeHistory()
