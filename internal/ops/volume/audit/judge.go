@@ -121,7 +121,7 @@ func (m *Mount) hasOtherBackup() bool {
 func (a *Auditor) whyContinued(m *Mount) string {
 	now, base := m.sight, m.base
 	switch {
-	case a.wasVerified(m) && !m.hasOnlyOlderFiles() && !a.wasChangedByOthers(m):
+	case a.wasVerified(m) && !m.hasOnlyOlderFiles():
 		return "was verified before its service wrote to it"
 	case m.hasOtherBackup():
 		return ""
@@ -139,12 +139,6 @@ func (a *Auditor) whyContinued(m *Mount) string {
 		return "is the directory that was backed up"
 	}
 	return ""
-}
-
-// wasChangedByOthers reports whether the files have changed during the run, but not since a service could use them. By the time of
-// a later audit, Docker may have removed the first containers.
-func (a *Auditor) wasChangedByOthers(m *Mount) bool {
-	return len(a.Earlier) == 0 && m.sight.ChangedUnused.After(a.Begun)
 }
 
 func (a *Auditor) isSurvivor(m *Mount) bool {

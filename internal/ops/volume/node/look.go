@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/datadir"
@@ -35,8 +33,6 @@ type Sight struct {
 	OldestFile time.Time `json:"oldest_file,omitzero"`
 	// Rearranged is when one of its directories last gained or lost an entry.
 	Rearranged time.Time `json:"rearranged,omitzero"`
-	// ChangedUnused is its last change, if the node has had no task until after that. So no service has made that change.
-	ChangedUnused time.Time `json:"changed_unused,omitzero"`
 	// Source is the name of the backup with which the last restore has filled this directory, and Restored is its time.
 	Source   string    `json:"source,omitempty"`
 	Restored time.Time `json:"restored,omitzero"`
@@ -54,7 +50,6 @@ func (w *worker) look(ctx context.Context) error {
 		w.result.KeyID = volumes.KeyID(password)
 	}
 
-	firstTask := w.firstTask(ctx)
 	w.result.Sights = make([]Sight, len(w.Mounts))
 	targets := map[int]target{}
 	var present []int
@@ -66,7 +61,7 @@ func (w *worker) look(ctx context.Context) error {
 		case t.path == "", !pathExists(t.path):
 			w.result.Sights[i].Files = &volumes.Measurement{}
 		default:
-			w.result.Sights[i] = w.describeOrigin(t, j, firstTask)
+			w.result.Sights[i] = w.describeOrigin(t, j)
 			targets[i] = t
 			present = append(present, i)
 		}
@@ -95,30 +90,12 @@ func (w *worker) findVisible(ctx context.Context, m Mount) (t target, err error)
 	return t, err
 }
 
-// firstTask returns when the oldest container of a task was created. It is the present time if there is none, and zero if dockerd does not tell.
-func (w *worker) firstTask(ctx context.Context) time.Time {
-	containers, err := w.Engine.AllContainers(ctx)
-	if err != nil {
-		return time.Time{}
-	}
-	first := time.Now()
-	for _, c := range containers {
-		if c.ServiceID != "" && c.Created.Before(first) {
-			first = c.Created
-		}
-	}
-	return first
-}
-
-func (w *worker) describeOrigin(t target, j journal, firstTask time.Time) Sight {
+func (w *worker) describeOrigin(t target, j journal) Sight {
 	s := Sight{HasFiles: t.present && !pathExists(t.stagingDir()), FileSystem: describeFileSystem(t.path)}
 	if !t.isOnShare() { // the times on a share follow the clock of its server
 		s.Created = birthTime(t.path)
 		s.OldestFile = oldestFile(t.path)
-		var changed time.Time
-		if s.Rearranged, changed = lastChanges(t.path); changed.Before(firstTask) {
-			s.ChangedUnused = changed
-		}
+		s.Rearranged = lastRearranged(t.path)
 	}
 	if backup, at := j.lastSource(t.path); !s.Created.After(at) { // a later directory only has the same name
 		s.Source = backup
@@ -185,29 +162,26 @@ func oldestFile(top string) time.Time {
 	return oldest
 }
 
-// lastChanges returns when a directory last gained or lost an entry, and when any entry last changed. The latter is zero unless it
-// has seen them all.
-func lastChanges(top string) (rearranged, changed time.Time) {
+func lastRearranged(top string) (newest time.Time) {
+	visitFirstEntries(top, func(info fs.FileInfo) {
+		if info.IsDir() && info.ModTime().After(newest) {
+			newest = info.ModTime()
+		}
+	})
+	return newest
+}
+
+func visitFirstEntries(top string, visit func(fs.FileInfo)) {
 	entries := 0
-	_ = filepath.WalkDir(top, func(file string, e fs.DirEntry, err error) error {
-		var st unix.Stat_t
+	_ = filepath.WalkDir(top, func(_ string, e fs.DirEntry, err error) error {
 		if entries++; err != nil || entries > maxAgedEntries {
-			changed = time.Time{}
 			return fs.SkipAll
 		}
-		if unix.Lstat(file, &st) != nil {
-			changed = time.Now() // it was deleted meanwhile
-			return nil
-		}
-		if at := time.Unix(st.Ctim.Unix()); at.After(changed) {
-			changed = at
-		}
-		if at := time.Unix(st.Mtim.Unix()); e.IsDir() && at.After(rearranged) {
-			rearranged = at
+		if info, err := e.Info(); err == nil {
+			visit(info)
 		}
 		return nil
 	})
-	return rearranged, changed
 }
 
 // digestOf returns "" if a file cannot be read.

@@ -58,6 +58,8 @@ const (
 	Survey Op = "survey"
 	// Look changes nothing, and needs no restic. It describes the files of the mounts, for the audit of a recovery.
 	Look Op = "look"
+	// DateChanges changes nothing either. It reports when each mount last changed before this node got its first task.
+	DateChanges Op = "date-changes"
 	// Backup copies the mounts, or a dump, into each store of this host. A mount that is inside another
 	// one is not copied again.
 	Backup Op = "backup"
@@ -227,6 +229,8 @@ type Result struct {
 	// Sights are the result of Look, in the order of the mounts. KeyID is the volumes.KeyID of this host's repositories.
 	Sights []Sight `json:"sights,omitempty"`
 	KeyID  string  `json:"key_id,omitempty"`
+	// Changes are the result of DateChanges, in the order of the mounts.
+	Changes []time.Time `json:"changes,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.
 	Attached []workload.Data `json:"attached,omitempty"`
 	// Placed are the mounts that Restore has filled, or has prepared for a dump.

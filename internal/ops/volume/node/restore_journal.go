@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ import (
 // to where that restore keeps the earlier data, and each complete prefetchDir to its restic snapshot.
 // It has a volumeKey for each volume that a restore has created on existing data, and maps each complete
 // stagingDir that is not yet in use to its stagedValue. Each sourceKey has the time of the last restore, the
-// birth time of the directory that it has filled, and its backup.
+// directoryID of what it has filled, and its backup.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
@@ -25,14 +26,22 @@ func (rs *restorer) oldKey(t target) string { return rs.RestoreID + " " + t.path
 func sourceKey(path string) string { return "source " + path }
 
 func (j journal) noteSource(path, backup string) {
-	j[sourceKey(path)] = time.Now().UTC().Format(time.RFC3339Nano) + " " + birthTime(path).Format(time.RFC3339Nano) + " " + backup
+	j[sourceKey(path)] = time.Now().UTC().Format(time.RFC3339Nano) + " " + directoryID(path) + " " + backup
+}
+
+// directoryID is empty for a mounted file, which the restore puts into place only after its note.
+func directoryID(path string) string {
+	if info, err := os.Lstat(path); err != nil || !info.IsDir() {
+		return ""
+	}
+	return birthTime(path).Format(time.RFC3339Nano)
 }
 
 // lastSource returns the newest restore of a path, or of a directory above it. Releases up to 103ffecc have noted none.
 func (j journal) lastSource(path string) (backup string, at time.Time) {
 	for ; path != "/"; path = filepath.Dir(path) {
 		text, rest, _ := strings.Cut(j[sourceKey(path)], " ")
-		name, isSameDirectory := strings.CutPrefix(rest, birthTime(path).Format(time.RFC3339Nano)+" ") // the operator may have moved the old one back
+		name, isSameDirectory := strings.CutPrefix(rest, directoryID(path)+" ") // the operator may have moved the old one back
 		if taken, _ := time.Parse(time.RFC3339Nano, text); isSameDirectory && taken.After(at) {
 			backup = name
 			at = taken

@@ -103,6 +103,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 		return w.survey(ctx)
 	case Look:
 		return w.look(ctx)
+	case DateChanges:
+		return w.dateChanges(ctx)
 	case Grant:
 		return w.grant()
 	case Clean:

@@ -73,6 +73,7 @@ func TestDisasters(t *testing.T) {
 		"written copy":           disasterCase{placement: pinned, tasks: taskRuns, loss: joinsByHand, disk: exactCopy, writes: true}.run,
 		"swapped copy":           testSwappedCopy,
 		"thinned copy":           testThinnedCopy,
+		"written file":           testWrittenFile,
 		"undone restore":         testUndoneRestore,
 		"remounted":              disasterCase{placement: pinned, tasks: forgotten, loss: keepsID, disk: remountedDisk, isBind: true}.run,
 		"kept running":           disasterCase{placement: unpinned, tasks: taskRuns, loss: keepsRunning, disk: sameHost, rewritesAll: true}.run,
@@ -96,7 +97,7 @@ func testSwappedCopy(t *testing.T) {
 
 // testThinnedCopy deletes a file of a right copy after the run has looked at it, and before its service starts.
 func testThinnedCopy(t *testing.T) {
-	c := disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: exactCopy, isBind: true}
+	c := disasterCase{placement: pinned, tasks: taskRuns, loss: keepsID, disk: exactCopy, isBind: true, writes: true}
 	m := &disasterModel{world: newWorld(t, "n1", "n2"), disasterCase: c, nodeID: "n1", saved: t.TempDir(), want: rowsOf(2)}
 	m.deployAndBackUp()
 	m.afterLook = func() {
@@ -105,6 +106,22 @@ func testThinnedCopy(t *testing.T) {
 		time.Sleep(40 * time.Millisecond)
 	}
 	m.judge("the run", m.strike()())
+}
+
+// testWrittenFile has a service that mounts one file, and writes to it as soon as it is restored.
+func testWrittenFile(t *testing.T) {
+	w := newWorld(t, "n1", "n2")
+	file := w.Nodes["n1"].Binds + "/file"
+	require.WriteFile(t, file, "old")
+	w.Deploy("app", volumetest.Labels("=true"), volumetest.BindAt(file, "/file"))
+	w.BackUp("")
+
+	require.NoError(t, os.Remove(file))
+	fresh := nodetest.New(t, w.Store)
+	fresh.Host.Config.Volumes.BindPaths = []string{w.Nodes["n1"].Binds}
+	w.Nodes["n1"] = fresh
+	write := func() { require.NoError(t, os.WriteFile(file, []byte("old and new"), 0o644)) }
+	w.MustRecover(w.Recover(volumetest.Disaster{Mapping: map[string]string{"n1": "n1"}, BeforeAudit: write}))
 }
 
 // testUndoneRestore follows the printed restore, and then moves the old directory back.

@@ -223,7 +223,7 @@ func (r *Recovery) Restore(ctx context.Context, p *recovery.Plan, nodeIDs map[st
 
 // RestoreIn is Restore for a swarm that is open.
 func (r *Recovery) RestoreIn(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) ([]recovery.Problem, error) {
-	unnoted := noteFound(ctx, s, p, nodeIDs) // the restores do not need it
+	unnoted := r.noteFound(ctx, s, p, nodeIDs) // the restores do not need it
 	o := r.Options
 	o.At = r.Point(&p.Evidence)
 	problems, err := newRecoveryRun(ctx, s, o).recover(ctx, p, nodeIDs)

@@ -120,16 +120,45 @@ func (r *Recovery) AuditFound(ctx context.Context, p *recovery.Plan, viewerOf fu
 }
 
 // noteFound takes the IDs that the hosts have now.
-func noteFound(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) error {
+func (r *Recovery) noteFound(ctx context.Context, s *volume.Swarm, p *recovery.Plan, nodeIDs map[string]string) error {
 	if p.Services == nil || len(p.Services.Audited.Verified)+len(p.Services.Audited.Open) == 0 {
 		return nil
 	}
+	addLogins(ctx, s, r.Hosts)
+	early := p.Services.Audited
+	early.Verified = nil
+	for old, now := range nodeIDs {
+		notes := slices.DeleteFunc(slices.Clone(p.Services.Audited.Verified), func(note workload.RestoredMount) bool { return note.NodeID != old })
+		early.Verified = append(early.Verified, withoutChanged(ctx, ViewerOn(s, now), notes, early.At)...)
+	}
 	_, err := s.Manager.EditPolicy(ctx, func(policy *workload.Policy) error {
-		policy.Runs.AddEarlyAudit(p.Services.Audited, nodeIDs, time.Now().UTC())
+		policy.Runs.AddEarlyAudit(early, nodeIDs, time.Now().UTC())
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("store the audit of the hosts' files in the swarm: %w", err)
 	}
 	return nil
+}
+
+// withoutChanged drops the notes about files that have changed since they were verified, and before a service could have done that.
+// It must run soon after the node has joined, because Docker removes old containers.
+func withoutChanged(ctx context.Context, view Viewer, notes []workload.RestoredMount, verified time.Time) (kept []workload.RestoredMount) {
+	if len(notes) == 0 {
+		return nil
+	}
+	request := node.Request{Op: node.DateChanges}
+	for _, note := range notes {
+		request.Mounts = append(request.Mounts, node.Mount{Part: volumes.Part{Data: note.Data}})
+	}
+	result, err := askInTime(ctx, view, request)
+	if err != nil || len(result.Changes) != len(notes) { // the audit will report a node that cannot be asked
+		return notes
+	}
+	for i, note := range notes {
+		if !result.Changes[i].After(verified) {
+			kept = append(kept, note)
+		}
+	}
+	return kept
 }
