@@ -40,6 +40,9 @@ type DataBackups struct {
 	Protection []Protection    `json:"protection,omitempty"`
 	// Workers has the condition of each worker that was asked, by its name. That is nil if it has not reported one.
 	Workers map[string]*quorum.Condition `json:"workers,omitempty"`
+	// Unanswered names the nodes that could not be checked, and Down the services that lack their tasks, for whatever reason.
+	Unanswered []string `json:"unanswered_nodes,omitempty"`
+	Down       []string `json:"down_services,omitempty"`
 	// Outside names the containers outside the swarm, with their nodes.
 	Outside []string `json:"outside_containers,omitempty"`
 	// Waiting means that the policy covers data or images without a backup. Pending are the services among those that
@@ -101,6 +104,20 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	for _, store := range stores {
 		newest = append(newest, store.newest...)
 	}
+	inv := d.compare(model, newest)
+	if check != nil {
+		a := &assessment{d, inv, model.Policy(), nodes}
+		a.run()
+		if len(stores) > 1 {
+			a.findStoreGaps(h.Config, stores)
+		}
+		a.findRemoved(newest)
+	}
+	return d
+}
+
+// compare sets the field Services.
+func (d *DataBackups) compare(model *workload.Model, newest []*volumes.Backup) *inventory.Inventory {
 	var others []DataBackup
 	inv := inventory.FromRecords(model, volumes.Records{Newest: newest, HasFailedStore: d.Error != ""})
 	for _, c := range inv.Assess() {
@@ -114,15 +131,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		}
 	}
 	d.Services = append(d.Services, others...)
-	if check != nil {
-		a := &assessment{d, inv, model.Policy(), nodes}
-		a.run()
-		if len(stores) > 1 {
-			a.findStoreGaps(h.Config, stores)
-		}
-		a.findRemoved(newest)
-	}
-	return d
+	return inv
 }
 
 // RecordCache returns the cache of the host's own stores. Only backups and the agent create its directory.

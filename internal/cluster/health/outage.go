@@ -11,7 +11,11 @@ import (
 func (a *assessment) findDown() {
 	for _, b := range a.Services {
 		hasBackup := !b.At.IsZero() || !b.SharedAt.IsZero()
-		if !b.Requested || !hasBackup || !a.inventory.IsDown(b.Service) || a.explainsOutage(b.Service) {
+		if !b.Requested || !a.inventory.IsDown(b.Service) {
+			continue
+		}
+		a.Down = append(a.Down, b.Service)
+		if !hasBackup || a.explainsOutage(b.Service) {
 			continue
 		}
 		c := a.inventory.CauseOf(b.Service)

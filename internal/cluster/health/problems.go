@@ -21,10 +21,10 @@ import (
 
 // Problems returns all findings, the worst first. Status, the page and the metrics show this list.
 // It contains Quorum.Findings, which alone decide the status of the quorum.
-func (r *Report) Problems() []quorum.Finding { return r.problems(r.Queued()) }
+func (r *Report) Problems() []quorum.Finding { return r.addRemedies(r.problems(r.Queued())) }
 
 // ProblemsToNotify is Problems with the warnings about the queued services. Notifications have a delay of their own, which
-// a further deployment must not restart.
+// a further deployment must not restart. They have a FirstStep in place of the usual remedies.
 func (r *Report) ProblemsToNotify() []quorum.Finding { return r.problems(nil) }
 
 func (r *Report) problems(queued []string) []quorum.Finding {
@@ -38,6 +38,9 @@ func (r *Report) problems(queued []string) []quorum.Finding {
 	for i, f := range all {
 		if f.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
 			all[i].Status = quorum.StatusWarning
+		}
+		if f.Code == quorum.CodeUnreachable {
+			all[i].Affects = r.Unreachable()
 		}
 	}
 	all = append(all, r.findStoreError()...)
@@ -81,7 +84,7 @@ func (r *Report) findStoreError() (all quorum.Findings) {
 	case r.SnapshotsError != "":
 		add("a store", r.SnapshotsError, r.SnapshotsErrorKind, r.SnapshotsBlocked)
 		all[0].Brief = sanitize.Text(r.SnapshotsErrorBrief)
-		all[0].Cause = fmt.Sprint(len(r.Stores), " readable")
+		all[0].Cause = fmt.Sprint(len(r.Stores), " readable ", r.SnapshotsErrorKind)
 	case r.Data != nil && r.Data.Error != "":
 		add("the backups of volumes", r.Data.Error, r.Data.ErrorKind, r.Data.MountBlocked)
 	}
@@ -186,7 +189,7 @@ func FindingsOf(hostname string, causes []cause.Cause) (all quorum.Findings) {
 	return all
 }
 
-func statusOn(host string) remedy.Command { return remedy.Cmd("swarmdr status").On(host) }
+func statusOn(host string) remedy.Command { return statusCommand.On(host) }
 
 // OnHost returns words that name the host of a drill, with a leading space, or "" if it is not known.
 func (d *Drill) OnHost() string {

@@ -80,6 +80,9 @@ func (a *assessment) run() {
 		a.Findings.Add(quorum.StatusWarning, quorum.CodeServiceHeld, h.Name, "service %s may run without its data", h.Name).Explain(h.Text).Fix(h.Steps)
 	}
 	for _, n := range a.nodes {
+		if n.Err != nil && !n.NoRestic {
+			a.Unanswered = append(a.Unanswered, n.Name())
+		}
 		a.findWorkerFaults(n)
 		a.findNode(n)
 	}
@@ -167,7 +170,8 @@ func (a *assessment) findNeeds() {
 	}
 	for _, summary := range slices.Sorted(maps.Keys(summarized)) {
 		i := summarized[summary]
-		a.warn(i.Kind.Code(), "", summary, listServices(slices.Compact(services[summary]))).Fix(i.Remedy)
+		names := slices.Compact(services[summary])
+		a.warn(i.Kind.Code(), "", summary, listServices(names)).Fix(i.Remedy).Affects = names
 	}
 }
 
@@ -231,7 +235,9 @@ func (a *assessment) findFailures() {
 		}
 		if !a.Findings.Has(quorum.CodeDataFailed, subject.Owner()) {
 			problem, steps := explainFailure(failure, backUp.With(subject.Owner()))
-			a.warn(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s", subject.Describe(), units.Time(failure.At), problem).Fix(steps)
+			a.warn(quorum.CodeDataFailed, subject.Owner(), "the last backup of %s has failed at %s: %s", subject.Describe(), units.Time(failure.At), problem).
+				Fix(steps).
+				Cause = string(failure.Kind)
 		}
 		a.addPending(subject, true)
 	}

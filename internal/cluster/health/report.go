@@ -253,6 +253,13 @@ type Alert struct {
 	Warning bool `json:"warning,omitempty"`
 	// Due means that it has lasted long enough for a message here.
 	Due bool `json:"due,omitempty"`
+	// Aspects are those that it sees now, even as a consequence, and Told those that it has sent. See quorum.Finding.Aspects.
+	Aspects []string `json:"aspects,omitempty"`
+	Told    []string `json:"told,omitempty"`
+	// IsQueued replaces Sent until a recipient has the message. IsHindered means that this agent would not send one now, because it
+	// reaches none of its recipients, or because the problem has had a cause until recently.
+	IsQueued   bool `json:"queued,omitempty"`
+	IsHindered bool `json:"hindered,omitempty"`
 }
 
 // Peer is the result of one manager's probe of another.

@@ -21,11 +21,18 @@ const (
 // describe returns the lines of an alarm: the problem, the hosts or services concerned, and one command.
 func (f finding) describe(r *health.Report) (lines []string) {
 	lines = strings.Split(f.text, "\n")
-	if f.severity != quorum.StatusOK {
-		lines[0] = f.severity.String() + ": " + lines[0]
+	if f.Status != quorum.StatusOK {
+		lines[0] = f.Status.String() + ": " + lines[0]
 	}
 	lines = append(lines, f.concerned(r, strings.Join(lines, " "))...)
-	return append(lines, runLine(f.nextStep(r)))
+	if consequences := r.Consequences(f.Finding); consequences != "" {
+		lines = append(lines, "Its consequences get no alarm of their own: "+consequences+".")
+	}
+	if f.missedSlots > 0 { // status does not show why
+		return append(lines, runLine(r.Local.Hostname, "journalctl -e -u swarmdr"))
+	}
+	step := r.FirstStep(f.Finding)
+	return append(lines, runLine(step.Host, step.Line()))
 }
 
 func runLine(host, command string) string {
@@ -39,7 +46,7 @@ func alarmText(f quorum.Finding) string {
 
 // concerned returns sentences with the hosts and the services that text does not name.
 func (f finding) concerned(r *health.Report, text string) []string {
-	among := func(codes ...string) bool { return slices.Contains(codes, f.code) }
+	among := func(codes ...string) bool { return slices.Contains(codes, f.Code) }
 	down := managersWith(r, "unreachable")
 	d := r.Diagnose()
 	switch {
@@ -54,18 +61,18 @@ func (f finding) concerned(r *health.Report, text string) []string {
 		return affected(hostnames(managersWith(r, "unknown")))
 	case !f.swarm:
 		return []string{"Seen on manager " + r.Local.Hostname + "."}
-	case among(quorum.CodeDataNode, quorum.CodeRestic) && f.subject != "":
-		return dataOn(r, text, f.subject)
+	case among(quorum.CodeDataNode, quorum.CodeRestic) && f.Subject != "":
+		return dataOn(r, text, f.Subject)
 	}
 	managers := hostnames(r.Quorum.Managers)
 	services := servicesWith(r, func(b health.DataBackup) bool { return b.Requested })
-	isAboutStore := strings.Contains(f.subject, "://")
+	isAboutStore := strings.Contains(f.Subject, "://")
 	switch {
-	case f.subject != "" && !isAboutStore, among(quorum.CodeUnprotected, quorum.CodeNoImageBackup):
+	case f.Subject != "" && !isAboutStore, among(quorum.CodeUnprotected, quorum.CodeNoImageBackup):
 		return nil
 	case slices.ContainsFunc(slices.Concat(managers, services), isNamedIn(text)):
 		return nil
-	case quorum.TraitsOf(f.code).IsAboutData && len(services) > 0:
+	case quorum.TraitsOf(f.Code).IsAboutData && len(services) > 0:
 		return []string{"This may affect the backups of " + words.ListSome(services, maxNames) + "."}
 	}
 	return affected(managers)

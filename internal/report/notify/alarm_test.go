@@ -86,7 +86,7 @@ func TestCommandOfAnAlarm(t *testing.T) {
 	}{
 		{quorum.CodeDisabled, run("systemctl enable swarmdr"), "broken\nOn m2, run: sudo systemctl enable swarmdr"},
 		{quorum.CodeNoKit, run("swarmdr setup --kit FILE"), "broken\nOn m1, run: sudo swarmdr status"},
-		{quorum.CodeDataFailed, run("docker swarm leave"), "broken\nOn m1, run: sudo swarmdr status"},
+		{quorum.CodeDataSuspect, run("docker swarm leave"), "broken\nOn m1, run: sudo swarmdr status"},
 		{quorum.CodeCause, run("swarmdr status").And(caution), "broken. Do not run `docker swarm init`\nOn m2, run: sudo swarmdr status"},
 	} {
 		f := new(quorum.Findings).Add(quorum.StatusOK, c.code, "m2", "broken").Fix(c.steps)

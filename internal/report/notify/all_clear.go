@@ -105,27 +105,3 @@ func findAdvice(r *health.Report, code, subject string) (quorum.Finding, bool) {
 	}
 	return quorum.Finding{}, false
 }
-
-// isHidden reports whether a finding may be absent only because of another problem, so that its all-clear would be wrong.
-func isHidden(r *health.Report, key string) bool {
-	code, subject := splitKey(key)
-	switch code {
-	case quorum.CodeUnreachable:
-		return len(managersWith(r, "reachable")) < len(r.Quorum.Managers)
-	case quorum.CodeNoMargin:
-		return r.Quorum.MayFail == 0 && !r.Quorum.SingleManager
-	case quorum.CodeLeader:
-		return !slices.ContainsFunc(r.Quorum.Managers, func(m health.Member) bool { return m.Leader })
-	case quorum.CodeStaleNode, quorum.CodeStale, quorum.CodeGossip, quorum.CodeRotation: // only the API shows these
-		return r.Quorum.Source == "log"
-	case quorum.CodeLocked, quorum.CodeDynamic, quorum.CodeLag, quorum.CodePort, quorum.CodeOneWay, quorum.CodeCut:
-		reach := managerNamed(r, subject).Reach
-		return reach == "unreachable" || reach == "unknown"
-	case quorum.CodeFsync: // an agent that has restarted does not know how long the disk has been slow
-		_, isSlow := findAdvice(r, code, subject)
-		return isSlow
-	case quorum.CodeOutdated:
-		return !hasSnapshotList(r)
-	}
-	return false
-}

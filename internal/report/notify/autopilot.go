@@ -40,11 +40,12 @@ func autopilotFindings(r *health.Report) (all []finding) {
 		found = r.Quorum.Findings
 	}
 	for _, f := range found {
+		advice := quorum.Finding{Runbook: f.Runbook}
 		switch {
 		case f.Code == quorum.CodeAutopilot:
-			all = append(all, finding{key: autopilotKey + topic(f.Text), kind: Quorum, swarm: true, text: alarmText(f), runbook: f.Runbook})
+			all = append(all, finding{Finding: advice, key: autopilotKey + topic(f.Text), kind: Quorum, swarm: true, text: alarmText(f)})
 		case f.Code == quorum.CodeReplaced && f.Status == quorum.StatusWarning:
-			all = append(all, finding{key: critical + f.Code + " " + f.Subject, kind: Quorum, swarm: true, text: alarmText(f), runbook: f.Runbook})
+			all = append(all, finding{Finding: advice, key: critical + f.Code + " " + f.Subject, kind: Quorum, swarm: true, text: alarmText(f)})
 		}
 	}
 	return all

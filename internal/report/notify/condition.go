@@ -8,31 +8,25 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/rules/reach"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // finding is a problem in a report.
 type finding struct {
+	// Finding has no Status for the schedules and the autopilot. Otherwise that precedes the text in a message.
+	quorum.Finding
 	key  string
 	kind Kind
 	// swarm means that all agents see it, and only one of them reports it.
-	swarm         bool
-	text, runbook string
-	// severity precedes the text in a message. The schedules and the autopilot have none.
-	severity quorum.Status
-	// code and subject identify a finding. For a schedule, they are quorum.CodeSchedule and its command.
-	code, subject string
-	oldHost       string
-	// cause is quorum.Finding.Variant.
-	cause    string
-	isLatent bool
-	// heals means that the agent is about to try again. isStoreFailure is true for a schedule whose store has failed.
-	heals, isStoreFailure bool
-	isMountBlocked        bool
-	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning.
-	isSilenced, isUrgentCause bool
+	swarm   bool
+	text    string
+	aspects []string
+	// heals means that the agent is about to try again.
+	heals bool
+	// isSilenced means that another finding is its cause. isUrgentCause means that it silences more than a warning, and
+	// isOverdueCause that one of its consequences has waited long enough.
+	isSilenced, isUrgentCause, isOverdueCause bool
 	// missedSlots is set for a missed schedule.
 	missedSlots int
 }
@@ -63,12 +57,10 @@ func findings(r *health.Report) []finding {
 		all = append(all, scheduleFindings(r, s)...)
 	}
 	if isQuorumCritical(r) {
-		all = append(all, finding{
-			key: lostQuorum, kind: Quorum, swarm: true, severity: quorum.StatusCritical, text: describeOutage(r),
-			runbook: quorumRunbook(r), code: quorum.CodeLost,
-		})
+		lost := quorum.Finding{Code: quorum.CodeLost, Status: quorum.StatusCritical, Runbook: quorumRunbook(r)}
+		all = append(all, finding{Finding: lost, key: lostQuorum, kind: Quorum, swarm: true, text: describeOutage(r)})
 	}
-	for _, f := range coveredLast(r, r.ProblemsToNotify()) {
+	for _, f := range r.ProblemsToNotify() {
 		if down := managersWith(r, "unreachable"); f.Code == quorum.CodeUnreachable && len(down) > 0 {
 			f = f.WithProblem(words.Plural(len(down), "manager ", "managers ") + describeUnreachable(down))
 		}
@@ -77,7 +69,7 @@ func findings(r *health.Report) []finding {
 		switch {
 		case f.Status == quorum.StatusOK, quorum.IsOutage(f.Code), f.Code == quorum.CodeSchedule, f.Code == quorum.CodeAutopilot:
 			continue
-		case slices.ContainsFunc(all, func(other finding) bool { return other.key == one.key }):
+		case f.Code == quorum.CodeReplaced && slices.ContainsFunc(all, one.hasKeyOf):
 			continue
 		case f.Status == quorum.StatusCritical, f.Code == quorum.CodeSnapshotBad, f.Code == quorum.CodeCause, f.Code == quorum.CodeHostReplaced:
 			one.kind = Quorum
@@ -100,10 +92,33 @@ func findingOf(f quorum.Finding) finding {
 	if f.IsLatent {
 		prefix = latent
 	}
-	return finding{
-		key: prefix + f.Code + " " + f.Subject, kind: Warning, swarm: true, severity: f.Status, text: alarmText(f), runbook: f.Runbook,
-		code: f.Code, subject: f.Subject, oldHost: f.OldHost, isMountBlocked: f.MountBlocked, cause: f.Variant(), isLatent: f.IsLatent,
+	return finding{Finding: f, key: prefix + f.Code + " " + f.Subject, kind: Warning, swarm: true, text: alarmText(f), aspects: f.Aspects()}
+}
+
+func (f finding) hasKeyOf(other finding) bool { return f.key == other.key }
+
+// mergeByKey joins the findings with one key, such as the faults of one host. It leaves out those that have a cause, unless all do.
+func mergeByKey(all []finding) (merged []finding) {
+	index := map[string]int{}
+	for _, f := range all {
+		i, isListed := index[f.key]
+		switch {
+		case !isListed:
+			index[f.key] = len(merged)
+			merged = append(merged, f)
+		case f.isSilenced:
+		case merged[i].isSilenced:
+			merged[i] = f
+		case !containsAll(merged[i].aspects, f.aspects):
+			merged[i].text += "\n" + f.text
+			merged[i].aspects = slices.Concat(merged[i].aspects, f.aspects)
+		}
 	}
+	return merged
+}
+
+func containsAll(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(one string) bool { return !slices.Contains(all, one) })
 }
 
 func quorumRunbook(r *health.Report) string {
@@ -127,15 +142,16 @@ func isQuorumCritical(r *health.Report) bool {
 func scheduleFindings(r *health.Report, s health.Schedule) []finding {
 	var all []finding
 	if s.Failures > 0 {
+		job := quorum.Job{Command: s.Command, Exit: cmp.Or(s.Last, &health.Run{}).Exit}
 		all = append(all, finding{
-			key: failing + s.Name, kind: Failure, text: failure(s), runbook: s.Runbook(), code: quorum.CodeSchedule, subject: s.Command,
-			heals:          mayBeAccounted(r, s) || (!s.Retry.IsZero() && s.Failures <= health.QuietRetries),
-			isStoreFailure: s.Last != nil && s.Last.Exit == health.ExitStore,
+			Finding: quorum.Finding{Code: quorum.CodeSchedule, Runbook: s.Runbook(), Job: job},
+			key:     failing + s.Name, kind: Failure, text: failure(s), aspects: []string{fmt.Sprint("exit code ", job.Exit)},
+			heals: mayBeAccounted(r, s) || (!s.Retry.IsZero() && s.Failures <= health.QuietRetries),
 		})
 	}
 	if s.Missed > 0 && s.Failures == 0 {
 		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, words.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
-		all = append(all, finding{key: missing + s.Name, kind: Missed, text: text, runbook: s.Runbook(), missedSlots: s.Missed})
+		all = append(all, finding{Finding: quorum.Finding{Runbook: s.Runbook()}, key: missing + s.Name, kind: Missed, text: text, missedSlots: s.Missed})
 	}
 	return all
 }
@@ -155,99 +171,4 @@ func failure(s health.Schedule) string {
 		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, remedy.Verbatim(problem).And(steps.WithoutCommands()))
 	}
 	return text
-}
-
-// ended checks a condition that the report no longer shows. known means that it has really ended. gone
-// means that its subject no longer exists, which does not count as resolved.
-func ended(r *health.Report, key string) (gone, known bool) {
-	if r.Replaced != nil {
-		return true, true
-	}
-	if r.Local.ReplacedCluster != "" { // a healthy new swarm does not resolve the old swarm's problems
-		return false, false
-	}
-	for _, prefix := range []string{failing, missing} {
-		if name, ok := strings.CutPrefix(key, prefix); ok {
-			i := slices.IndexFunc(r.Schedules, func(s health.Schedule) bool { return s.Name == name })
-			if i < 0 {
-				return true, len(r.Schedules) > 0
-			}
-			s := r.Schedules[i]
-			isDemoted := prefix == failing && s.Last != nil && s.Last.Skipped != "" && len(r.Quorum.Managers) == 0
-			return isDemoted, s.Failures == 0
-		}
-	}
-	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
-	if key == autopilotKey && len(autopilotFindings(r)) > 0 { // older versions had one key for all advice
-		return true, true
-	}
-	if key == failingNodes && slices.ContainsFunc(r.Problems(), func(f quorum.Finding) bool { return f.Code == quorum.CodeDataFailed }) {
-		return false, false
-	}
-	if code, subject := splitKey(key); code != "" {
-		if code == quorum.CodeSnapshotBad {
-			return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
-		}
-		if code == quorum.CodeKeyOnWorker || code == quorum.CodeHostReplaced { // a worker never knows the state of the quorum
-			return false, true
-		}
-		return false, decided && reportsItself(r, code, subject) && isEndKnown(r, code)
-	}
-	if strings.HasPrefix(key, bad) { // from an earlier version
-		return true, true
-	}
-	return false, decided && !slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
-		return f.Code == quorum.CodeNoLeader || f.Code == quorum.CodeLeader // no all-clear without a leader
-	})
-}
-
-func hasSnapshotList(r *health.Report) bool { return r.SnapshotsError == "" && !r.SnapshotsAt.IsZero() }
-
-// isEndKnown reports whether r has the facts that a condition about backups, drills or
-// timelines needs. A shipper that has just started knows of no conflict yet.
-func isEndKnown(r *health.Report, code string) bool {
-	if quorum.TraitsOf(code).IsAboutData {
-		return r.Data != nil && r.Data.Error == ""
-	}
-	backup, drill := r.Ages()
-	switch code {
-	case quorum.CodeBackup:
-		return !backup.At.IsZero()
-	case quorum.CodeStore, quorum.CodeNoBackup:
-		return hasSnapshotList(r)
-	case quorum.CodeDrill:
-		return !drill.At.IsZero()
-	case quorum.CodeConflict, quorum.CodeBackwards:
-		return !r.SnapshotsAt.IsZero() && !slices.ContainsFunc(r.Stores, quorum.Store.IsDisplaced)
-	}
-	return true
-}
-
-// reportsItself reports whether a node has supplied its own data, because a missing report does not
-// resolve a problem. A node that is no longer watched has no problems.
-func reportsItself(r *health.Report, code, hostname string) bool {
-	for _, m := range r.Quorum.Managers {
-		if hostname != "" && m.Hostname == hostname {
-			return m.Self || m.Local != nil
-		}
-	}
-	switch c := r.ConditionOf(hostname); {
-	case !isAboutWorker(r, code, hostname):
-		return true
-	case c == nil:
-		return false
-	case code == quorum.CodeDisk:
-		return c.DiskSize > 0
-	default:
-		return c.Dockerd == reach.DockerdUp
-	}
-}
-
-// isAboutWorker reports whether a finding that managers can have too is about a worker that the swarm still has.
-func isAboutWorker(r *health.Report, code, hostname string) bool {
-	if r.Data == nil || (code != quorum.CodeDisk && code != quorum.CodeCause) {
-		return false
-	}
-	_, isWorker := r.Data.Workers[hostname]
-	return isWorker
 }

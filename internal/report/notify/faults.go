@@ -21,38 +21,38 @@ var symptoms = map[string]string{
 // covers reports whether the alarm for f makes the one for other redundant.
 func (f finding) covers(r *health.Report, other finding) bool {
 	switch {
-	case f.key == lostQuorum && other.code == quorum.CodeDrill: // the scheduled drills need the swarm too
+	case f.key == lostQuorum && other.Code == quorum.CodeDrill: // the scheduled drills need the swarm too
 		return true
 	case f.key == lostQuorum:
 		return other.causesOutage(r) || other.blocksStart(r)
 	case f.isSymptomOf(other):
-		return f.severity == quorum.StatusCritical
+		return f.Status == quorum.StatusCritical
 	}
-	return other.isSymptomOf(f) && other.code == quorum.CodeDynamic // the only symptom that is never critical
+	return other.isSymptomOf(f) && other.Code == quorum.CodeDynamic // the only symptom that is never critical
 }
 
 func (f finding) isSymptomOf(fault finding) bool {
-	return fault.code == quorum.CodeCause && f.subject == fault.subject && f.code != "" && f.code == symptoms[fault.runbook]
+	return fault.Code == quorum.CodeCause && f.Subject == fault.Subject && f.Code != "" && f.Code == symptoms[fault.Runbook]
 }
 
 // causesOutage reports whether f is a fault that alone leaves this host without a quorum. A critical fault keeps its own alarm.
 func (f finding) causesOutage(r *health.Report) bool {
-	if f.code != quorum.CodeCause || f.isLatent || f.subject != r.Local.Hostname || f.severity == quorum.StatusCritical {
+	if f.Code != quorum.CodeCause || f.IsLatent || f.Subject != r.Local.Hostname || f.Status == quorum.StatusCritical {
 		return false
 	}
-	isOnlyFailure := slices.Equal(hostnames(managersWith(r, "unreachable")), []string{f.subject})
-	return isOnlyFailure || symptoms[f.runbook] == quorum.CodeDynamic
+	isOnlyFailure := slices.Equal(hostnames(managersWith(r, "unreachable")), []string{f.Subject})
+	return isOnlyFailure || symptoms[f.Runbook] == quorum.CodeDynamic
 }
 
 // blocksStart reports whether f is the lock or the invalid certificate of a manager that is down.
 func (f finding) blocksStart(r *health.Report) bool {
-	if !r.IsUnreachable(f.subject) {
+	if !r.IsUnreachable(f.Subject) {
 		return false
 	}
-	if f.code == quorum.CodeCertificate {
-		return f.severity == quorum.StatusCritical
+	if f.Code == quorum.CodeCertificate {
+		return f.Status == quorum.StatusCritical
 	}
-	return f.code == quorum.CodeLocked
+	return f.Code == quorum.CodeLocked
 }
 
 func hasInvalidCertificate(r *health.Report, hostname string) bool {
@@ -90,18 +90,4 @@ func describeOutageCauses(r *health.Report) (text string) {
 		}
 	}
 	return text
-}
-
-// coveredLast moves the faults with a critical symptom to the end. The faults of a host share one key, which the first one gets.
-func coveredLast(r *health.Report, problems []quorum.Finding) []quorum.Finding {
-	var first, last []quorum.Finding
-	for _, f := range problems {
-		coversIt := func(other quorum.Finding) bool { return findingOf(other).covers(r, findingOf(f)) }
-		if f.Code == quorum.CodeCause && slices.ContainsFunc(problems, coversIt) {
-			last = append(last, f)
-		} else {
-			first = append(first, f)
-		}
-	}
-	return append(first, last...)
 }

@@ -19,16 +19,16 @@ const (
 
 func (f finding) message(r *health.Report, c Condition) Message {
 	reminder := ""
-	if !c.Notified.IsZero() && c.Cause == c.Reported {
+	if !c.Notified.IsZero() && len(c.news()) == 0 {
 		reminder = "still: "
 	}
 	lines := f.describe(r)
-	if f.runbook != "" {
-		lines = append(lines, "Runbook: "+f.runbook)
+	if f.Runbook != "" {
+		lines = append(lines, "Runbook: "+f.Runbook)
 	}
 	lines = append(lines, fmt.Sprintf("Since %s. %s", formatTime(c.Since), origin(r)))
 	m := compose("swarmdr "+r.Local.Hostname+": "+reminder+lines[0], lines)
-	m.Critical = f.severity == quorum.StatusCritical
+	m.Critical = f.Status == quorum.StatusCritical
 	return m
 }
 

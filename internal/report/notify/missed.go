@@ -55,8 +55,8 @@ func findOutage(r *health.Report, all []finding, wants func(Kind) bool) *finding
 }
 
 func (f finding) keepsDown(r *health.Report, hostname string) bool {
-	if f.subject != hostname || f.isLatent || !r.IsUnreachable(hostname) {
+	if f.Subject != hostname || f.IsLatent || !r.IsUnreachable(hostname) {
 		return false
 	}
-	return f.code == quorum.CodeCause || f.blocksStart(r)
+	return f.Code == quorum.CodeCause || f.blocksStart(r)
 }

@@ -3,11 +3,10 @@
 //
 // [New] returns a [Notifier]. Its Run delivers the messages; Update takes each new report and never
 // blocks. There is one message when a problem begins or gets another cause, one when it is resolved, and a daily
-// reminder in between. condition.go defines the problems.
+// reminder in between. condition.go defines the problems, and rules.go decides what is sent, and by whom.
 //
 // The agents share what they have sent. The agent that sent an alarm also reports its resolution, once no
-// manager has the problem. A cause suppresses its consequences until ten minutes after it has ended
-// (causes.go). In a recipient's queue, a new message precedes all retries, and replaces a waiting message
+// manager has the problem. In a recipient's queue, a new message precedes all retries, and replaces a waiting message
 // about the same problem (queue.go).
 //
 // URLs are secrets: errors, logs and messages contain only the scheme, the name of the server if there
@@ -103,6 +102,7 @@ func (n *Notifier) Update(r *health.Report) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	n.hostname = r.Local.Hostname
+	n.state.isMute = n.isMute()
 	for _, e := range n.state.change(r, n.o.wants) {
 		ofQuorum := e.kind == Recovery && isOfSwarm(e.key) && n.o.wants(Quorum)
 		if !n.o.wants(e.kind) && !ofQuorum {
@@ -140,7 +140,22 @@ func (n *Notifier) Alerts() map[string]health.Alert {
 	if len(n.queues) == 0 {
 		return nil
 	}
-	return maps.Clone(n.state.alerts)
+	all := maps.Clone(n.state.alerts)
+	for key, alert := range all {
+		alert.IsQueued = alert.Sent && !n.state.Conditions[key].Delivered
+		alert.Sent = alert.Sent && !alert.IsQueued
+		alert.IsHindered = alert.IsHindered || n.isMute()
+		all[key] = alert
+	}
+	return all
+}
+
+// isMute reports whether the last attempts for all recipients have failed. The mutex must be held.
+func (n *Notifier) isMute() bool {
+	return !slices.ContainsFunc(n.queues, func(q *queue) bool {
+		_, fails := n.failing[q.name]
+		return !fails && !slices.ContainsFunc(q.waiting, func(w *Waiting) bool { return w.backoff > 0 })
+	})
 }
 
 // Failing lists the recipients and heartbeats whose deliveries fail, with the reasons. An entry lasts

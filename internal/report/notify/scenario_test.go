@@ -24,7 +24,7 @@ import (
 //	on KIND,…
 //
 // TIME is since the beginning. agents lists the managers: the star marks the one
-// that reports, and ! one that does not answer. The default is m1* alone. The
+// that reports, ? one that sees a lost quorum too, and ! one that does not answer. The default is m1* alone. The
 // expected output has the messages.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) (answer string) {
@@ -168,9 +168,13 @@ func count(t *testing.T, text string) int {
 func member(id string) health.Member {
 	name, self := strings.CutSuffix(id, "*")
 	name, unresponsive := strings.CutSuffix(name, "!")
+	name, seesOutage := strings.CutSuffix(name, "?")
 	m := health.Member{NodeID: name, Hostname: name, Self: self}
 	if !self && !unresponsive {
-		m.Local = &health.Local{}
+		m.Local = &health.Local{Alerts: map[string]health.Alert{}}
+	}
+	if seesOutage {
+		m.Local.Alerts["quorum"] = health.Alert{Active: true}
 	}
 	return m
 }

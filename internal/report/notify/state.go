@@ -23,6 +23,8 @@ type State struct {
 	changed bool
 	// alerts are for the other agents.
 	alerts map[string]health.Alert
+	// isMute means that this agent reaches none of its recipients.
+	isMute bool
 }
 
 // Condition is a problem that was found.
@@ -43,10 +45,16 @@ type Condition struct {
 	ExplainedSlots int `json:"explained_slots,omitempty"`
 	// Unreachable names the managers that were unreachable while a finding with that code lasted.
 	Unreachable []string `json:"unreachable,omitempty"`
-	// Cause is the present cause, and Reported the one in the last message.
-	Cause      string    `json:"cause,omitempty"`
-	CauseSince time.Time `json:"cause_since,omitzero"`
-	Reported   string    `json:"reported,omitempty"`
+	// Aspects is nil in a condition that an earlier release has saved.
+	Aspects []Aspect `json:"aspects"`
+}
+
+// Aspect is one of quorum.Finding.Aspects.
+type Aspect struct {
+	Name   string    `json:"name"`
+	Since  time.Time `json:"since"`
+	Seen   time.Time `json:"seen"`
+	IsTold bool      `json:"told,omitempty"`
 }
 
 // clone copies s without Waiting. A condition whose message no target has received does not count as
@@ -106,7 +114,7 @@ const (
 
 func (f finding) delay(r *health.Report) time.Duration {
 	switch {
-	case f.code == quorum.CodeHostReplaced:
+	case f.Code == quorum.CodeHostReplaced:
 		return 0
 	case f.heals:
 		return healingDelay
@@ -129,7 +137,8 @@ func (f finding) reminder() time.Duration {
 func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 	notified := s.newSteps(r)
 	now := findings(r)
-	silence(r, now, wants)
+	s.silence(r, now, wants)
+	now = mergeByKey(now)
 	s.silenceMissed(r, now, wants)
 	now = groupByNode(r, now)
 	s.alerts = map[string]health.Alert{}
@@ -138,7 +147,10 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 			notified = append(notified, *e)
 		}
 		if c, isOpen := s.Conditions[f.key]; isOpen && wants(f.kind) {
-			s.alerts[f.key] = health.Alert{Active: !f.isSilenced, Due: c.Notified.IsZero() && c.isDue(r, f, peers{})}
+			s.alerts[f.key] = health.Alert{
+				Active: !f.isSilenced, Due: c.Notified.IsZero() && c.isDue(r, f, nil), Aspects: f.aspects,
+				IsHindered: !f.isSilenced && c.isSettling(r, f),
+			}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Conditions)) {
@@ -150,7 +162,10 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 		alert, isWanted := s.alerts[key]
 		isAbsent := !slices.ContainsFunc(now, func(f finding) bool { return f.key == key })
 		if !c.Notified.IsZero() && c.Sender == "" && (isWanted || isAbsent) {
-			s.alerts[key] = health.Alert{Active: alert.Active, Sent: true, Warning: c.Warning}
+			alert.Sent = true
+			alert.Warning = c.Warning
+			alert.Told = c.told()
+			s.alerts[key] = alert
 		}
 	}
 	return notified
@@ -171,8 +186,8 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Sender = ""
 	}
 	c.Seen = r.At
-	c.noteCause(r, f)
-	if f.code == quorum.CodeUnreachable {
+	c.noteAspects(r, f)
+	if f.Code == quorum.CodeUnreachable {
 		names := slices.Concat(c.Unreachable, hostnames(managersWith(r, "unreachable")))
 		slices.Sort(names)
 		c.Unreachable = slices.Compact(names)
@@ -182,90 +197,41 @@ func (s *State) begin(r *health.Report, f finding) *event {
 		c.Silenced = r.At
 	}
 	others := peersOn(r, f.key)
-	if c.Notified.IsZero() && others.sender != nil && (f.kind != Quorum || !others.sent.Warning) {
-		c.Notified = r.At
-		c.Delivered = true
-		c.Sender = others.sender.NodeID
-		c.Reported = c.Cause
-		s.changed = true
+	if sender, hasSent := others.sender(); hasSent && (f.kind != Quorum || !sender.Warning) {
+		if c.Notified.IsZero() {
+			c.Notified = r.At
+			c.Delivered = true
+			c.Sender = sender.nodeID
+			s.changed = true
+		}
+		c.noteTold(others.told())
 	}
-	if !c.isDue(r, f, others) || !c.isOwnTurn(r, f, others) {
+	if !c.isDue(r, f, others) || s.waitsFor(r, c, others) {
 		return nil
 	}
 	m := f.message(r, c)
-	if others.sender == nil {
+	if _, hasSent := others.sender(); !hasSent {
 		c.Sender = ""
 	}
 	c.Notified = r.At
 	c.Delivered = false
-	c.Reported = c.Cause
+	c.Aspects = slices.DeleteFunc(c.Aspects, func(a Aspect) bool { return !a.Seen.Equal(r.At) })
+	c.noteTold(f.aspects)
 	s.changed = true
 	return &event{f.key, f.kind, m}
-}
-
-func (c *Condition) noteCause(r *health.Report, f finding) {
-	isFirst := c.CauseSince.IsZero() // also for a condition that an earlier release has saved
-	if isFirst {
-		c.Reported = f.cause
-	}
-	if isFirst || c.Cause != f.cause {
-		c.Cause = f.cause
-		c.CauseSince = r.At
-	}
-}
-
-// isDue gives a consequence time to end after its cause.
-func (c Condition) isDue(r *health.Report, f finding, others peers) bool {
-	if f.isSilenced || r.At.Sub(c.Silenced) < warningDelay {
-		return false
-	}
-	if c.Notified.IsZero() {
-		lasted := r.At.Sub(c.Since)
-		// The others wait for this agent, which may have noticed the problem much later. They need time to see that it has.
-		isAwaited := others.isDue && !f.heals && lasted >= reportDelay
-		return isAwaited || lasted >= f.delay(r)
-	}
-	if c.Cause != c.Reported {
-		return r.At.Sub(c.CauseSince) >= f.delay(r)
-	}
-	return r.At.Sub(c.Notified) >= f.reminder()
-}
-
-// isOwnTurn reports whether this agent sends the next message about a problem. The agent that has sent the first one
-// continues while it sees the problem.
-func (c Condition) isOwnTurn(r *health.Report, f finding, others peers) bool {
-	switch {
-	case !c.Notified.IsZero() && c.Sender == "":
-		return true
-	case !c.Notified.IsZero() && others.sent.Active:
-		return false
-	case f.swarm:
-		return r.IsFirstAgent()
-	}
-	return !others.comesFirst
 }
 
 func (s *State) end(r *health.Report, now []finding, key string, c Condition) *event {
 	if slices.ContainsFunc(now, func(f finding) bool { return f.key == key }) {
 		return nil
 	}
-	gone, known := ended(r, key)
-	if rest, isLatent := strings.CutPrefix(key, latent); isLatent {
-		if outage, hasStruck := s.Conditions[critical+rest]; hasStruck { // the alarm about the outage takes its place
-			gone = true
-			known = !outage.Notified.IsZero()
-		}
+	gone, isOver := s.isOver(r, key, c)
+	if !isOver {
+		return nil
 	}
 	notified := !c.Notified.IsZero()
-	swarm := isOfSwarm(key)
-	if !known || (notified && swarm && r.At.Sub(c.Seen) < resolveDelay) {
-		return nil
-	}
-	if notified && !gone && isHidden(r, key) {
-		return nil
-	}
 	isOwn := c.Sender == "" || (!hasPeer(r, c.Sender) && r.IsFirstAgent())
-	if notified && isOwn && peersOn(r, key).isActive {
+	if notified && isOwn && peersOn(r, key).areActive() {
 		return nil // it lasts on another manager
 	}
 	delete(s.Conditions, key)

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,19 +14,12 @@ import (
 
 // phrase returns what is wrong, as sentences, and what to do.
 func (s view) phrase(f quorum.Finding) (problem string, steps remedy.Remedy) {
-	steps = f.Remedy
-	if f.IsWorkerDown() {
-		steps = remedy.Say("Start %s", f.Subject).And(steps)
-	}
-	if steps == nil && f.Status != quorum.StatusOK && !s.isDiagnosed(f) {
-		steps = usualRemedy(f, s.unreachable(), s.Diagnose())
-	}
-	return sentence(f.Subject, s.describeProblem(f)), s.whereToRun(f, steps).And(steps)
+	return sentence(f.Subject, s.describeProblem(f)), s.whereToRun(f, f.Remedy).And(f.Remedy)
 }
 
 // describeProblem adds what only this report knows, and leaves out what other rows show.
 func (s view) describeProblem(f quorum.Finding) string {
-	down := s.unreachable()
+	down := s.Unreachable()
 	d := s.Diagnose()
 	switch {
 	case f.Code == quorum.CodeUnreachable && len(down) > 0:
@@ -82,73 +74,12 @@ func (s view) describeIsolation() string {
 
 var statusCommand = remedy.Cmd("swarmdr status")
 
-// usualRemedy is for the common findings that have none. down names the unreachable managers.
-func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Remedy {
-	switch f.Code {
-	case quorum.CodeUnreachable:
-		return unreachableRemedy(d)
-	case quorum.CodeLocked:
-		return unlockRemedy(f.Subject, d)
-	case quorum.CodeDisk:
-		return remedy.Say("Free space on %s, or enlarge its disk", f.Subject).Say("If it is full, %s there lists the largest files", statusCommand)
-	case quorum.CodeStore:
-		return remedy.Say("Check that the store is online or mounted, and that this host has access").
-			And(remedy.RunAfter("To test it", remedy.Cmd("swarmdr store check")))
-	case quorum.CodeAgentDown:
-		return remedy.Run(remedy.Cmd("systemctl restart swarmdr"))
-	case quorum.CodeAgent:
-		if slices.Contains(down, f.Subject) {
-			return nil
-		}
-		return remedy.Say("Start the agent on %s, and check its firewall", f.Subject).
-			And(remedy.RunAfter("If it is not set up yet", remedy.Cmd("swarmdr setup").On(f.Subject)))
-	case quorum.CodeNoBackup, quorum.CodeBackup:
-		return remedy.Run(remedy.Cmd("swarmdr backup --mode hot"))
-	case quorum.CodeSpooled:
-		return remedy.Run(remedy.Cmd("swarmdr snapshot drain"))
-	}
-	return nil
-}
-
-// unlockRemedy returns nil if several managers must be unlocked at once, as the runbook shows.
-func unlockRemedy(hostname string, d reach.Diagnosis) remedy.Remedy {
-	if d.NeedsAtMostOne() {
-		return remedy.Run(remedy.Cmd("swarmdr key unlock").On(hostname))
-	}
-	if stopped := d.ToStartFirst(); len(stopped) > 0 {
-		return remedy.Say("An unlock would wait for a quorum, so start dockerd first").
-			Say("Run %s, which shows how", statusCommand.On(words.List(reach.Names(stopped))))
-	}
-	return nil
-}
-
-// unreachableRemedy mentions a recovery only for the managers that do not answer.
-func unreachableRemedy(d reach.Diagnosis) remedy.Remedy {
-	_, steps := reach.Explain(d.Absent()...)
-	silent := reach.Names(d.Voters(reach.In(reach.Silent)))
-	if len(silent) == 0 {
-		return steps
-	}
-	return steps.Say("Start %s", words.List(silent)).
-		Say("If the host is up, %s there shows the cause", statusCommand).
-		And(remedy.RunAfter("If it is lost for good", remedy.Cmd("swarmdr recover plan").On("a working manager")))
-}
-
 // withoutThisHost leaves it in a list of its own.
 func withoutThisHost(hosts []string, d reach.Diagnosis) []string {
 	if len(hosts) == 1 {
 		return hosts
 	}
 	return slices.DeleteFunc(slices.Clone(hosts), func(name string) bool { return name == d.Self.Name })
-}
-
-func (s view) unreachable() (hosts []string) {
-	for _, m := range s.Quorum.Managers {
-		if m.Reach == "unreachable" && m.Successor == "" {
-			hosts = append(hosts, cmp.Or(m.Hostname, m.NodeID))
-		}
-	}
-	return hosts
 }
 
 func (s view) describeUnreachable(hosts []string) string {

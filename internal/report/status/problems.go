@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -73,8 +72,8 @@ func (s view) incidents() []health.Incident {
 	for _, f := range s.Problems {
 		switch {
 		case f.Code == quorum.CodeUnfinished && f.Subject == s.Local.Hostname: // the command prints it above the summary
-		case f.Code == quorum.CodeLocked && s.hasInvalidCertificate(f.Subject): // an unlock would fail
-		case s.isOwnCause(f):
+		case f.Code == quorum.CodeLocked && s.HasInvalidCertificate(f.Subject): // an unlock would fail
+		case s.IsOwnCause(f):
 			ownStatus = max(ownStatus, f.Status)
 		case isBeforeSetup && slices.Contains(endedBySetup, f.Code):
 			setup.Effects = append(setup.Effects, f)
@@ -82,7 +81,7 @@ func (s view) incidents() []health.Incident {
 			findings = append(findings, f)
 		}
 	}
-	isVerdict := func(f quorum.Finding) bool { return s.isDiagnosed(f) && f.Status >= ownStatus }
+	isVerdict := func(f quorum.Finding) bool { return s.IsDiagnosed(f) && f.Status >= ownStatus }
 	if len(s.Causes) > 0 && !slices.ContainsFunc(findings, isVerdict) {
 		findings.Add(ownStatus, quorum.CodeCause, s.Local.Hostname, "dockerd on %s needs attention", host)
 	}
@@ -92,22 +91,6 @@ func (s view) incidents() []health.Incident {
 		slices.SortStableFunc(all, func(a, b health.Incident) int { return quorum.CompareUrgency(a.Finding, b.Finding) })
 	}
 	return s.ownCauseFirst(all)
-}
-
-func (s view) isOwnCause(f quorum.Finding) bool {
-	return len(s.Causes) > 0 && f.Code == quorum.CodeCause && f.Subject == s.Local.Hostname
-}
-
-// hasInvalidCertificate reports whether a host is this one, and its certificate keeps it from working.
-func (s view) hasInvalidCertificate(hostname string) bool {
-	isCertificate := func(c cause.Cause) bool {
-		return strings.HasPrefix(c.Code, "certificate-") && c.Status == quorum.StatusCritical
-	}
-	return hostname == s.Local.Hostname && slices.ContainsFunc(s.Causes, isCertificate)
-}
-
-func (s view) isOwnInvalidCertificate(f quorum.Finding) bool {
-	return f.Code == quorum.CodeCertificate && s.hasInvalidCertificate(f.Subject)
 }
 
 // ownCauseFirst puts the reason why this manager is down before the outage that it sees, and makes it as severe.
@@ -129,31 +112,7 @@ func (s view) keepsThisManagerDown(f quorum.Finding) bool {
 	if f.Subject != s.Local.Hostname {
 		return false
 	}
-	return f.Code == quorum.CodeLocked || f.Code == quorum.CodeDynamic || s.isOwnInvalidCertificate(f)
-}
-
-// isDiagnosed reports whether the block of causes has the fix for a finding.
-func (s view) isDiagnosed(f quorum.Finding) bool {
-	switch {
-	case s.isOwnCause(f), s.isOwnInvalidCertificate(f):
-		return true
-	case len(s.Causes) == 0 || f.Status == quorum.StatusOK:
-		return false
-	case f.Code == quorum.CodeLocked && cause.Runbook(s.Causes) == "new-addresses": // unlocking this manager would hang
-		return f.Subject == s.Local.Hostname
-	case f.Code == quorum.CodeLocked && s.mustStartFirst():
-		return true
-	case cause.Runbook(s.Causes) == "": // the manager still works
-		return f.Subject == s.Local.Hostname && f.Runbook == s.Causes[0].Runbook
-	}
-	isOwnOutage := f.Code == quorum.CodeUnreachable && slices.Equal(s.unreachable(), []string{s.Local.Hostname})
-	return isOwnOutage || quorum.IsOutage(f.Code) || f.Runbook == s.Causes[0].Runbook
-}
-
-// mustStartFirst reports whether this manager is among those to start before any unlock.
-func (s view) mustStartFirst() bool {
-	d := s.Diagnose()
-	return slices.Contains(d.ToStartFirst(), d.Self)
+	return f.Code == quorum.CodeLocked || f.Code == quorum.CodeDynamic || s.IsOwnInvalidCertificate(f)
 }
 
 // describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.
@@ -201,14 +160,14 @@ func (s view) nextStep(root entry) (rows []row) {
 		}
 		rows = append(rows, row{"To do", text, terminal.Plain})
 	}
-	if root.steps != nil && root.Runbook != "" && !s.isDiagnosed(root.Finding) {
+	if root.steps != nil && root.Runbook != "" && !s.IsDiagnosed(root.Finding) {
 		rows = append(rows, row{"Details", "swarmdr runbook " + root.Runbook, terminal.Plain})
 	}
 	return rows
 }
 
 func (s view) remedyOrRunbook(e entry) string {
-	if e.steps != nil || e.Runbook == "" || s.isDiagnosed(e.Finding) {
+	if e.steps != nil || e.Runbook == "" || s.IsDiagnosed(e.Finding) {
 		return e.todo()
 	}
 	return "For the steps, run `swarmdr runbook " + e.Runbook + "`."

@@ -43,12 +43,14 @@ func (r reported) covers(now reported, interval time.Duration) bool {
 	return !slices.ContainsFunc(now.Warnings, func(key string) bool { return !slices.Contains(r.Warnings, key) })
 }
 
-// warningKeys leaves out the texts, because the ages in them change. A finding about the whole swarm gets worse with each
-// further manager or service, so these have keys too.
+// warningKeys has each aspect of each warning, as the agents' messages do. A finding about the whole swarm also gets worse with each
+// further service that is not protected.
 func (s Summary) warningKeys() (keys []string) {
 	for _, f := range s.Problems {
-		if f.Status != quorum.StatusOK {
-			keys = append(keys, fmt.Sprintf("%s %s %s latent=%t", f.Code, f.Subject, f.Variant(), f.IsLatent))
+		for _, aspect := range f.Aspects() {
+			if f.Status != quorum.StatusOK {
+				keys = append(keys, fmt.Sprintf("%s %s %s latent=%t", f.Code, f.Subject, aspect, f.IsLatent))
+			}
 		}
 	}
 	if len(keys) == 0 && len(s.Causes) == 0 {
@@ -56,11 +58,6 @@ func (s Summary) warningKeys() (keys []string) {
 	}
 	for _, c := range s.Causes {
 		keys = append(keys, "cause "+c.Code)
-	}
-	for _, m := range s.Quorum.Managers {
-		if m.Reach == quorum.Unreachable.String() {
-			keys = append(keys, "manager "+m.NodeID)
-		}
 	}
 	for _, service := range health.ServicesIn(s.Protection, health.Unprotected) {
 		if !slices.Contains(s.Queued(), service) {

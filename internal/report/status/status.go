@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -46,7 +47,8 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	if scheduled && !agent && r.Scheduler == health.ByAgent {
 		// Without an agent, the check can only have found this manager's own agent silent.
 		all = slices.DeleteFunc(all, func(f quorum.Finding) bool { return f.Code == quorum.CodeAgent })
-		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run")
+		all.Add(quorum.StatusWarning, quorum.CodeAgentDown, "", "the agent on this manager is unreachable, so its schedules do not run").
+			Fix(remedy.Run(remedy.Cmd("systemctl restart swarmdr")))
 	}
 	s.Problems = quorum.WorstFirst(all)
 	if len(s.Problems) > 0 {

@@ -107,7 +107,7 @@ func (v View) findShipping(f *Findings) {
 	switch {
 	case s == nil:
 	case s.delayStatus() != StatusOK:
-		f.Add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())
+		f.Add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay()).Cause = s.Store
 	case s.isUnverified():
 		f.Add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s", s.Store, manager).Because(s.Error)
 	}

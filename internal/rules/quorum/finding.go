@@ -36,10 +36,23 @@ type Finding struct {
 	Cause string `json:"cause,omitempty"`
 	// IsLatent means that the fault of a CodeCause has not stopped that node yet.
 	IsLatent bool `json:"latent,omitempty"`
+	// Affects names the hosts, services or stores that the problem concerns beside its subject.
+	Affects []string `json:"affects,omitempty"`
+	// Job is the command of a schedule that fails on this manager, and its exit code.
+	Job Job `json:"-"`
 }
 
-// Variant changes when a subject gets another problem under the same code.
-func (f Finding) Variant() string { return cmp.Or(f.Cause, f.Runbook) }
+// Job is a failed run of a schedule.
+type Job struct {
+	Command string
+	Exit    int
+}
+
+// Aspects are what an operator must have been told about a finding. One that gets another cause, or gets worse, has a new aspect.
+// The texts are none, because the ages and sizes in them change.
+func (f Finding) Aspects() []string {
+	return append([]string{"cause " + cmp.Or(f.Cause, f.Runbook)}, f.Affects...)
+}
 
 // The codes are stable: metrics, alerts and scripts depend on them.
 const (
