@@ -16,7 +16,7 @@ func CausesText(screen terminal.Screen, causes []cause.Cause) string {
 		block := screen.Field(label, terminal.LabelWidth, styleOf(c.Status), c.Text)
 		label = "Evidence"
 		for _, text := range c.Evidence {
-			block += screen.Field(label, terminal.LabelWidth, terminal.Plain, text)
+			block += screen.FieldWith(label, terminal.LabelWidth, terminal.Plain, text)
 			label = ""
 		}
 		label = "Fix"

@@ -13,9 +13,9 @@ import (
 )
 
 // problems returns the root cause with its effects, the next step, and the unrelated problems with their remedies.
-func (s view) problems() (verdict, next, others []row) {
+func (s view) problems() (verdict, next, others []advice) {
 	if s.Status == quorum.StatusOK {
-		return append([]row{{"ok", s.okText(), terminal.Good}}, s.inProgress()...), nil, nil
+		return append(withoutSteps([]row{{"ok", s.okText(), terminal.Good}}), s.inProgress()...), nil, nil
 	}
 	all := s.entries(s.byRemedy(s.incidents()))
 	if len(all) == 0 {
@@ -24,10 +24,7 @@ func (s view) problems() (verdict, next, others []row) {
 	root := all[0]
 	for _, e := range all[1:] {
 		rows := s.describe(e)
-		if todo := s.remedyOrRunbook(e); todo != "" {
-			last := &rows[len(rows)-1]
-			last.text = join(last.text, todo)
-		}
+		rows[len(rows)-1].add(s.withRunbook(e))
 		if e.Status == s.Status && root.Status != s.Status { // the first line must agree with the exit code
 			verdict = append(verdict, rows...)
 		} else {
@@ -116,8 +113,8 @@ func (s view) keepsThisManagerDown(f quorum.Finding) bool {
 }
 
 // describe returns a problem and its effects. It leaves out the remedies that cannot work before the cause is fixed.
-func (s view) describe(e entry) []row {
-	rows := []row{{e.Status.String(), e.problem, styleOf(e.Status)}}
+func (s view) describe(e entry) []advice {
+	rows := []advice{{row: row{e.Status.String(), e.problem, styleOf(e.Status)}}}
 	var effects []health.Incident
 	for _, f := range e.Effects {
 		if s.verbose || !s.repeats(e.Finding, f) {
@@ -128,11 +125,11 @@ func (s view) describe(e entry) []row {
 		isHostUnusable := slices.Contains([]string{quorum.CodeNotSetUp, quorum.CodeCause, quorum.CodeDisk}, e.Code)
 		canWait := effect.Runbook == "backup-failing" || effect.Code == quorum.CodeUnreachable || isHostUnusable
 		isNeeded := !canWait && !e.steps.BeginsWith(effect.steps)
-		text := effect.problem
+		one := advice{row: row{text: effect.problem}}
 		if s.verbose || isNeeded {
-			text = join(text, effect.todo())
+			one.add(effect)
 		}
-		rows = append(rows, row{text: text})
+		rows = append(rows, one)
 	}
 	return rows
 }
@@ -153,24 +150,33 @@ func (s view) repeats(root, effect quorum.Finding) bool {
 	return false
 }
 
-func (s view) nextStep(root entry) (rows []row) {
-	if text := s.remedyOrRunbook(root); text != "" {
-		if root.steps.HasCommand("--kit", "FILE") {
-			text += " FILE is your recovery kit."
-		}
-		rows = append(rows, row{"To do", text, terminal.Plain})
+func (s view) nextStep(root entry) (rows []advice) {
+	next := advice{row: row{label: "To do"}}
+	next.add(s.withRunbook(root))
+	if next.steps.HasCommand("--kit", "FILE") {
+		next.text += " FILE is your recovery kit."
+	}
+	if next.text != "" {
+		rows = append(rows, next)
 	}
 	if root.steps != nil && root.Runbook != "" && !s.IsDiagnosed(root.Finding) {
-		rows = append(rows, row{"Details", "swarmdr runbook " + root.Runbook, terminal.Plain})
+		rows = append(rows, advice{row: row{"Details", "swarmdr runbook " + root.Runbook, terminal.Plain}})
 	}
 	return rows
 }
 
-func (s view) remedyOrRunbook(e entry) string {
-	if e.steps != nil || e.Runbook == "" || s.IsDiagnosed(e.Finding) {
-		return e.todo()
+// withRunbook refers to the runbook if an entry has no steps.
+func (s view) withRunbook(e entry) entry {
+	if e.steps == nil && e.Runbook != "" && !s.IsDiagnosed(e.Finding) {
+		e.steps = remedy.RunAfter("For the steps", remedy.Cmd("swarmdr runbook", e.Runbook))
 	}
-	return "For the steps, run `swarmdr runbook " + e.Runbook + "`."
+	return e
+}
+
+// add continues a row with the steps of an entry.
+func (a *advice) add(e entry) {
+	a.text = strings.TrimSpace(a.text + " " + e.todo())
+	a.steps = a.steps.And(e.steps)
 }
 
 // isInProgress reports whether a finding describes work that continues without the operator.
@@ -179,17 +185,18 @@ func isInProgress(f quorum.Finding) bool {
 	return f.Status == quorum.StatusOK && (isQueued || f.Code == quorum.CodeWork)
 }
 
-func (s view) inProgress() (rows []row) {
+func (s view) inProgress() []advice {
+	var rows []row
 	for _, f := range s.Problems {
 		if isInProgress(f) {
 			rows = append(rows, row{text: sentence(f.Subject, f.Text)})
 		}
 	}
-	return labelled("Under way", rows)
+	return withoutSteps(labelled("Under way", rows))
 }
 
 // advice is shown only if nothing more important is.
-func (s view) advice() (rows []row) {
+func (s view) advice() (rows []advice) {
 	if s.Status != quorum.StatusOK && !s.verbose {
 		return nil
 	}
@@ -200,24 +207,24 @@ func (s view) advice() (rows []row) {
 		}
 	}
 	for _, e := range s.entries(all) {
-		rows = append(rows, row{"advice", join(e.problem, e.todo()), terminal.Faint})
+		one := advice{row: row{"advice", e.problem, terminal.Faint}}
+		one.add(e)
+		rows = append(rows, one)
 	}
 	return s.shorten(rows, "swarmdr status --verbose")
 }
 
-func (s view) configWarnings() (rows []row) {
+func (s view) configWarnings() (rows []advice) {
 	for _, p := range s.ConfigWarnings {
-		rows = append(rows, row{"Config", p.String(), terminal.Warning})
+		rows = append(rows, advice{row: row{"Config", p.String(), terminal.Warning}})
 	}
 	return s.shorten(rows, "swarmdr config check")
 }
 
 // shorten refers to a command for the end of a long list.
-func (s view) shorten(rows []row, command string) []row {
+func (s view) shorten(rows []advice, command string) []advice {
 	if more := len(rows) - maxListed; more > 1 && !s.verbose {
-		return append(rows[:maxListed], row{text: fmt.Sprintf("and %d more in `%s`", more, command)})
+		return append(rows[:maxListed], advice{row: row{text: fmt.Sprintf("and %d more in `%s`", more, command)}})
 	}
 	return rows
 }
-
-func join(first, second string) string { return strings.TrimSpace(first + " " + second) }

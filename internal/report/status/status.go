@@ -79,11 +79,24 @@ type row struct {
 	style       terminal.Style
 }
 
+// advice is a row with steps. Only their commands get a line of their own, so no name in its text can become one.
+type advice struct {
+	row
+	steps remedy.Remedy
+}
+
+func withoutSteps(rows []row) (all []advice) {
+	for _, r := range rows {
+		all = append(all, advice{row: r})
+	}
+	return all
+}
+
 func (s view) text(screen terminal.Screen) string {
-	block := func(rows ...[]row) string {
+	block := func(rows ...[]advice) string {
 		var b strings.Builder
 		for _, r := range slices.Concat(rows...) {
-			b.WriteString(screen.Field(r.label, terminal.LabelWidth, r.style, r.text))
+			b.WriteString(screen.FieldWith(r.label, terminal.LabelWidth, r.style, r.text, r.steps.Lines()...))
 		}
 		return b.String()
 	}
@@ -96,7 +109,7 @@ func (s view) text(screen terminal.Screen) string {
 		block(next),
 		CausesText(screen, s.Causes),
 		block(others, s.configWarnings()),
-		block(s.facts()),
+		block(withoutSteps(s.facts())),
 		block(s.advice()),
 	}
 	return strings.Join(slices.DeleteFunc(blocks, func(b string) bool { return b == "" }), "\n")

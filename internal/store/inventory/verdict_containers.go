@@ -5,6 +5,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
@@ -54,7 +55,7 @@ func (x *Inventory) containerNeeds(s workload.Service, e Evidence) []Need {
 	if !hasManyTasks && len(found) == 1 && found[0].Mountable && isPlainPath(found[0].Dir) {
 		steps = moveRemedy(s.Name, found[0])
 	}
-	place := "a database in its container at " + listTargets(dirs)
+	place := "a database in its container at " + strings.ReplaceAll(listTargets(dirs), "`", `\u0060`) // no screen may take it for a command
 	return []Need{{Reason: "it has " + place, Finding: Issue{
 		Kind: AnonymousVolume, IsAdvice: hasManyTasks,
 		Text:   fmt.Sprintf("service %s has %s, outside any volume", s.Name, place),

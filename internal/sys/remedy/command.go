@@ -43,12 +43,12 @@ func (c Command) Line() string {
 	return line
 }
 
-// spellOut lets the shell produce the characters of a quoted word that a screen would escape, such as a wide space. A
-// newline stays, because the shell would drop it.
+// spellOut lets the shell produce the characters of a quoted word that a screen would escape, such as a wide space, and
+// a backquote, which would end the command in a sentence. A newline stays, because the shell would drop it.
 func spellOut(quoted string) string {
 	var b strings.Builder
 	for _, r := range quoted {
-		if unicode.IsPrint(r) || r == '\n' {
+		if (unicode.IsPrint(r) && r != '`') || r == '\n' {
 			b.WriteRune(r)
 			continue
 		}

@@ -18,7 +18,7 @@ func FromRecord(text string) (problem string, r Remedy) {
 		return text, nil
 	}
 	for _, words := range sentences[first:] {
-		step := Step{Words: words, IsCaution: strings.Contains(words, "not run `")}
+		step := Step{Words: words, IsQuoted: true, IsCaution: strings.Contains(words, "not run `")}
 		for i, part := range strings.Split(words, "`") {
 			if isQuoted := i%2 == 1; isQuoted {
 				step.Commands = append(step.Commands, Cmd(part))

@@ -25,6 +25,8 @@ type Step struct {
 	Commands     []Command `json:"commands,omitempty"`
 	// IsCaution means that the step warns against its commands.
 	IsCaution bool `json:"caution,omitempty"`
+	// IsQuoted means that the step is part of an error, in which the name of a file may look like a command.
+	IsQuoted bool `json:"quoted,omitempty"`
 }
 
 // Say returns a remedy with one step. An argument may be a Command, or a Remedy whose steps continue the sentence.
@@ -121,6 +123,14 @@ func (r Remedy) Commands() (all []Command) {
 		all = append(all, s.Commands...)
 	}
 	return all
+}
+
+// Lines returns the commands that a screen may offer for copying.
+func (r Remedy) Lines() (lines []string) {
+	for _, c := range slices.DeleteFunc(slices.Clone(r), func(s Step) bool { return s.IsQuoted }).Commands() {
+		lines = append(lines, c.Line())
+	}
+	return lines
 }
 
 // HasCommand reports whether a command has these words in a row.

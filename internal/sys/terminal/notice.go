@@ -37,7 +37,7 @@ func (c Screen) Message(prefix, text string) string {
 		prefix += strings.TrimSuffix(line, words)
 		indent := max(len(prefix), len(commandIndent))
 		if utf8.RuneCountInString(prefix+words) > c.Columns || commandToRun.MatchString(words) {
-			words = strings.Join(wrapAroundCommands(words, c.Columns-indent), "\n"+strings.Repeat(" ", indent))
+			words = strings.Join(wrapAroundCommands(words, c.Columns-indent, isAnyCommand), "\n"+strings.Repeat(" ", indent))
 		}
 		b.WriteString(prefix + words + "\n")
 		prefix = ""

@@ -3,6 +3,7 @@ package terminal
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -42,6 +43,17 @@ const LabelWidth = 11
 // On a terminal the text is wrapped, and each command to run gets an unbroken line, so that it can be copied. Such a command
 // stands in backquotes after "run", "and then" or a colon. In a pipe, the field stays one line.
 func (c Screen) Field(label string, indent int, style Style, text string) string {
+	return c.field(label, indent, style, text, isAnyCommand)
+}
+
+// FieldWith is Field for a text that may quote names or errors. Only the given commands get a line of their own.
+func (c Screen) FieldWith(label string, indent int, style Style, text string, commands ...string) string {
+	return c.field(label, indent, style, text, func(command string) bool { return slices.Contains(commands, command) })
+}
+
+func isAnyCommand(string) bool { return true }
+
+func (c Screen) field(label string, indent int, style Style, text string, isCommand func(string) bool) string {
 	var b strings.Builder
 	label, lines := sanitize.Text(label), []string{sanitize.Text(text)}
 	if label != "" && utf8.RuneCountInString(label) >= indent {
@@ -49,7 +61,7 @@ func (c Screen) Field(label string, indent int, style Style, text string) string
 		label = ""
 	}
 	if c.Columns > 0 {
-		lines = wrapAroundCommands(lines[0], c.Columns-indent)
+		lines = wrapAroundCommands(lines[0], c.Columns-indent, isCommand)
 	}
 	for _, line := range lines {
 		fmt.Fprintf(&b, "%-*s%s\n", indent, label, c.Paint(style, line))
@@ -75,11 +87,11 @@ var (
 	unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 )
 
-func wrapAroundCommands(text string, width int) (lines []string) {
+func wrapAroundCommands(text string, width int, isCommand func(string) bool) (lines []string) {
 	done := 0
 	for _, at := range commandToRun.FindAllStringSubmatchIndex(text, -1) {
 		before, command := text[done:at[3]], text[at[4]:at[5]]
-		if strings.HasSuffix(before, "not run") { // a warning must not look like a step
+		if !isCommand(command) || strings.HasSuffix(before, "not run") { // a warning must not look like a step
 			continue
 		}
 		lines = append(lines, wrapWords(before, width)...)
