@@ -512,8 +512,12 @@ groups:
         expr: |
           max by (cluster, job, code, subject, severity) (swarmdr_finding{
             severity!="ok",
-            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|version-differs|join-unsafe|log-lag|log-growth|port-closed|gossip-split|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|config-not-loaded|page-unavailable|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host|kit-recipients|signer-unlisted|service-held|service-down|engine-fault|recovery-unfinished|unlock-key-on-worker|outside-container"
+            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|version-differs|join-unsafe|log-lag|log-growth|port-closed|gossip-split|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|config-not-loaded|page-unavailable|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host|kit-recipients|signer-unlisted|service-held|service-down|engine-fault|recovery-unfinished|unlock-key-on-worker|outside-container|image-missing|host-replaced|dynamic-address|single-manager|unasked"
           } unless on (cluster, job, instance) swarmdr:outdated) == 1
+          # One manager may fail to read a store that the others can read.
+          or max by (cluster, job, code, subject, severity) (swarmdr_finding{severity!="ok", code="store-error"}
+            unless on (cluster, job, instance) swarmdr:outdated
+            unless on (cluster, job) ALERTS{alertname="SwarmdrStoreUnreadable"}) == 1
           # A manager's disk has the alerts above, but a worker has no metrics.
           or max by (cluster, job, code, subject, severity) (swarmdr_finding{severity!="ok", code="disk-low"}
             unless on (cluster, job, instance) swarmdr:outdated

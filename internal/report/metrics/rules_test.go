@@ -131,47 +131,52 @@ func codes(r rule) []string {
 	return all
 }
 
-// Each finding code must be in a rule, or be covered by an alert on another metric.
-func TestEveryFindingAlerts(t *testing.T) {
-	otherwise := []string{
-		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader, // status
-		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeUnchecked, quorum.CodeEven,
-		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
-		quorum.CodeAgent, quorum.CodeNotSetUp, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
-		quorum.CodeSchedule,
-		quorum.CodeSingle, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeDynamic, quorum.CodeWork, // advice
+// allCodes reads the codes from the source, so that a new one cannot be missed.
+func allCodes(t *testing.T) (codes []string) {
+	source, err := os.ReadFile("../../rules/quorum/finding.go")
+	require.NoError(t, err)
+	for _, match := range regexp.MustCompile(`\bCode\w+ += "([a-z-]+)"`).FindAllStringSubmatch(string(source), -1) {
+		codes = append(codes, match[1])
 	}
-	var named []string
-	for _, r := range rules(t) {
-		named = append(named, codes(r)...)
+	if len(codes) < len(quorum.Codes()) {
+		t.Fatalf("found only %d codes", len(codes))
 	}
-	for _, code := range quorum.Codes() {
-		if slices.Contains(named, code) == slices.Contains(otherwise, code) {
-			t.Errorf("%s: is it in a rule, or does another metric alert of it?", code)
-		}
-	}
+	return codes
 }
 
-// TestAdviceFiresNoAlert has each code that a rule selects, for two hours.
-func TestAdviceFiresNoAlert(t *testing.T) {
+// wantAlerts has a swarm for each code, with that finding for two hours.
+func wantAlerts(t *testing.T, severity string, codes []string, fires bool) {
 	tier.Need(t, tier.Quick)
 	path, err := filepath.Abs(rulesDir + "swarmdr.rules.yaml")
 	require.NoError(t, err)
-	all := map[string]bool{}
-	for _, r := range rules(t) {
-		for _, code := range codes(r) {
-			all[code] = true
+	series, samples := "", ""
+	for _, code := range codes {
+		labels := `job="swarmdr", instance="m1", cluster="` + code + `"`
+		series += fmt.Sprintf("  - {series: 'swarmdr_build_info{%s}', values: 1x120}\n", labels)
+		series += fmt.Sprintf("  - {series: 'swarmdr_finding{%s, severity=%q, subject=\"w1\", code=%q}', values: 1x120}\n", labels, severity, code)
+		if fires {
+			samples += fmt.Sprintf(`{labels: '{cluster=%q}', value: 1}, `, code)
 		}
 	}
-
-	test := fmt.Sprintf("rule_files: [%q]\ntests:\n- interval: 1m\n  input_series:\n", path)
-	add := func(series string) { test += "  - {series: '" + series + "', values: 1x120}\n" }
-	add(`swarmdr_build_info{job="swarmdr", instance="m1"}`)
-	for code := range all {
-		add(`swarmdr_finding{job="swarmdr", instance="m1", severity="ok", subject="w1", code="` + code + `"}`)
-	}
-	test += "  promql_expr_test:\n  - {expr: ALERTS, eval_time: 119m, exp_samples: []}\n"
-	file := filepath.Join(t.TempDir(), "advice.yaml")
+	test := fmt.Sprintf("rule_files: [%q]\ntests:\n- interval: 1m\n  input_series:\n%s  promql_expr_test:\n", path, series)
+	test += fmt.Sprintf(`  - {expr: 'max by (cluster) (ALERTS{alertstate="firing"})', eval_time: 119m, exp_samples: [%s]}`, samples)
+	file := filepath.Join(t.TempDir(), "findings.yaml")
 	require.WriteFile(t, file, test)
 	promtool(t, "test", "rules", file)
 }
+
+func TestEveryWarningFiresAnAlert(t *testing.T) {
+	// These have alerts on other metrics, which TestEveryAlertIsTested covers.
+	otherwise := []string{
+		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader,
+		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeEven,
+		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
+		quorum.CodeAgent, quorum.CodeAgentDown, quorum.CodeNotSetUp, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
+		quorum.CodeSchedule, quorum.CodeSpooled, quorum.CodeSnapshotBad, quorum.CodeDrillFailed,
+	}
+	onlyAdvice := []string{quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeWork, quorum.CodeDataUnused}
+	codes := slices.DeleteFunc(allCodes(t), func(code string) bool { return slices.Contains(slices.Concat(otherwise, onlyAdvice), code) })
+	wantAlerts(t, "warning", codes, true)
+}
+
+func TestAdviceFiresNoAlert(t *testing.T) { wantAlerts(t, "ok", allCodes(t), false) }
