@@ -3,9 +3,11 @@ package recover
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
 )
 
@@ -80,4 +82,16 @@ func (j *joiner) rejoinDemoted(ctx context.Context, w Manager, d Daemon) error {
 		return explainJoin(fmt.Errorf("join %s: %w", w.Hostname, err), w.Hostname, join)
 	}
 	return nil
+}
+
+// markAwaited tells the host of a demoted node that it was not replaced, although its log is from before the recovery.
+func (j *joiner) markAwaited(ctx context.Context, id string) error {
+	_, nodes, err := j.view.listNodes(ctx)
+	n, isListed := nodeByID(nodes, id)
+	if err != nil || !isListed || n.Ready || !j.plan().Evidence.awaitsDemoted(id) {
+		return err
+	}
+	labels := maps.Collect(maps.All(n.Labels))
+	labels[successor.AwaitedLabel] = time.Now().UTC().Format(time.RFC3339Nano)
+	return j.o.Gather.Survivor.DressNode(ctx, id, labels, n.Availability)
 }

@@ -192,6 +192,9 @@ func (j *joiner) demoteAgain(ctx context.Context, id string) error {
 			return err
 		}
 	}
+	if err := j.markAwaited(ctx, id); err != nil {
+		return err
+	}
 	began := time.Now()
 	warned := false
 	isManager := false

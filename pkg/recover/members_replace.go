@@ -43,6 +43,7 @@ func (m members) handOver(ctx context.Context, old Node, to string) error {
 	}
 	n, _ := s.node(to)
 	labels := maps.Collect(maps.All(old.Labels))
+	delete(labels, successor.AwaitedLabel)
 	if old.Availability == "" {
 		maps.Copy(labels, n.Labels)
 	}

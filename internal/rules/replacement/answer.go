@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -60,6 +61,15 @@ func (a Answer) Confirms() bool {
 func (a Answer) listsNode() bool { return a.Membership == Member || a.Membership == Stale }
 
 func (a Answer) listsVoter() bool { return a.Listing != nil && a.Listing.IsVoter }
+
+// awaitsHost reports whether the recovery that began the manager's timeline has kept the node for its old host.
+func (a Answer) awaitsHost() bool {
+	if a.Listing == nil {
+		return false
+	}
+	at, _ := time.Parse(time.RFC3339Nano, a.Listing.Labels[successor.AwaitedLabel])
+	return at.After(a.Timeline.Started)
+}
 
 // mayHaveMissed reports whether a recovery may have replaced the manager without its knowledge.
 func (a Answer) mayHaveMissed(r Recovery) bool {

@@ -92,7 +92,7 @@ func (e Evidence) isDeniedBy(a Answer) bool {
 	switch {
 	case !a.listsNode():
 		return true
-	case !e.isLater(a.Timeline):
+	case !e.isLater(a.Timeline), a.awaitsHost():
 		return false
 	case e.IsWorker:
 		return a.listsVoter()
@@ -106,7 +106,7 @@ func (e Evidence) isKeptBy(a Answer) bool {
 	case e.Previous != nil && a.mayHaveMissed(*e.Previous.Recovery()):
 		return false
 	case e.isLater(a.Timeline):
-		return e.IsWorker || a.Membership == Stale
+		return e.IsWorker || a.Membership == Stale || a.awaitsHost()
 	}
 	return e.IsWorker && a.Confirms()
 }

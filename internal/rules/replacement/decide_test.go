@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -21,6 +22,11 @@ func TestDecide(t *testing.T) {
 	peer := func(m Membership, timeline workload.Fork) Answer {
 		return Answer{Hostname: "peer", Membership: m, Timeline: timeline, Presence: lost}
 	}
+	awaiting := func(at time.Time) Answer {
+		a := peer(Member, recovered)
+		a.Listing = &Listing{Labels: map[string]string{successor.AwaitedLabel: at.Format(time.RFC3339Nano)}}
+		return a
+	}
 	removal := &Verdict{By: "peer", Timeline: "second", Recovered: hour(11), IsRemoved: true}
 	type managers = []Answer
 	for name, c := range map[string]struct {
@@ -36,6 +42,8 @@ func TestDecide(t *testing.T) {
 		"the survivor outranks old peers":  {Evidence{Managers: managers{peer(Member, initial), peer(Removed, recovered)}}, "peer"},
 		"a forced cluster took its vote":   {Evidence{HasLog: true, Managers: managers{peer(Stale, initial)}}, ""},
 		"a recovery took its vote":         {Evidence{HasLog: true, Managers: managers{peer(Stale, recovered)}}, "peer"},
+		"the recovery awaits it":           {Evidence{HasLog: true, Recoveries: stored, Managers: managers{awaiting(recovered.Started.Add(time.Minute))}}, ""},
+		"an earlier one has awaited it":    {Evidence{HasLog: true, Managers: managers{awaiting(recovered.Started.Add(-time.Minute))}}, "peer"},
 		"a successor has its ID":           {Evidence{HasLog: true, Managers: managers{peer(Member, recovered)}}, "peer"},
 		"dockerd has wiped its log since":  {Evidence{Previous: removal, Managers: managers{peer(Member, recovered)}}, "peer"},
 		"a successor has a worker's ID":    {Evidence{IsWorker: true, Managers: managers{{Hostname: "peer", Membership: Member, Timeline: recovered, Listing: &Listing{IsVoter: true}}}}, "peer"},

@@ -38,6 +38,9 @@ const labelPrefix = "swarmdr.replaces."
 // the old name.
 func Label(nodeID string) string { return labelPrefix + nodeID }
 
+// AwaitedLabel is on a node whose own host a recovery expects back, so that no successor has its ID. Its value is a time in that recovery.
+const AwaitedLabel = "swarmdr.awaited"
+
 // Succeeds reports whether n has some of the needed evidence.
 func (n Node) Succeeds(old Node, needed Evidence) bool { return n.evidenceFor(old)&needed != 0 }
 
