@@ -3,6 +3,7 @@ package dockerd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 )
@@ -45,20 +46,27 @@ func (read unitReader) boot(service, socket string, properties map[string]any) B
 	return Boot{}
 }
 
-// mayStart reports whether a unit may start at boot, other than through the ignored units.
+// mayStart reports whether a unit may start at boot, other than through the ignored units. The first of those is the one in question.
 func (read unitReader) mayStart(properties map[string]any, ignored ...string) bool {
 	if properties["LoadState"] == "not-found" || properties["UnitFileState"] == "masked" {
 		return false
 	}
-	// A static, linked or generated unit is managed by other means than `systemctl enable`.
-	if properties["UnitFileState"] != "disabled" {
+	id, _ := properties["Id"].(string)
+	state := properties["UnitFileState"]
+	isJob := state == "static" && strings.HasSuffix(id, ".service") && id != ignored[0] // only another unit starts it
+	// Any other static, linked or generated unit is managed by other means than `systemctl enable`.
+	if state != "disabled" && state != "enabled-runtime" && !isJob {
 		return true
 	}
 	// "disabled" ignores the dependencies of other units, and a vendor's links in /usr.
 	for _, dependency := range []string{"WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy", "OnSuccessOf"} {
 		names, _ := properties[dependency].([]string)
 		for _, name := range names {
-			if !slices.Contains(ignored, name) && read.mayStart(read(name), append(ignored, name)...) {
+			isRuntimeLink := state == "enabled-runtime" && dependency == "WantedBy" && strings.HasSuffix(name, ".target") // it is below /run
+			if isRuntimeLink || strings.HasSuffix(name, ".timer") || slices.Contains(ignored, name) {
+				continue
+			}
+			if read.mayStart(read(name), append(ignored, name)...) {
 				return true
 			}
 		}
