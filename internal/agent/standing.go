@@ -23,6 +23,8 @@ const (
 	maxRoundDelay = 30 * time.Second
 	// rewindTimeout is how long a rewind may keep a manager out of its swarm without an alarm.
 	rewindTimeout = 10 * time.Minute
+	// departureTimeout is that time for a manager that has left, and cannot ask whether a rewind is the reason.
+	departureTimeout = 3 * time.Minute
 )
 
 // sentry records when this host is part of a working swarm, and decides after each silence whether it was replaced.
@@ -63,14 +65,14 @@ func (s *sentry) isReplaced() bool { return s.current().Verdict != nil }
 func (s *sentry) hasDecided() bool { return s.latest.Load() != nil || s.isSettled() }
 
 // mayBeRewound reports whether a manager runs a rewind, or this one has just left its swarm while the agent was running. The other
-// managers of a rewind do that, and cannot ask anybody without a certificate. After any other departure, its peers raise the alarm.
+// managers of a rewind do that, and cannot ask anybody without a certificate.
 func (s *sentry) mayBeRewound(managers []health.Member) bool {
 	seen := s.current().Presence.Seen
 	if seen.Before(s.started) || time.Since(seen) > rewindTimeout {
 		return false
 	}
 	if standing.HasLeft(s.a.dir) && len(s.a.roster.Peers()) > 1 {
-		return true
+		return time.Since(seen) < departureTimeout
 	}
 	if slices.ContainsFunc(managers, func(m health.Member) bool { return m.Local != nil && m.Local.Rewinding }) {
 		return true

@@ -95,7 +95,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		var err error
 		if stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
 			d.Error = err.Error()
-			d.ErrorKind = errkind.Of(err)
+			d.ErrorKind = errkind.OfAll(err)
 			d.MountBlocked = errors.Is(err, mounts.ErrBlocked)
 		}
 	}
@@ -195,7 +195,7 @@ func (d *DataBackups) LeftData() map[string]workload.LeftData {
 	for _, b := range d.All() {
 		isKnown := b.Requested || b.MovedFrom != "" || !b.At.IsZero()
 		if isKnown && all[b.Service].Hostname == "" {
-			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.Remedies.Move.String()}
+			all[b.Service] = workload.LeftData{Hostname: b.MovedFrom, Remedy: b.Remedies.Move.String(), HasExited: b.HasExited}
 		}
 	}
 	return all

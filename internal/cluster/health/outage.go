@@ -9,9 +9,13 @@ import (
 
 // findDown reports the services with backed-up data that have no task, unless another finding says why.
 func (a *assessment) findDown() {
+	var stopped []string
+	for _, n := range a.nodes {
+		stopped = append(stopped, n.Stopped...)
+	}
 	for _, b := range a.Services {
 		hasBackup := !b.At.IsZero() || !b.SharedAt.IsZero()
-		if !b.Requested || !a.inventory.IsDown(b.Service) {
+		if !b.Requested || !a.inventory.IsDown(b.Service, stopped) {
 			continue
 		}
 		a.Down = append(a.Down, b.Service)
@@ -36,7 +40,7 @@ func (a *assessment) explainsOutage(service string) bool {
 	}
 	homes := a.inventory.DataNodesOf(service)
 	return slices.ContainsFunc(a.inventory.Model.Nodes(), func(n workload.Node) bool {
-		isReported := n.Manager || a.Findings.Has(quorum.CodeDataNode, n.Name()) // the check of the quorum reports a manager
+		isReported := n.Manager || n.IsAwaited || a.Findings.Has(quorum.CodeDataNode, n.Name()) // the check of the quorum reports a manager
 		return !n.Ready && isReported && slices.Contains(homes, n.ID)
 	})
 }

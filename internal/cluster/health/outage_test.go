@@ -72,9 +72,13 @@ func TestOneIncidentForAnOutage(t *testing.T) {
 		"no backup":       {func(o *outage) { o.backups = nil }, "", ""},
 		"installed again": {func(o *outage) { o.Nodes[0].ID = "n2" }, "service-down", "has left the swarm"},
 		"stopped dockerd": {func(o *outage) { o.stopWorker(stopped) }, "data-node-unreachable", "how to start dockerd"},
-		"earlier agent":   {func(o *outage) { o.stopWorker(nil) }, "data-node-unreachable", "takes no part"},
-		"dead disk":       {func(o *outage) { o.stopWorker(deadDisk) }, "engine-fault", "recover plan"},
-		"full disk":       {func(o *outage) { o.report.Health = withDisk(0) }, "disk-low", "left for /var/lib/docker"},
+		"new leader": {func(o *outage) {
+			o.stopWorker(&cause.NodeHealth{Condition: quorum.Condition{Dockerd: reach.DockerdUp}})
+			o.Nodes[0].IsAwaited = true
+		}, "", ""},
+		"earlier agent": {func(o *outage) { o.stopWorker(nil) }, "data-node-unreachable", "takes no part"},
+		"dead disk":     {func(o *outage) { o.stopWorker(deadDisk) }, "engine-fault", "recover plan"},
+		"full disk":     {func(o *outage) { o.report.Health = withDisk(0) }, "disk-low", "left for /var/lib/docker"},
 		"full disk, diagnosed": {func(o *outage) {
 			o.report.Health = withDisk(0)
 			o.report.Health.Causes = []cause.Cause{{Code: "disk-full", Runbook: "disk-full"}}

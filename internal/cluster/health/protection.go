@@ -15,7 +15,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
@@ -291,26 +290,5 @@ func (a *assessment) findOutside() {
 				Fix(remedy.RunAfter("If it needs no backup", remedy.Cmd("swarmdr volume policy --exclude", "container:"+name))).
 				Cause = sanitize.Text(name)
 		}
-	}
-}
-
-// findRemoved reports removed services that still have backups. newest has the newest backups.
-func (a *assessment) findRemoved(newest []*volumes.Backup) {
-	var services []string
-	var bytes int64
-	isCounted := map[[2]string]bool{}
-	for _, b := range volumes.NewestFirst(newest) {
-		if series := [2]string{b.Service, b.NodeID}; !isCounted[series] && a.inventory.IsRemoved(b) {
-			isCounted[series] = true
-			services = append(services, b.Subject().Name)
-			bytes += b.Bytes
-		}
-	}
-	if len(services) > 0 {
-		slices.Sort(services)
-		services = slices.Compact(services)
-		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
-			listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).
-			Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remedy.Cmd("swarmdr volume remove")))
 	}
 }

@@ -85,6 +85,9 @@ func (a *assessment) findAbsentWorker(n NodeReport) {
 	if n.Health != nil {
 		worker = worker.With(reach.Sighting{Dockerd: n.Health.Dockerd, DiskFails: n.Health.DiskError != ""})
 	}
+	if worker.State() == reach.Blocked && n.IsAwaited {
+		return
+	}
 	runbook := "engine-down"
 	if worker.State() == reach.Blocked {
 		runbook = "split-brain"

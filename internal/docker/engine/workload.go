@@ -160,7 +160,8 @@ func workloadNode(n swarm.Node) workload.Node {
 	return workload.Node{
 		ID: n.ID, Hostname: d.Hostname, Addr: n.Status.Addr, Manager: n.Spec.Role == swarm.NodeRoleManager,
 		Ready: n.Status.State == swarm.NodeStateReady, Availability: string(n.Spec.Availability),
-		Labels: n.Spec.Labels, EngineLabels: d.Engine.Labels,
+		IsAwaited: n.Status.State == swarm.NodeStateUnknown,
+		Labels:    n.Spec.Labels, EngineLabels: d.Engine.Labels,
 		Platform:  workload.Platform{OS: d.Platform.OS, Arch: d.Platform.Architecture},
 		Resources: workload.Resources{NanoCPUs: d.Resources.NanoCPUs, MemoryBytes: d.Resources.MemoryBytes},
 	}

@@ -48,5 +48,29 @@ func (m *Model) WasLastServer(serviceName, nodeID string, d Data) bool {
 	})
 }
 
+// minServerLifetime is longer than a migration or an import takes.
+const minServerLifetime = 6 * time.Hour
+
+// HasServed reports whether a service has exited with 0 for good, although it was a server: one of its tasks has run for hours, or
+// somebody has stopped the last one. stopped are IDs of tasks.
+func (m *Model) HasServed(serviceName string, stopped []string) bool {
+	s := m.service(serviceName)
+	if s == nil || !s.Finished || m.read.Sub(s.tasks[0].Changed) <= longDelay {
+		return false
+	}
+	hasRunLong := slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.HasContainer && t.Changed.Sub(t.Created) >= minServerLifetime })
+	return hasRunLong || slices.Contains(stopped, s.tasks[0].ID)
+}
+
+// FinishedTasks returns the IDs of the last tasks of the Finished services with local data, if they ran on a node.
+func (m *Model) FinishedTasks(nodeID string) (ids []string) {
+	for _, s := range m.services {
+		if s.Finished && len(s.data) > 0 && s.tasks[0].NodeID == nodeID {
+			ids = append(ids, s.tasks[0].ID)
+		}
+	}
+	return ids
+}
+
 // lastRun returns how long the newest task of a Finished service has existed.
 func (s *service) lastRun() time.Duration { return s.tasks[0].Changed.Sub(s.tasks[0].Created) }

@@ -85,6 +85,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 	if s.Global || s.Job || s.Finished {
 		n.Desired = len(s.slots)
 	}
+	if m.left[s.Name].HasExited {
+		n.Desired = len(s.finishedOn)
+	}
 	running := map[string]bool{}
 	homes := map[string]bool{}
 	reason := ""

@@ -35,6 +35,8 @@ type LeftData struct {
 	Hostname string
 	// Remedy is the text of Model.ReturnSteps.
 	Remedy string
+	// HasExited means that it has left its data unserved, although its last task has completed.
+	HasExited bool
 }
 
 // WithLeftData returns a model whose Needs ignore the moves in the tasks of these services. The backups know better, because
@@ -48,7 +50,7 @@ func (m *Model) WithLeftData(byService map[string]LeftData) *Model {
 func (m *Model) leftBehind(s *service) LeftData {
 	left, isKnown := m.left[s.Name]
 	if moves := m.Strays(s.Name); !isKnown && len(moves) > 0 {
-		return LeftData{moves[0].From.Name(), m.ReturnSteps(s.Name, moves[0].From.ID).String()}
+		return LeftData{Hostname: moves[0].From.Name(), Remedy: m.ReturnSteps(s.Name, moves[0].From.ID).String()}
 	}
 	return left
 }

@@ -51,6 +51,8 @@ type Node struct {
 	Labels, EngineLabels map[string]string
 	Platform             Platform
 	Resources            Resources
+	// IsAwaited means that it is not ready only because a new leader has yet to hear from it.
+	IsAwaited bool
 	// Expected means that the node ran tasks of global services, and should run them again. The
 	// swarm abandons those tasks when the node is down, so the caller must remember this.
 	Expected bool

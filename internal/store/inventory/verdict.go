@@ -92,6 +92,8 @@ type NodeReport struct {
 	Anonymous, Plain map[string][]string
 	// InContainers has the databases that tasks have written outside their mounts, by service ID.
 	InContainers map[string][]volumes.ContainerData
+	// Stopped are the IDs of the completed tasks that somebody has stopped, as with `docker stop`.
+	Stopped []string
 	// Blocked has a clause for each mount of a container that does not answer.
 	Blocked []string
 	// NotMounted names a path whose share the node lacks, although a service has used it there.

@@ -2,6 +2,7 @@ package systemd_test
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -129,6 +130,62 @@ var serverExited = everydayRow{
 		s.hosts[m1].await(t, "the task has completed", "docker service ps stock | grep Complete")
 	},
 	first: content{names: []string{"stock", "no running task", "docker service update --force stock"}, never: []string{"finished"}},
+}
+
+// taskForgotten provokes moby#53722: the scheduler forgets a pending task if its service is updated.
+var taskForgotten = everydayRow{
+	name: "28 task forgotten", alarm: "shop_db has no running task",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		first := s.hosts[m1]
+		first.follow(t, "docker node update --availability drain w1")
+		first.await(t, "the task is pending", "docker service ps shop_db | grep Pending")
+		first.follow(t, "sleep 3", updateService+"--detach --label-add deployed=2 shop_db",
+			"for n in 1 2; do sleep 2; docker node update --label-add pass=$n m1; done", "sleep 2", "docker node update --availability active w1")
+	},
+	first: content{names: []string{"shop_db", "no node", "docker service update --force shop_db"}},
+	undo:  onHost(m1, updateService+"--detach --force shop_db"),
+}
+
+var boundDataPinned = everydayRow{
+	name: "29 bound data pinned elsewhere", alarm: "shop_db",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		s.importImage(t, s.hosts[m3])
+		s.hosts[m1].follow(t, "docker node update --label-add db=true m3",
+			updateService+"--detach --constraint-rm 'node.hostname == w1' --constraint-add node.hostname==m3 shop_db")
+		s.db = m3
+	},
+	first:  content{names: []string{"shop_db", boundData, "newest data", "swarmdr volume backup shop_db", "swarmdr volume restore shop_db --from w1 --on m3"}},
+	choice: "to take its newest data",
+}
+
+var workerRejoined = everydayRow{
+	name: "30 worker rejoined", alarm: "w1 has joined again",
+	cause: func(t *testing.T, s *everydaySwarm) {
+		token := s.hosts[m1].must(t, "docker", "swarm", "join-token", "-q", "worker")
+		s.hosts[w1].follow(t, "docker swarm leave", "docker swarm join --token "+token+" "+s.address(m1))
+	},
+	first:  content{names: []string{"w1", "joined again", "swarmdr recover plan"}, never: []string{"Start w1"}},
+	choice: "recover plan",
+}
+
+var stackRenamed = everydayRow{name: "31 stack renamed", cause: renameStack}
+
+// renameStack gets advice and no alarm, because the operator may want to begin with empty volumes.
+func renameStack(t *testing.T, s *everydaySwarm) {
+	first := s.hosts[m1]
+	switchTo := func(old, command string) {
+		first.follow(t, "docker stack rm "+old)
+		s.hosts[w1].await(t, "the database stops", "! docker ps | grep "+old+"_db")
+		first.follow(t, command)
+	}
+	switchTo("shop", strings.TrimSuffix(deploy, "shop")+"store")
+	awaitFirstBackups(t, first, 2)
+	screen := first.follow(t, "swarmdr status --verbose")
+	way := content{names: []string{"store_db", "volume shop_pgdata on w1", "old name shop", "shop_db --into-service store_db"}, before: "volume remove"}
+	way.check(t, "status", screen)
+
+	switchTo("store", deploy)
+	s.hosts[w1].await(t, "the database answers", inDB+"pg_isready -h 127.0.0.1")
 }
 
 const noLoss = "no loss is known"

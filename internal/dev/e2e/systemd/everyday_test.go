@@ -61,7 +61,7 @@ var everydayGroups = []everydayGroup{
 		restarts, managerNotEnabled, workerNotEnabled, managerDiskFull, filesDeleted, stackRemoved, drainAndNewNode, workerReinstalled,
 	}},
 	{name: "engines", warningDelay: shortDelay, hasBoundData: true, rows: []everydayRow{
-		managerStopped, workerStopped, invalidDaemonJSON, lockedAfterReboot, portClosed, directoryMissing, imageGone, allManagersStopped,
+		managerStopped, workerStopped, invalidDaemonJSON, lockedAfterReboot, portClosed, directoryMissing, imageGone, allManagersStopped, boundDataPinned,
 	}},
 	{name: "disks", warningDelay: shortDelay, rows: []everydayRow{
 		workerDiskFull, tmpFull, storeFull, keysRevoked, storeUnresolved,
@@ -70,6 +70,7 @@ var everydayGroups = []everydayGroup{
 	{name: "services", warningDelay: shortDelay, rows: []everydayRow{
 		deployments, completedService, twoServers, serverExited, vpnDown, badUpdate, labelLost, nodeRenamed, configEdited,
 	}},
+	{name: "changes", warningDelay: shortDelay, rows: []everydayRow{taskForgotten, stackRenamed, workerRejoined}},
 }
 
 // TestEveryday provokes the common troubles on three managers and a worker with PostgreSQL, set up as in the README.

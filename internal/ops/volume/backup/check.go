@@ -38,7 +38,7 @@ func CheckNodesIn(ctx context.Context, s *volume.Swarm) []health.NodeReport {
 	all := make([]health.NodeReport, len(s.Nodes))
 	var g sync.WaitGroup
 	for i, n := range s.Nodes {
-		request := node.Request{Op: node.Check, Images: s.Inventory.ImagesToFind(n.ID)}
+		request := node.Request{Op: node.Check, Images: s.Inventory.ImagesToFind(n.ID), FinishedTasks: s.Inventory.Model.FinishedTasks(n.ID)}
 		hasData := slices.ContainsFunc(s.Inventory.Services, func(service *inventory.Service) bool {
 			return volume.ItemOf(service, workload.Home{NodeID: n.ID}) != nil
 		})
@@ -80,6 +80,7 @@ func checkNode(ctx context.Context, s *volume.Swarm, n workload.Node, request no
 	r.NodeReport = inventory.NodeReport{Node: n, Err: err, Images: result.Images, Anonymous: map[string][]string{}, Outside: map[string][]workload.Data{}}
 	r.NoRestic, r.NoAgent = errors.Is(err, restic.ErrUnusable), errors.Is(err, volume.ErrNoAgent)
 	r.AgentRuns = own.AgentRuns
+	r.Stopped = result.StoppedTasks
 	if len(result.Blocked) > 0 {
 		r.Blocked = confirmBlocked(ctx, s, n, result.Blocked)
 	} else if err == nil {

@@ -86,3 +86,19 @@ func TestServerThatExitsWithZero(t *testing.T) {
 		t.Errorf("got %q, want the forced update of db alone", got)
 	}
 }
+
+func TestServerWithoutADatabaseIsDown(t *testing.T) {
+	w := newWorld(t, "n1")
+	w.Deploy("web", volumetest.Labels("=true"), volumetest.VolumeAt("uploads", "/uploads"))
+	w.Write(w.Nodes["n1"].VolumeDir("uploads"), volumetest.Photos)
+	w.BackUp("")
+	w.FinishTask("web", 24*time.Hour)
+
+	r := w.Report()
+	if !quorum.Findings(r.Problems()).Has(quorum.CodeServiceDown, "web") {
+		t.Errorf("status has the problems %+v", r.Problems())
+	}
+	if need := w.Inventory().Model.WithLeftData(r.Data.LeftData()).Needs()[0]; !need.Has(workload.NotRunning) {
+		t.Errorf("the command services shows %+v", need)
+	}
+}

@@ -124,6 +124,8 @@ type Request struct {
 	MayStayLive bool `json:"may_stay_live,omitempty"`
 	// Images are the references that Survey and Check look for, by service ID.
 	Images map[string]string `json:"images,omitempty"`
+	// FinishedTasks are the IDs of the tasks of which Check finds out whether somebody has stopped them.
+	FinishedTasks []string `json:"finished_tasks,omitempty"`
 	// Image is the ID of the image to save, or the reference of the one to load.
 	Image string `json:"image,omitempty"`
 	// Fingerprint is the one that this image must have. It is empty for a backup of release ad237dbe.
@@ -229,6 +231,8 @@ type Result struct {
 	// Sights are the result of Look, in the order of the mounts. KeyID is the volumes.KeyID of this host's repositories.
 	Sights []Sight `json:"sights,omitempty"`
 	KeyID  string  `json:"key_id,omitempty"`
+	// StoppedTasks are those of Request.FinishedTasks that somebody has stopped.
+	StoppedTasks []string `json:"stopped_tasks,omitempty"`
 	// Changes are the result of DateChanges, in the order of the mounts.
 	Changes []time.Time `json:"changes,omitempty"`
 	// Attached are the present mounts whose disk has survived, so that the restore only creates their volume.

@@ -116,6 +116,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case AwaitExit:
 		return restores.awaitExit(ctx)
 	case Check:
+		w.result.StoppedTasks = w.findStoppedTasks(ctx)
 		if err := w.describeContainers(ctx); err != nil {
 			return err
 		}
