@@ -130,7 +130,7 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 	answer.Data, answer.ServicesError = queryData(ctx, h, r.Local.ClusterID)
 	if err != nil {
 		answer.SnapshotsError = err.Error()
-		answer.SnapshotsErrorKind = errkind.OfAll(err)
+		answer.SnapshotsErrorKind = r.KindOf(err)
 		answer.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 	}
 	answer.Spool, err = health.ReadSpool(ctx, h)

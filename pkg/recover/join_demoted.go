@@ -95,3 +95,15 @@ func (j *joiner) markAwaited(ctx context.Context, id string) error {
 	labels[successor.AwaitedLabel] = time.Now().UTC().Format(time.RFC3339Nano)
 	return j.o.Gather.Survivor.DressNode(ctx, id, labels, n.Availability)
 }
+
+// unmarkAwaited is for a node whose host has returned, or whose ID another host is about to get.
+func (j *joiner) unmarkAwaited(ctx context.Context, id string) error {
+	manager, nodes, err := j.view.listNodes(ctx)
+	n, _ := nodeByID(nodes, id)
+	if err != nil || n.Labels[successor.AwaitedLabel] == "" {
+		return err
+	}
+	labels := maps.Clone(n.Labels)
+	delete(labels, successor.AwaitedLabel)
+	return manager.DressNode(ctx, id, labels, n.Availability)
+}

@@ -63,6 +63,9 @@ func (j *joiner) certify(ctx context.Context, id Identity, w CertificateWriter, 
 	if err := j.vacate(ctx, id); err != nil {
 		return err
 	}
+	if err := j.unmarkAwaited(ctx, id.NodeID); err != nil {
+		return err
+	}
 	files, err := nodedir.Bootstrap(cluster, id.NodeID, time.Now())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errIDLost, err)

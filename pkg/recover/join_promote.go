@@ -226,8 +226,12 @@ func (j *joiner) demoteAgain(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return j.view.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
+	err = j.view.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
 		n, ok := nodeByID(nodes, id)
 		return !ok || (!n.Voter && !n.Manager), nil
 	})
+	if err != nil {
+		return err
+	}
+	return j.unmarkAwaited(ctx, id)
 }

@@ -78,6 +78,7 @@ func (m members) share(ctx context.Context, old Node, to string) error {
 	}
 	labels := maps.Collect(maps.All(old.Labels))
 	maps.DeleteFunc(labels, func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) })
+	delete(labels, successor.AwaitedLabel)
 	maps.Copy(labels, n.Labels)
 	labels[successor.Label(old.ID)] = old.Hostname
 	if old.Availability == workload.Active {

@@ -95,7 +95,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 		var err error
 		if stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
 			d.Error = err.Error()
-			d.ErrorKind = errkind.OfAll(err)
+			d.ErrorKind = errkind.Of(err)
 			d.MountBlocked = errors.Is(err, mounts.ErrBlocked)
 		}
 	}

@@ -76,6 +76,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	r.Replaced = nil // the caller decides that again
 	r.Quorum = now.Quorum
 	r.setSnapshotsError(err)
+	r.SnapshotsErrorKind = now.KindOf(err)
 	r.SnapshotsErrorBrief = now.SnapshotsErrorBrief
 	if !now.SnapshotsAt.IsZero() {
 		r.Snapshots = now.Snapshots

@@ -15,11 +15,11 @@ func (a *assessment) findDown() {
 	}
 	for _, b := range a.Services {
 		hasBackup := !b.At.IsZero() || !b.SharedAt.IsZero()
-		if !b.Requested || !a.inventory.IsDown(b.Service, stopped) {
-			continue
+		isDown := b.Requested && a.inventory.IsDown(b.Service, stopped)
+		if s := a.inventory.Service(b.Service); isDown || (s != nil && s.Finished) { // the sign of a stop goes with its container
+			a.Down = append(a.Down, b.Service)
 		}
-		a.Down = append(a.Down, b.Service)
-		if !hasBackup || a.explainsOutage(b.Service) {
+		if !isDown || !hasBackup || a.explainsOutage(b.Service) {
 			continue
 		}
 		c := a.inventory.CauseOf(b.Service)

@@ -97,3 +97,17 @@ func TestOneIncidentForAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestServerThatWasStopped(t *testing.T) {
+	for _, stopped := range [][]string{nil, {"t"}} {
+		o := newOutage()
+		o.Services[0].OneShot = true
+		o.Services[0].Constraints = nil
+		ended := o.Read.Add(-time.Minute)
+		o.Tasks = []workload.Task{{ID: "t", ServiceID: "db", NodeID: "n1", Slot: 1, State: "complete", Desired: "shutdown", Created: ended.Add(-time.Hour), Changed: ended}}
+		o.report.Stopped = stopped
+		if got := o.incidents(); len(got) != len(stopped) {
+			t.Errorf("with the stopped tasks %q, the incidents are %+v", stopped, got)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func (r *Report) SetServicesError(err error) { r.servicesErr = err }
 
 func (r *Report) setSnapshotsError(err error) {
 	r.SnapshotsError = errlist.Text(err)
-	r.SnapshotsErrorKind = errkind.OfAll(err)
+	r.SnapshotsErrorKind = errkind.Of(err)
 	r.SnapshotsBlocked = errors.Is(err, mounts.ErrBlocked)
 }
 

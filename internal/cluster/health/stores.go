@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
+	"github.com/swarmdr/swarmdr/internal/sys/errkind"
 	"github.com/swarmdr/swarmdr/internal/sys/mounts"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -57,6 +58,7 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	}
 	if failed != nil {
 		r.setSnapshotsError(failed)
+		r.SnapshotsErrorKind = commonKind(failed)
 		r.SnapshotsErrorBrief = describeUnlisted(failed)
 	}
 	if len(all) > 0 {
@@ -65,6 +67,23 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	}
 	r.Snapshots, err = newestOf(all)
 	return errors.Join(failed, err)
+}
+
+// KindOf takes the error of AddSnapshots.
+func (r *Report) KindOf(err error) errkind.Kind {
+	if r.SnapshotsError != "" {
+		return r.SnapshotsErrorKind
+	}
+	return errkind.Of(err)
+}
+
+// commonKind takes an error of queryStores. It returns "" if the stores fail for different reasons, so that none gets the advice for another.
+func commonKind(err error) errkind.Kind {
+	kind := errkind.Of(err)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && slices.ContainsFunc(joined.Unwrap(), func(one error) bool { return errkind.Of(one) != kind }) {
+		return ""
+	}
+	return kind
 }
 
 func openStores(ctx context.Context, h *host.Host) (stores []snapshot.Store, trusted []string, err error) {

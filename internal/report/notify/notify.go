@@ -142,8 +142,11 @@ func (n *Notifier) Alerts() map[string]health.Alert {
 	}
 	all := maps.Clone(n.state.alerts)
 	for key, alert := range all {
-		alert.IsQueued = alert.Sent && !n.state.Conditions[key].Delivered
-		alert.Sent = alert.Sent && !alert.IsQueued
+		if !n.state.Conditions[key].Delivered {
+			alert.IsQueued = alert.Sent
+			alert.Sent = false
+			alert.Told = nil
+		}
 		alert.IsHindered = alert.IsHindered || n.isMute()
 		all[key] = alert
 	}

@@ -36,9 +36,7 @@ func (p peers) sender() (peer, bool) { return find.First(p, func(one peer) bool 
 // told returns the aspects that a recipient has got from any of them.
 func (p peers) told() (aspects []string) {
 	for _, one := range p {
-		if one.Sent {
-			aspects = append(aspects, one.Told...)
-		}
+		aspects = append(aspects, one.Told...)
 	}
 	return aspects
 }

@@ -161,8 +161,8 @@ func (s *State) change(r *health.Report, wants func(Kind) bool) []event {
 	for key, c := range s.Conditions {
 		alert, isWanted := s.alerts[key]
 		isAbsent := !slices.ContainsFunc(now, func(f finding) bool { return f.key == key })
-		if !c.Notified.IsZero() && c.Sender == "" && (isWanted || isAbsent) {
-			alert.Sent = true
+		if !c.Notified.IsZero() && (isWanted || (isAbsent && c.Sender == "")) {
+			alert.Sent = c.Sender == ""
 			alert.Warning = c.Warning
 			alert.Told = c.told()
 			s.alerts[key] = alert

@@ -44,22 +44,15 @@ func (m *Model) WasLastServer(serviceName, nodeID string, d Data) bool {
 	}
 	return !slices.ContainsFunc(m.OtherWritersOf(serviceName, m.PlaceOf(serviceName, nodeID, d)), func(name string) bool {
 		other := m.service(name)
-		return other == nil || !other.Finished || other.lastRun() > s.lastRun()
+		return other == nil || !other.Finished || s.wasOutlastedBy(other)
 	})
 }
 
-// minServerLifetime is longer than a migration or an import takes.
-const minServerLifetime = 6 * time.Hour
-
-// HasServed reports whether a service has exited with 0 for good, although it was a server: one of its tasks has run for hours, or
-// somebody has stopped the last one. stopped are IDs of tasks.
-func (m *Model) HasServed(serviceName string, stopped []string) bool {
+// WasStopped reports whether a service has exited with 0 for good, because somebody has stopped its last task. stopped are IDs of tasks.
+// The age of a task proves nothing, because each restart of dockerd renews the time of its end.
+func (m *Model) WasStopped(serviceName string, stopped []string) bool {
 	s := m.service(serviceName)
-	if s == nil || !s.Finished || m.read.Sub(s.tasks[0].Changed) <= longDelay {
-		return false
-	}
-	hasRunLong := slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.HasContainer && t.Changed.Sub(t.Created) >= minServerLifetime })
-	return hasRunLong || slices.Contains(stopped, s.tasks[0].ID)
+	return s != nil && s.Finished && m.read.Sub(s.tasks[0].Changed) > longDelay && slices.Contains(stopped, s.tasks[0].ID)
 }
 
 // FinishedTasks returns the IDs of the last tasks of the Finished services with local data, if they ran on a node.
@@ -70,6 +63,12 @@ func (m *Model) FinishedTasks(nodeID string) (ids []string) {
 		}
 	}
 	return ids
+}
+
+// wasOutlastedBy is false in doubt. A restart of dockerd gives all finished tasks the same end.
+func (s *service) wasOutlastedBy(other *service) bool {
+	hasOwnEnd := s.lastRun() < maxFailedLifetime || other.tasks[0].Changed.Sub(s.tasks[0].Changed) > time.Minute
+	return hasOwnEnd && other.lastRun() > s.lastRun()
 }
 
 // lastRun returns how long the newest task of a Finished service has existed.

@@ -4,10 +4,7 @@
 // field beside the message.
 package errkind
 
-import (
-	"errors"
-	"slices"
-)
+import "errors"
 
 // Kind is a sentinel error with a stable name in JSON. The zero value means that the cause is not known.
 type Kind string
@@ -43,15 +40,6 @@ func Of(err error) Kind {
 		}
 	}
 	return ""
-}
-
-// OfAll is Of, but returns "" for joined errors of different kinds, so that the advice for one is not given for another.
-func OfAll(err error) Kind {
-	joined, isJoined := err.(interface{ Unwrap() []error })
-	if isJoined && slices.ContainsFunc(joined.Unwrap(), func(one error) bool { return OfAll(one) != Of(err) }) {
-		return ""
-	}
-	return Of(err)
 }
 
 // Wrap returns an error of kind k with the message of err, or nil for nil.

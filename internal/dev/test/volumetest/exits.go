@@ -38,7 +38,6 @@ func (w *World) FinishTask(service string, ran time.Duration) {
 	task := &w.State.Tasks[slices.IndexFunc(w.State.Tasks, func(t workload.Task) bool { return t.ServiceID == service && t.State == "running" })]
 	w.Nodes[task.NodeID].Stop(task.ID)
 	task.State = TaskComplete
-	task.HasContainer = true
 	task.Desired = "shutdown"
 	task.Changed = time.Now().Add(-time.Minute)
 	task.Created = task.Changed.Add(-ran)

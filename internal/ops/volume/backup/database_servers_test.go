@@ -77,7 +77,7 @@ func TestServerThatExitsWithZero(t *testing.T) {
 		return all
 	}
 	w.FinishTask("migrate", time.Second)
-	w.FinishTask("report", time.Hour)
+	w.FinishTask("report", 24*time.Hour) // as it seems after a restart of dockerd
 	if got := down(); len(got) > 0 {
 		t.Errorf("services that have done their work are reported: %q", got)
 	}
@@ -85,20 +85,9 @@ func TestServerThatExitsWithZero(t *testing.T) {
 	if got := down(); len(got) != 1 || !strings.Contains(got[0], "`docker service update --force db`") {
 		t.Errorf("got %q, want the forced update of db alone", got)
 	}
-}
-
-func TestServerWithoutADatabaseIsDown(t *testing.T) {
-	w := newWorld(t, "n1")
-	w.Deploy("web", volumetest.Labels("=true"), volumetest.VolumeAt("uploads", "/uploads"))
-	w.Write(w.Nodes["n1"].VolumeDir("uploads"), volumetest.Photos)
-	w.BackUp("")
-	w.FinishTask("web", 24*time.Hour)
-
-	r := w.Report()
-	if !quorum.Findings(r.Problems()).Has(quorum.CodeServiceDown, "web") {
-		t.Errorf("status has the problems %+v", r.Problems())
-	}
-	if need := w.Inventory().Model.WithLeftData(r.Data.LeftData()).Needs()[0]; !need.Has(workload.NotRunning) {
-		t.Errorf("the command services shows %+v", need)
+	for _, need := range w.Inventory().Model.WithLeftData(w.Report().Data.LeftData()).Needs() {
+		if need.Has(workload.NotRunning) != (need.Name == "db") {
+			t.Errorf("the command services shows %+v", need)
+		}
 	}
 }
