@@ -62,13 +62,13 @@ test:
 
 # The packages that start goroutines and whose quick tests need no real dockerd, under
 # the race detector. It needs cgo, so the first run compiles everything again. The
-# detector distorts allocation counts and slows scrypt down, so those tests are skipped.
+# detector distorts allocation counts, and slows scrypt and the long simulations down, so those tests are skipped.
 RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
 	./internal/docker/lease ./internal/docker/portforward ./internal/docker/probe ./internal/report/notify ./internal/store/relay \
 	./pkg/delta ./pkg/raftlog ./pkg/recover/... ./pkg/snapshot/...
 race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
-	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
+	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|TestPairsOfTroubles|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
 # Three rows of TestLosses, on systemd hosts. The return of the old hosts is left to make e2e.
 losses:
