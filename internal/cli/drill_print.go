@@ -22,7 +22,11 @@ func formatDrillRows(screen terminal.Screen, rows []drill.Row) (text string) {
 		if i > 0 && label == rows[i-1].Label {
 			label = ""
 		}
-		text += screen.Field(label, terminal.LabelWidth, styles[row.Label], row.Text)
+		if row.Label == "To do" {
+			text += screen.Advice(label, terminal.LabelWidth, terminal.Plain, row.Text)
+		} else {
+			text += screen.Field(label, terminal.LabelWidth, styles[row.Label], row.Text)
+		}
 	}
 	return text
 }

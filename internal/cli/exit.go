@@ -77,7 +77,7 @@ func report(s *terminal.Streams, err error) {
 	// Indent continuation lines, so that untrusted text cannot imitate our own output.
 	fmt.Fprint(s.Err, s.ErrScreen.Message("swarmdr: ", strings.ReplaceAll(err.Error(), "\n", "\n  ")))
 	if h := hint(err); h != "" {
-		fmt.Fprint(s.Err, s.ErrScreen.Message("hint: ", h))
+		fmt.Fprint(s.Err, s.ErrScreen.Hint(h))
 	}
 }
 

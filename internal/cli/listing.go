@@ -43,6 +43,10 @@ func (p *listingPage) field(label string, style terminal.Style, text string) {
 	p.WriteString(p.screen.Field(label, terminal.LabelWidth, style, text))
 }
 
+func (p *listingPage) toDo(text string) {
+	p.WriteString(p.screen.Advice("To do", terminal.LabelWidth, terminal.Plain, text))
+}
+
 // findings prints the first finding of each kind, and names the other services that have one.
 func (p *listingPage) findings(all []serviceFinding) {
 	var shown []serviceFinding
@@ -83,7 +87,7 @@ func (p *listingPage) finding(f serviceFinding, others []string) {
 	}
 	p.field("warning", terminal.Warning, f.text+likewise)
 	if f.remedy != "" {
-		p.field("To do", terminal.Plain, f.remedy)
+		p.toDo(f.remedy)
 	}
 	p.WriteString("\n")
 }

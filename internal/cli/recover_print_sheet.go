@@ -32,7 +32,11 @@ func (b *sheet) styled(label string, style terminal.Style, texts ...string) {
 			shown = ""
 		}
 		b.label = label
-		b.WriteString(b.screen.Field(shown, terminal.LabelWidth, style, text))
+		if label == "Problem" { // it quotes errors
+			b.WriteString(b.screen.Field(shown, terminal.LabelWidth, style, text))
+		} else {
+			b.WriteString(b.screen.Advice(shown, terminal.LabelWidth, style, text))
+		}
 	}
 }
 
@@ -44,7 +48,7 @@ func (b *sheet) fieldf(label, format string, args ...any) {
 
 func (b *sheet) command(line string) { b.WriteString(terminal.Command(terminal.LabelWidth, line)) }
 
-func (b *sheet) paragraph(text string) { b.WriteString(b.screen.Paragraph(text)) }
+func (b *sheet) paragraph(text string) { b.WriteString(b.screen.Advice("", 0, terminal.Plain, text)) }
 
 // gap ends a block with one empty line.
 func (b *sheet) gap() {

@@ -97,11 +97,11 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 		}
 		suggestsSetup := !o.noSetup && !o.json()
 		if suggestsSetup && t.Kit() == nil && j.Plan.Evidence.Snapshot != nil && len(t.Config().Recipients) == 0 {
-			fmt.Fprint(s.Err, s.ErrScreen.Field("To do", terminal.LabelWidth, terminal.Plain, "No backups run yet. On this host, and then on each other manager, run `swarmdr setup`."))
+			fmt.Fprint(s.Err, s.ErrScreen.Advice("To do", terminal.LabelWidth, terminal.Plain, "No backups run yet. On this host, and then on each other manager, run `swarmdr setup`."))
 		}
 		if suggestsSetup && setupErr == nil && (t.Kit() != nil || t.UsesCron()) {
 			for _, task := range setupTasks(&j.Plan, t.UsesCron()) {
-				fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, task))
+				fmt.Fprint(s.Out, s.Screen.Advice("To do", terminal.LabelWidth, terminal.Plain, task))
 			}
 		}
 		return cmp.Or(setupErr, err)

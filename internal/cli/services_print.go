@@ -27,7 +27,7 @@ func (p *listingPage) impact(impact workload.Impact) {
 	}
 	if len(impact.Separated) > 0 {
 		p.WriteString("\n")
-		p.field("To do", terminal.Plain, "Pin each separated service to its node first. To see the commands, run `swarmdr services --verbose`.")
+		p.toDo("Pin each separated service to its node first. To see the commands, run `swarmdr services --verbose`.")
 	}
 }
 

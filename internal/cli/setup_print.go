@@ -28,7 +28,7 @@ func (p setupPrinter) warn(text string)         { p.styled("Note", terminal.Warn
 
 func (p setupPrinter) styled(label string, style terminal.Style, text string) {
 	if !p.asJSON {
-		fmt.Fprint(p.s.Out, p.s.Screen.Field(label, setupIndent, style, text))
+		fmt.Fprint(p.s.Out, p.s.Screen.Advice(label, setupIndent, style, text))
 	}
 }
 

@@ -87,7 +87,7 @@ type instruction struct {
 func (r *replacedReport) text(screen terminal.Screen) string {
 	var b strings.Builder
 	field := func(label string, style terminal.Style, text string) {
-		b.WriteString(screen.Field(label, terminal.LabelWidth, style, text))
+		b.WriteString(screen.Advice(label, terminal.LabelWidth, style, text))
 	}
 	field(r.Status.String(), terminal.Bad, r.Problems[0].Text+".")
 	field("Agent", terminal.Plain, "The agent does not unlock, back up, ship or expire. It stops no container.")

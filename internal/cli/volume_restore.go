@@ -142,7 +142,7 @@ func askToConfirmRestore(err error, service, token, flags string) error {
 
 func (o *volumeRestoreOptions) printPlan(s *terminal.Streams, steps []*volumerestore.Step) {
 	field := func(label, text string) {
-		fmt.Fprint(s.Out, s.Screen.Field(label, terminal.LabelWidth, terminal.Plain, text))
+		fmt.Fprint(s.Out, s.Screen.Advice(label, terminal.LabelWidth, terminal.Plain, text))
 	}
 	for _, step := range steps {
 		field("Restores", step.String())
@@ -180,12 +180,12 @@ func (o *volumeRestoreOptions) printResult(s *terminal.Streams, steps []*volumer
 		if step.Done {
 			fmt.Fprint(s.Out, s.Screen.Paragraph(step.String()))
 			for _, text := range step.Unrestored {
-				fmt.Fprint(s.Out, s.Screen.Field("Leaves", terminal.LabelWidth, terminal.Plain, text))
+				fmt.Fprint(s.Out, s.Screen.Advice("Leaves", terminal.LabelWidth, terminal.Plain, text))
 			}
 		}
 		for _, path := range step.OldPaths {
 			text := fmt.Sprintf("The old data is in %s on %s. Remove it when you no longer need it.", path, step.Hostname)
-			fmt.Fprint(s.Out, s.Screen.Field("To do", terminal.LabelWidth, terminal.Plain, text))
+			fmt.Fprint(s.Out, s.Screen.Advice("To do", terminal.LabelWidth, terminal.Plain, text))
 		}
 	}
 }

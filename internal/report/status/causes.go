@@ -16,12 +16,12 @@ func CausesText(screen terminal.Screen, causes []cause.Cause) string {
 		block := screen.Field(label, terminal.LabelWidth, styleOf(c.Status), c.Text)
 		label = "Evidence"
 		for _, text := range c.Evidence {
-			block += screen.FieldWith(label, terminal.LabelWidth, terminal.Plain, text)
+			block += screen.Field(label, terminal.LabelWidth, terminal.Plain, text)
 			label = ""
 		}
 		label = "Fix"
 		for _, fix := range c.Fixes {
-			block += screen.Field(label, terminal.LabelWidth, terminal.Plain, fix.Text)
+			block += screen.Advice(label, terminal.LabelWidth, terminal.Plain, fix.Text)
 			for _, command := range fix.Commands {
 				block += terminal.Screen{}.Field("", terminal.LabelWidth, terminal.Plain, "$ "+command)
 			}

@@ -96,7 +96,7 @@ func (s view) text(screen terminal.Screen) string {
 	block := func(rows ...[]advice) string {
 		var b strings.Builder
 		for _, r := range slices.Concat(rows...) {
-			b.WriteString(screen.FieldWith(r.label, terminal.LabelWidth, r.style, r.text, r.steps.Lines()...))
+			b.WriteString(screen.Field(r.label, terminal.LabelWidth, r.style, r.text, r.steps.Lines()...))
 		}
 		return b.String()
 	}

@@ -25,9 +25,14 @@ func (s *Streams) notice(prefix, text string) {
 	}
 }
 
-// Message returns a text after its prefix, such as "hint: ". On a terminal, it wraps each line of the text as Field does.
+// Message returns a text after its prefix, such as "warning: ". On a terminal, it wraps each line of the text as Field does.
 // It does not escape control characters.
-func (c Screen) Message(prefix, text string) string {
+func (c Screen) Message(prefix, text string) string { return c.message(prefix, text, isNoCommand) }
+
+// Hint is Message for a text as for Advice.
+func (c Screen) Hint(text string) string { return c.message("hint: ", text, isAnyCommand) }
+
+func (c Screen) message(prefix, text string, isCommand func(string) bool) string {
 	if c.Columns == 0 {
 		return prefix + text + "\n"
 	}
@@ -37,7 +42,7 @@ func (c Screen) Message(prefix, text string) string {
 		prefix += strings.TrimSuffix(line, words)
 		indent := max(len(prefix), len(commandIndent))
 		if utf8.RuneCountInString(prefix+words) > c.Columns || commandToRun.MatchString(words) {
-			words = strings.Join(wrapAroundCommands(words, c.Columns-indent, isAnyCommand), "\n"+strings.Repeat(" ", indent))
+			words = strings.Join(wrapAroundCommands(words, c.Columns-indent, isCommand), "\n"+strings.Repeat(" ", indent))
 		}
 		b.WriteString(prefix + words + "\n")
 		prefix = ""

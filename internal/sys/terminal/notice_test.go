@@ -56,10 +56,10 @@ func TestMessage(t *testing.T) {
 		"the store does not answer":            "hint: the store does\n      not answer\n",
 		"a  b\n\n  the store does not answer.": "hint: a  b\n\n  the store does not\n  answer.\n",
 	} {
-		if got := (Screen{Columns: 20}).Message("hint: ", text); got != want {
+		if got := (Screen{Columns: 20}).Hint(text); got != want {
 			t.Errorf("the terminal shows %q, want %q", got, want)
 		}
-		if got := (Screen{}).Message("hint: ", text); got != "hint: "+text+"\n" {
+		if got := (Screen{}).Hint(text); got != "hint: "+text+"\n" {
 			t.Errorf("the pipe gets %q", got)
 		}
 	}

@@ -38,20 +38,22 @@ func WrapIndented(line string, width, indent int) []string {
 const LabelWidth = 11
 
 // Field returns a label and a text that begins at column indent. A label that is too long gets a line of its own.
-// Control characters are escaped.
+// Control characters are escaped. On a terminal the text is wrapped, and in a pipe it stays one line.
 //
-// On a terminal the text is wrapped, and each command to run gets an unbroken line, so that it can be copied. Such a command
-// stands in backquotes after "run", "and then" or a colon. In a pipe, the field stays one line.
-func (c Screen) Field(label string, indent int, style Style, text string) string {
-	return c.field(label, indent, style, text, isAnyCommand)
-}
-
-// FieldWith is Field for a text that may quote names or errors. Only the given commands get a line of their own.
-func (c Screen) FieldWith(label string, indent int, style Style, text string, commands ...string) string {
+// On a terminal, each of the commands gets an unbroken line, so that it can be copied, if it stands in backquotes after "run",
+// "and then" or a colon. Nothing else does, so a name or an error in the text cannot become a command.
+func (c Screen) Field(label string, indent int, style Style, text string, commands ...string) string {
 	return c.field(label, indent, style, text, func(command string) bool { return slices.Contains(commands, command) })
 }
 
+// Advice is Field for sentences that say what to do, and quote no error. All that stands in backquotes there is a command.
+func (c Screen) Advice(label string, indent int, style Style, text string) string {
+	return c.field(label, indent, style, text, isAnyCommand)
+}
+
 func isAnyCommand(string) bool { return true }
+
+func isNoCommand(string) bool { return false }
 
 func (c Screen) field(label string, indent int, style Style, text string, isCommand func(string) bool) string {
 	var b strings.Builder
