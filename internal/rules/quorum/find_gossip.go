@@ -71,6 +71,7 @@ func (v View) findGossip(f *Findings) {
 		f.Add(StatusWarning, CodeGossip, "", "%s %s ready but outside the gossip of %s, so overlay networks do not connect them",
 			words.List(workers), words.Plural(n, "is", "are"), me.name()).
 			Fix(remedy.Say("Check that 7946/tcp and 7946/udp are open, and run %s", remedy.Cmd("swarmdr recover worker --managers", me.Addr).On(words.List(workers)))).
+			Fix(remedy.Say("If that changes nothing, restart dockerd there, which restarts its containers")).
 			Affects = workers
 	}
 }
