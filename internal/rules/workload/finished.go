@@ -44,15 +44,38 @@ func (m *Model) WasLastServer(serviceName, nodeID string, d Data) bool {
 	}
 	return !slices.ContainsFunc(m.OtherWritersOf(serviceName, m.PlaceOf(serviceName, nodeID, d)), func(name string) bool {
 		other := m.service(name)
-		return other == nil || !other.Finished || s.wasOutlastedBy(other)
+		return other == nil || !other.Finished || m.HasServed(name, nil) || s.wasOutlastedBy(other)
 	})
 }
 
-// WasStopped reports whether a service has exited with 0 for good, because somebody has stopped its last task. stopped are IDs of tasks.
-// The age of a task proves nothing, because each restart of dockerd renews the time of its end.
-func (m *Model) WasStopped(serviceName string, stopped []string) bool {
+// minServerLifetime is longer than a migration or a nightly job takes.
+const minServerLifetime = 6 * time.Hour
+
+// ServingTasks returns the IDs of the tasks that have shown a one-shot service with data to be a server. Only a running task can show
+// that, because each restart of dockerd renews the time at which a finished one has ended. So they are remembered until they have a successor.
+func (m *Model) ServingTasks() (ids []string) {
+	for _, s := range m.services {
+		if !s.OneShot || s.Job || len(s.data) == 0 {
+			continue
+		}
+		for _, history := range s.histories() {
+			if newest := history[0]; m.hasRunFor(newest, minServerLifetime) || slices.Contains(m.policy.Runs.Servers, newest.ID) {
+				ids = append(ids, newest.ID)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// HasServed reports whether a service has exited with 0 for good, although its last task is known to be a server, or somebody has stopped
+// that task. stopped are IDs of tasks.
+func (m *Model) HasServed(serviceName string, stopped []string) bool {
 	s := m.service(serviceName)
-	return s != nil && s.Finished && m.read.Sub(s.tasks[0].Changed) > longDelay && slices.Contains(stopped, s.tasks[0].ID)
+	if s == nil || !s.Finished || m.read.Sub(s.tasks[0].Changed) <= longDelay {
+		return false
+	}
+	return slices.Contains(m.policy.Runs.Servers, s.tasks[0].ID) || slices.Contains(stopped, s.tasks[0].ID)
 }
 
 // FinishedTasks returns the IDs of the last tasks of the Finished services with local data, if they ran on a node.

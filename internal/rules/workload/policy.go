@@ -61,6 +61,8 @@ type Runs struct {
 	Unsearched  []string `json:"unsearched,omitempty"`
 	// Removed has the services that have only backups left, with the first run that has noticed it.
 	Removed map[string]time.Time `json:"removed,omitempty"`
+	// Servers has the result of Model.ServingTasks at the last run.
+	Servers []string `json:"servers,omitempty"`
 	// Outside describes the containers outside the swarm.
 	Outside []string `json:"outside,omitempty"`
 	// Pause is not empty while a backup may pause a task.

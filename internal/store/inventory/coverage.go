@@ -70,7 +70,7 @@ type Coverage struct {
 	MovedWithoutBackup bool `json:"moved_without_backup,omitempty"`
 	// FailsSinceBackup means that the tasks have begun to keep failing after the newest backup.
 	FailsSinceBackup bool `json:"fails_since_backup,omitempty"`
-	// HasExited means that the service is a database server, and has exited with 0 for good.
+	// HasExited means that the service is a server, and has exited with 0 for good.
 	HasExited bool `json:"exited,omitempty"`
 	// Unchanged means that no task has used the data since before the newest backup.
 	Unchanged bool `json:"unchanged,omitempty"`
@@ -202,7 +202,7 @@ func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
 		x.addBackup(&c, it)
 		x.addNewFailures(&c, s, it)
 		x.addFailingCause(&c)
-		c.HasExited = c.Requested && s.Finished && x.hasDatabaseExited(s.Name)
+		c.HasExited = c.Requested && s.Finished && x.hasServerExited(s.Name, nil)
 		c.Remedies.Shrink = s.shrinkRemedy(it.Backup)
 		c.DumpNeedsTask = it.Backup.Method == workload.Dump && !s.Global && s.Replicas == 0
 		for _, p := range it.Backup.Parts {

@@ -11,11 +11,11 @@ import (
 // IsDown extends Model.IsDown to a server that has exited with 0, as it does at a reboot. Swarm takes that for finished
 // work unless the restart condition is "any". stopped is as in a NodeReport.
 func (x *Inventory) IsDown(service string, stopped []string) bool {
-	return x.Model.IsDown(service) || x.Model.WasStopped(service, stopped) || x.hasDatabaseExited(service)
+	return x.Model.IsDown(service) || x.hasServerExited(service, stopped)
 }
 
-func (x *Inventory) hasDatabaseExited(service string) bool {
-	return slices.ContainsFunc(x.NewestGood(service), func(b *volumes.Backup) bool {
+func (x *Inventory) hasServerExited(service string, stopped []string) bool {
+	return x.Model.HasServed(service, stopped) || slices.ContainsFunc(x.NewestGood(service), func(b *volumes.Backup) bool {
 		return slices.ContainsFunc(b.Parts, func(p volumes.Part) bool {
 			hasServer := p.Database != "" && p.Database != volumes.SQLite
 			return hasServer && x.Model.WasLastServer(service, b.NodeID, p.Data)

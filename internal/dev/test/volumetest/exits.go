@@ -27,6 +27,17 @@ func (w *World) EndTasks(service, state string) {
 	}
 }
 
+// AgeTask gives a service the restart condition on-failure, and a task that has been running for some time.
+func (w *World) AgeTask(service string, age time.Duration) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.State.Services[slices.IndexFunc(w.State.Services, func(s workload.Service) bool { return s.ID == service })].OneShot = true
+	task := &w.State.Tasks[slices.IndexFunc(w.State.Tasks, func(t workload.Task) bool { return t.ServiceID == service && t.State == "running" })]
+	task.Created = time.Now().Add(-age)
+	task.Changed = task.Created
+	w.hasClock = true
+}
+
 // FinishTask lets the task of a service exit with 0 a minute ago, after it has run for some time. Its restart policy allows no further
 // task, which the simulated scheduler ignores at the next change.
 func (w *World) FinishTask(service string, ran time.Duration) {

@@ -91,3 +91,25 @@ func TestServerThatExitsWithZero(t *testing.T) {
 		}
 	}
 }
+
+// TestServerWithoutADatabaseIsDown has two services that a reboot leaves with the same times. A backup has seen only one of them serve.
+func TestServerWithoutADatabaseIsDown(t *testing.T) {
+	w := newWorld(t, "n1")
+	for _, name := range []string{"web", "import"} {
+		w.Deploy(name, volumetest.Labels("=true"), volumetest.VolumeAt(name, "/data"))
+		w.Write(w.Nodes["n1"].VolumeDir(name), volumetest.Photos)
+	}
+	w.AgeTask("web", 7*time.Hour)
+	w.AgeTask("import", time.Hour)
+	w.BackUp("")
+	w.FinishTask("web", 24*time.Hour)
+	w.FinishTask("import", 24*time.Hour)
+
+	for _, when := range []string{"after the reboot", "after the next backup"} {
+		found := quorum.Findings(w.Report().Problems())
+		if !found.Has(quorum.CodeServiceDown, "web") || found.Has(quorum.CodeServiceDown, "import") {
+			t.Errorf("%s, the problems are %+v", when, found)
+		}
+		w.BackUp("")
+	}
+}

@@ -64,6 +64,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		p.Runs.Failures = all
 		r.noteAcceptedMoves(&p.Runs, jobs)
 		p.Runs.AcceptMounts(r.accepts)
+		p.Runs.Servers = r.Inventory.Model.ServingTasks()
 		r.CountRecords(&p.Runs, backupsByStore(jobs))
 		if len(jobs)+len(r.ToRemove) > 0 {
 			p.Runs.Ended = time.Now().UTC()
