@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -159,10 +160,14 @@ func queryData(ctx context.Context, h *host.Host, cluster string) (_ *health.Dat
 		}
 		return nil, problem
 	}
+	if err := retentions.Publish(ctx, client, h.Config); err != nil {
+		slog.Info("cannot publish the retention", "err", err)
+	}
 	_ = os.Mkdir(health.RecordCache(h).Dir, 0o700) // the records can be downloaded without it
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
 	d := health.WatchDataBackups(reading, h, cluster, workload.New(swarm), volumebackup.CheckNodes)
+	d.CompareRetentions(reading, h, client)
 	d.Services = d.Services[:min(len(d.Services), maxEntries)]
 	d.Protection = d.Protection[:min(len(d.Protection), maxEntries)]
 	d.Findings = quorum.WorstFirst(d.Findings)[:min(len(d.Findings), maxEntries/5)]

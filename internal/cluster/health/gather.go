@@ -37,6 +37,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 			ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 			defer cancel()
 			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services, records.CheckNodes)
+			r.Data.CompareRetentions(ctx, h, c.client)
 		}
 	})
 	err = r.AddSnapshots(ctx, h, dir)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 )
@@ -37,13 +38,18 @@ func updateKit(ctx context.Context, h *host.Host) {
 	}
 }
 
-// noteSwarm records the cluster ID, the directory and the number of managers. It only warns: a swarm
+// noteSwarm records the cluster ID, the directory, the number of managers and the retention. It only warns: a swarm
 // that has replaced the expected one is backed up too, under its own ID.
 func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
 	current := swarmdir.ClusterID(os.DirFS(dir))
 	expected, err := h.RememberCluster(ctx, current)
 	if err := errors.Join(err, h.NoteManagers(managers), h.RememberSwarmDir(dir)); err != nil {
 		slog.Info("cannot record the swarm of this host", "err", err)
+	}
+	if client, err := h.Engine(); err == nil && managers > 1 {
+		if err := retentions.Publish(ctx, client, h.Config); err != nil {
+			slog.Info("cannot publish the retention", "err", err)
+		}
 	}
 	if expected.IsReplacedBy(current) {
 		warner(h)("the swarm was replaced, so this is not a backup of cluster " + expected.ID + ". Run `swarmdr status`")

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -21,7 +22,7 @@ import (
 
 // Options specify what to expire.
 type Options struct {
-	// Keep is the policy. If it is zero, the configured policy applies.
+	// Keep is the policy. If it is zero, the longest policy that a manager has configured applies.
 	Keep config.Retention
 	// AllowShrink lets a new policy remove more than half of a manager's snapshots.
 	AllowShrink bool
@@ -56,6 +57,11 @@ func Expire(ctx context.Context, h *host.Host, o Options) (results []*Result, er
 	if _, err := snapshot.NewPlan(x.policy(), nil, time.Now()); err != nil {
 		return nil, err
 	}
+	if o.Keep == (config.Retention{}) {
+		if x.cfg.Retention, err = longestRetention(ctx, h); err != nil {
+			return nil, err
+		}
+	}
 	if x.trusted, err = h.TrustedSigners(ctx); err != nil {
 		return nil, err
 	}
@@ -72,6 +78,15 @@ func Expire(ctx context.Context, h *host.Host, o Options) (results []*Result, er
 		}
 	}
 	return results, err
+}
+
+func longestRetention(ctx context.Context, h *host.Host) (config.Retention, error) {
+	client, err := h.Engine()
+	if err != nil {
+		return config.Retention{}, err
+	}
+	longest, err := retentions.Longest(ctx, client, h.Config)
+	return longest.Snapshots, err
 }
 
 type expirer struct {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -51,6 +52,8 @@ type Swarm struct {
 	Send func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error)
 	// AgentRuns reports whether the agent of a node proves its identity. It is set by Connect.
 	AgentRuns func(ctx context.Context, n workload.Node) bool
+	// Retention returns what all managers keep together. It is set by Connect.
+	Retention func(context.Context) (retentions.Entry, error)
 	// Logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
 	// other nodes are reached through their agents.
 	Logins map[string]string
@@ -113,6 +116,7 @@ func Connect(ctx context.Context, h *host.Host) (*Swarm, error) {
 		}
 		return s.callAgent(ctx, id, n, request, onStep)
 	}
+	s.Retention = func(ctx context.Context) (retentions.Entry, error) { return retentions.Longest(ctx, client, h.Config) }
 	s.AgentRuns = func(ctx context.Context, n workload.Node) bool {
 		id, err := identity()
 		return err == nil && rpc.Runs(ctx, id, s.agentOf(n))

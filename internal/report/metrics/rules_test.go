@@ -174,7 +174,7 @@ func TestEveryWarningFiresAnAlert(t *testing.T) {
 		quorum.CodeAgent, quorum.CodeAgentDown, quorum.CodeNotSetUp, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
 		quorum.CodeSchedule, quorum.CodeSpooled, quorum.CodeSnapshotBad, quorum.CodeDrillFailed,
 	}
-	onlyAdvice := []string{quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeWork, quorum.CodeDataUnused}
+	onlyAdvice := []string{quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeWork, quorum.CodeDataUnused, quorum.CodeRetention}
 	codes := slices.DeleteFunc(allCodes(t), func(code string) bool { return slices.Contains(slices.Concat(otherwise, onlyAdvice), code) })
 	wantAlerts(t, "warning", codes, true)
 }

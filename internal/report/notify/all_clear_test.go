@@ -23,7 +23,7 @@ func TestEveryCodeHasAnAllClear(t *testing.T) {
 	}
 	without := []string{
 		quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeUnknown, quorum.CodeSchedule, // they have keys of their own
-		quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeWork, quorum.CodeDataUnused, // only advice
+		quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeWork, quorum.CodeDataUnused, quorum.CodeRetention, // only advice
 		quorum.CodeAgentDown,   // only in status
 		quorum.CodeSnapshotBad, // it never becomes good
 	}

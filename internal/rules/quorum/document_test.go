@@ -180,6 +180,7 @@ func codeSections() []codeSection {
 			{CodeLiveDatabase, warning, "A backup has only a live copy of a database."},
 			{CodeAnonymous, mild, "A task has files in an anonymous volume, or a database in its container. A warning if there is a recognized database."},
 			{CodeDataUnused, advice, "The store has backups of services that were removed. If their stack runs under another name, the finding shows the way back to the data."},
+			{CodeRetention, advice, "Another manager has another retention. Each manager then keeps what any of them would keep."},
 			{CodeOutside, mild, "A container is outside the swarm, so a recovery does not start it. A warning if no backup has its data, unless it is a builder or short-lived."},
 			{CodeDataNode, warning, "A node with service data cannot be checked, one of its mounts does not answer, or the services cannot be listed."},
 			{CodeStoreGap, mild, "A store lacks the newest data backups of a node. Advice if that store is on this manager's own disk, and otherwise a warning."},

@@ -156,6 +156,7 @@ const (
 	CodeNoImageBackup = "no-image-backup"
 	CodeOutside       = "outside-container"
 	CodeDataUnused    = "data-backup-unused"
+	CodeRetention     = "retention-differs"
 )
 
 // WorstFirst sorts findings by their severity. What is unknown ranks between a warning and a critical finding.

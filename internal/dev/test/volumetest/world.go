@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/dev/test/nodetest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -75,6 +76,7 @@ func NewWorld(t *testing.T, nodes ...string) *World {
 
 func (w *World) Open() *volume.Swarm {
 	s := &volume.Swarm{Host: w.Host, Editor: w, Manager: w, Self: engine.Status{ClusterID: w.Cluster}, Logins: map[string]string{}}
+	s.Retention = func(context.Context) (retentions.Entry, error) { return retentions.Of(s.Host.Config), nil }
 	s.Cache = health.RecordCache(w.Host)
 	s.Now = func() time.Time { return time.Now().Add(w.Elapsed) }
 	s.Send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {

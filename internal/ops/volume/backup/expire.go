@@ -36,7 +36,11 @@ const (
 // expire applies the retention to each service and node that has a new, complete backup. So the backups of a lost
 // host stay. The backups of a removed service stay unless the configuration expires them.
 func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
-	keep := cmp.Or(r.Host.Config.Volumes.Retention, r.Host.Config.Retention)
+	longest, err := r.Retention(ctx)
+	if err != nil {
+		return err
+	}
+	keep := longest.Data
 	planned := len(jobs)
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil || j.hasTornFiles() })
 	hasRetention := keep != (config.Retention{}) && (len(jobs) > 0 || (r.savesImages() && len(r.stores) > 0))
