@@ -17,6 +17,8 @@ type keyUnlockOptions struct {
 	hostOptions
 	keyManagerOptions
 	outputOptions
+	// source is not the kit of hostOptions, which would need the stores.
+	source  kitOptions
 	timeout time.Duration
 }
 
@@ -30,6 +32,9 @@ func newKeyUnlockCommand(s *terminal.Streams) *cobra.Command {
 and report each result. --lab unlocks all managers of a lab. A manager that is not
 locked is left alone.
 
+By default a manager has the key only in memory. After its reboot, pass the recovery kit,
+or name that manager with --manager on one that still runs.
+
 Name enough managers for a quorum, because an unlocked dockerd does not answer until
 there is a leader. This command stops waiting after --timeout, but dockerd keeps
 waiting, and accepts no other swarm request until the other managers are up or it is
@@ -40,12 +45,12 @@ A manager that was down when the key was rotated is locked with the older key.
 If one of the hosts was replaced or removed, the command unlocks none: see "swarmdr status"
 on that host. It can check another host only through an ssh:// address, and warns otherwise.
 ` + exitHelp,
-		Example: `  swarmdr key unlock
+		Example: `  swarmdr key unlock --kit swarmdr-kit.txt
   swarmdr key unlock --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3
   swarmdr key unlock --lab /var/lib/swarmdr/lab --unlock-key-file /var/lib/swarmdr/lab/unlock.key`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-			outcomes, err := keys.Unlock(ctx, h, o.managers(), o.timeout)
+			outcomes, err := keys.Unlock(ctx, h, o.source.kit(s), o.managers(), o.timeout)
 			if outcomes == nil {
 				return err
 			}
@@ -53,6 +58,8 @@ on that host. It can check another host only through an ssh:// address, and warn
 		}),
 	}
 	o.hostOptions.AddFlags(c, withEngine|withKey)
+	o.source.addKitFlags(c)
+	c.MarkFlagsMutuallyExclusive("kit", "unlock-key-file", "unlock-key-command")
 	addFlags(c, &o.keyManagerOptions, &o.outputOptions)
 	durationVar(c.Flags(), &o.timeout, "timeout", time.Minute, "how long to wait for the managers")
 	return c

@@ -87,7 +87,7 @@ A manager of a swarm in which no agent has the settings (for cron, add --no-agen
 		},
 	}
 	o.AddFlags(c)
-	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "let the agent unlock this manager after a reboot")
+	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "keep the unlock key on the disk, so that the agent unlocks this manager after a reboot")
 	c.Flags().BoolVar(&single, "single-manager", false, "record that this swarm is intended to have one manager (default in the first setup of such a swarm)")
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
 	groupFlagsBy(c, `
@@ -107,7 +107,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.recipientOptions, &o.outputOptions)
 	f := c.Flags()
-	f.Lookup("unlock-key-file").Usage = "`FILE` to keep the unlock key in, or credential:NAME of systemd (default: unlock-key beside the configuration)"
+	f.Lookup("unlock-key-file").Usage = "`FILE` to keep the unlock key in, or credential:NAME of systemd (default: a file in memory, below /run)"
 	f.Lookup("credentials-file").Usage += "; it is copied beside the configuration"
 	f.Lookup("kit").Usage = "recovery kit `FILE` of this swarm, to restore the settings from and to make this manager's backups trusted"
 	f.Lookup("kit-passphrase-file").Usage = "`FILE` that contains the passphrase of the given kit or the new kit"
@@ -117,7 +117,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
 	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, from "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if data is backed up)")
-	f.StringVar(&o.setup.Answers.Volumes, "volumes", "", "`WHICH` data to back up: all, labels (only services with labels), or external (like labels, without warnings)")
+	f.StringVar(&o.setup.Answers.Volumes, "volumes", "", "`WHICH` data to back up: all, labels (only services with labels), or external (like labels, without warnings) (default: all in a new swarm)")
 	f.StringArrayVar(&o.setup.Answers.BindPaths, "bind-path", nil, "`DIR` of this host below which bind mounts may be backed up and restored; repeat it for several")
 	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "do not configure systemd; start the agent yourself, or use cron")

@@ -30,6 +30,12 @@ var ErrNoCredential = errors.New("no such credential")
 // IsCredential reports whether file has the form credential:NAME.
 func IsCredential(file string) bool { return strings.HasPrefix(file, credentialPrefix) }
 
+// MemoryDir has the unlock keys that must not reach a disk. It is empty after a reboot.
+const MemoryDir = "/run/swarmdr-keys"
+
+// IsInMemory reports whether a file is in MemoryDir, below any root directory.
+func IsInMemory(file string) bool { return strings.HasSuffix(filepath.Dir(file), MemoryDir) }
+
 // SecretPath resolves credential:NAME to $CREDENTIALS_DIRECTORY/NAME, see
 // systemd.exec(5). Without that variable, as in a shell, it uses the agent's
 // credentials. It returns any other path unchanged.

@@ -60,6 +60,7 @@ func (r *reviewer) reviewManager() {
 	r.warnIf(scheme == "unix" && rest != "" && rest[0] != '/', "host", "The socket's path is relative. Write unix:///PATH, with three slashes.")
 	r.warnIf(r.inSwarmDir(r.StateDir), "state_dir", inSwarmDir)
 	r.warnIf(r.FollowUnlockKey && !filepath.IsAbs(r.UnlockKeyFile), "follow_unlock_key", "It has no effect unless unlock_key_file is an absolute path. Set such a path, or remove this field.")
+	r.warnIf(r.UnlockAtStart && IsInMemory(r.UnlockKeyFile), "unlock_at_start", "The unlock key is only in memory, so a reboot loses it. To keep it on the disk, run `swarmdr setup`.")
 	r.warnIf(r.UnlockAtStart && r.UnlockKeyFile == "" && len(r.UnlockKeyCommand) == 0, "unlock_at_start", "The agent has no unlock key. Set unlock_key_file or unlock_key_command, or remove this field.")
 	r.warnIf(r.TrustManagers && len(r.TrustedSigners) == 0, "trust_managers", "It has no effect without trusted_signers, and signatures are not checked. Run `swarmdr setup`, which adds this manager's signer.")
 	r.warnIf(r.SingleManager && r.Autopilot.Enabled(), "single_manager", "It contradicts autopilot.managers. Remove one of them.")

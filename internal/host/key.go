@@ -3,7 +3,9 @@ package host
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -17,8 +19,8 @@ func (h *Host) UnlockKeyFile() string {
 	return h.Config.UnlockKeyFile
 }
 
-// UnlockKey rereads the key on each call. It returns the zero key if no source is named: the swarm may
-// not be autolocked.
+// UnlockKey rereads the key on each call. It returns the zero key if no source is named, since the swarm may
+// not be autolocked, and if a reboot has lost the key while dockerd cannot supply it.
 func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 	path := h.UnlockKeyFile()
 	switch {
@@ -28,6 +30,9 @@ func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 		key, err := readKeyFile(path)
 		if err != nil && h.cachedKey != nil {
 			return *h.cachedKey, nil
+		}
+		if errors.Is(err, fs.ErrNotExist) && config.IsInMemory(path) {
+			return h.fetchUnlockKey(ctx)
 		}
 		return key, err
 	case h.options.KeyCommand != "":

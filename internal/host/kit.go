@@ -87,13 +87,8 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 		return nil, err
 	}
 	k := &Kit{Kit: file, Path: o.File, plain: h}
-	if len(o.Identities.Files) > 0 {
-		k.Identities, err = o.Identities.Read()
-	} else {
-		k.Identities, err = o.Identities.ofKit(file)
-	}
-	if err != nil {
-		return nil, asKeyError(err)
+	if k.Identities, err = o.identitiesOf(file); err != nil {
+		return nil, err
 	}
 	cfg := h.Config
 	cfg.UnlockKeyFile = ""

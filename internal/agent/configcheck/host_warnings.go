@@ -23,7 +23,9 @@ func HostWarnings(c *config.Config, warn func(field, text string)) {
 			warn(field, text)
 		}
 	}
-	checkFile("unlock_key_file", c.UnlockKeyFile)
+	if !config.IsInMemory(c.UnlockKeyFile) {
+		checkFile("unlock_key_file", c.UnlockKeyFile)
+	}
 	checkFile("drill.identity_file", c.Drill.IdentityFile)
 	checkFile("notify.urls_file", c.Notify.URLsFile)
 	for i, s := range c.Stores {

@@ -51,7 +51,9 @@ func checkFiles(notes io.Writer) config.Check {
 				}
 			}
 		}
-		check("unlock_key_file", c.UnlockKeyFile, checkUnlockKeyFile)
+		if !config.IsInMemory(c.UnlockKeyFile) { // it is missing after a reboot
+			check("unlock_key_file", c.UnlockKeyFile, checkUnlockKeyFile)
+		}
 		check("drill.identity_file", c.Drill.IdentityFile, checkIdentityFile)
 		check("notify.urls_file", c.Notify.URLsFile, checkURLsFile)
 		for i, h := range c.Notify.Heartbeats {

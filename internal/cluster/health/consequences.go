@@ -28,6 +28,9 @@ func (r *Report) Explains(cause, f quorum.Finding) bool {
 	if r.isDiskFault(cause) && r.followsFromDisk(cause, f) {
 		return true
 	}
+	if r.isKeyless(cause) && (among(needStore...) || among(quorum.CodeAgent, quorum.CodeLeader, quorum.CodeDataNode)) {
+		return true
+	}
 	switch cause.Code {
 	case quorum.CodeLost:
 		return among(needStore...) || among(needManager...) || among(quorum.CodeUnreachable, quorum.CodeDataNode)
@@ -125,6 +128,9 @@ func (r *Report) consequencesOfFault(fault quorum.Finding, backups string) strin
 	if fault.Code != quorum.CodeDisk && !fault.IsLatent && r.IsUnreachable(fault.Subject) {
 		all = append(all, "the absence of this manager")
 	}
+	if r.isKeyless(fault) {
+		all = append(all, "its agent and its schedules")
+	}
 	if r.isDiskFault(fault) {
 		all = append(all, "outages of the services with data there")
 	}
@@ -134,6 +140,11 @@ func (r *Report) consequencesOfFault(fault quorum.Finding, backups string) strin
 		return strings.Join(all, ", ") + ", and " + backups + " of the data there"
 	}
 	return ""
+}
+
+// isKeyless reports whether a finding is the lock of this manager, which without the key can neither read its log nor ask the other agents.
+func (r *Report) isKeyless(f quorum.Finding) bool {
+	return f.Code == quorum.CodeLocked && f.Subject == r.Local.Hostname && r.Local.Key == quorum.KeyNone
 }
 
 // isDiskFault reports whether a finding is about a node that cannot write. A disk that is only filling up explains nothing.

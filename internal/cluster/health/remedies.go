@@ -25,7 +25,7 @@ func (r *Report) addRemedies(all []quorum.Finding) []quorum.Finding {
 			steps = remedy.Say("Start %s", f.Subject).And(steps)
 		}
 		if steps == nil && f.Status != quorum.StatusOK && !r.IsDiagnosed(*f) {
-			steps = usualRemedy(*f, down, diagnose())
+			steps = r.usualRemedy(*f, down, diagnose())
 		}
 		if len(steps) > len(f.Remedy) {
 			f.Problem = f.Headline()
@@ -47,12 +47,12 @@ func (r *Report) Unreachable() (hosts []string) {
 }
 
 // usualRemedy is for the common findings that have none. down names the unreachable managers.
-func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Remedy {
+func (r *Report) usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Remedy {
 	switch f.Code {
 	case quorum.CodeUnreachable:
 		return unreachableRemedy(d)
 	case quorum.CodeLocked:
-		return unlockRemedy(f.Subject, d)
+		return unlockRemedy(r.unlockCommand(f.Subject), d)
 	case quorum.CodeDisk:
 		return remedy.Say("Free space on %s, or enlarge its disk", f.Subject).Say("If it is full, %s there lists the largest files", statusCommand)
 	case quorum.CodeStore:
@@ -72,10 +72,24 @@ func usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Reme
 	return nil
 }
 
+func (r *Report) unlockCommand(hostname string) remedy.Command {
+	unlock := remedy.Cmd("swarmdr key unlock").On(hostname)
+	if r.awaitsKit(hostname) {
+		return unlock.With("--kit", "FILE")
+	}
+	return unlock
+}
+
+// awaitsKit reports whether a manager is locked, and has no key but the one that is stored for the recovery kit.
+func (r *Report) awaitsKit(hostname string) bool {
+	l := r.agentOf(hostname)
+	return l != nil && l.State == "locked" && l.Key == quorum.KeyNone && l.Kit != nil && l.Kit.StoresKey
+}
+
 // unlockRemedy returns nil if several managers must be unlocked at once, as the runbook shows.
-func unlockRemedy(hostname string, d reach.Diagnosis) remedy.Remedy {
+func unlockRemedy(unlock remedy.Command, d reach.Diagnosis) remedy.Remedy {
 	if d.NeedsAtMostOne() {
-		return remedy.Run(remedy.Cmd("swarmdr key unlock").On(hostname))
+		return remedy.Run(unlock)
 	}
 	if stopped := d.ToStartFirst(); len(stopped) > 0 {
 		return remedy.Say("An unlock would wait for a quorum, so start dockerd first").
@@ -99,9 +113,12 @@ func unreachableRemedy(d reach.Diagnosis) remedy.Remedy {
 var isPlainName = regexp.MustCompile(`^[-a-z0-9_.]+$`).MatchString
 
 // FirstStep returns the command for an alarm, which may be hours old when somebody reads it. So it is a remedy only if that is
-// harmless, and has no condition and no placeholder. It leaves each choice between remedies to status.
+// harmless, and has no condition and no placeholder but the kit. It leaves each choice between remedies to status.
 func (r *Report) FirstStep(f quorum.Finding) remedy.Command {
 	setup := remedy.Cmd("swarmdr setup").On(f.Subject)
+	if self := r.Local.Hostname; r.awaitsKit(self) && (f.Code == quorum.CodeLost || (f.Code == quorum.CodeLocked && f.Subject == self)) {
+		return r.unlockCommand(self) // status can show little without the key
+	}
 	switch l := r.agentOf(f.Subject); f.Code {
 	case quorum.CodeNotSetUp, quorum.CodeSigner:
 		return setup

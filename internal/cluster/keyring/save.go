@@ -78,12 +78,8 @@ func Replace(path string, key unlock.Key) (kept string, err error) {
 	if old.Equal(key) {
 		return "", nil
 	}
-	kept = path + "." + prefix(old)
-	if err := Write(kept, old); err != nil && !errors.Is(err, fs.ErrExist) {
-		return "", fmt.Errorf("keep the old unlock key: %w", err)
-	}
-	if again, err := Read(kept); err != nil || !again.Equal(old) {
-		return "", fmt.Errorf("keep the old unlock key: %s contains a different key", kept)
+	if kept, err = Keep(path, old); err != nil {
+		return "", err
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
@@ -98,6 +94,18 @@ func Replace(path string, key unlock.Key) (kept string, err error) {
 		return kept, err
 	}
 	return kept, readBack(path, text, func(string) error { return nil })
+}
+
+// Keep writes an old key into a file beside the key file at path, and returns its path.
+func Keep(path string, old unlock.Key) (kept string, err error) {
+	kept = path + "." + prefix(old)
+	if err := Write(kept, old); err != nil && !errors.Is(err, fs.ErrExist) {
+		return "", fmt.Errorf("keep the old unlock key: %w", err)
+	}
+	if again, err := Read(kept); err != nil || !again.Equal(old) {
+		return "", fmt.Errorf("keep the old unlock key: %s contains a different key", kept)
+	}
+	return kept, nil
 }
 
 // Read reads a key file. Its error never quotes the content.

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 )
@@ -28,6 +29,9 @@ func (f *Fixture) BeforeSetup() {
 // SetUp runs `setup --no-agent` on a host and returns the result.
 func (f *Fixture) SetUp(node string, flags ...string) (r SetupJSON) {
 	f.Helper()
+	if slices.Contains(flags, "--new-kit") && !slices.Contains(flags, "--volumes") { // most tests are not about data, or the lab's image
+		flags = append(flags, "--volumes", "labels")
+	}
 	f.Decode(f.On(node, append([]string{"setup", "--no-agent", "-o", "json"}, flags...)...), &r)
 	return r
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/standing"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/replacement"
@@ -17,16 +18,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Unlock sends this host's unlock key to all managers at once, and waits for them until the timeout.
+// Unlock sends this host's unlock key, or the one from a kit, to all managers at once, and waits for them until the timeout.
 // If some managers stay locked, it returns both the outcomes and an error. If one of them was replaced, it unlocks none, and
 // returns replacement.ErrReplaced.
-func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
-	key, err := h.UnlockKey(ctx)
+func Unlock(ctx context.Context, h *host.Host, kit host.KitOptions, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
+	key, err := keyToUnlock(ctx, h, kit)
 	if err != nil {
 		return nil, err
-	}
-	if key.IsZero() {
-		return nil, fmt.Errorf("no unlock key was given: %w", unlock.ErrLocked)
 	}
 	all, err := managers.connect(h)
 	defer host.CloseManagers(all)
@@ -42,12 +40,48 @@ func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.D
 	if err := refuseReplacedElsewhere(ctx, h, all); err != nil {
 		return nil, err
 	}
+	keepInMemory(ctx, h, key)
 	var targets []keyring.Target
 	for _, m := range all {
 		targets = append(targets, keyring.Target{Name: m.Name, Host: m.Client.Host(), Engine: m.Client})
 	}
 	outcomes := keyring.UnlockAll(ctx, targets, key, timeout)
 	return outcomes, stillLocked(outcomes)
+}
+
+// ErrKeyLost means that this host has kept the unlock key only in memory.
+var ErrKeyLost = errors.New("this manager has not had the unlock key since its reboot")
+
+func keyToUnlock(ctx context.Context, h *host.Host, kit host.KitOptions) (unlock.Key, error) {
+	if kit.File != "" {
+		dir, err := h.SwarmDir(ctx)
+		if err != nil {
+			return unlock.Key{}, err
+		}
+		return h.KeyFromKit(ctx, kit, dir)
+	}
+	key, err := h.UnlockKey(ctx)
+	switch {
+	case err != nil, !key.IsZero():
+		return key, err
+	case config.IsInMemory(h.UnlockKeyFile()):
+		return key, ErrKeyLost
+	}
+	return key, fmt.Errorf("no unlock key was given: %w", unlock.ErrLocked)
+}
+
+// keepInMemory comes before the unlock, because the agent and a recovery need the key even if no quorum follows.
+func keepInMemory(ctx context.Context, h *host.Host, key unlock.Key) {
+	if !config.IsInMemory(h.Config.UnlockKeyFile) {
+		return
+	}
+	dir, err := h.SwarmDir(ctx)
+	if err == nil && !keyring.Current(ctx, h.WithUnlockKey(key), dir).IsZero() {
+		err = h.KeepInMemory(key)
+	}
+	if err != nil {
+		h.Noticef("warning: %v", err)
+	}
 }
 
 // refuseReplacedElsewhere runs the check of a local unlock on each other host whose manager is locked.

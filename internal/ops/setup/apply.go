@@ -253,6 +253,8 @@ func (r *run) finish(context.Context) error {
 	}
 	switch {
 	case r.manager.UnlockKey.IsZero():
+	case config.IsInMemory(cfg.UnlockKeyFile):
+		r.warnf("the unlock key is only in memory. After a reboot, this manager stays locked until you run `swarmdr key unlock --kit FILE`")
 	case r.result.Cron != nil:
 		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Only an agent with --unlock-at-start unlocks it automatically")
 	case !cfg.UnlockAtStart:

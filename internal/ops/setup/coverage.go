@@ -46,6 +46,10 @@ func (r *run) findData(ctx context.Context) error {
 	} else if err != nil {
 		r.warnf("cannot determine whether a service requests backups of its data: %v", err)
 	}
+	isDefault := err == nil && r.takesDefaultPolicy(swarm.Policy)
+	if isDefault {
+		r.Answers.Volumes = workload.AllData
+	}
 	if err := r.chooseVolumes(ctx, swarm); err != nil {
 		return err
 	}
@@ -68,12 +72,18 @@ func (r *run) findData(ctx context.Context) error {
 	if need == "" {
 		return nil
 	}
-	if err = r.findRestic(ctx); err != nil && isRequired && r.Kit == nil {
+	if err = r.findRestic(ctx); err != nil && isRequired && r.Kit == nil && !isDefault {
 		return fmt.Errorf("%s: %w", need, err)
 	} else if err != nil {
 		r.warnf("%s: %v. Until restic is installed, no data on this node is backed up", need, err)
 	}
 	return nil
+}
+
+// takesDefaultPolicy reports whether this is the first setup of a swarm, and nobody says or is asked which data to back up.
+func (r *run) takesDefaultPolicy(p workload.Policy) bool {
+	isNewSwarm := r.isFirst() && r.Kit == nil && !r.recovered() && p.Volumes == "" && p.Err == nil
+	return isNewSwarm && r.Answers.Volumes == "" && r.Offer == nil
 }
 
 // chooseVolumes shows what the policy for all data covers, if that is chosen, in effect, or on offer.
@@ -199,6 +209,9 @@ func (r *run) showRest(found node.Result) (paths []string) {
 
 // findWorkerData sees only the containers, because a worker can read neither the services nor the policy.
 func (r *run) findWorkerData(ctx context.Context) error {
+	if isNew := !r.manager.Has("stores") && r.Node == nil; isNew {
+		r.Answers.Volumes = cmp.Or(r.Answers.Volumes, workload.AllData)
+	}
 	switch r.Answers.Volumes {
 	case "":
 		return nil

@@ -75,7 +75,8 @@ func newFakeSwarm(t *testing.T, n int) []*fakeManager {
 
 const (
 	configFile   = "etc/swarmdr/config.yaml"
-	keyFile      = "etc/swarmdr/unlock-key"
+	keyFile      = "run/swarmdr-keys/unlock-key"
+	diskKeyFile  = "etc/swarmdr/unlock-key"
 	identityFile = "root/identity.txt"
 )
 
@@ -111,7 +112,11 @@ func (m *fakeManager) setUp(o Options) (*Result, error) {
 	}
 	r.system = system{
 		engine: m, systemd: systemd{root: m.root, systemctl: m.systemctl}, findAgents: m.findAgents,
-		syncKit:        m.syncKit,
+		syncKit: m.syncKit,
+		inspectKit: func(ctx context.Context, h *host.Host, o kitsync.Options) (*kitsync.State, error) {
+			o.Dir = m.path("swarm")
+			return kitsync.Inspect(ctx, h, o)
+		},
 		data:           m,
 		preflight:      func(context.Context, engine.Status) error { return nil },
 		openSocket:     func(string) localAgent { return m },
@@ -271,3 +276,5 @@ func (m *fakeManager) syncKit(ctx context.Context, h *host.Host, o kitsync.Optio
 	o.Dir, o.Managers = m.path("swarm"), []kit.Manager{{NodeID: m.name, Hostname: m.name}}
 	return kitsync.Sync(ctx, h, o)
 }
+
+func (m *fakeManager) Managers(context.Context) ([]engine.Node, error) { return nil, nil }

@@ -49,6 +49,7 @@ type Answers struct {
 // Manager describes the manager to set up.
 type Manager struct {
 	ConfigPath string        // absolute
+	Root       string        // the directory that has /run
 	Config     []byte        // current content of that file
 	Shared     *rpc.Settings // from another manager, or from the worker that this one replaces; may be nil
 	UnlockKey  unlock.Key    // zero without autolock
@@ -248,36 +249,6 @@ func (e *editor) setBuckets() error {
 			e.secrets[path] = e.Credentials
 			document.Set(bucket, "credentials_file", document.Scalar(path))
 		}
-	}
-	return nil
-}
-
-func (e *editor) setKeySource() error {
-	switch {
-	case e.UnlockKeyCommand != "":
-		document.Remove(e.root, "unlock_key_file")
-		document.Set(e.root, "unlock_key_command", document.Sequence([]string{"sh", "-c", e.UnlockKeyCommand}))
-	case e.UnlockKeyFile != "":
-		document.Remove(e.root, "unlock_key_command")
-		document.Set(e.root, "unlock_key_file", document.Scalar(e.UnlockKeyFile))
-	case e.UnlockKey.IsZero(), e.Has("unlock_key_file"), e.Has("unlock_key_command"):
-	case e.Shared != nil && e.Shared.KeyProtected:
-		return fmt.Errorf("the other manager does not keep the unlock key in a plain file. Specify the key's source with --unlock-key-file or --unlock-key-command")
-	default:
-		document.Set(e.root, "unlock_key_file", document.Scalar(e.besideConfig(keyFileName)))
-	}
-	return nil
-}
-
-const keyFileName = "unlock-key"
-
-// followKey lets the agent update the key file that setup has chosen, and no other.
-func (e *editor) followKey() error {
-	if document.Get(e.root, "unlock_key_file").Value == e.besideConfig(keyFileName) && !e.Has("follow_unlock_key") {
-		document.Set(e.root, "follow_unlock_key", document.Bool(true))
-	}
-	if e.UnlockKeyCommand != "" || config.IsCredential(e.UnlockKeyFile) {
-		document.Remove(e.root, "follow_unlock_key")
 	}
 	return nil
 }

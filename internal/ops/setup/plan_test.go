@@ -24,7 +24,7 @@ func newKey(t *testing.T, letter string) unlock.Key {
 
 func newManager(t *testing.T, config string) *setup.Manager {
 	t.Helper()
-	m := &setup.Manager{ConfigPath: filepath.Join(t.TempDir(), "config.yaml"), Config: []byte(config), UnlockKey: newKey(t, "A"), Signers: []string{"own"}}
+	m := &setup.Manager{ConfigPath: filepath.Join(t.TempDir(), "config.yaml"), Root: t.TempDir(), Config: []byte(config), UnlockKey: newKey(t, "A"), Signers: []string{"own"}}
 	require.NoError(t, os.WriteFile(m.ConfigPath, m.Config, 0o600))
 	return m
 }

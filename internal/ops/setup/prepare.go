@@ -207,7 +207,7 @@ func checkShellVariables(cfg config.Config) error {
 func (r *run) checkKeySource(ctx context.Context) error {
 	cfg := r.plan.Config
 	want := r.manager.UnlockKey
-	if config.IsCredential(cfg.UnlockKeyFile) {
+	if config.IsCredential(cfg.UnlockKeyFile) || config.IsInMemory(cfg.UnlockKeyFile) {
 		return nil
 	}
 	key, err := r.host.WithConfig(cfg).UnlockKey(ctx)

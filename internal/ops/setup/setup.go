@@ -17,6 +17,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
+	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -70,6 +71,7 @@ type Options struct {
 type dockerEngine interface {
 	lease.Store
 	Status(ctx context.Context) (engine.Status, error)
+	Managers(ctx context.Context) ([]engine.Node, error)
 	UnlockKey(ctx context.Context) (string, error)
 }
 
@@ -92,13 +94,13 @@ type system struct {
 	engine  dockerEngine
 	systemd systemd
 	// findAgents also returns all managers, sorted by host name.
-	findAgents     func(context.Context, unlock.Key) (remoteAgents, []rpc.Peer, error)
-	openSocket     func(path string) localAgent
-	backUpDirectly func(context.Context) error
-	preflight      func(context.Context, engine.Status) error
-	data           dataHost
-	checkNodes     health.NodeChecker
-	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
+	findAgents          func(context.Context, unlock.Key) (remoteAgents, []rpc.Peer, error)
+	openSocket          func(path string) localAgent
+	backUpDirectly      func(context.Context) error
+	preflight           func(context.Context, engine.Status) error
+	data                dataHost
+	checkNodes          health.NodeChecker
+	syncKit, inspectKit func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
 // run is one setup. Its steps fill in the fields from top to bottom.
@@ -189,10 +191,11 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 func systemOf(h *host.Host) (system, error) {
 	client, err := h.Engine()
 	return system{
-		engine:    client,
-		syncKit:   kitsync.Sync,
-		preflight: h.Preflight,
-		systemd:   systemd{root: "/", systemctl: systemctl},
+		engine:     client,
+		syncKit:    kitsync.Sync,
+		inspectKit: kitsync.Inspect,
+		preflight:  h.Preflight,
+		systemd:    systemd{root: "/", systemctl: systemctl},
 		findAgents: func(ctx context.Context, key unlock.Key) (remoteAgents, []rpc.Peer, error) {
 			a, err := backup.FindAgents(ctx, h, func() (unlock.Key, error) { return key, nil })
 			if err != nil {
@@ -221,6 +224,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 			r.agents.Close()
 		}
 	}()
+	r.manager.Root = r.systemd.root
 	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.findData, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	// findEngine reports why there is no status.
 	if st, err := r.engine.Status(ctx); err == nil && st.State == engine.StateActive && !st.ControlAvailable {
@@ -228,8 +232,9 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 	} else if r.DryRun {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
-		// The claim, the signers and the owner of a new directory store can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.setPolicy, r.recordCluster, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.findWorkers, r.inspectCron, r.finish)
+		// The claim, the signers and the owner of a new directory store can change the plan. The policy comes before the
+		// configuration, with which this is no longer the first setup.
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.setPolicy, r.writeFiles, r.takeKeysAlong, r.reviewConfig, r.recordCluster, r.publishRetention, r.updateKit, r.startAgent, r.exchangeLateSigners, r.backUp, r.removeKeysFromDisk, r.findWorkers, r.inspectCron, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -237,6 +242,14 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 		}
 	}
 	return &r.result, nil
+}
+
+// publishRetention only warns, because each backup tries again.
+func (r *run) publishRetention(ctx context.Context) error {
+	if err := retentions.Publish(ctx, r.engine, r.plan.Config); err != nil {
+		r.warnf("%v", err)
+	}
+	return nil
 }
 
 func (r *run) progressf(label, format string, args ...any) {

@@ -124,6 +124,9 @@ func dropIn(cfg config.Config, configPath string, table mounts.Table) string {
 	if configPath != config.DefaultPath {
 		line("Environment", "SWARMDR_CONFIG="+configPath)
 	}
+	if config.IsInMemory(cfg.UnlockKeyFile) { // the sandbox grants access only to existing directories
+		fmt.Fprintf(&b, "ExecStartPre=+mkdir -p -m 0700 %s\n", config.MemoryDir)
+	}
 	b.WriteString(writableLines(cfg, table))
 	if slices.ContainsFunc(writableDirs(cfg), belongsToOtherUser) {
 		b.WriteString("# One of them belongs to another user.\nCapabilityBoundingSet=CAP_DAC_OVERRIDE\n")

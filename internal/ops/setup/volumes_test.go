@@ -51,7 +51,9 @@ func TestAllVolumes(t *testing.T) {
 		{Data: workload.Data{Kind: workload.Bind, Source: "/srv/db"}, Path: "/srv/db", OnHost: true, Size: 5e6, Databases: []node.Database{{Name: node.PostgreSQL}}},
 		{Data: workload.Data{Kind: workload.Bind, Source: "/mnt/nfs"}, Path: "/mnt/nfs", OnHost: true, Shared: "export"},
 	}
-	if result := m.mustSetUp(m.withStore()); !result.Unprotected || m.policy.Volumes != "" || len(m.volumeSchedules()) > 0 {
+	declined := m.withStore()
+	declined.Offer = func(context.Context) (string, error) { return "", nil }
+	if result := m.mustSetUp(declined); !result.Unprotected || m.policy.Volumes != "" || len(m.volumeSchedules()) > 0 {
 		t.Errorf("setup has chosen a policy by itself, or has not noticed the data: %+v", result)
 	}
 	m.mustSetUp(Options{DryRun: true, Answers: Answers{Volumes: workload.AllData}})
@@ -72,6 +74,26 @@ func TestAllVolumes(t *testing.T) {
 	}
 }
 
+func TestDefaultPolicy(t *testing.T) {
+	t.Setenv("PATH", "") // a script that has named no policy must not fail for lack of restic
+	for existing, want := range map[string]string{"": workload.AllData, workload.ExternalData: workload.ExternalData} {
+		m := newFakeSwarm(t, 1)[0]
+		m.services = dataOn("m1")
+		m.policy.Volumes = existing
+		m.mustSetUp(m.withStore())
+		if m.policy.Volumes != want || (len(m.volumeSchedules()) == 1) != (want == workload.AllData) {
+			t.Errorf("the policy %q has become %q, with the schedules %+v", existing, m.policy.Volumes, m.volumeSchedules())
+		}
+	}
+}
+
+// withLabels is withStore for a swarm that backs up only the services with labels.
+func (m *fakeManager) withLabels() Options {
+	o := m.withStore()
+	o.Answers.Volumes = workload.LabelledData
+	return o
+}
+
 func (m *fakeManager) volumeSchedules() []config.Schedule {
 	return slices.DeleteFunc(m.host().Config.Schedules, func(s config.Schedule) bool { return s.Run[0] != "volume" })
 }
@@ -79,7 +101,7 @@ func (m *fakeManager) volumeSchedules() []config.Schedule {
 func TestVolumeScheduleFollowsLabels(t *testing.T) {
 	t.Setenv("PATH", "") // no restic
 	m := newFakeSwarm(t, 1)[0]
-	m.mustSetUp(m.withStore())
+	m.mustSetUp(m.withLabels())
 	if len(m.volumeSchedules()) > 0 {
 		t.Error("the schedule was added without a label")
 	}
@@ -95,7 +117,7 @@ func TestMissingResticOnlyWarnsWithAKit(t *testing.T) {
 	m := newFakeSwarm(t, 1)[0]
 	bare := m.read(configFile)
 	m.services = dataOn("m1", workload.BackupLabel)
-	_, err := m.setUp(m.withStore())
+	_, err := m.setUp(m.withLabels())
 	wantError(t, err, restic.ErrUnusable)
 	m.wantUntouched()
 

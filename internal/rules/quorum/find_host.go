@@ -22,7 +22,7 @@ func findHost(f *Findings, name string, h Facts) {
 	case KeyUnknown:
 		f.Add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified", name).Because(h.KeyError)
 	case KeyNone:
-		f.Add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but no unlock key is configured on that host", name)
+		f.Add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but swarmdr has no unlock key on that host", name)
 	}
 	switch {
 	case h.Moved:

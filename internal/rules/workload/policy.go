@@ -24,7 +24,7 @@ const PolicyConfig = "swarmdr-volumes"
 const (
 	// AllData backs up all local data, and the images that no outside registry has.
 	AllData = "all"
-	// LabelledData backs up the services that have labels for that. It is the default.
+	// LabelledData backs up the services that have labels for that, as a swarm without a policy does.
 	LabelledData = "labels"
 	// ExternalData is like LabelledData, but the operator backs up the rest in another way.
 	ExternalData = "external"
