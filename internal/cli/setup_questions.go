@@ -35,7 +35,7 @@ func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, 
 		}
 	}
 	if a.UnlockAtStart == nil && !m.UnlockKey.IsZero() && !m.Has("unlock_at_start") {
-		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? Anyone who can boot the managers then controls the swarm.", "yes or no [no]")
+		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? The key is then on its disk, and anyone who has that controls the swarm.", "yes or no [no]")
 		a.UnlockAtStart = new(strings.EqualFold(answer, "yes") || strings.EqualFold(answer, "y"))
 	}
 	if a.NotifyURLs == nil && !m.Has("notify") {
