@@ -10,6 +10,10 @@ import (
 // Redacted replaces secrets.
 const Redacted = wire.Redacted
 
+// IsSecret reports whether [Object.AppendJSON] hides a value. path has the last three names of the path to its field
+// in the JSON form, followed by /* for a map, as in "task/container/labels/*". key is the key in that map.
+func IsSecret(path, key string) bool { return wire.IsSecret(path, key) }
+
 // AppendJSON appends the object in the JSON form of protobuf: fields in lowerCamelCase, enums as
 // names, bytes in base64, 64-bit integers as strings, without fields that are zero. Secrets are
 // [Redacted] unless reveal is true.

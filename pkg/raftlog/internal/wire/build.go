@@ -126,11 +126,6 @@ func (b *builder) addField(m *Message, at place, d *descriptor.FieldDescriptorPr
 	}
 	f.always = f.isSingleMessage() && f.oneof == 0 && !gogoproto.IsNullable(d)
 	f.markSecret(at, m.form)
-	if f.isMap && f.secret && f.name == "labels" {
-		shown := f
-		shown.secret = false
-		f.shown = &shown
-	}
 	return m.add(f)
 }
 
@@ -156,6 +151,11 @@ func (f *field) markSecret(at place, parent form) {
 	case f.child == nil:
 		f.secret = isSecret(path...)
 		f.env = f.secret && f.name == "env" && f.list
+	}
+	if f.isMap && f.secret && f.name == "labels" {
+		shown := *f
+		shown.secret = false
+		f.shown = &shown
 	}
 }
 

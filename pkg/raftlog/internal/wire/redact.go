@@ -39,6 +39,17 @@ func (f *field) forKey(key []byte) *field {
 	return f
 }
 
+// IsSecret reports whether AppendJSON hides a value. path has the last three names of the path to its field, followed
+// by /* for a map. key is the key in that map.
+func IsSecret(path, key string) bool {
+	path, isMap := strings.CutSuffix(path, "/*")
+	names := strings.Split("//"+path, "/")
+	names = names[len(names)-3:]
+	f := &field{name: names[2], isMap: isMap}
+	f.markSecret(place{grandparent: names[0], parent: names[1]}, formObject)
+	return f.forKey([]byte(key)).secret
+}
+
 func isSecret(path ...string) bool {
 	for _, secret := range secretPaths() {
 		if endsIn(path, strings.Split(secret, "/")) {
