@@ -17,11 +17,12 @@ const exportHelp = `
 The new DIRECTORY will contain compose.yaml. Anything that Compose cannot express is
 listed at the top of the file and on stderr. "swarmdr log state" shows it in full.
 
-Without --reveal no value is written. Secrets and configs are external, so they must
-already exist in the swarm, and a variable stands for each value of the environment
-and of the options of log and volume drivers. With --reveal all values are included,
-and DIRECTORY/secrets and DIRECTORY/configs contain the exact contents. In both
-cases only the owner can read DIRECTORY. Registry credentials are never written.
+Without --reveal, a required variable stands for each value that "swarmdr log state"
+hides, such as those of the environment, commands, health checks and labels. Secrets
+and configs are external, so they must already exist in the swarm. With --reveal all
+values are included, and DIRECTORY/secrets and DIRECTORY/configs contain the exact
+contents. In both cases only the owner can read DIRECTORY. Registry credentials are
+never written.
 
 ` + pointInTimeHelp + `
 ` + exitHelp

@@ -31,8 +31,8 @@ func (c *canaries) typedService() *api.Service {
 	}}
 }
 
-// Labels, commands, arguments and health checks reach neither the status page nor the
-// views of the log. An exported Compose file keeps them.
+// Labels, commands, arguments and health checks reach neither the status page, nor the
+// views of the log, nor an exported Compose file.
 func TestTypedValuesAreRedacted(t *testing.T) {
 	p, c := &canarySwarm{work: t.TempDir()}, &canaries{}
 	s := swarmgen.New(t, filepath.Join(p.work, "swarm"), swarmgen.Options{})
@@ -50,7 +50,7 @@ func TestTypedValuesAreRedacted(t *testing.T) {
 	}
 	for line, want := range map[string]int{
 		"log show": 0, "log show -o json": 0, "log state service typed": 0, "log state service -o json": 0, "agent query changes": 0,
-		"log state service -o json --reveal": 6, "log export service typed --out OUT": 5,
+		"log state service -o json --reveal": 6, "log export service typed --out OUT": 0, "log export service typed --out OUT --reveal": 6,
 	} {
 		if got := strings.Count(run(line), canaryStem); got != want {
 			t.Errorf("%s shows %d values, want %d", line, got, want)

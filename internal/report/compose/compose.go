@@ -3,9 +3,9 @@
 // objects decoded from the log and does no I/O.
 //
 // Fields that Compose does not support are listed, never dropped silently.
-// Values of secrets, configs, environment variables and driver options are
-// exported only on request. Otherwise a variable replaces them, which docker
-// stack deploy reads from its environment.
+// The values that [raftlog.IsSecret] names are exported only on request.
+// Otherwise a variable replaces them, which docker stack deploy reads from its
+// environment, and secrets and configs are external.
 //
 // The file has version 3.9, which Docker 20.10 and all later versions read, or a
 // later one if it needs newer features. Older versions of Docker then refuse the
@@ -61,7 +61,7 @@ type Project struct {
 	YAML []byte
 	// Files are the secrets and configs, only on request.
 	Files []File
-	// Variables are the environment variables that the deployment needs.
+	// Variables are the environment variables that the deployment and the commands in Notes need.
 	Variables []string
 	// NotExported names fields that Compose does not support, as in swarmkit's
 	// specs.proto.

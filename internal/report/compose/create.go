@@ -9,12 +9,12 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// words is a command line that is being built.
+// words is a command line that is being built. Its words are quoted for a shell.
 type words []string
 
 func (w *words) option(flag, value string) {
 	if value != "" {
-		*w = append(*w, flag, value)
+		*w = append(*w, flag, quote(value))
 	}
 }
 
@@ -24,22 +24,24 @@ func (w *words) flag(flag string, on bool) {
 	}
 }
 
-func (w *words) pairs(flag string, values map[string]string) {
+// pairs adds the map that has this path in its object. The shell replaces the variable of a hidden value.
+func (x *exporter) pairs(w *words, flag, path, owner string, values map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		*w = append(*w, flag, name+"="+values[name])
+		if x.hides(path, name) {
+			*w = append(*w, flag, quote(name+"=")+`"`+x.variable(owner, name)+`"`)
+		} else {
+			w.option(flag, name+"="+values[name])
+		}
 	}
 }
 
-// String quotes the words for a shell.
-func (w *words) String() string {
-	quoted := make([]string, len(*w))
-	for i, word := range *w {
-		quoted[i] = word
-		if word == "" || strings.ContainsFunc(word, isUnsafe) {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
+func (w *words) String() string { return strings.Join(*w, " ") }
+
+func quote(word string) string {
+	if word == "" || strings.ContainsFunc(word, isUnsafe) {
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	return strings.Join(quoted, " ")
+	return word
 }
 
 func isUnsafe(r rune) bool { return !isWord(r) && !strings.ContainsRune("-./:=,@%+", r) }
@@ -51,19 +53,19 @@ func isWord(r rune) bool {
 }
 
 func deployCommand(stack string) string {
-	return (&words{"docker", "stack", "deploy", "-c", FileName, cmp.Or(stack, "STACK")}).String()
+	return (&words{"docker", "stack", "deploy", "-c", FileName, quote(cmp.Or(stack, "STACK"))}).String()
 }
 
 // createNetwork returns the command that creates a network outside of the stack.
 // It supports more than Compose does.
-func createNetwork(n *api.NetworkSpec) string {
+func (x *exporter) createNetwork(key string, n *api.NetworkSpec) string {
 	w := &words{"docker", "network", "create", "--scope", "swarm"}
 	driver := n.DriverConfig
 	if driver == nil {
 		driver = &api.Driver{Name: "overlay"}
 	}
 	w.option("--driver", driver.Name)
-	w.pairs("--opt", driver.Options)
+	x.pairs(w, "--opt", networkOptionsPath, "network_"+key, driver.Options)
 	w.flag("--attachable", n.Attachable)
 	w.flag("--internal", n.Internal)
 	w.flag("--ipv6", n.Ipv6Enabled)
@@ -72,42 +74,44 @@ func createNetwork(n *api.NetworkSpec) string {
 		w.option("--config-from", from.Network)
 	}
 	if n.IPAM != nil {
-		w.ipam(n.IPAM)
+		x.ipamFlags(w, key, n.IPAM)
 	}
-	w.pairs("--label", n.Annotations.Labels)
-	*w = append(*w, n.Annotations.Name)
+	x.pairs(w, "--label", labelsPath, "network_"+key+"_label", n.Annotations.Labels)
+	*w = append(*w, quote(n.Annotations.Name))
 	return w.String()
 }
 
-func (w *words) ipam(o *api.IPAMOptions) {
+func (x *exporter) ipamFlags(w *words, key string, o *api.IPAMOptions) {
 	for _, c := range o.Configs {
 		w.option("--subnet", c.Subnet)
 		w.option("--ip-range", c.Range)
 		w.option("--gateway", c.Gateway)
-		w.pairs("--aux-address", c.Reserved)
+		x.pairs(w, "--aux-address", "ipam/configs/reserved/*", "network_"+key+"_address", c.Reserved)
 	}
 	if o.Driver == nil {
 		return
 	}
 	w.option("--ipam-driver", o.Driver.Name)
-	for _, name := range slices.Sorted(maps.Keys(o.Driver.Options)) {
-		w.option("--ipam-opt", name+"=VALUE") // the value may be secret, and notes are printed
+	options := map[string]string{}
+	for name := range o.Driver.Options {
+		options[name] = "VALUE" // even on request, because notes are printed
 	}
+	x.pairs(w, "--ipam-opt", "ipam/driver/options/*", "network_"+key+"_ipam", options)
 }
 
 // createObject returns the command that creates a secret or config which does
 // not belong to the stack, or whose content was not exported.
-func createObject(o object, file string) string {
+func (x *exporter) createObject(key string, o object, file string) string {
 	w := &words{"docker", o.kind, "create"}
-	w.pairs("--label", o.notes.Labels)
+	x.pairs(w, "--label", labelsPath, o.kind+"_"+key+"_label", o.notes.Labels)
 	if o.templating != nil {
 		w.option("--template-driver", o.templating.Name)
 	}
 	if o.driver != nil {
 		w.option("--driver", o.driver.Name)
-		*w = append(*w, o.notes.Name)
+		*w = append(*w, quote(o.notes.Name))
 		return w.String()
 	}
-	*w = append(*w, o.notes.Name, file)
+	*w = append(*w, quote(o.notes.Name), quote(file))
 	return w.String()
 }

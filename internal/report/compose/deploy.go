@@ -10,12 +10,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
-func (x *exporter) deploy(service string, c *api.ContainerSpec, spec *api.ServiceSpec) section {
+func (x *exporter) deploy(service entry, c *api.ContainerSpec, spec *api.ServiceSpec) section {
 	s := newSection()
 	x.mode(s, spec)
 	labels := x.popLabels(&spec.Annotations.Labels)
 	delete(labels, imageLabel)
-	s.mapping("labels", labels)
+	x.mapping(s, "labels", labelsPath, service.key+"_deploy_label", labels)
 	update(s, "update_config", spec.Update)
 	update(s, "rollback_config", spec.Rollback)
 	s.nonEmpty("resources", resources(c, spec.Task.Resources))
@@ -23,7 +23,7 @@ func (x *exporter) deploy(service string, c *api.ContainerSpec, spec *api.Servic
 	if p := spec.Task.Placement; p != nil {
 		s.nonEmpty("placement", placement(p))
 		if pop(&p.Platforms) != nil {
-			x.omit("service "+service, "task.placement.platforms")
+			x.omit("service "+service.name, "task.placement.platforms")
 		}
 	}
 	if e := spec.Endpoint; e != nil && pop(&e.Mode) == api.ResolutionModeDNSRoundRobin {

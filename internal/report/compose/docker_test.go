@@ -108,7 +108,7 @@ func TestVariables(t *testing.T) {
 	for _, docker := range clients(t) {
 		out := parse(t, docker, p)
 		for _, v := range p.Variables {
-			if !strings.Contains(out, "value-of-"+v) {
+			if !strings.Contains(out, "value-of-"+v) && !strings.Contains(strings.Join(p.Notes, " "), "${"+v+"?") {
 				t.Errorf("%s: no value of %s in\n%s", docker, v, out)
 			}
 		}

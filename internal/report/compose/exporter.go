@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // exporter holds the state of one export.
@@ -80,12 +82,22 @@ func reasons() map[string]string {
 	}
 }
 
-// value returns the value itself only if values were requested.
-func (x *exporter) value(owner, name, value string) *yaml.Node {
-	if x.reveal {
-		return text(value)
+// Paths for raftlog.IsSecret.
+const (
+	envPath            = "task/container/env"
+	labelsPath         = "spec/annotations/labels/*"
+	networkOptionsPath = "spec/driverConfig/options/*"
+)
+
+// hides takes the arguments of raftlog.IsSecret.
+func (x *exporter) hides(path, key string) bool { return !x.reveal && raftlog.IsSecret(path, key) }
+
+// value returns a variable in place of a hidden value.
+func (x *exporter) value(path, owner, name, value string) *yaml.Node {
+	if x.hides(path, name) {
+		return scalar(x.variable(owner, name))
 	}
-	return scalar(x.variable(owner, name))
+	return text(value)
 }
 
 // variable returns a reference that docker stack deploy replaces. If the
@@ -96,13 +108,24 @@ func (x *exporter) variable(owner, name string) string {
 	return "${" + v + "?its value was not exported}"
 }
 
-// options adds the options of a driver. Their values are secrets.
-func (x *exporter) options(s section, key, owner string, values map[string]string) {
+// mapping adds the map that has this path in its object.
+func (x *exporter) mapping(s section, key, path, owner string, values map[string]string) {
 	sub := newSection()
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		sub.add(name, x.value(owner, name, values[name]))
+		sub.add(name, x.value(path, owner, name, values[name]))
 	}
 	s.nonEmpty(key, sub)
+}
+
+// list adds the list that has this path in its object.
+func (x *exporter) list(s section, key, path, owner string, items []string) {
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for i, item := range items {
+		list.Content = append(list.Content, x.value(path, owner, key+"_"+strconv.Itoa(i+1), item))
+	}
+	if len(items) > 0 {
+		s.add(key, list)
+	}
 }
 
 // header returns the comment at the top of the file.

@@ -102,8 +102,8 @@ func (x *exporter) defineVolume(key, name string, own bool, labels map[string]st
 		s.text("name", name)
 	}
 	s.text("driver", driver.Name)
-	x.options(s, "driver_opts", "volume_"+key, driver.Options)
-	s.mapping("labels", labels)
+	x.mapping(s, "driver_opts", "volumeOptions/driverConfig/options/*", "volume_"+key, driver.Options)
+	x.mapping(s, "labels", "mounts/volumeOptions/labels/*", "volume_"+key+"_label", labels)
 }
 
 // clusterVolume returns the source for a mount of a cluster volume. A group of

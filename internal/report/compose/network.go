@@ -41,7 +41,7 @@ func (x *exporter) attachments(s entry, spec *api.ServiceSpec) {
 		at.set("aliases", aliases)
 		if len(a.DriverAttachmentOpts) > 0 {
 			x.requireVersion(13)
-			at.mapping("driver_opts", pop(&a.DriverAttachmentOpts))
+			x.mapping(at, "driver_opts", "task/networks/driverAttachmentOpts/*", s.key+"_network_"+key, pop(&a.DriverAttachmentOpts))
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (x *exporter) network(id string) (key string, predefined bool) {
 	default:
 		external(x.networks.open(key), name)
 		if !predefined {
-			x.note("network %s must exist: %s", name, createNetwork(&n.Spec))
+			x.note("network %s must exist: %s", name, x.createNetwork(key, &n.Spec))
 		}
 	}
 	return key, predefined
@@ -104,14 +104,14 @@ func (x *exporter) defineNetwork(key string, n *api.Network) {
 	}
 	if d := spec.DriverConfig; d != nil {
 		s.text("driver", pop(&d.Name))
-		s.mapping("driver_opts", pop(&d.Options))
+		x.mapping(s, "driver_opts", networkOptionsPath, "network_"+key, pop(&d.Options))
 	}
 	s.flag("attachable", pop(&spec.Attachable))
 	s.flag("internal", pop(&spec.Internal))
 	if spec.IPAM != nil {
 		s.nonEmpty("ipam", ipam(spec.IPAM))
 	}
-	s.mapping("labels", x.popLabels(&spec.Annotations.Labels))
+	x.mapping(s, "labels", labelsPath, "network_"+key+"_label", x.popLabels(&spec.Annotations.Labels))
 	x.omit("network "+n.Spec.Annotations.Name, unconverted.Fields(spec)...)
 }
 

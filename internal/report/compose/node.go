@@ -2,7 +2,6 @@ package compose
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -68,14 +67,6 @@ func (s section) set(key string, items []string) {
 		}
 	}
 	s.list(key, once)
-}
-
-func (s section) mapping(key string, values map[string]string) {
-	sub := newSection()
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		sub.add(name, text(values[name]))
-	}
-	s.nonEmpty(key, sub)
 }
 
 func (s section) flag(key string, on bool) {

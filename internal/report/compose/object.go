@@ -104,12 +104,13 @@ func (x *exporter) object(o object) string {
 	}
 	s := shelf.open(key)
 	file := "FILE"
-	if x.reveal && o.driver == nil {
+	isHidden := x.hides("spec/data", "")
+	if !isHidden && o.driver == nil {
 		file = x.file(o.kind, name, *o.data)
 	}
-	if !own || !x.reveal {
+	if !own || isHidden {
 		external(s, name)
-		x.note("%s %s must exist: %s", o.kind, name, createObject(o, file))
+		x.note("%s %s must exist: %s", o.kind, name, x.createObject(key, o, file))
 		return key
 	}
 	if x.namespace == "" {
@@ -126,12 +127,12 @@ func (x *exporter) defineObject(s section, key string, o object, file string) {
 	}
 	if o.driver != nil {
 		s.text("driver", pop(&o.driver.Name))
-		x.options(s, "driver_opts", o.kind+"_"+key, pop(&o.driver.Options))
+		x.mapping(s, "driver_opts", "spec/driver/options/*", o.kind+"_"+key, pop(&o.driver.Options))
 	} else {
 		pop(o.data)
 		s.text("file", "./"+file)
 	}
-	s.mapping("labels", x.popLabels(&o.notes.Labels))
+	x.mapping(s, "labels", labelsPath, o.kind+"_"+key+"_label", x.popLabels(&o.notes.Labels))
 	if o.templating != nil {
 		s.text("template_driver", pop(&o.templating.Name))
 	}

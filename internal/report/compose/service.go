@@ -54,18 +54,18 @@ func (x *exporter) service(svc *api.Service, short string) {
 	if log := spec.Task.LogDriver; log != nil {
 		sub := s.open("logging")
 		sub.text("driver", pop(&log.Name))
-		x.options(sub, "options", key+"_logging", pop(&log.Options))
+		x.mapping(sub, "options", "task/logDriver/options/*", key+"_logging", pop(&log.Options))
 	}
-	s.nonEmpty("deploy", x.deploy(whole, container(left), spec))
+	s.nonEmpty("deploy", x.deploy(s, container(left), spec))
 	x.omit("service "+whole, unconverted.Fields(spec)...)
 }
 
 func (x *exporter) container(s entry, c *api.ContainerSpec) {
 	s.text("image", pop(&c.Image))
-	s.list("entrypoint", pop(&c.Command))
-	s.list("command", pop(&c.Args))
+	x.list(s.section, "entrypoint", "task/container/command", s.key, pop(&c.Command))
+	x.list(s.section, "command", "task/container/args", s.key, pop(&c.Args))
 	x.environment(s, pop(&c.Env))
-	s.mapping("labels", x.popLabels(&c.Labels))
+	x.mapping(s.section, "labels", "task/container/labels/*", s.key+"_label", x.popLabels(&c.Labels))
 	s.text("hostname", pop(&c.Hostname))
 	s.text("working_dir", pop(&c.Dir))
 	s.text("user", pop(&c.User))
@@ -77,13 +77,13 @@ func (x *exporter) container(s entry, c *api.ContainerSpec) {
 	s.flag("read_only", pop(&c.ReadOnly))
 	s.text("stop_signal", pop(&c.StopSignal))
 	s.duration("stop_grace_period", unconverted.PopDuration(&c.StopGracePeriod))
-	x.healthcheck(s.section, c.Healthcheck)
+	x.healthcheck(s, c.Healthcheck)
 	s.set("extra_hosts", popHosts(&c.Hosts))
 	if dns := c.DNSConfig; dns != nil {
 		s.set("dns", pop(&dns.Nameservers))
 		s.set("dns_search", pop(&dns.Search))
 	}
-	s.mapping("sysctls", pop(&c.Sysctls))
+	x.mapping(s.section, "sysctls", "task/container/sysctls/*", s.key+"_sysctl", pop(&c.Sysctls))
 	s.set("cap_add", pop(&c.CapabilityAdd))
 	s.set("cap_drop", pop(&c.CapabilityDrop))
 	s.nonEmpty("ulimits", ulimits(&c.Ulimits))
@@ -110,7 +110,7 @@ func (x *exporter) environment(s entry, env []string) {
 			x.omit("service "+s.name, "task.container.env: "+name+" is set twice, and the last one counts")
 			continue
 		}
-		if value == "" && x.reveal {
+		if value == "" && !x.hides(envPath, "") {
 			x.note("service %s: variable %s is empty: docker stack deploy gives it the value that it has in its own environment", s.name, name)
 		}
 		list.Content = append(list.Content, x.variableEntry(s.key, entry, name, found))
@@ -122,7 +122,7 @@ func (x *exporter) environment(s entry, env []string) {
 
 func (x *exporter) variableEntry(service, entry, name string, hasValue bool) *yaml.Node {
 	switch {
-	case x.reveal:
+	case !x.hides(envPath, ""):
 		return text(entry)
 	case hasValue:
 		return scalar(escape(name) + "=" + x.variable(service, name))
@@ -137,12 +137,12 @@ func isReplaced(name string, later []string) bool {
 	})
 }
 
-func (x *exporter) healthcheck(s section, h *api.HealthConfig) {
+func (x *exporter) healthcheck(s entry, h *api.HealthConfig) {
 	if h == nil {
 		return
 	}
 	sub := s.open("healthcheck")
-	sub.list("test", pop(&h.Test))
+	x.list(sub, "test", "container/healthcheck/test", s.key+"_healthcheck", pop(&h.Test))
 	sub.duration("interval", unconverted.PopDuration(&h.Interval))
 	sub.duration("timeout", unconverted.PopDuration(&h.Timeout))
 	positive(sub, "retries", pop(&h.Retries))

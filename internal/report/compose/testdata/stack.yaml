@@ -3,12 +3,24 @@
 # It needs a docker command that reads Compose version 3.10.
 #
 # Needed in the environment:
+#   JOB_HEALTHCHECK_TEST_1
+#   WEB_ENTRYPOINT_1
+#   WEB_COMMAND_1
+#   WEB_COMMAND_2
+#   WEB_COMMAND_3
+#   WEB_COMMAND_4
 #   WEB_PASSWORD
 #   WEB_PATH
 #   WEB_EMPTY
 #   WEB_ENV_NUMBER_4
+#   WEB_LABEL_ON
 #   VOLUME_DATA_O
+#   SECRET_SHARED_LABEL_A
+#   NETWORK_DEFAULT_LABEL_TIER
+#   NETWORK_PROXY_IPAM_TOKEN
+#   NETWORK_PROXY_LABEL_TEAM
 #   WEB_LOGGING_SYSLOG_ADDRESS
+#   WEB_DEPLOY_LABEL_RULE
 #
 # Not exported, because Compose cannot express it:
 #   service plugin: runs no containers
@@ -24,8 +36,8 @@
 #   config shop_page-v3 must exist: docker config create --label com.docker.stack.namespace=shop --template-driver golang shop_page-v3 FILE
 #   secret shop_password must exist: docker secret create --label com.docker.stack.namespace=shop shop_password FILE
 #   secret shop_vault must exist: docker secret create --label com.docker.stack.namespace=shop --driver vault shop_vault
-#   secret shared must exist: docker secret create --label a=b shared FILE
-#   network proxy must exist: docker network create --scope swarm --driver overlay --attachable --ipv6 --subnet 10.8.0.0/16 --ip-range 10.8.1.0/24 --ipam-driver default --ipam-opt token=VALUE --label 'team=a b' proxy
+#   secret shared must exist: docker secret create --label a="${SECRET_SHARED_LABEL_A?its value was not exported}" shared FILE
+#   network proxy must exist: docker network create --scope swarm --driver overlay --attachable --ipv6 --subnet 10.8.0.0/16 --ip-range 10.8.1.0/24 --ipam-driver default --ipam-opt token="${NETWORK_PROXY_IPAM_TOKEN?its value was not exported}" --label team="${NETWORK_PROXY_LABEL_TEAM?its value was not exported}" proxy
 
 version: "3.10"
 services:
@@ -35,7 +47,7 @@ services:
     stop_grace_period: "0s"
     healthcheck:
       test:
-        - NONE
+        - "${JOB_HEALTHCHECK_TEST_1?its value was not exported}"
     networks:
       host: {}
     deploy:
@@ -47,19 +59,19 @@ services:
   web:
     image: web:1@sha256:0123456789012345678901234567890123456789012345678901234567890123
     entrypoint:
-      - /web
+      - "${WEB_ENTRYPOINT_1?its value was not exported}"
     command:
-      - "-c"
-      - "echo $$HOME"
-      - ""
-      - "0x10"
+      - "${WEB_COMMAND_1?its value was not exported}"
+      - "${WEB_COMMAND_2?its value was not exported}"
+      - "${WEB_COMMAND_3?its value was not exported}"
+      - "${WEB_COMMAND_4?its value was not exported}"
     environment:
       - "PASSWORD=${WEB_PASSWORD?its value was not exported}"
       - "PATH=${WEB_PATH?its value was not exported}"
       - "EMPTY=${WEB_EMPTY?its value was not exported}"
       - "${WEB_ENV_NUMBER_4?its value was not exported}"
     labels:
-      "on": "yes"
+      "on": "${WEB_LABEL_ON?its value was not exported}"
     user: "1000:1000"
     extra_hosts:
       - "db db.local:10.1.2.3"
@@ -110,7 +122,7 @@ services:
       mode: replicated
       replicas: 0
       labels:
-        rule: "Host(`a.example`) && $$x"
+        rule: "${WEB_DEPLOY_LABEL_RULE?its value was not exported}"
       update_config:
         parallelism: 0
         delay: "1m30s"
@@ -133,7 +145,7 @@ networks:
       config:
         - subnet: "10.7.0.0/24"
     labels:
-      tier: back
+      tier: "${NETWORK_DEFAULT_LABEL_TIER?its value was not exported}"
   proxy:
     external: true
     name: proxy
