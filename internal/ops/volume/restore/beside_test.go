@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,7 +21,7 @@ import (
 func TestBeside(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
-		"files": testFiles, "links": testLinks, "paused files": testPausedFiles, "into service": testIntoService, "into volume": testIntoVolume,
+		"files": testFiles, "modes": testModes, "links": testLinks, "paused files": testPausedFiles, "into service": testIntoService, "into volume": testIntoVolume,
 		"other swarm": testOtherSwarm, "concurrent": testConcurrentRestores,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
@@ -54,6 +55,51 @@ func testFiles(w *world) {
 	_, err = w.Restore("wik", volumerestore.Options{})
 	if unknown, _ := errors.AsType[host.UnknownServiceError](err); !slices.Equal(unknown.Known, []string{"wiki"}) {
 		w.Errorf("got the error %v with the services %q", err, unknown.Known)
+	}
+}
+
+func testModes(w *world) {
+	const owner = 1234
+	w.Deploy("wiki", volumetest.DumpLabels(), volumetest.VolumeAt("state", "/db"), volumetest.VolumeAt("uploads", "/srv/up"))
+	from := w.Nodes["n1"].VolumeDir("uploads")
+	w.Write(w.Nodes["n1"].VolumeDir("state"), files{"PG_VERSION": "15", "rows": "a row"})
+	w.Write(from, files{"private/key": "a key"})
+	require.NoError(w, errors.Join(os.Chmod(from+"/private", 0o710), os.Chmod(from+"/private/key", 0o644)))
+	isRoot := os.Geteuid() == 0
+	if isRoot {
+		require.NoError(w, errors.Join(os.Chown(from+"/private", owner, owner), os.Chown(from+"/private/key", owner, owner)))
+	}
+	w.BackUp("")
+
+	type modes map[string]fs.FileMode
+	for name, c := range map[string]struct {
+		existing, want modes
+		keepsOwner     bool
+	}{
+		"new":            {nil, modes{".": 0o700, "srv/up/private": 0o710, "srv/up/private/key": 0o644}, true},
+		"public":         {modes{".": 0o755}, modes{"srv": 0o700, "srv/up/private": 0o710, "srv/up/private/key": 0o644}, true},
+		"public parents": {modes{".": 0o755, "srv": 0o755, "srv/up": 0o755, "srv/up/private": 0o755}, modes{"srv/up/private/key": 0o600}, false},
+		"private parent": {modes{".": 0o755, "srv": 0o700, "srv/up": 0o755, "srv/up/private": 0o755}, modes{"srv/up/private/key": 0o644}, true},
+	} {
+		dir := filepath.Join(w.TempDir(), "out")
+		for path, mode := range c.existing {
+			require.NoError(w, errors.Join(os.MkdirAll(filepath.Join(dir, path), 0o700), os.Chmod(filepath.Join(dir, path), mode)))
+			c.want[path] = mode
+		}
+		_, err := w.Extract("wiki", dir, "/srv/up/private/key", "/dump")
+		require.NoError(w, err)
+		c.want["dump"] = 0o600
+		for path, mode := range c.want {
+			info, err := os.Stat(filepath.Join(dir, path))
+			require.NoError(w, err)
+			uid := os.Geteuid()
+			if isRoot && c.keepsOwner && c.existing[path] == 0 && strings.Contains(path, "private") {
+				uid = owner
+			}
+			if got := int(info.Sys().(*syscall.Stat_t).Uid); info.Mode().Perm() != mode || got != uid {
+				w.Errorf("%s: %s has the mode %o and the owner %d, want %o and %d", name, path, info.Mode().Perm(), got, mode, uid)
+			}
+		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -45,9 +46,17 @@ type extraction struct {
 	repository *restic.Repository
 	root       *os.Root
 	placed     []string
+	dirs       map[string]File
+	// dump is the snapshot of the dump.
+	dump string
+	// isPrivate has the directories that are ready, and whether only this user can reach their contents.
+	isPrivate map[string]bool
 }
 
 // Extract writes the entries below dir, which it creates if necessary. It places nothing before all is downloaded.
+//
+// The originals were also protected by directories that no backup has, such as Docker's data root. So an entry keeps its
+// owner and its mode only below a directory that no other user can enter. Elsewhere it becomes private itself.
 func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) (Extracted, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Extracted{}, err
@@ -65,7 +74,7 @@ func (f *Files) Extract(ctx context.Context, dir string, progress func(string)) 
 	if errors.Is(unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) { // NFS cannot lock a directory
 		return Extracted{}, fmt.Errorf("another restore is writing to %s", dir)
 	}
-	x := &extraction{entries: f.Entries, repository: f.repository, root: root}
+	x := &extraction{entries: f.Entries, repository: f.repository, root: root, dirs: f.dirs, dump: f.Backup.Dump, isPrivate: map[string]bool{}}
 	const step = "restoring the files"
 	progress(step)
 	f.repository.Progress = func(done, _ int64) { progress(step + ": " + units.Size(done)) }
@@ -159,7 +168,7 @@ func (x *extraction) place() error {
 		var err error
 		switch e.Type {
 		case "dir":
-			err = x.makeDir(e)
+			err = x.makeDir(e.Path)
 		case "file":
 			err = x.move(e)
 		case "symlink":
@@ -174,14 +183,32 @@ func (x *extraction) place() error {
 	return x.placeLinks(links)
 }
 
-// makeDir leaves a directory that exists as it is.
-func (x *extraction) makeDir(e File) error {
-	name := "." + e.Path
-	if _, err := x.root.Lstat(name); err == nil {
+// makeDir creates a directory and its parents. It leaves those that exist as they are.
+func (x *extraction) makeDir(dir string) error {
+	if _, isReady := x.isPrivate[dir]; isReady {
 		return nil
 	}
-	if err := x.root.MkdirAll(name, 0o755); err != nil {
+	name, parent := "."+dir, path.Dir(dir)
+	if dir != "/" {
+		if err := x.makeDir(parent); err != nil {
+			return err
+		}
+	}
+	if info, err := x.root.Lstat(name); err == nil {
+		isClosed := info.Mode().Perm()&0o077 == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
+		x.isPrivate[dir] = info.IsDir() && (isClosed || x.isPrivate[parent]) // a link may lead out of its parent
+		return nil
+	}
+	if err := x.root.Mkdir(name, 0o700); err != nil {
 		return err
+	}
+	x.isPrivate[dir] = true
+	if !x.isPrivate[parent] {
+		return nil
+	}
+	e, isInBackup := x.dirs[dir]
+	if !isInBackup {
+		return x.root.Chmod(name, 0o755)
 	}
 	_ = x.root.Lchown(name, e.UID, e.GID) // only root may
 	return x.root.Chmod(name, e.Mode.Perm()|0o700)
@@ -191,14 +218,19 @@ func (x *extraction) makeDir(e File) error {
 func (x *extraction) move(e File) error {
 	from := path.Join(extractStaging, e.snapshot, e.stored)
 	to := "." + e.Path
-	info, err := x.root.Lstat(from)
-	if err == nil && info.Mode().IsRegular() {
-		err = x.root.Chmod(from, info.Mode().Perm())
-	}
-	if err != nil {
+	if err := x.makeDir(path.Dir(e.Path)); err != nil {
 		return err
 	}
-	if err := x.root.MkdirAll(path.Dir(to), 0o755); err != nil {
+	info, err := x.root.Lstat(from)
+	if err == nil && info.Mode().IsRegular() {
+		mode := info.Mode().Perm()
+		if e.snapshot == x.dump || !x.isPrivate[path.Dir(e.Path)] {
+			_ = x.root.Lchown(from, os.Geteuid(), -1) // where this fails, restic could not set an owner either
+			mode &= 0o700
+		}
+		err = x.root.Chmod(from, mode)
+	}
+	if err != nil {
 		return err
 	}
 	if _, err := x.root.Lstat(to); err == nil {

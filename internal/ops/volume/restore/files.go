@@ -30,6 +30,8 @@ type Files struct {
 	Entries []File
 
 	repository *restic.Repository
+	// dirs has the directories of the backup by path, including those that no pattern matches.
+	dirs map[string]File
 }
 
 // File is an entry of a backup.
@@ -224,7 +226,11 @@ func (f *Files) keep(patterns []string) error {
 		return fmt.Errorf("%w %q. It has %s", ErrNoMatch, pattern, words.List(tops))
 	}
 	isWanted := map[string]bool{}
+	f.dirs = map[string]File{}
 	for _, e := range f.Entries {
+		if e.Type == "dir" {
+			f.dirs[e.Path] = e
+		}
 		if len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(e, pattern) }) {
 			continue
 		}
