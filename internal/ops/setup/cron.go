@@ -32,7 +32,7 @@ type Cron struct {
 // it too, and never in place of another.
 func (r *run) cronFiles() []File {
 	text := strings.Replace(schedules.Cron, "="+config.DefaultPath, "="+r.manager.ConfigPath, 1)
-	example := File{Path: r.cronExample(), Kind: Unit, data: []byte(text)}
+	example := File{Path: r.cronExample(), Kind: Unit, data: []byte(withSchedules(text, r.cronSchedules()))}
 	if r.Cron == nil || r.systemd.existsIn(host.CronFile, "/") {
 		return []File{example}
 	}

@@ -1,6 +1,8 @@
 package setup
 
 import (
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +40,36 @@ func TestInheritedCrontab(t *testing.T) {
 	}
 	if text, _ := withCrontab(schedules.Cron, kit.Crontab{}); !strings.Contains(text, `MAILTO=""`) {
 		t.Errorf("a manager that has sent no mail gets\n%s", text)
+	}
+}
+
+func TestCronFileHasTheChosenSchedules(t *testing.T) {
+	m := newFakeSwarm(t, 1)[0]
+	o := m.withStore()
+	o.NoAgent = true
+	for _, c := range []struct{ flag, want string }{
+		{"", "backup --mode hot,volume backup,snapshot verify,snapshot expire,status"},
+		{"cold verify expire", "backup --mode cold,volume backup,snapshot verify,snapshot expire,status"},
+		{"", "backup --mode cold,volume backup,snapshot verify,snapshot expire,status"},
+		{"hot verify volumes", "backup --mode hot,volume backup,snapshot verify,status"},
+	} {
+		o.Answers.Schedules = strings.Fields(c.flag)
+		text, err := os.ReadFile(m.mustSetUp(o).Cron.File)
+		require.NoError(t, err)
+		got := host.ParseCrontab(string(text)).Jobs
+		if !slices.EqualFunc(got, strings.Split(c.want, ","), func(j kit.CronJob, want string) bool { return startsWith(want)(j) }) {
+			t.Errorf("with the schedules %q: got %q, want %s", c.flag, got, c.want)
+		}
+	}
+}
+
+func TestSchedulesMustMatchTheInstalledCronFile(t *testing.T) {
+	installed := host.ParseCrontab(withSchedules(schedules.Cron, []string{"hot", "drill"}))
+	for flag, isRefused := range map[string]bool{"": false, "drill hot": false, "hot drill volumes": false, "hot": true, "hot drill cold": true} {
+		err := checkCrontab(&installed, strings.Fields(flag))
+		if _, isUsage := errors.AsType[host.UsageError](err); isUsage != isRefused {
+			t.Errorf("%q: got %v", flag, err)
+		}
 	}
 }
 

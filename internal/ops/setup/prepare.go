@@ -186,7 +186,7 @@ func (r *run) makePlan(ctx context.Context) (err error) {
 	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
 		return host.Usagef("the drill schedule needs an identity on this manager. Set drill.identity_file in %s first", r.manager.ConfigPath)
 	}
-	return nil
+	return checkCrontab(r.host.Crontab(), r.Answers.Schedules)
 }
 
 // checkShellVariables refuses a bucket that works in this shell but would not work for the agent.
