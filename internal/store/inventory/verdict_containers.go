@@ -55,6 +55,9 @@ func (x *Inventory) containerNeeds(s workload.Service, e Evidence) []Need {
 	if !hasManyTasks && len(found) == 1 && found[0].Mountable && isPlainPath(found[0].Dir) {
 		steps = moveRemedy(s.Name, found[0])
 	}
+	if slices.ContainsFunc(found, func(d placedData) bool { return d.SavedRedis }) {
+		steps = remedy.Say("Redis has its newest writes only in memory, so first stop its clients, and send it the command SAVE").And(steps)
+	}
 	place := "a database in its container at " + strings.ReplaceAll(listTargets(dirs), "`", `\u0060`) // no screen may take it for a command
 	return []Need{{Reason: "it has " + place, Finding: Issue{
 		Kind: AnonymousVolume, IsAdvice: hasManyTasks,

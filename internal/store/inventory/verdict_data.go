@@ -181,7 +181,7 @@ func listTargets(mounts []workload.Mount) string {
 	return words.List(targets)
 }
 
-// isInMemoryStore matches the images of databases that the search of containers cannot find. It is used only for a note, because
+// isInMemoryStore matches the images of databases that the search of containers may miss. It is used only for a note, because
 // names can mislead.
 var isInMemoryStore = regexp.MustCompile(`(^|/)(redis|redis-stack(-server)?|valkey|keydb|dragonfly)(:[^/]*|@.*)?$`).MatchString
 

@@ -320,6 +320,14 @@ func TestJudgeDatabasesInContainers(t *testing.T) {
 			state:  Unprotected, reason: "in its container at /state", warns: true,
 			finding: "--mount-add src=db_012345,dst=/state --constraint-add node.hostname==w1 db`",
 		},
+		"saved by Redis": {
+			change: func(f *fixture) {
+				has(f, true, "/data")
+				f.evidence.Nodes[0].InContainers["db"][0].SavedRedis = true
+			},
+			state: Unprotected, reason: "in its container at /data", warns: true,
+			finding: "send it the command SAVE",
+		},
 		"beside the application": {
 			change: func(f *fixture) { has(f, false, "/app") },
 			state:  Unprotected, reason: "at /app", finding: "on w1, run `docker cp 0123456789ab:/app saved-0123456789ab`", warns: true,

@@ -7,4 +7,6 @@ type ContainerData struct {
 	Dir       string `json:"dir"`
 	// Mountable means that a volume at Dir would hide no mount and no file of the image.
 	Mountable bool `json:"mountable,omitempty"`
+	// SavedRedis means that Dir has the periodic save of Redis, which lacks the newest writes.
+	SavedRedis bool `json:"saved_redis,omitempty"`
 }

@@ -37,6 +37,9 @@ type Database struct {
 	Reflinks bool  `json:"reflinks,omitempty"`
 }
 
+// redisSave is the file into which Redis and Valkey periodically save their keys.
+const redisSave = "dump.rdb"
+
 // markers are the entries by which the directory of a database is recognized. The first match counts.
 var markers = []struct {
 	pattern string
@@ -190,7 +193,7 @@ func (f *Found) addFile(name string, info os.FileInfo, database int, reflinks bo
 		f.Databases[database].Files++
 		return
 	}
-	f.SavedRedis = f.SavedRedis || name == "dump.rdb"
+	f.SavedRedis = f.SavedRedis || name == redisSave
 	kind, err := recognizeFile(filepath.Join(f.Path, name), info)
 	f.noteUnread(name, err)
 	if kind != "" {

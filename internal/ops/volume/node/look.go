@@ -150,7 +150,7 @@ func oldestFile(top string) time.Time {
 		if entries++; err != nil || entries > maxAgedEntries {
 			return fs.SkipAll
 		}
-		if e.Name() == "dump.rdb" || e.Name() == "appendonlydir" { // Redis replaces all its files
+		if e.Name() == redisSave || e.Name() == "appendonlydir" { // Redis replaces all its files
 			oldest = time.Time{}
 			return fs.SkipAll
 		}

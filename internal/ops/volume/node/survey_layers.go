@@ -83,7 +83,8 @@ func (w *worker) searchLayer(ctx context.Context, id string) (all []volumes.Cont
 	written := writtenDatabases(ctx, layer)
 	for _, dir := range slices.Sorted(maps.Keys(written)) {
 		if written[dir] >= minLayerDatabase && len(all) < maxLayerReported {
-			all = append(all, volumes.ContainerData{Container: id, Dir: dir, Mountable: isMountable(layer, dir)})
+			isSaved := pathExists(path.Join(layer.Changes, dir, redisSave))
+			all = append(all, volumes.ContainerData{Container: id, Dir: dir, Mountable: isMountable(layer, dir), SavedRedis: isSaved})
 		}
 	}
 	return all
@@ -122,7 +123,7 @@ func writtenDatabases(ctx context.Context, layer engine.Layer) map[string]int64 
 			case err != nil, info.ModTime().Before(layer.Created):
 			case dir.database != "":
 				written[dir.database] += info.Size()
-			case info.Size() >= minLayerDatabase && isDatabaseFile(layer.Changes+name):
+			case info.Size() >= minLayerDatabase && (e.Name() == redisSave || isDatabaseFile(layer.Changes+name)):
 				written[dir.path] += info.Size()
 			}
 		}

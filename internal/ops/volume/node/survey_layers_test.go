@@ -40,6 +40,7 @@ func TestSearchLayer(t *testing.T) {
 	write("/var/lib/postgresql/data/PG_VERSION", "", 3)
 	write("/var/lib/postgresql/data/base/1/PG_VERSION", "", 3)
 	write("/var/lib/postgresql/data/base/1/1259", "", large)
+	write("/data/dump.rdb", "REDIS0012", large+1)
 
 	// None of these counts.
 	for _, name := range []string{
@@ -52,7 +53,9 @@ func TestSearchLayer(t *testing.T) {
 	write("/small/app.db", header, large-4096)
 	write("/small/empty.sqlite", "", 0)
 	write("/small/redis/appendonly.aof", "", 100)
+	write("/small/dump.rdb", "REDIS0012", 100)
 	write("/uploads/film", "", large)
+	ship("/shipped/dump.rdb", "REDIS0012", large)
 	ship("/shipped/cities.db", header, large)
 	ship("/shipped/index/segments", "", large)
 	write("/shipped/index/write.lock", "", 0)
@@ -62,6 +65,7 @@ func TestSearchLayer(t *testing.T) {
 	want := []volumes.ContainerData{
 		{Container: "c", Dir: "/"},
 		{Container: "c", Dir: "/app"},
+		{Container: "c", Dir: "/data", Mountable: true, SavedRedis: true},
 		{Container: "c", Dir: "/home/node/.n8n", Mountable: true},
 		{Container: "c", Dir: "/nested"},
 		{Container: "c", Dir: "/var/lib/postgresql/data", Mountable: true},
@@ -88,7 +92,7 @@ func TestSearchOfLayersEndsInTime(t *testing.T) {
 			return engine.Layer{Root: root, Changes: root}, nil
 		}}}
 		containers := []engine.Container{{ID: "blocked", ServiceID: "s"}, {ID: "gone", ServiceID: "s"}, {ID: "outside"}, {ID: "good", ServiceID: "s"}}
-		if got := fmt.Sprint(w.searchLayers(t.Context(), containers)); got != "map[gone:[] good:[{good / false}]]" {
+		if got := fmt.Sprint(w.searchLayers(t.Context(), containers)); got != "map[gone:[] good:[{good / false false}]]" {
 			t.Errorf("got %s", got)
 		}
 	})
