@@ -71,7 +71,7 @@ func (m Mount) OutsideNeed(isBackedUp bool) string {
 	case m.Type == "tmpfs", m.Options["type"] == "tmpfs", m.IsClock():
 	case isPath && path.Base(source) == "docker.sock":
 		return "the Docker socket"
-	case isPath && (IsHostPath(source) || path.Ext(source) == ".sock") && !isBackedUp:
+	case isPath && (IsHostPath(source) || ReadsHostLogs(source, m.ReadOnly) || path.Ext(source) == ".sock") && !isBackedUp:
 		return "the system path " + source
 	case m.Type == Bind:
 	case m.Type != Volume, m.Driver != "" && m.Driver != "local", !isPath && !isLocalDevice(m.Options):

@@ -123,5 +123,11 @@ func IsHostPath(name string) bool {
 	name = path.Clean(name)
 	return IsSystemPath(name) || slices.Contains([]string{
 		"/bin", "/boot", "/etc", "/etc/group", "/etc/passwd", "/etc/shadow", "/lib", "/sbin", "/tmp", "/usr", "/usr/bin", "/usr/lib", "/var", "/var/lib", "/var/tmp",
-	}, name) || strings.HasPrefix(name, "/var/log/")
+	}, name)
+}
+
+// ReadsHostLogs reports whether a mount of this path only shows a container the logs of others, as for a log shipper.
+// Such a mount counts as a host path.
+func ReadsHostLogs(name string, readOnly bool) bool {
+	return readOnly && strings.HasPrefix(path.Clean(name), "/var/log/")
 }

@@ -116,7 +116,8 @@ func (p Policy) exclusionOf(s Service, byPolicy bool) string {
 
 // excludesMount applies the rules for mounts only to services without labels, and those for targets to all.
 func (p Policy) excludesMount(s Service, m Mount, byPolicy bool) bool {
-	return p.ExcludesTarget(s.Name, m.Target) || (byPolicy && p.ExcludesData(Data{m.Type, m.Source}))
+	isExcluded := p.ExcludesData(Data{m.Type, m.Source}) || ReadsHostLogs(m.Source, m.ReadOnly)
+	return p.ExcludesTarget(s.Name, m.Target) || (byPolicy && isExcluded)
 }
 
 // settingsOf returns the labels for backups that the policy stands for, overridden by the service's own.

@@ -49,6 +49,9 @@ type Leftover struct {
 	DataRoot string `json:"-"`
 	// Uses are the mounts of the remaining tasks.
 	Uses []LeftoverUse `json:"-"`
+
+	// isWritten means that a task has mounted it writable, even if that task has stopped.
+	isWritten bool
 }
 
 // LeftoverUse has the names by which a policy can exclude a mount.
@@ -158,6 +161,7 @@ func (s *leftoverSearch) addContainers(ctx context.Context, docker LeftoverSourc
 			}
 			l := s.use(d, c.Service)
 			l.Uses = append(l.Uses, LeftoverUse{c.Service, c.Stack, m.Target})
+			l.isWritten = l.isWritten || m.Writable
 			l.HasWriter = l.HasWriter || (m.Writable && !c.Stopped)
 		}
 	}
@@ -206,13 +210,17 @@ func (s *leftoverSearch) addVolumes(ctx context.Context, docker LeftoverSource) 
 }
 
 // systemDirectory matches the paths that may have a service's data, but that the host may need too.
-var systemDirectory = regexp.MustCompile(`^/(etc|usr|boot|s?bin|lib(64)?|snap|var/lib/(containerd|dpkg|rpm|systemd))(/|$)|` +
+var systemDirectory = regexp.MustCompile(`^/(etc|usr|boot|s?bin|lib(64)?|snap|var/log|var/lib/(containerd|dpkg|rpm|systemd))(/|$)|` +
 	`^/(root|home(/[^/]+)?|opt|srv|mnt|media|var/(cache|spool))$|/\.ssh(/|$)`)
+
+func (l *Leftover) isHostPath() bool {
+	return workload.IsHostPath(l.Path) || workload.ReadsHostLogs(l.Path, !l.isWritten && l.LastBackup.IsZero())
+}
 
 // inspect completes l, and reports whether it is data of a service.
 func (s *leftoverSearch) inspect(l *Leftover) (isData bool, err error) {
 	if filepath.IsAbs(l.Path) && !s.isOnShare(l.Path) { // a share may hang
-		if workload.IsHostPath(l.Path) {
+		if l.isHostPath() {
 			return false, nil
 		}
 		if l.Path, err = resolve(l.Path); err != nil {
@@ -230,7 +238,7 @@ func (s *leftoverSearch) inspect(l *Leftover) (isData bool, err error) {
 		l.IsMovable = false
 		return true, nil
 	}
-	if !filepath.IsAbs(l.Path) || workload.IsHostPath(l.Path) {
+	if !filepath.IsAbs(l.Path) || l.isHostPath() {
 		return false, nil
 	}
 	info, err := os.Lstat(l.Path)

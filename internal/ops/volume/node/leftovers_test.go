@@ -88,7 +88,7 @@ orphan [] movable=true shared=false writer=false
 
 func TestSystemDirectory(t *testing.T) {
 	for path, want := range map[string]bool{
-		"/etc/ssh": true, "/usr/local/bin": true, "/home/ann": true, "/root/.ssh": true, "/srv": true,
+		"/etc/ssh": true, "/usr/local/bin": true, "/home/ann": true, "/root/.ssh": true, "/var/log/app": true, "/srv": true,
 		"/home/ann/shop": false, "/srv/shop": false, "/data": false, "/library": false,
 	} {
 		if systemDirectory.MatchString(path) != want {

@@ -94,6 +94,9 @@ func (w *worker) findMount(ctx context.Context, d workload.Data, l location, con
 				continue
 			}
 			isNamed = true
+			if workload.ReadsHostLogs(l.path, !m.Writable) {
+				continue
+			}
 			if !l.isLinked() {
 				return true, true, nil
 			}

@@ -84,7 +84,7 @@ func DataOf(c engine.Container) (all []workload.Data) {
 	for _, m := range c.Mounts {
 		if m.Volume != "" {
 			all = append(all, workload.Data{Kind: workload.Volume, Source: m.Volume})
-		} else if m.Path != "" && !workload.IsHostPath(m.Path) {
+		} else if m.Path != "" && !workload.IsHostPath(m.Path) && !workload.ReadsHostLogs(m.Path, !m.Writable) {
 			all = append(all, workload.Data{Kind: workload.Bind, Source: m.Path})
 		}
 	}

@@ -24,7 +24,7 @@ func (rs *restorer) volumeKey(t target) string { return rs.RestoreID + " " + t.D
 
 // checkRecordedPath keeps the backup of a compromised node from binding a directory of the system.
 func (t target) checkRecordedPath() error {
-	isSystem := workload.IsHostPath(t.path) || isWithinAny(t.path, []string{"/boot", "/etc", "/root", "/usr", "/var/lib/docker", "/var/spool"})
+	isSystem := workload.IsHostPath(t.path) || isWithinAny(t.path, []string{"/boot", "/etc", "/root", "/usr", "/var/lib/docker", "/var/log", "/var/spool"})
 	if t.ByHand && t.isMissing && t.onHost && (isSystem || strings.Contains(t.path, "/.")) {
 		return fmt.Errorf("it bound %s, which may belong to the system. If that is right, create the volume with `docker volume create` and its options", t.path)
 	}
