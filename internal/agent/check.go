@@ -83,7 +83,7 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 	}
 	local, err := l.a.agents.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
 	if diagnosis := rpc.Diagnosis(err); diagnosis != nil {
-		return local, health.AgentError{Err: diagnosis, Remedy: rpc.Remedy(err, cmp.Or(l.a.hostOf(nodeID), host))}
+		return local, health.AgentError{Err: diagnosis, Remedy: rpc.Remedy(err, cmp.Or(l.a.hostOf(nodeID), host)), LacksKey: errors.Is(err, rpc.ErrNoNodeKey)}
 	}
 	if errors.Is(err, rpc.ErrNoIdentity) && errors.Is(err, unlock.ErrLocked) {
 		self := l.a.name()

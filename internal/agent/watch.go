@@ -138,6 +138,13 @@ func (w *watcher) check(ctx context.Context) {
 		if err := w.a.host().NoteManagers(result.Quorum.Voters); err != nil {
 			w.a.log.Error("cannot record that the swarm has several managers", "err", err)
 		}
+		names := host.ManagerNames{}
+		for _, v := range result.Members.Voters {
+			names[v.ID] = v.Hostname
+		}
+		if err := w.a.host().RememberManagerNames(names); err != nil {
+			w.a.log.Info("cannot record the names of the managers", "err", err)
+		}
 	}
 }
 

@@ -41,6 +41,8 @@ func (e NotSetUpError) Error() string { return e.Err.Error() }
 type AgentError struct {
 	Err    error
 	Remedy remedy.Remedy
+	// LacksKey means that an agent answers there without a node key, so that it cannot prove who it is.
+	LacksKey bool
 }
 
 func (e AgentError) Error() string { return e.Err.Error() }

@@ -223,7 +223,7 @@ func reportedReply(m Member) agentReply {
 	case m.NotSetUp:
 		return agentReply{queried: true, err: NotSetUpError{errors.New(m.AgentError)}}
 	case m.AgentError != "":
-		return agentReply{queried: true, err: AgentError{errors.New(m.AgentError), m.AgentSteps}}
+		return agentReply{queried: true, err: AgentError{errors.New(m.AgentError), m.AgentSteps, m.AgentLacksKey}}
 	}
 	return agentReply{}
 }

@@ -192,10 +192,11 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 
 func (f *survey) member(v quorum.Voter) Member {
 	agent := f.replies[voterKey{v.ID, v.Addr}].agent
+	known, _ := errors.AsType[AgentError](agent.err)
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
 		Self: v.ID == f.self, AgentError: v.AgentError, AgentSteps: v.AgentRemedy, AgentRemedy: v.AgentRemedy.String(), NotSetUp: v.NotSetUp,
-		Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
+		AgentLacksKey: known.LacksKey, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
 		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Successor: v.Successor, Skew: agent.skew,
 		facts: cmp.Or(v.Facts, v.PeerFacts),
 	}

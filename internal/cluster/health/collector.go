@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -137,12 +138,13 @@ func (c *Collector) LoggedMembers(ctx context.Context) (Members, error) {
 		return m, err
 	}
 	level := slog.LevelWarn
-	if c.Quiet {
+	if c.Quiet || config.IsInMemory(c.host.Config.UnlockKeyFile) { // that key is absent after each reboot
 		level = slog.LevelInfo
 	}
-	slog.Log(ctx, level, "the log cannot be read: showing the managers that dockerd last recorded, without names", "err", err)
+	slog.Log(ctx, level, "the log cannot be read: showing the managers that dockerd last recorded", "err", err)
+	names := c.host.ManagerNames()
 	for _, r := range known {
-		m.Voters = append(m.Voters, quorum.Voter{ID: r.NodeID, Addr: r.Addr})
+		m.Voters = append(m.Voters, quorum.Voter{ID: r.NodeID, Hostname: names[r.NodeID], Addr: r.Addr})
 	}
 	return m, nil
 }

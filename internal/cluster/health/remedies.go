@@ -12,7 +12,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-var statusCommand = remedy.Cmd("swarmdr status")
+var (
+	statusCommand = remedy.Cmd("swarmdr status")
+	unlockWithKit = remedy.Cmd("swarmdr key unlock").With("--kit", "FILE")
+)
 
 // addRemedies adds the steps that depend on the whole report, so that no screen has to.
 func (r *Report) addRemedies(all []quorum.Finding) []quorum.Finding {
@@ -50,9 +53,9 @@ func (r *Report) Unreachable() (hosts []string) {
 func (r *Report) usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis) remedy.Remedy {
 	switch f.Code {
 	case quorum.CodeUnreachable:
-		return unreachableRemedy(d)
+		return r.unlockRebooted().And(unreachableRemedy(d))
 	case quorum.CodeLocked:
-		return unlockRemedy(r.unlockCommand(f.Subject), d)
+		return r.unlockRemedy(f.Subject, d)
 	case quorum.CodeDisk:
 		return remedy.Say("Free space on %s, or enlarge its disk", f.Subject).Say("If it is full, %s there lists the largest files", statusCommand)
 	case quorum.CodeStore:
@@ -73,11 +76,10 @@ func (r *Report) usualRemedy(f quorum.Finding, down []string, d reach.Diagnosis)
 }
 
 func (r *Report) unlockCommand(hostname string) remedy.Command {
-	unlock := remedy.Cmd("swarmdr key unlock").On(hostname)
 	if r.awaitsKit(hostname) {
-		return unlock.With("--kit", "FILE")
+		return unlockWithKit.On(hostname)
 	}
-	return unlock
+	return remedy.Cmd("swarmdr key unlock").On(hostname)
 }
 
 // awaitsKit reports whether a manager is locked, and has no key but the one that is stored for the recovery kit.
@@ -86,14 +88,40 @@ func (r *Report) awaitsKit(hostname string) bool {
 	return l != nil && l.State == "locked" && l.Key == quorum.KeyNone && l.Kit != nil && l.Kit.StoresKey
 }
 
-// unlockRemedy returns nil if several managers must be unlocked at once, as the runbook shows.
-func unlockRemedy(unlock remedy.Command, d reach.Diagnosis) remedy.Remedy {
+// rebooted names the unreachable managers that look as if a reboot had locked them. They cannot prove that without their key.
+func (r *Report) rebooted() (hosts []string) {
+	if !r.Local.Autolock || r.Local.Kit == nil || !r.Local.Kit.StoresKey {
+		return nil
+	}
+	for _, m := range r.Quorum.Managers {
+		if m.AgentLacksKey && m.Reach == "unreachable" {
+			hosts = append(hosts, cmp.Or(m.Hostname, m.NodeID))
+		}
+	}
+	return hosts
+}
+
+func (r *Report) unlockRebooted() remedy.Remedy {
+	hosts := r.rebooted()
+	if len(hosts) == 0 {
+		return nil
+	}
+	return remedy.RunAfter("If a reboot has locked "+words.List(hosts), unlockWithKit.On(words.List(hosts)))
+}
+
+// unlockRemedy returns nil if this host can unlock several managers at once, as the runbook shows.
+func (r *Report) unlockRemedy(hostname string, d reach.Diagnosis) remedy.Remedy {
+	unlock := r.unlockCommand(hostname)
 	if d.NeedsAtMostOne() {
 		return remedy.Run(unlock)
 	}
 	if stopped := d.ToStartFirst(); len(stopped) > 0 {
 		return remedy.Say("An unlock would wait for a quorum, so start dockerd first").
 			Say("Run %s, which shows how", statusCommand.On(words.List(reach.Names(stopped))))
+	}
+	if r.awaitsKit(hostname) {
+		return remedy.RunAfter("If the other managers are up and locked too", unlock.On("each manager")).
+			Say("Do not wait for the first, which answers only once a majority is unlocked")
 	}
 	return nil
 }
@@ -120,6 +148,10 @@ func (r *Report) FirstStep(f quorum.Finding) remedy.Command {
 		return r.unlockCommand(self) // status can show little without the key
 	}
 	switch l := r.agentOf(f.Subject); f.Code {
+	case quorum.CodeUnreachable, quorum.CodeLost:
+		if hosts := r.rebooted(); len(hosts) > 0 && slices.Equal(hosts, r.Unreachable()) {
+			return unlockWithKit.On(words.List(hosts))
+		}
 	case quorum.CodeNotSetUp, quorum.CodeSigner:
 		return setup
 	case quorum.CodeDisabled:

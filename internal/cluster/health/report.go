@@ -129,7 +129,8 @@ type Member struct {
 	AgentSteps  remedy.Remedy `json:"agent_steps,omitempty"`
 	AgentRemedy string        `json:"agent_remedy,omitempty"`
 	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.
-	NotSetUp bool `json:"not_set_up,omitempty"`
+	NotSetUp      bool `json:"not_set_up,omitempty"`
+	AgentLacksKey bool `json:"agent_lacks_key,omitempty"`
 
 	Engine       string `json:"engine,omitempty"`       // version of dockerd
 	Availability string `json:"availability,omitempty"` // active, pause, drain

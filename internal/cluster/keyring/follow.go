@@ -62,6 +62,8 @@ func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err e
 	defer cancel()
 	key, err := engine.Daemon{Client: client}.UnlockKey(ctx)
 	switch {
+	case errors.Is(err, engine.ErrLocked) && errors.Is(readErr, fs.ErrNotExist):
+		return false, nil // a reboot has lost the key, and nothing was rotated
 	case err != nil:
 	case !opens(file, key):
 		err = errors.New("this manager has not switched to the swarm's key yet")

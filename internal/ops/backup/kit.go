@@ -5,10 +5,12 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/cluster/retentions"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 )
@@ -38,7 +40,10 @@ func updateKit(ctx context.Context, h *host.Host) {
 	}
 }
 
-// noteSwarm records the cluster ID, the directory, the number of managers and the retention. It only warns: a swarm
+// noteTimeout limits the requests, which hang without a leader.
+const noteTimeout = 5 * time.Second
+
+// noteSwarm records the cluster ID, the directory, the managers and the retention. It only warns: a swarm
 // that has replaced the expected one is backed up too, under its own ID.
 func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
 	current := swarmdir.ClusterID(os.DirFS(dir))
@@ -46,12 +51,26 @@ func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
 	if err := errors.Join(err, h.NoteManagers(managers), h.RememberSwarmDir(dir)); err != nil {
 		slog.Info("cannot record the swarm of this host", "err", err)
 	}
-	if client, err := h.Engine(); err == nil && managers > 1 {
-		if err := retentions.Publish(ctx, client, h.Config); err != nil {
-			slog.Info("cannot publish the retention", "err", err)
+	if client, err := h.Engine(); err == nil && managers > 0 {
+		ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+		defer cancel()
+		if err := errors.Join(rememberNames(ctx, h, client), retentions.Publish(ctx, client, h.Config)); err != nil {
+			slog.Info("cannot record the managers and their retention", "err", err)
 		}
 	}
 	if expected.IsReplacedBy(current) {
 		warner(h)("the swarm was replaced, so this is not a backup of cluster " + expected.ID + ". Run `swarmdr status`")
 	}
+}
+
+func rememberNames(ctx context.Context, h *host.Host, client *engine.Client) error {
+	managers, err := client.Managers(ctx)
+	if err != nil {
+		return err
+	}
+	names := host.ManagerNames{}
+	for _, m := range managers {
+		names[m.NodeID] = m.Hostname
+	}
+	return h.RememberManagerNames(names)
 }

@@ -92,7 +92,7 @@ func (r *run) writeFiles(context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.progressf("Wrote", "%s%s", f.Path, purposeOf(f.Kind))
+		r.progressf("Wrote", "%s%s", f.Path, purposeOf(f))
 		if kept != "" {
 			r.progressf("", "the previous file is kept as %s", kept)
 		}
@@ -218,11 +218,13 @@ func (r *run) whenAgentIsFree(ctx context.Context, request func() error) error {
 	return err
 }
 
-func purposeOf(kind Kind) string {
-	switch kind {
-	case Identity:
+func purposeOf(f File) string {
+	switch {
+	case f.Kind == Identity:
 		return ": the recovery kit"
-	case UnlockKey:
+	case f.Kind == UnlockKey && config.IsInMemory(f.Path):
+		return ": in memory, and not on the disk"
+	case f.Kind == UnlockKey:
 		return ": anyone with access to this disk can read the key"
 	}
 	return ""

@@ -54,11 +54,11 @@ var invalidDaemonJSON = everydayRow{
 	undo:  onHost(m2, "cp "+goodDaemonJSON+" /etc/docker/daemon.json", startDocker),
 }
 
-// lockedAfterReboot sets m3 up without --unlock-at-start, also for the later rows.
+// lockedAfterReboot sets m3 up without --unlock-at-start, also for the later rows. TestKeyStaysOffTheDisks has the default.
 var lockedAfterReboot = everydayRow{
 	name: "08 locked after a reboot", alarm: "m3",
 	cause: func(t *testing.T, s *everydaySwarm) {
-		s.hosts[m3].follow(t, "swarmdr setup --unlock-at-start=false")
+		s.hosts[m3].follow(t, "swarmdr setup --unlock-at-start=false --unlock-key-file /etc/swarmdr/unlock-key")
 		s.shutDown(t, m3)
 		s.boot(t, m3)
 	},

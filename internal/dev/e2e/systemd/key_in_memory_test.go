@@ -42,7 +42,8 @@ func TestKeyStaysOffTheDisks(t *testing.T) {
 
 	s.hosts[1].follow(t, "swarmdr backup --mode cold --lock-wait 1m")
 	s.awaitManagers(t)
-	s.hosts[2].follow(t, "swarmdr backup --mode cold --lock-wait 2m & until ! systemctl -q is-active docker; do sleep 0.05; done; kill -KILL $!")
+	s.hosts[2].follow(t, `pid=$(systemctl show -P MainPID docker); swarmdr backup --mode cold --lock-wait 2m &
+		while kill -0 $pid; do sleep 0.02; done; kill -KILL $!; wait $!; test $? = 137`)
 	s.awaitManagers(t)
 	s.wantNoKeyOnDisks(t, "a cold backup, and a killed one", s.hosts...)
 
@@ -84,7 +85,8 @@ func (s *keyRig) typeWithKit(t *testing.T, h agentHost, command string) (string,
 // findUnlock returns the unlock that status prints on a host.
 func findUnlock(t *testing.T, h agentHost) string {
 	screen, _ := h.try(t, "swarmdr status")
-	command := unlockWithKit.FindString(screen)
+	wantContains(t, screen, "m1", "m2", "m3")
+	command := unlockWithKit.FindString(oneLine(screen))
 	if command == "" {
 		t.Fatal("status prints no unlock with the kit")
 	}
@@ -96,6 +98,8 @@ func (s *keyRig) rebootOne(t *testing.T) {
 	s.switchOn(t, 1)
 	h := s.hosts[1]
 	h.awaitDocker(t)
+	s.hosts[0].await(t, "another manager names the unlock", "swarmdr status | tr -s '\\n ' ' ' | grep 'swarmdr key unlock --kit FILE'")
+	findUnlock(t, s.hosts[0])
 	if _, code := s.typeWithKit(t, h, findUnlock(t, h)); code != 0 {
 		t.Fatal("the kit does not unlock a rebooted manager")
 	}

@@ -52,7 +52,7 @@ func (s *kitRig) rotateKeys(t *testing.T) {
 	} {
 		s.hosts[i].follow(t, rotate)
 		for _, h := range s.hosts {
-			h.await(t, "the agent saves the new unlock key", "docker swarm unlock-key -q | cmp -s - /etc/swarmdr/unlock-key")
+			h.await(t, "the agent saves the new unlock key", "docker swarm unlock-key -q | cmp -s - /run/swarmdr-keys/unlock-key")
 		}
 		s.addSecret(t, s.hosts[(i+1)%3])
 	}

@@ -77,6 +77,9 @@ func TestFirstHalfHour(t *testing.T) {
 		story.loseAllAndRecover(t)
 	}
 
+	for _, h := range rack.hosts[:2] {
+		h.follow(t, "swarmdr setup --unlock-at-start")
+	}
 	rack.hosts[2].follow(t, commandLines(own.Replace(codeBlocks(documentSection(t, "docs/threat-model.md", "Unlocking at start"), "sh")[0]))...)
 	begin := time.Now()
 	rack.cutPower(t)
