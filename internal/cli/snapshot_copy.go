@@ -25,8 +25,8 @@ there. The copy stays encrypted and signed. Objects that already exist are compa
 and not written again, so the same command resumes an interrupted copy.
 
 With latest, the shipped log after that snapshot is copied too. --all copies the
-shipped log of every timeline, and the markers that accept gaps and forks. A
-snapshot that you name is copied alone. The records of the recovery kit are always
+shipped log of every timeline. A snapshot that you name is copied alone. A protected
+snapshot is protected in the copy too. The records of the recovery kit are always
 copied, so the kit works with the copy if you name it with --store.
 
 latest and --all also copy all backups of volumes, which may be large.

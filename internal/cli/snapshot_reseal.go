@@ -33,7 +33,8 @@ tools.
 
 With latest, the shipped log after that snapshot is re-encrypted too. --all
 re-encrypts every snapshot, and the shipped log of every timeline. Both resume an
-interrupted run. A snapshot that you name is re-encrypted alone.
+interrupted run. A snapshot that you name is re-encrypted alone. A protected snapshot
+stays protected.
 
 This host signs the new objects. The node key in the snapshot authenticates that
 signature on the deltas, which needs the unlock key if the swarm is autolocked.

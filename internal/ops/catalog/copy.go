@@ -119,9 +119,6 @@ type part struct {
 	names []snapshot.Name
 	// bases are their manifests, oldest first, if the deltas of their timeline go with them.
 	bases []*snapshot.Manifest
-	// accepted are their markers that accept gaps or forks. Without them the copy may have no latest
-	// timeline.
-	accepted []snapshot.Marker
 }
 
 // base returns the snapshot that needs the most deltas.
@@ -129,9 +126,13 @@ func (p part) base() *snapshot.Manifest {
 	return slices.MinFunc(p.bases, func(a, b *snapshot.Manifest) int { return cmp.Compare(a.Contents.Commit, b.Contents.Commit) })
 }
 
-// transfer stores each part in a destination, its snapshots before its deltas. The result is nil
-// if it was interrupted.
+// transfer stores each part in a destination, its snapshots and their keep markers before its deltas.
+// The result is nil if it could not begin or was interrupted.
 func (c *Catalog) transfer(ctx context.Context, parts []part, to snapshot.Store, one func(context.Context, snapshot.Name) error, deltas func(context.Context, part) (int, error)) ([]Copied, error) {
+	markers, err := snapshot.Protections(ctx, c.store, "")
+	if errors.Is(err, snapshot.ErrStore) { // a malformed marker still protects
+		return nil, err
+	}
 	results := []Copied{}
 	failed := errlist.List(nil)
 	for _, p := range parts {
@@ -140,8 +141,8 @@ func (c *Catalog) transfer(ctx context.Context, parts []part, to snapshot.Store,
 			r := Copied{Name: name, To: to.URL()}
 			err := one(ctx, name)
 			hasBase = hasBase || err == nil
-			if m := slices.IndexFunc(p.accepted, func(m snapshot.Marker) bool { return m.Name == name }); m >= 0 && err == nil {
-				err = snapshot.CopyMarker(ctx, to, p.accepted[m])
+			if m := slices.IndexFunc(markers, func(m snapshot.Marker) bool { return m.Name == name }); m >= 0 && err == nil {
+				err = snapshot.CopyMarker(ctx, to, markers[m])
 			}
 			if hasBase && len(p.bases) > 0 && i == len(p.names)-1 {
 				var logErr error
@@ -187,16 +188,11 @@ func (c *Catalog) chooseAll(ctx context.Context) ([]part, error) {
 	for _, text := range l.Warnings {
 		slog.Warn(text)
 	}
-	markers, err := snapshot.Protections(ctx, c.store, "")
-	if errors.Is(err, snapshot.ErrStore) {
-		return nil, err
-	}
-	markers = slices.DeleteFunc(markers, func(m snapshot.Marker) bool { return !m.AcceptsBreaks })
 	slices.SortStableFunc(l.Timelines, func(a, b *Timeline) int { return a.Until.Compare(b.Until) })
 	parts := []part{{}}
 	good := map[snapshot.Name]bool{}
 	for _, t := range l.Timelines {
-		p := part{bases: t.Snapshots, accepted: markers}
+		p := part{bases: t.Snapshots}
 		for _, m := range t.Snapshots {
 			p.names, good[m.Name] = append(p.names, m.Name), true
 		}
