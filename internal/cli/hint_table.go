@@ -376,6 +376,7 @@ func drillHints() []hintEntry {
 		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
 		{drill.ErrServices, exitDamaged, "the drill has changed nothing in the running swarm. To see what the failed services print, repeat the command with --logs"},
 		{drill.ErrNotTested, exitFailed, "the report has the reason for each service"},
+		{drill.ErrOtherStores, exitStore, "use the newest kit, also in drill.identity_file. If there is none, run `swarmdr kit create --kit FILE --out NEWFILE`"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
 		{drill.ErrNotAllowed, exitFailed, "run the drill on the host itself, or give this container or sandbox CAP_SYS_ADMIN"},

@@ -66,10 +66,13 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 	if keys.File != "" {
 		h, err = local.WithKit(ctx, keys)
 	}
+	if err == nil && h.Kit() != nil {
+		err = checkStores(local, h)
+	}
 	if err == nil {
 		source, err = prepare(ctx, h, req.Snapshot, &o)
 	}
-	if errors.Is(err, delta.ErrSeveralTimelines) || errors.Is(err, snapshot.ErrStore) { // a recovery would fail too, so this needs a report
+	if errors.Is(err, delta.ErrSeveralTimelines) || errors.Is(err, snapshot.ErrStore) || errors.Is(err, ErrOtherStores) { // a recovery would fail too, so this needs a report
 		o.Find = func(context.Context) (*snapshot.Manifest, string, error) { return nil, "", err }
 	} else if err != nil {
 		return nil, err

@@ -20,6 +20,9 @@ import (
 // ErrUntrustedBackups is returned by a kit drill if a recovery would skip recent snapshots.
 var ErrUntrustedBackups = errors.New("the recovery kit does not trust the newest backups")
 
+// ErrOtherStores is returned by a kit drill on a manager whose backups go to none of the kit's stores.
+var ErrOtherStores = errors.New("the recovery kit leads to none of this manager's stores")
+
 // chooseKeys adds drill.identity_file if nothing is named, and takes an identity file that is a kit
 // as the kit.
 func chooseKeys(cfg config.Config, o host.KitOptions) (host.KitOptions, error) {
@@ -54,6 +57,17 @@ func isKit(path string) bool {
 	}
 	file, err := textfile.Read(path)
 	return err == nil && kit.IsKit(file)
+}
+
+// checkStores compares the stores of h, which has a kit, with those of the same host without it. Only a manager of the
+// kit's swarm knows where the backups go. A store that the operator has named is reported by noteInputs.
+func checkStores(local, h *host.Host) error {
+	isManager := local.Config.Kit.Anchor != "" && host.ReadClusterRecord(local.Config.StateDir).ID == h.Kit().Cluster
+	isOwn := func(c config.Store) bool { return slices.ContainsFunc(local.Config.Stores, c.SameAs) }
+	if !isManager || len(local.Options().Stores) > 0 || slices.ContainsFunc(h.Config.Stores, isOwn) {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", h.Kit().Path, ErrOtherStores)
 }
 
 // checkKit finds the problems that recovering a single snapshot does not reveal.
