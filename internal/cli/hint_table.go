@@ -187,7 +187,9 @@ func kitHints() []hintEntry {
 		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
 		{snapshot.ErrNoRecipient, exitUsage, notSetUp},
 		{unlock.ErrNoRecipient, exitUsage, notSetUp},
-		{setup.ErrHasKit, exitRefused, "run `swarmdr setup` to connect a manager to that kit, or use --kit FILE to reissue it. If the kit is lost, use --new-anchor"},
+		{setup.ErrHasKit, exitRefused, "run `swarmdr setup` to connect a manager to that kit, or use --kit FILE to reissue it. If the kit is lost, see `swarmdr runbook kit-lost`"},
+		{setup.ErrNeedsIdentity, exitRefused, "if you still have the identity, add --identity FILE, or --identity none to keep it out of the kit. " +
+			"If it was lost with the kit, run `swarmdr key new FILE`, then `swarmdr setup --recipient RECIPIENT` with the key that it prints, and then this command with --identity FILE"},
 	}
 }
 

@@ -45,8 +45,9 @@ recipient. The kit alone then decrypts all secrets of the swarm, unless you use
 --separate-unlock-key. --kit-passphrase-file encrypts the kit.
 
 After you change the stores or their credentials, reissue the kit with --kit. The
-new file has the same anchor, identity and passphrase. If the kit is lost,
---new-anchor creates a new one.
+new file has the same anchor, identity and passphrase. --new-anchor replaces a kit
+that is lost or no longer secret. It requires --identity, which may be "none" if you
+keep the identity apart from the kit.
 
 If the command is interrupted, run it again with the same flags.
 ` + exitHelp,
@@ -80,6 +81,9 @@ func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err er
 	p := setupPrinter{s: s, asJSON: o.json()}
 	o.create.Path = o.out
 	o.create.Identities = o.Identities
+	if o.create.WithoutIdentity = slices.Equal(o.Files, []string{"none"}); o.create.WithoutIdentity {
+		o.create.Identities = host.Identities{}
+	}
 	o.create.Progress = p.field
 	o.create.Warn = p.warn
 	if o.create.Passphrase, err = o.readKitPassphrase(); err != nil {

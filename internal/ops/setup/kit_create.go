@@ -28,6 +28,8 @@ const reloadTimeout = 10 * time.Second
 var (
 	ErrNotSetUp = errors.New("this manager has no recipients in its configuration")
 	ErrHasKit   = errors.New("the swarm already has a recovery kit")
+	// ErrNeedsIdentity applies only to a new anchor, because the only identity is usually lost with the old kit.
+	ErrNeedsIdentity = errors.New("the new recovery kit would have no identity, so it could not decrypt any backup")
 )
 
 // KitOptions define a kit for a manager that is set up. Progress and Warn are as in Options.
@@ -35,8 +37,9 @@ type KitOptions struct {
 	NewKit
 	// Old, if set, is reissued with the current stores.
 	Old *kit.Kit
-	// Identities name the identity to put into the kit.
-	Identities host.Identities
+	// Identities name the identity to put into the kit. WithoutIdentity confirms that the operator keeps it elsewhere.
+	Identities      host.Identities
+	WithoutIdentity bool
 	// SeparateUnlockKey defaults to the configured value, or to false for the first kit.
 	SeparateUnlockKey *bool
 	// Replace allows an anchor that differs from the managers' current anchor.
@@ -131,9 +134,17 @@ func (r *kitRun) chooseKit(context.Context) (err error) {
 	if err != nil {
 		return host.UsageError{Err: err}
 	}
-	k.Identity, err = r.o.Identities.ForKit(k.Identity, recipients)
+	if r.o.WithoutIdentity {
+		k.Identity = nil
+	}
+	if k.Identity, err = r.o.Identities.ForKit(k.Identity, recipients); err != nil {
+		return err
+	}
+	if len(k.Identity) == 0 && r.o.Replace && !r.o.WithoutIdentity {
+		return ErrNeedsIdentity
+	}
 	k.Recipients, r.kit = r.host.Config.Recipients, k
-	return err
+	return nil
 }
 
 var errKitExists = errors.New("already exists. Choose another file with --out")

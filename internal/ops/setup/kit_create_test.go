@@ -223,3 +223,20 @@ func TestEmptiedAndAddedStoresAreFilled(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, h.Kit().SettingsErr)
 }
+
+func TestNewAnchorNeedsAnIdentity(t *testing.T) {
+	m := newFakeSwarm(t, 1)[0]
+	m.mustSetUp(m.withStore())
+	m.agentRuns = false
+	before := m.read(configFile)
+	o := KitOptions{NewKit: NewKit{Path: m.path("new")}, Replace: true}
+	_, err := m.createKit(o)
+	wantError(t, err, ErrNeedsIdentity)
+	if m.read("new") != "" || m.read(configFile) != before {
+		t.Error("files were written")
+	}
+	o.WithoutIdentity = true
+	if m.mustCreateKit(o).HasIdentity {
+		t.Error("the kit has an identity")
+	}
+}
