@@ -37,8 +37,8 @@ func newKitCreateCommand(s *terminal.Streams) *cobra.Command {
 		Short: "Write a recovery kit for managers that are set up, or reissue one",
 		Long: `Write a recovery kit to --out (default ~/` + setup.DefaultKitName + `), and store its records:
 the signers of all managers, the settings and the unlock key. Run it on one manager,
-and then ` + "`swarmdr setup`" + ` on the others. It overwrites no file, changes only the kit
-section of the configuration, and reloads a running agent.
+and then the ` + "`swarmdr setup`" + ` that it prints on the others. It overwrites no file,
+changes only the kit section of the configuration, and reloads a running agent.
 
 The kit gets the identity in --identity, which must belong to a configured
 recipient. The kit alone then decrypts all secrets of the swarm, unless you use
@@ -102,10 +102,10 @@ func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err er
 	}
 	fmt.Fprintln(s.Out)
 	if plain := slices.DeleteFunc(slices.Clone(r.Others), func(name string) bool { return slices.Contains(r.NeedKit, name) }); len(plain) > 0 {
-		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, false)+"` on "+words.List(plain))
+		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, false)+r.MoveFlags+"` on "+words.List(plain))
 	}
 	if len(r.NeedKit) > 0 {
-		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, true)+"` on "+words.List(r.NeedKit)+". NEWFILE is a copy of the new kit")
+		p.field("To do", "run `"+setup.SetupOfOthers(r.HasNewKeys, true)+r.MoveFlags+"` on "+words.List(r.NeedKit)+". NEWFILE is a copy of the new kit")
 	}
 	check := "swarmdr kit check --kit " + shellQuote(r.Kit)
 	if !r.HasIdentity {

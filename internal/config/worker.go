@@ -44,13 +44,29 @@ func (c Config) WorkerSetup(allVolumes bool) WorkerSetup {
 	return w
 }
 
-func (w *WorkerSetup) addStores(stores []Store, bucket Store) {
+// StoreFlags returns the flags of setup that name these stores, each after a space, without their credentials. ok is
+// false if flags cannot describe the stores.
+func StoreFlags(stores []Store) (flags string, ok bool) {
+	bucket, ok := bucketFlags(stores)
+	if !ok {
+		return "", false
+	}
+	w := WorkerSetup{}
+	w.addAddresses(stores, bucket)
+	return w.Command, true
+}
+
+func (w *WorkerSetup) addAddresses(stores []Store, bucket Store) {
 	for _, s := range stores {
 		w.addFlag("store", s.URL)
 	}
 	w.addFlag("endpoint", bucket.Endpoint)
 	w.addFlag("region", bucket.Region)
 	w.addFlag("profile", bucket.Profile)
+}
+
+func (w *WorkerSetup) addStores(stores []Store, bucket Store) {
+	w.addAddresses(stores, bucket)
 	hasKeys := bucket.CredentialsFile != "" || os.Getenv("AWS_ACCESS_KEY_ID") != ""
 	if hasKeys && slices.ContainsFunc(stores, Store.IsBucket) {
 		w.Before = append(w.Before, "save the bucket's keys in FILE")

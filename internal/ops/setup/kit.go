@@ -188,6 +188,8 @@ func (r *run) updateKit(ctx context.Context) error {
 	case !state.Trusted && r.Cron != nil: // the recovery endorses the signer next
 	case !state.Trusted:
 		r.warnf("the recovery kit does not trust this manager's backups. Run `swarmdr setup --kit FILE` on this manager")
+	case state.OtherRecipients:
+		r.warnf("the recovery kit cannot decrypt this manager's backups. Add the kit's recipient with --recipient, or run `swarmdr kit create --new-anchor --identity NEWIDENTITY --out NEWKIT`")
 	case !r.manager.UnlockKey.IsZero() && !state.HasKey:
 		r.warnf("the unlock key is not stored, so a recovery needs both the kit and the current unlock key")
 	case state.Outdated: // reported below
@@ -199,8 +201,11 @@ func (r *run) updateKit(ctx context.Context) error {
 		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	}
 	if state != nil && state.Outdated {
-		needsKit := r.NoAgent && !h.HasAgentSocket()
-		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", SetupOfOthers(r.Answers.Credentials != nil, needsKit))
+		others := SetupOfOthers(r.Answers.Credentials != nil, r.NoAgent && !h.HasAgentSocket())
+		if flags, _ := config.StoreFlags(h.Config.Stores); len(r.Answers.Stores) > 0 {
+			others += flags
+		}
+		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit FILE --out NEWFILE` on one manager, and then `%s` on the others", others)
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -59,8 +60,10 @@ type KitResult struct {
 	Others  []string `json:"other_managers,omitempty"`
 	NeedKit []string `json:"need_kit,omitempty"`
 	// HasNewKeys means that the earlier kit had other keys for a bucket, which the other managers may still use.
-	HasNewKeys bool     `json:"-"`
-	Warnings   []string `json:"warnings,omitempty"`
+	HasNewKeys bool `json:"-"`
+	// MoveFlags give the other managers this manager's recipients and stores, if the earlier kit may have had others.
+	MoveFlags string   `json:"-"`
+	Warnings  []string `json:"warnings,omitempty"`
 }
 
 // kitRun is one call of CreateKit.
@@ -197,6 +200,7 @@ func (r *kitRun) planKit(context.Context) error {
 	section := config.Kit{Anchor: r.kit.Verifier(), StoreUnlockKey: cfg.Kit.StoreUnlockKey || cfg.Kit.Anchor == "", Stores: digests}
 	lacksKeys := func(c config.Store) bool { return c.CredentialsFile != "" && !host.IsInKit(cfg.Kit.Stores, c) }
 	r.created.HasNewKeys = len(cfg.Kit.Stores) > 0 && slices.ContainsFunc(cfg.Stores, lacksKeys)
+	r.planMove()
 	e := &editor{root: doc.Root(), Answers: Answers{Kit: section, SeparateUnlockKey: r.o.SeparateUnlockKey}}
 	if err := e.setKit(); err != nil {
 		return err
@@ -210,6 +214,27 @@ func (r *kitRun) planKit(context.Context) error {
 	cfg, err = config.Parse("the new "+r.manager.ConfigPath, text)
 	r.plan = &Plan{Config: cfg, Files: []File{file, {Path: r.manager.ConfigPath, Kind: Configuration, data: text}}}
 	return err
+}
+
+// planMove compares with the old kit and not with the configured digests, which an interrupted run has replaced.
+func (r *kitRun) planMove() {
+	cfg, old := r.host.Config, r.o.Old
+	if old == nil && !r.o.Replace {
+		return
+	}
+	if old == nil || len(old.Identity) == 0 || !bytes.Equal(old.Identity, r.kit.Identity) {
+		for _, name := range cfg.Recipients {
+			r.created.MoveFlags += " --recipient " + sanitize.ShellWord(name)
+		}
+	}
+	isNew := func(c config.Store) bool { return host.IndexInKit(old.Stores, c) < 0 }
+	if old == nil || len(old.Stores) != len(cfg.Stores) || slices.ContainsFunc(cfg.Stores, isNew) {
+		flags, ok := config.StoreFlags(cfg.Stores)
+		r.created.MoveFlags += flags
+		if !ok && len(r.others) > 0 {
+			r.warnf("the stores have settings that setup has no flags for. Before you set up the other managers, give them the same `stores` as in %s", r.manager.ConfigPath)
+		}
+	}
 }
 
 // writtenKit returns the content of the existing file if it is the wanted kit, apart from its date.

@@ -240,3 +240,40 @@ func TestNewAnchorNeedsAnIdentity(t *testing.T) {
 		t.Error("the kit has an identity")
 	}
 }
+
+func TestNewKitMovesTheOtherManagers(t *testing.T) {
+	all := newFakeSwarm(t, 2)
+	m, path := all[0], all[0].mustSetUp(all[0].withStore()).Kit
+	all[1].mustSetUp(Options{})
+	old, err := host.ReadKit(host.KitOptions{File: path})
+	require.NoError(t, err)
+	m.before["reload"] = func() error { return errFault } // do not wait for the agent
+	wantFlags := func(name string, o KitOptions, want string) {
+		t.Helper()
+		o.Path = m.path(name)
+		for range 2 { // as after an interruption
+			if got := m.mustCreateKit(o).MoveFlags; got != want {
+				t.Errorf("%s: flags %q, want %q", name, got, want)
+			}
+		}
+	}
+	wantFlags("same", KitOptions{Old: old}, "")
+
+	m.store += "-moved"
+	m.mustSetUp(m.withStore())
+	if steps := strings.Join(m.steps, "\n"); !strings.Contains(steps, "`swarmdr setup --store "+m.store+"` on the others") {
+		t.Errorf("after the move:\n%s", steps)
+	}
+	wantFlags("moved", KitOptions{Old: old}, " --store "+m.store)
+
+	identity, recipient, err := snapshot.GenerateIdentity()
+	require.NoError(t, err)
+	require.WriteFile(t, m.path("identity"), identity)
+	m.mustSetUp(Options{Answers: Answers{Recipients: []string{recipient}}})
+	if steps := strings.Join(m.steps, "\n"); !strings.Contains(steps, "cannot decrypt") || strings.Contains(steps, "kit alone") {
+		t.Errorf("with another recipient:\n%s", steps)
+	}
+	ids := host.Identities{Files: []string{m.path("identity")}}
+	wantFlags("rekeyed", KitOptions{Old: old, Identities: ids}, " --recipient "+recipient+" --store "+m.store)
+	wantFlags("replaced", KitOptions{Replace: true, Identities: ids}, " --recipient "+recipient+" --store "+m.store)
+}
