@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -22,10 +23,11 @@ func newKitRevokeCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "revoke SIGNER... --kit FILE",
 		Short: "Stop trusting the signer of a stolen manager",
 		Long: `Revoke signers with the anchor in a recovery kit. The kit and the managers then refuse
-all snapshots, deltas and settings that they have signed. This cannot be undone.
+all snapshots, deltas, backups of data and settings that they have signed. This cannot
+be undone.
 SIGNER is a host name, NAME+HASH as ` + "`swarmdr kit check`" + ` shows it, or a whole public key.
 
-Without --confirm nothing is written. The command shows the snapshots that lose
+Without --confirm nothing is written. The command shows the backups that lose
 trust, and a token. If other signers are trusted only through a revoked signer, you
 must list each of them, either as another SIGNER, or with --keep.
 
@@ -87,6 +89,17 @@ func printRevocation(s *terminal.Streams, r *keys.Revocation) {
 		p.printf("Newest", terminal.Plain, "%s stays trusted, and is %s old", r.Newest, age(r.Newest.Time()))
 	} else {
 		p.printf("Note", terminal.Warning, "no snapshot stays trusted. The kit cannot recover the swarm until a trusted manager has made a backup")
+	}
+	for _, d := range r.UntrustedData {
+		total := words.Count(len(d.Backups)+d.Kept, "backup", "backups")
+		p.printf("Data", terminal.Warning, "%s loses %d of its %s", workload.ParseSubject(d.Service).Describe(), len(d.Backups), total)
+	}
+	if len(r.UntrustedData) > 0 {
+		p.printf("Note", terminal.Warning, "a revoked backup cannot be restored. Run `swarmdr volume backup` on a trusted manager afterwards. "+
+			"To keep the old backups, see `swarmdr runbook administrator-left`")
+	}
+	if r.DataError != "" {
+		p.printf("Note", terminal.Warning, "more backups of data may lose trust, because some could not be read: %s", r.DataError)
 	}
 	if r.LosesSettings {
 		p.printf("Note", terminal.Warning, "no settings stay trusted. Run `swarmdr setup --kit FILE` on a manager afterwards")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
@@ -19,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -186,6 +189,30 @@ func TestKitRevoke(t *testing.T) {
 
 	r.endorse(m3, r.newSigner("m1"))
 	r.want(exitUsage, "kit revoke m1", "can mean")
+}
+
+func TestKitRevokeNamesData(t *testing.T) {
+	r := newKitRig(t)
+	m2 := r.newSigner("m2")
+	r.endorse(r.m1, m2)
+	id := fmt.Sprintf("%x", sha256.Sum256(nil))
+	require.WriteFile(t, r.dir+"/store/repository/snapshots/"+id, "")
+	backUp := func(service string, by kit.Author, hour int64) {
+		b := &volumes.Backup{Cluster: r.kit.Cluster, Service: service, NodeID: "n", Started: time.Unix(hour*3600, 0), Repository: "repository", Key: "key"}
+		b.Dump = id
+		require.NoError(t, volumes.Put(t.Context(), r.store, b, by.Key))
+	}
+	backUp("db", m2, 1)
+	backUp("shop", m2, 1)
+	backUp("shop", r.m1, 2)
+	backUp("wiki", r.m1, 1)
+	if printed := r.want(0, "kit revoke m2", "service db loses 1 of its 1 backup", "service shop loses 1 of its 2 backups"); strings.Contains(printed, "wiki") {
+		t.Errorf("the plan names a service that loses nothing:\n%s", printed)
+	}
+	r.want(0, "kit revoke m2 -o json", `"service": "shop", "backups": [ "shop/n/19700101T010000.000Z" ], "kept": 1`)
+
+	require.WriteFile(t, r.dir+"/store/"+volumes.ClusterIndexPrefix(r.kit.Cluster)+"db/n/junk.txt", "junk")
+	r.confirm("kit revoke m2", "some could not be read")
 }
 
 func TestKitRecordsGoWithCopies(t *testing.T) {

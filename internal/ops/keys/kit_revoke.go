@@ -6,11 +6,15 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -37,16 +41,28 @@ type Revocation struct {
 	Untrusted []snapshot.Name `json:"untrusted"`
 	// Newest is the newest snapshot that stays trusted.
 	Newest snapshot.Name `json:"newest,omitempty"`
+	// UntrustedData are the services and images with backups that the revoked signers have signed.
+	UntrustedData []UntrustedData `json:"untrusted_data"`
+	// DataError explains why UntrustedData may be incomplete.
+	DataError string `json:"data_error,omitempty"`
 	// LosesSettings means that no trusted signer has stored settings afterwards.
 	LosesSettings bool   `json:"loses_settings,omitempty"`
 	Token         string `json:"token"`
 	Done          bool   `json:"done"`
 }
 
+// UntrustedData describes what a revocation does to the backups of one workload.Subject.
+type UntrustedData struct {
+	Service string `json:"service"`
+	// Backups are the names of those that lose trust. Kept counts those that stay trusted.
+	Backups []string `json:"backups"`
+	Kept    int      `json:"kept"`
+}
+
 // Revoke makes the host's kit stop trusting the named signers. It can be repeated with the same token.
 func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, error) {
 	l := h.Kit().Ledger
-	r := &Revocation{Untrusted: []snapshot.Name{}}
+	r := &Revocation{Untrusted: []snapshot.Name{}, UntrustedData: []UntrustedData{}}
 	var keepErr, err error
 	r.Revoke, err = findSigners(o.Revoke, slices.Concat(l.Trusted()[1:], l.Revoked()))
 	if r.Keep, keepErr = findSigners(o.Keep, l.Trusted()[1:]); err != nil || keepErr != nil {
@@ -70,12 +86,44 @@ func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, er
 			r.Untrusted = append(r.Untrusted, name)
 		}
 	}
+	r.DataError = errlist.Text(r.findData(ctx, h, after.Trusted())) // a failing store must not prevent a revocation
 	if o.Token == "" {
 		return r, ctx.Err()
 	}
 	err = h.UpdateKit(ctx, func(s snapshot.Store, there *kit.Ledger) error { return there.Put(ctx, s, records...) })
 	r.Done = err == nil
 	return r, err
+}
+
+// findData sets UntrustedData. A backup stays trusted if any store has a copy with a trusted signature.
+func (r *Revocation) findData(ctx context.Context, h *host.Host, trusted []string) error {
+	stores, err := h.Stores()
+	if err != nil {
+		return err
+	}
+	index, err := volumes.Read(ctx, stores, h.Kit().Cluster, nil)
+	if err != nil {
+		return err
+	}
+	all, err := index.Everything(ctx, "")
+	lost, kept := map[string][]string{}, map[string][]string{}
+	for _, b := range all {
+		if slices.Contains(trusted, b.Signer) {
+			kept[b.Service] = append(kept[b.Service], b.Name())
+		} else if slices.Contains(r.Revoke, b.Signer) {
+			lost[b.Service] = append(lost[b.Service], b.Name())
+		}
+	}
+	for _, service := range slices.Sorted(maps.Keys(lost)) { // the copies of a backup are adjacent
+		names := slices.DeleteFunc(slices.Compact(lost[service]), func(name string) bool { return slices.Contains(kept[service], name) })
+		if len(names) > 0 {
+			r.UntrustedData = append(r.UntrustedData, UntrustedData{service, names, len(slices.Compact(kept[service]))})
+		}
+	}
+	if err == nil && len(index.Warnings) > 0 {
+		return errors.New(words.ListSome(index.Warnings, 3))
+	}
+	return err
 }
 
 // plan returns the records to store, and the ledger with them. Their order is safe to interrupt: a
