@@ -232,6 +232,19 @@ func TestKitRecordsGoWithCopies(t *testing.T) {
 	r.want(0, "key open --store file://"+r.dir+"/resealed -i "+r.dir+"/new --fingerprint "+r.swarm.Key.Fingerprint(), r.swarm.Key.Reveal())
 }
 
+// The server is a fake, because the test is about the settings that reach it.
+func TestOldKitCopiesToTheConfiguredBucket(t *testing.T) {
+	r := newKitRig(t)
+	server := s3test.Fake(t)
+	url := "s3://" + server.Bucket(t) + "/prod"
+	t.Setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1") // for a store without its settings
+	t.Setenv("AWS_ACCESS_KEY_ID", "other")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "other")
+	require.WriteFile(t, r.dir+"/config", fmt.Sprintf("state_dir: %[1]s/state\nhost: unix://%[1]s/none.sock\nstores: [{url: '%s', endpoint: '%s', credentials_file: %s}]\n",
+		r.dir, url, server.Endpoint, server.CredentialsFile))
+	r.want(0, "snapshot copy --all --to "+url, "stored in")
+}
+
 // TestStoredSettingsRunNoProgram uses settings that a stolen manager could have signed.
 func TestStoredSettingsRunNoProgram(t *testing.T) {
 	r := newKitRig(t)

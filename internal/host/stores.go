@@ -116,6 +116,20 @@ func (h *Host) WithStores(urls ...string) *Host {
 	return &other
 }
 
+// WithTargets is WithStores for the destination of a copy. If the kit knows none of the URLs and the host's own
+// configuration has them all, its settings apply. An old kit can thus be the source of a copy to a new bucket.
+func (h *Host) WithTargets(urls ...string) *Host {
+	isOnlyOwn := func(url string) bool {
+		_, inKit := h.configured(url)
+		_, isOwn := h.kit.plain.configured(url)
+		return isOwn && !inKit
+	}
+	if h.Kit() == nil || slices.ContainsFunc(urls, func(url string) bool { return !isOnlyOwn(url) }) {
+		return h.WithStores(urls...)
+	}
+	return h.kit.plain.WithStores(urls...)
+}
+
 // OpenMounted opens a store that refuses to use the directory below a mount point whose disk is
 // missing. For a bucket, the server's features are cached.
 func (h *Host) OpenMounted(c config.Store) (snapshot.Store, error) {

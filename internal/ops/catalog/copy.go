@@ -54,7 +54,7 @@ func repeatAfterPrune[T any](ctx context.Context, pass func() (T, error)) (resul
 }
 
 func (c *Catalog) copyOnce(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
-	targets, err := c.host.WithStores(urls...).Stores()
+	targets, err := c.host.WithTargets(urls...).Stores()
 	if err != nil {
 		return nil, err
 	}

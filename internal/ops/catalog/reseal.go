@@ -87,7 +87,7 @@ func (c *Catalog) newResealer(o ResealOptions) (_ *resealer, err error) {
 	if r.Recipients, err = o.Recipients.Parse(c.host.Config, o.PassphraseFile); err != nil {
 		return nil, err
 	}
-	if r.To, err = c.host.WithStores(o.To...).Store(); err != nil {
+	if r.To, err = c.host.WithTargets(o.To...).Store(); err != nil {
 		return nil, err
 	}
 	if r.Signer, err = c.host.Signer(); err != nil {
