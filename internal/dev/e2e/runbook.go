@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -86,7 +87,7 @@ func (r *Runbook) hostsOf(on string) []string {
 	return []string{r.filled(on)}
 }
 
-// filled replaces the placeholders in a line. SWARMDIR differs between the hosts of a lab.
+// filled replaces the placeholders in a line. SWARMDIR and STATEDIR differ between the hosts of a lab.
 func (r *Runbook) filled(line string) string {
 	r.Helper()
 	filled, left := runbooks.Runbook{Text: "`" + line + "`"}.Fill(r.Words)
@@ -99,6 +100,7 @@ func (r *Runbook) filled(line string) string {
 func (r *Runbook) line(section, host, line string) {
 	r.Helper()
 	r.Words["SWARMDIR"] = r.Node(host).SwarmDir()
+	r.Words["STATEDIR"] = filepath.Join(r.Node(host).Dir(), "swarmdr")
 	n := r.noteOf(section, line)
 	if n.Skip {
 		return

@@ -42,7 +42,7 @@ func (p *placeholders) addQuorum(q health.Quorum) {
 }
 
 func configuredValues(cfg config.Config) map[string]string {
-	values := map[string]string{"SWARMDIR": host.DefaultSwarmDir, "RECIPIENT": formatRecipients(cfg.Recipients)}
+	values := map[string]string{"SWARMDIR": host.DefaultSwarmDir, "STATEDIR": cfg.StateDir, "RECIPIENT": formatRecipients(cfg.Recipients)}
 	if cfg.SwarmDir != "" {
 		values["SWARMDIR"] = cfg.SwarmDir
 	}

@@ -20,6 +20,7 @@ import (
 func runbookTests() map[string]func(*testing.T) {
 	return map[string]func(*testing.T){
 		"accidental-removal":   runbookAccidentalRemoval,
+		"administrator-left":   runbookAdministratorLeft,
 		"agent-down":           runbookAgentDown,
 		"all-managers-lost":    runbookAllManagersLost,
 		"backup-failing":       runbookBackupFailing,
@@ -29,11 +30,13 @@ func runbookTests() map[string]func(*testing.T) {
 		"disk-full":            runbookDiskFull,
 		"engine-down":          runbookEngineDown,
 		"engine-upgrade":       runbookEngineUpgrade,
+		"kit-lost":             runbookKitLost,
 		"locked-after-reboot":  runbookLockedAfterReboot,
 		"maintenance":          runbookMaintenance,
 		"manager-broken":       runbookManagerBroken,
 		"manager-replaced":     runbookManagerReplaced,
 		"new-addresses":        runbookNewAddresses,
+		"new-bucket":           runbookNewBucket,
 		"old-hosts-back":       runbookOldHostsBack,
 		"only-server":          runbookOnlyServer,
 		"quorum-lost":          runbookQuorumLost,
