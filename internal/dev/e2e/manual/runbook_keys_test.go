@@ -63,6 +63,7 @@ func (c *keyChange) newBucket() (server *s3test.Server, url string) {
 
 func (c *keyChange) withNewBucket() (flags string) {
 	server, url := c.newBucket()
+	c.At("What to do", "swarmdr snapshot").Said = []string{"of its timeline", "of volumes"}
 	c.Words["NEWSTORE"], c.Words["CREDENTIALS"] = url, server.CredentialsFile
 	return " --endpoint " + server.Endpoint
 }
