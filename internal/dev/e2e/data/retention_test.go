@@ -15,7 +15,6 @@ import (
 // TestRetentionOfTwoManagers runs the commands as cron does, on m1. m2 keeps more, until it leaves.
 func TestRetentionOfTwoManagers(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	t.Parallel()
 	v := e2e.NewVolumeRig(t, lab.Options{Managers: 2})
 	v.ImportShellImage()
 	v.CreateService("db", "--constraint node.hostname==m1 "+e2e.ShellImage)
