@@ -23,6 +23,7 @@ type backupOptions struct {
 	outputOptions
 	backup      backup.Options
 	all, quiet  bool
+	name        string
 	newerThan   time.Duration
 	progressFD  int
 	awaitsAgent bool
@@ -33,6 +34,7 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	addFlags(c, &o.encryptOptions, &o.outputOptions)
 	f := c.Flags()
 	f.BoolVar(&o.all, "all", false, "back up all managers, one at a time, through their agents")
+	f.StringVar(&o.name, "name", "", "make a point of this `NAME`: back up all data, take a hot snapshot, and protect both")
 	durationVar(f, &o.newerThan, "newer-than", 0, "with --all, skip managers whose newest snapshot is younger than this")
 	durationVar(f, &o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr process that is working on this manager or holds the swarm's lease (default: a minute if this manager has an agent and is busy)")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only warnings and errors")
@@ -63,13 +65,15 @@ func (o *backupOptions) Validate() error {
 	return errors.Join(append(errs, o.outputOptions.Validate())...)
 }
 
+var singleFlags = []string{"recipient", "recipients-file", "store", "endpoint", "region", "credentials-file", "profile", "allow-outage", "lease"}
+
 // refuseSingleFlags refuses the flags of a single backup: with --all each manager uses its own
 // configuration.
 func (o *backupOptions) refuseSingleFlags(c *cobra.Command) error {
 	if !o.all {
 		return nil
 	}
-	for _, name := range []string{"recipient", "recipients-file", "store", "endpoint", "region", "credentials-file", "profile", "allow-outage", "lease"} {
+	for _, name := range singleFlags {
 		if c.Flags().Changed(name) {
 			return usagef("--%s does not work with --all: each manager uses its own configuration", name)
 		}
@@ -85,6 +89,11 @@ func newBackupCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Take a snapshot of this manager, verify it by decrypting and replaying it, encrypt
 it, store it, and read it back. A snapshot has the swarm's services, secrets, configs and
 networks. It has no data of volumes or bind mounts: "swarmdr volume backup" backs that up.
+
+--name makes a point before a risky change: a backup of all data, and then a hot
+snapshot. No retention removes either until "swarmdr snapshot unprotect NAME". The name
+works wherever a time or a snapshot does. The services are copied one after another,
+so first stop the writers whose data in two services must match.
 
 A cold backup, the default, stops dockerd during a local copy, and with it every
 container on this manager. Containers with --restart=no stay stopped, and replicated
@@ -122,15 +131,17 @@ one at a time, followers first and the leader last, all under one lease. swarmdr
 checks the quorum and the services before each stop, and waits until the manager is
 reachable and has caught up before it continues. If a check fails, the run stops and
 leaves everything running. Use --newer-than to resume.
-` + exitHelp + `  8    the backup is stored, but a container outside the swarm did not start again
+` + exitHelp + `  8    the backup is stored, but a container outside the swarm did not start again,
+       or the point lacks a new and good backup of a service
 `,
 		Example: `  swarmdr backup --mode hot
+  swarmdr backup --name before-v2
   swarmdr backup --mode cold --store file:///mnt/backup/swarm
   swarmdr backup --all --newer-than 12h
   swarmdr backup --mode hot --lock-wait 10m --quiet`,
 		Args: cobra.NoArgs,
 		PreRunE: func(c *cobra.Command, _ []string) error {
-			return errors.Join(o.Validate(), o.refuseSingleFlags(c))
+			return errors.Join(o.Validate(), o.refuseSingleFlags(c), o.validatePoint(c))
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.backup.HotFallback = !c.Flags().Changed("mode")
@@ -166,6 +177,9 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 	o.backup.PassphraseFile = o.passphrase
 	o.backup.Progress = s.Progress()
 	o.backup.DeliveryProgress = s.Steps.Report
+	if o.name != "" {
+		return makePoint(ctx, s, h, o)
+	}
 	if o.all {
 		result, err := backup.RunAll(ctx, h, o.backup, o.newerThan)
 		if result == nil {

@@ -16,6 +16,12 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
 	}
+	printNewSnapshot(s, r)
+	fmt.Fprintln(s.Out, noVolumesNote)
+	return nil
+}
+
+func printNewSnapshot(s *terminal.Streams, r *backup.Result) {
 	c := r.Contents
 	fmt.Fprintln(s.Out, r.Name)
 	fmt.Fprintf(s.Out, "  %s copy of %s, index %d: %s\n", r.Mode, r.Hostname, c.Index, countObjects(c.Objects))
@@ -36,8 +42,6 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	if r.Spooled {
 		fmt.Fprintln(s.Out, "  kept in the spool until the next backup uploads it")
 	}
-	fmt.Fprintln(s.Out, noVolumesNote)
-	return nil
 }
 
 func printRoll(s *terminal.Streams, r *backup.RollResult, asJSON bool) error {

@@ -168,6 +168,15 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	if err != nil {
 		return err
 	}
+	if len(namedPoints(c)) > 0 {
+		withKit, err := h.WithKit(c.Context(), o.kit(s))
+		if err != nil {
+			return err
+		}
+		if err := findPoints(c.Context(), s, withKit, c); err != nil {
+			return err
+		}
+	}
 	var services *drill.ServiceOptions
 	if o.services {
 		services = &o.start

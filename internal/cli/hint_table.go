@@ -21,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
+	"github.com/swarmdr/swarmdr/internal/ops/point"
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/verify"
@@ -85,6 +86,8 @@ func backupHints() []hintEntry {
 		{lease.ErrHeld, exitRefused, "wait for the other operation to finish, or use --lock-wait. If the holder has crashed, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr process may be stopping managers. Check `swarmdr quorum`, then run the command again. --newer-than skips the managers that are already backed up"},
 		{backup.ErrIncomplete, exitFailed, "make those managers reachable again (see `swarmdr quorum`). Then back them up with `swarmdr backup --all --newer-than 12h`"},
+		{point.ErrExists, exitRefused, "choose another name, or first run `swarmdr snapshot unprotect` with this one"},
+		{point.ErrIncomplete, exitAtRisk, "`swarmdr status` shows what to do for each service. Then make a point with another name"},
 		{dockerd.ErrContainerStopped, exitAtRisk, "correct the cause, and run `docker start NAME` on that host"},
 		{dockerd.ErrNoRestart, exitRefused, "fix that first, and run the same command again. `swarmdr backup --mode hot` stops nothing"},
 		{dockerd.ErrOtherHost, exitRefused, "run the command on that manager, or select the local Docker host with --host, DOCKER_HOST or host in the configuration"},

@@ -44,17 +44,16 @@ func (o *exportOptions) Validate() error {
 
 // withState replays the log, calls f, and closes the source.
 func (o *exportOptions) withState(ctx context.Context, s *terminal.Streams, f func(*raftlog.State) error) error {
-	at := o.at.PointInTime
 	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
-	return h.WithLog(ctx, o.sourceAt(at), func(log *host.Log) error {
+	return h.WithLog(ctx, o.sourceAt(o.at.PointInTime), func(log *host.Log) error {
 		if err := o.refuseInside(log.Source); err != nil {
 			return err
 		}
-		state, err := log.StateAt(at)
+		state, err := log.StateAt(o.at.PointInTime)
 		if err != nil {
 			return err
 		}

@@ -66,6 +66,8 @@ index. Here, --timeline shows one timeline and its ancestors.
   swarmdr log show --snapshot latest --kit swarmdr-kit.txt -o json`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			o.parsed.Since = o.since.Time // a point has its time only now
+			o.parsed.Until = o.until.Time
 			if o.follow {
 				return logview.FollowSource(ctx, s, h, o.source(), o.parsed, o.form())
 			}

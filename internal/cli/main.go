@@ -89,7 +89,7 @@ After a loss, run "swarmdr recover plan".`,
 				s.SurviveHangup()
 			}
 			slog.SetDefault(s.Logger())
-			printTimes(s.Err, c.Flags())
+			printTimes(s.Err, c)
 		},
 	}
 	root.SetIn(s.In)

@@ -78,7 +78,10 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	if v := standing.Read(h.Config.StateDir).Verdict; v != nil && !v.IsProvisional && !o.checksReplacement {
 		h.Noticef("warning: %s. `swarmdr status` shows the next steps.", v)
 	}
-	return h.WithKit(ctx, o.kit(s))
+	if h, err = h.WithKit(ctx, o.kit(s)); err != nil || o.command == nil {
+		return h, err
+	}
+	return h, findPoints(ctx, s, h, o.command)
 }
 
 func notice(s *terminal.Streams) func(string) { return s.Notice }

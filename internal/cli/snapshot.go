@@ -68,6 +68,10 @@ func (o *snapshotOptions) completeName(c *cobra.Command, args []string, prefix s
 		return nil, cobra.ShellCompDirectiveError
 	}
 	offers := []string{"latest"}
+	points, _ := snapshot.Points(c.Context(), store, "") // the names are of use without them
+	for _, m := range points {
+		offers = append(offers, m.Point)
+	}
 	for _, name := range names {
 		offers = append(offers, string(name))
 	}

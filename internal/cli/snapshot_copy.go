@@ -29,7 +29,8 @@ shipped log of every timeline. A snapshot that you name is copied alone. A prote
 snapshot is protected in the copy too. The records of the recovery kit are always
 copied, so the kit works with the copy if you name it with --store.
 
-latest and --all also copy all backups of volumes, which may be large.
+latest and --all also copy all backups of volumes, which may be large. A protected
+snapshot takes the backups that it uses along, with their whole repositories.
 ` + exitHelp,
 		Example: `  swarmdr snapshot copy latest --to file:///mnt/usb/swarm
   swarmdr snapshot copy --all --store s3://swarm-backups/prod --to file:///mnt/usb/swarm`,

@@ -27,9 +27,9 @@ func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
 		Use:        "list [PREFIX]",
 		SuggestFor: []string{"ls"},
 		Short:      "List the snapshots in a store",
-		Long: `List the complete snapshots in a store whose names begin with PREFIX. Names are
-CLUSTER/NODE/TIME. --long shows more of each manifest, and fails if one is damaged or
-not trusted. Without it, only the newest 500 are read, unless they show a fork.
+		Long: `List the complete snapshots in a store whose names begin with PREFIX, the newest last.
+Names are CLUSTER/NODE/TIME. --long shows more of each manifest, and fails if one is
+damaged or not trusted. Without it, only the newest 500 are read, unless they show a fork.
 
 After a recovery or a fork, a second table shows the timelines. Their IDs are what
 --timeline takes. The state is "latest" for the one that a recovery uses by default,
@@ -72,13 +72,13 @@ func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 		return terminal.WriteJSON(w, listed)
 	}
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "AGE", "SIZE", "NOTES")...)
-	for _, e := range l.Entries {
+	for _, e := range slices.SortedStableFunc(slices.Values(l.Entries), func(a, b snapshot.Entry) int { return a.Name.Time().Compare(b.Name.Time()) }) {
 		hostname := l.Hostnames[e.Name.Node()]
 		timeline := ""
 		if m := l.Manifests[e.Name]; m != nil {
 			hostname, timeline = m.Hostname, m.TimelineID()
 		}
-		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), units.Size(e.Size), notesColumn(e))...)
+		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), units.Size(e.Size), notesColumn(e, l.Points[e.Name]))...)
 	}
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
@@ -91,7 +91,7 @@ func withTimeline(l *catalog.Listing, timeline any, cells ...any) []any {
 	return cells
 }
 
-func notesColumn(e snapshot.Entry) string {
+func notesColumn(e snapshot.Entry, point string) string {
 	var notes []string
 	if !e.Archive {
 		notes = append(notes, "no archive")
@@ -99,8 +99,11 @@ func notesColumn(e snapshot.Entry) string {
 	if e.Bad {
 		notes = append(notes, "bad")
 	}
+	if point != "" {
+		notes = append(notes, "point "+point)
+	}
 	if e.Protected {
-		notes = append(notes, "protected")
+		notes = append(notes, "protected with its data")
 	}
 	return strings.Join(notes, ", ")
 }
@@ -115,6 +118,7 @@ func printSnapshots(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(w, listed)
 	}
+	slices.SortStableFunc(listed, func(a, b listedManifest) int { return a.Created.Compare(b.Created) })
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "MODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "UNLOCK KEY")...)
 	for _, m := range listed {
 		c := m.Contents
@@ -151,6 +155,7 @@ type (
 		listedHistory
 	}
 	listedHistory struct {
+		Point     string            `json:"point,omitempty"`
 		ID        string            `json:"timeline_id,omitempty"`
 		Status    *catalog.Timeline `json:"timeline_status,omitempty"`
 		NextChain *delta.Span       `json:"next_chain,omitempty"`
@@ -158,7 +163,7 @@ type (
 )
 
 func historyOf(l *catalog.Listing, name snapshot.Name) listedHistory {
-	h := listedHistory{Status: l.TimelineOf(name), NextChain: l.ChainAfter(name)}
+	h := listedHistory{Point: l.Points[name], Status: l.TimelineOf(name), NextChain: l.ChainAfter(name)}
 	if m := l.Manifests[name]; m != nil {
 		h.ID = m.TimelineID()
 	}

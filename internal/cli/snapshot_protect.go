@@ -20,8 +20,9 @@ func newSnapshotProtectCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "protect NAME|latest",
 		Short: "Keep a snapshot regardless of the retention policy",
 		Long: `Mark a snapshot in every store that has it, so that snapshot expire keeps it until
-snapshot unprotect. This does not stop anyone who has delete access to the store.
-Use a bucket's locks for that.
+snapshot unprotect. The backups of data and images that a restore at this snapshot uses
+stay too. This does not stop anyone who has delete access to the store. Use a bucket's
+locks for that.
 
 --accept-breaks also records why the current snapshots fork or go backwards, or the
 shipped log has gaps. snapshot verify --all still reports those gaps and forks, but
@@ -60,7 +61,7 @@ func newSnapshotUnprotectCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "unprotect NAME|latest",
 		Short:             "Let a protected snapshot expire again",
-		Long:              "Remove the keep marker of a snapshot, if it has one.\n" + exitHelp,
+		Long:              "Remove the keep marker of a snapshot, if it has one. A point loses its name, and its data can expire.\n" + exitHelp,
 		Example:           "  swarmdr snapshot unprotect latest",
 		Args:              oneArg("the name of one snapshot, or latest"),
 		ValidArgsFunction: o.completeName,

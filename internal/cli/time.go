@@ -1,23 +1,28 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 const timeHelp = `TIME is a time as swarmdr or docker prints it, or in ISO 8601: 2026-11-21T14:02:00Z,
 "2026-11-21 14:02:30 UTC", "2026-11-21 14:02" or 2026-11-21 (in this host's time zone
-unless you give one). It can also be the name of a snapshot, or 90m, 1d12h or 2w for
-that long ago. swarmdr prints the time that it understood, and refuses one in the future.`
+unless you give one). It can also be the name of a snapshot or a point, or 90m, 1d12h or
+2w for that long ago. swarmdr prints the time that it understood, and refuses one in
+the future.`
 
 const pointInTimeHelp = `INDEX|TIME is an index of the log, or a time.
 ` + timeHelp + `
@@ -70,6 +75,8 @@ func describeTime(t time.Time) string {
 type pointValue struct {
 	delta.PointInTime
 	text string
+	// notTime is set until the text is found as the name of a point.
+	notTime error
 }
 
 func (p *pointValue) Type() string   { return "string" }
@@ -80,7 +87,48 @@ func (p *pointValue) Set(text string) (err error) {
 	if text != "" {
 		p.PointInTime, err = parsePointInTime(text, time.Now())
 	}
-	return err
+	return p.deferToPoints(err)
+}
+
+// deferToPoints accepts a name that only the stores can explain. Until then, its time precedes every backup.
+func (p *pointValue) deferToPoints(err error) error {
+	if _, asTime := units.ParseTime(p.text, time.Now()); !errors.Is(asTime, units.ErrNotTime) || !snapshot.IsPointName(p.text) {
+		return err
+	}
+	p.notTime = err
+	p.Time = time.Unix(0, 0)
+	return nil
+}
+
+func (p *pointValue) point() *pointValue { return p }
+
+// namedPoints returns the values that await findPoints, by the names of their flags.
+func namedPoints(c *cobra.Command) map[string]*pointValue {
+	named := map[string]*pointValue{}
+	c.Flags().Visit(func(f *pflag.Flag) {
+		if v, ok := f.Value.(interface{ point() *pointValue }); ok && v.point().notTime != nil {
+			named[f.Name] = v.point()
+		}
+	})
+	return named
+}
+
+// findPoints gives each flag with the name of a point the time of its snapshot.
+func findPoints(ctx context.Context, s *terminal.Streams, h *host.Host, c *cobra.Command) error {
+	cluster, _ := c.Flags().GetString("cluster") // not every command has it
+	for flag, p := range namedPoints(c) {
+		name, err := h.FindPoint(ctx, p.text, cluster)
+		if name == "" && err != nil {
+			return fmt.Errorf("--%s %s is no time, and no point of that name was found: %w", flag, p.text, err)
+		}
+		if name == "" {
+			return usagef("--%s: %v. No point has that name either", flag, p.notTime)
+		}
+		p.notTime = nil
+		p.Time = name.Time()
+		fmt.Fprintf(s.Err, "--%s is the point %s, of %s.\n", flag, p.text, describeTime(p.Time))
+	}
+	return nil
 }
 
 // pin replaces the text with the time that it means now. In a printed command, "90m" would mean a later one.
@@ -98,12 +146,16 @@ func (p *timeValue) Set(text string) (err error) {
 	if text != "" {
 		p.Time, err = parseTime(text, time.Now())
 	}
-	return err
+	return p.deferToPoints(err)
 }
 
 // printTimes prints how the times in the flags were understood.
-func printTimes(w io.Writer, flags *pflag.FlagSet) {
-	flags.Visit(func(f *pflag.Flag) {
+func printTimes(w io.Writer, c *cobra.Command) {
+	named := namedPoints(c)
+	c.Flags().Visit(func(f *pflag.Flag) {
+		if named[f.Name] != nil {
+			return
+		}
 		switch v := f.Value.(type) {
 		case *pointValue:
 			printPoint(w, "--"+f.Name, v.PointInTime)

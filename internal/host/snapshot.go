@@ -40,6 +40,26 @@ func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name stri
 	return found, err
 }
 
+// FindPoint returns the snapshot of a point from the first store that has it, or "". cluster may be empty.
+func (h *Host) FindPoint(ctx context.Context, point, cluster string) (snapshot.Name, error) {
+	if len(h.StoreConfigs()) == 0 {
+		return "", nil
+	}
+	o, err := h.findOptions(ctx, Latest{Cluster: cluster})
+	if err != nil {
+		return "", err
+	}
+	stores, failed := h.Stores()
+	for _, store := range stores {
+		name, err := snapshot.FindPoint(ctx, store, point, o)
+		if name != "" {
+			return name, nil
+		}
+		failed = errors.Join(failed, err)
+	}
+	return "", failed
+}
+
 func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptions, err error) {
 	o = snapshot.FindOptions{Cluster: of.Cluster, Timeline: of.Timeline, Now: time.Now()}
 	o.Here = sync.OnceValue(func() string {

@@ -21,7 +21,7 @@ var (
 // Latest refers to the snapshot that a recovery would use.
 const Latest = "latest"
 
-// FindOptions determine which snapshot is Latest. They are ignored for other references.
+// FindOptions determine which snapshot is Latest, and the cluster of a point. They are ignored for other references.
 type FindOptions struct {
 	// Cluster is a cluster ID. If it is empty, Find takes the only cluster in the store, or the one
 	// that Here returns.
@@ -48,13 +48,18 @@ type Found struct {
 	Passed error
 }
 
-// Find resolves a user's reference: "latest", a full name, or a substring of exactly one name. For
+// Find resolves a user's reference: "latest", a point, a full name, or a substring of exactly one name. For
 // "latest" it reads about one manifest per manager; the type latest describes the choice. It may
 // return ErrAmbiguous, ErrNotExist, ErrSeveralClusters, ErrNewerFormat, or an error from the store or
 // from parsing o.Trusted.
 func Find(ctx context.Context, s Store, ref string, o FindOptions) (Found, error) {
 	if ref == Latest {
 		return findLatest(ctx, s, o)
+	}
+	if IsPointName(ref) {
+		if name, err := FindPoint(ctx, s, ref, o); name != "" || err != nil {
+			return Found{Name: name}, err
+		}
 	}
 	names, err := List(ctx, s, "")
 	if err != nil {

@@ -25,6 +25,8 @@ type Marker struct {
 	Reason string    `json:"reason"`
 	By     string    `json:"by,omitempty"`
 	At     time.Time `json:"at"`
+	// Point is the name of the point that a keep marker makes of its snapshot.
+	Point string `json:"point,omitempty"`
 	// AcceptsBreaks accepts the breaks up to At, see AcceptBreaks.
 	AcceptsBreaks bool `json:"accepts_breaks,omitempty"`
 }

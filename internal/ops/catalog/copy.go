@@ -27,11 +27,13 @@ type Copied struct {
 	KitRecords int `json:"kit_records,omitempty"`
 	// VolumeBackups counts the backups of volumes that are in the destination now, with the same snapshot.
 	VolumeBackups int `json:"volume_backups,omitempty"`
+
+	isProtected bool
 }
 
 // Copy copies snapshots unchanged to the stores at the given URLs: the snapshot that refs names, or
 // all if refs is empty. The shipped log and the backups of volumes are included for all snapshots and
-// for snapshot.Latest. It continues after a failed copy. The records of the recovery kit are always included. The result is
+// for snapshot.Latest. A protected snapshot takes its own data along. It continues after a failed copy. The records of the recovery kit are always included. The result is
 // nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	return repeatAfterPrune(ctx, func() ([]Copied, error) { return c.copyOnce(ctx, refs, of, urls) })
@@ -93,13 +95,17 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	o.From = c.store
 	o.Trusted = c.trusted
 	o.Signer = c.host.Signer
+	isWhole := len(refs) == 0 || refs[0] == snapshot.Latest
+	if !isWhole && copied[0].isProtected {
+		o.At = copied[0].Name.Time()
+	}
 	for _, o.Cluster = range clustersOf(copied) {
-		if !c.SkipVolumes && (len(refs) == 0 || refs[0] == snapshot.Latest) {
+		if !c.SkipVolumes && (isWhole || !o.At.IsZero()) {
 			n, err := volumes.Copy(ctx, o)
 			copied[len(copied)-1].VolumeBackups += n
 			failed = errors.Join(failed, err)
 		} else if index, err := volumes.Read(ctx, []snapshot.Store{c.store}, o.Cluster, nil); err != nil || !index.IsEmpty() {
-			slog.Warn("the backups of volumes are not copied. They are included with latest and with --all, unless you pass --no-volumes")
+			slog.Warn("the backups of volumes are not copied. They are included with latest, with --all and with a protected snapshot, unless you pass --no-volumes")
 		}
 	}
 	return failed
@@ -143,6 +149,7 @@ func (c *Catalog) transfer(ctx context.Context, parts []part, to snapshot.Store,
 			hasBase = hasBase || err == nil
 			if m := slices.IndexFunc(markers, func(m snapshot.Marker) bool { return m.Name == name }); m >= 0 && err == nil {
 				err = snapshot.CopyMarker(ctx, to, markers[m])
+				r.isProtected = true
 			}
 			if hasBase && len(p.bases) > 0 && i == len(p.names)-1 {
 				var logErr error

@@ -21,6 +21,8 @@ type Listing struct {
 	// damaged or forged manifest must not hide the rest.
 	Manifests  map[snapshot.Name]*snapshot.Manifest
 	Unloadable error
+	// Points has the name of each snapshot that is a point.
+	Points map[snapshot.Name]string
 	// Hostnames maps node IDs to host names.
 	Hostnames map[string]string
 	// Timelines are ordered by cluster, then by their start.
@@ -53,6 +55,9 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 		Entries:   slices.DeleteFunc(entries, func(e snapshot.Entry) bool { return !e.Manifest }),
 		Manifests: map[snapshot.Name]*snapshot.Manifest{}, Hostnames: map[string]string{},
 	}
+	if l.Points, err = c.readPoints(ctx, l.Entries); err != nil {
+		return nil, err
+	}
 	var names []snapshot.Name
 	var clusters []string
 	for _, e := range l.Entries {
@@ -80,6 +85,18 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 		}
 	}
 	return l, nil
+}
+
+func (c *Catalog) readPoints(ctx context.Context, entries []snapshot.Entry) (map[snapshot.Name]string, error) {
+	if !slices.ContainsFunc(entries, func(e snapshot.Entry) bool { return e.Protected }) {
+		return nil, nil
+	}
+	markers, err := snapshot.Points(ctx, c.store, "")
+	points := map[snapshot.Name]string{}
+	for _, m := range markers {
+		points[m.Name] = m.Point
+	}
+	return points, err
 }
 
 // enoughManifests is how many of the newest manifests List reads to look for timelines.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -105,6 +107,11 @@ func (s *Swarm) RemoveSelected(ctx context.Context, o RemoveOptions) ([]Series, 
 		}
 		names = append(names, b.Name(), b.Store.URL())
 	}
+	protected, err := s.ReadProtected(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	names = append(names, o.warnOfProtected(toRemove, protected)...) // a new protection needs a new token
 	if err := Confirm(o.Token, s.Self.ClusterID+" remove", names); err != nil {
 		return s.summarize(toRemove), err
 	}
@@ -130,6 +137,21 @@ func (o RemoveOptions) withoutLastGood(selected []*volumes.Backup, lastGood map[
 		}
 	}
 	return free
+}
+
+// warnOfProtected returns the snapshots that lose data.
+func (o RemoveOptions) warnOfProtected(selected []*volumes.Backup, protected map[*volumes.Backup]snapshot.Name) (snapshots []string) {
+	subjects := map[string][]string{}
+	for _, b := range selected {
+		if name := string(protected[b]); name != "" && !slices.Contains(subjects[name], b.Subject().Describe()) {
+			subjects[name] = append(subjects[name], b.Subject().Describe())
+		}
+	}
+	snapshots = slices.Sorted(maps.Keys(subjects))
+	for _, name := range snapshots {
+		o.Progress(fmt.Sprintf("warning: the protected snapshot %s needs these backups of %s, and cannot restore that data without them.", name, words.List(subjects[name])))
+	}
+	return snapshots
 }
 
 // beginRemoval lowers the counts of records first, so that a killed removal does not look like a loss.

@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
@@ -24,6 +25,8 @@ import (
 type CopyOptions struct {
 	From, To snapshot.Store
 	Cluster  string
+	// At, if set, limits the records to those that a restore at this time uses. Their repositories are copied whole.
+	At time.Time
 	// Trusted are the signers whose records are copied. If it is empty, all are.
 	Trusted []string
 	// Signer returns the key that signs a record if it must change.
@@ -46,6 +49,9 @@ func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
 	all, err := source.All(ctx, "")
 	if err != nil || len(all)+len(source.Warnings) == 0 {
 		return 0, err
+	}
+	if !o.At.IsZero() {
+		all = UsedAt(all, o.At)
 	}
 	present, err := list(ctx, o.To, indexPrefix+o.Cluster+"/")
 	if err != nil {

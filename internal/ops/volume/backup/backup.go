@@ -81,6 +81,8 @@ type backupRun struct {
 	lastGood map[*volumes.Backup][]string
 	// advised has the names of the backups that printed commands restore, for the retention.
 	advised map[string]bool
+	// protected is the result of ReadProtected, for the retention.
+	protected map[*volumes.Backup]snapshot.Name
 	// restoring is the result of usedByRestores, for the retention.
 	restoring map[string]string
 	// tasks is the last result of currentTasks. indexMutex guards it.

@@ -59,6 +59,10 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	if err != nil {
 		return err
 	}
+	if r.protected, err = r.ReadProtected(ctx, all); err != nil {
+		return err
+	}
+	isProtected := func(b *volumes.Backup) bool { return r.protected[b] != "" }
 	now, err := r.Editor.Workloads(ctx) // a restore may have begun during the backups
 	if err != nil {
 		return fmt.Errorf("look for unfinished restores: %w", err)
@@ -72,7 +76,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	maps.Copy(r.advised, r.Inventory.NamedAfterMoves())
 	maps.Copy(r.advised, r.Inventory.NamedByOpenMounts())
 	for _, b := range inTimeline {
-		if r.isLongRemoved(b) && r.lastGood[b] == nil {
+		if r.isLongRemoved(b) && r.lastGood[b] == nil && !isProtected(b) {
 			expired = append(expired, b)
 		} else if hasRetention {
 			byService[b.Service] = append(byService[b.Service], b)
@@ -94,7 +98,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	needed := imagesNeededBy(without(all, expired))
 	expired = slices.DeleteFunc(expired, needed.include) // the images of removed services
 	images, err := r.chooseExpiredImages(ctx, byService, needed)
-	images, imageLockErr := withoutLocked(ctx, volume.WithoutClaimed(images, claims, report))
+	images, imageLockErr := withoutLocked(ctx, volume.WithoutClaimed(slices.DeleteFunc(images, isProtected), claims, report))
 	expired = append(expired, slices.DeleteFunc(images, r.isLeft)...)
 	r.ToRemove = expired
 	removed, removeErr := r.Remove(ctx, volume.Removal{All: all, ToRemove: expired, Progress: r.Progress, IsRoutine: true})
@@ -305,7 +309,7 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	maps.Copy(losses, skippedByRestores(own))
 	for i, c := range candidates {
 		b := byName[c.Name]
-		candidates[i].Protected = c.Protected || r.lastGood[b] != nil || r.advised[b.Name()] || r.Now().Sub(losses[b]) < keepLarger
+		candidates[i].Protected = c.Protected || r.protected[b] != "" || r.lastGood[b] != nil || r.advised[b.Name()] || r.Now().Sub(losses[b]) < keepLarger
 	}
 	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())

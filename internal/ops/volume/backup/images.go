@@ -20,8 +20,6 @@ import (
 const (
 	// keepReplacedImage is how long an image stays at least after the next one was saved, for the shipped log and for a rollback.
 	keepReplacedImage = 7 * 24 * time.Hour
-	// savingDelay is how long after its deployment an image is usually saved at the latest.
-	savingDelay = time.Hour
 )
 
 // savesImages reports whether a service may need a backup of its image.
@@ -201,7 +199,7 @@ func (r *backupRun) chooseExpiredImages(ctx context.Context, byService map[strin
 			if err != nil {
 				return nil, err
 			}
-			namesIt := func(t time.Time) bool { return t.After(b.Started.Add(-savingDelay)) && t.Before(replaced) }
+			namesIt := func(t time.Time) bool { return t.After(b.Started.Add(-volumes.SavingDelay)) && t.Before(replaced) }
 			if !slices.ContainsFunc(times, namesIt) {
 				expired = append(expired, b)
 			}
