@@ -152,6 +152,7 @@ var flagVariants = map[string][][]string{
 	"kit":                 {{"setup"}},
 	"kit-passphrase-file": {{"setup"}},
 	"managers":            {{"lab up"}},
+	"name":                {{"backup"}},
 	"on":                  {{"volume restore"}},
 	"out":                 {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
 	"remove":              {{"volume policy"}},

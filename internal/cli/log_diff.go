@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -160,7 +161,7 @@ func parsePoint(text string, now time.Time) (logview.Point, error) {
 		return logview.Point{Source: text}, nil
 	}
 	var m pointValue
-	err := m.Set(text[at+1:])
+	err := cmp.Or(m.Set(text[at+1:]), m.notTime) // a point is a snapshot, so it stands before the @
 	return logview.Point{Source: text[:at], At: m.PointInTime}, err
 }
 
