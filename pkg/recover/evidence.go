@@ -56,6 +56,8 @@ type Evidence struct {
 	Workers []Worker `json:"workers,omitempty"`
 	// Demoted are workers of the log that still hold the certificates of managers.
 	Demoted []Worker `json:"demoted,omitempty"`
+	// DemotedDown are the IDs of the nodes that were demoted while they were down, and may still have their logs.
+	DemotedDown []string `json:"demoted_down,omitempty"`
 	// DirError is why the directory contains no usable log. Evidence can do without a log only if the
 	// swarm has a quorum, and then Serving describes that swarm.
 	DirError string   `json:"dir_error,omitempty"`

@@ -15,7 +15,7 @@ import (
 
 // recentlyDemoted returns the nodes that were demoted and may still have a manager's certificate.
 // Such a node would join the recovered swarm as a manager, learn that it is a worker,
-// stop, and leave its vote behind. The quorum would be lost again.
+// stop, and leave its vote behind. The quorum would be lost again. It sets DemotedDown for those that no run waits for.
 //
 // The node object alone does not show this. Its Certificate.Role changes as soon as the node asks for a
 // certificate, and it then looks like any worker that renews its own.
@@ -48,14 +48,16 @@ func (e *Evidence) recentlyDemoted(ctx context.Context, agents Agents, entries i
 		isDown := n.Status.State == api.NodeStatus_DOWN && !d.wasUp
 		if !isDown || e.hasDroppedLog(ctx, agents, n.ID) {
 			all = append(all, Worker{n.ID, e.hostname(n.ID), e.zone(n.ID)})
+		} else {
+			e.DemotedDown = append(e.DemotedDown, n.ID)
 		}
 	}
 	return all, nil
 }
 
 // hasDroppedLog reports whether a node that the log lists as down has returned, and has learned that it has no vote.
-// A run must not wait for one that still has its log: its dockerd may be stopped for good, and its agent refuses
-// to unlock it after a recovery. Only a node that queryOthers has seen is asked, because a lost host takes long to fail.
+// A run must not wait for one that still has its log: its dockerd may be stopped for good.
+// Only a node that queryOthers has seen is asked, because a lost host takes long to fail.
 func (e *Evidence) hasDroppedLog(ctx context.Context, agents Agents, id string) bool {
 	n, isListed := find.First(e.nonVoters, func(n nonVoter) bool { return n.NodeID == id })
 	if !isListed || e.seen[id].IP == "" {

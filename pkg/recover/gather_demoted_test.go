@@ -90,6 +90,9 @@ func TestDemotedWhileDown(t *testing.T) {
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, %v, want %v", name, got, err, c.want)
 		}
+		if slices.Contains(e.DemotedDown, m3.ID) != (c.want == nil) {
+			t.Errorf("%s: the nodes that may return later are %v", name, e.DemotedDown)
+		}
 	}
 }
 

@@ -96,6 +96,19 @@ func (j *joiner) markAwaited(ctx context.Context, id string) error {
 	return j.o.Gather.Survivor.DressNode(ctx, id, labels, n.Availability)
 }
 
+// verifySwarm also lets the nodes return that were demoted while they were down.
+func (r *run) verifySwarm(ctx context.Context) error {
+	if err := r.verifier.verify(ctx); err != nil {
+		return err
+	}
+	for _, id := range r.joiner.plan().Evidence.DemotedDown {
+		if err := r.joiner.markAwaited(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // unmarkAwaited is for a node whose host has returned, or whose ID another host is about to get.
 func (j *joiner) unmarkAwaited(ctx context.Context, id string) error {
 	manager, nodes, err := j.view.listNodes(ctx)

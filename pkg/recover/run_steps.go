@@ -88,7 +88,7 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.placer.compareAndRedirect(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.joiner.rejoin(ctx, s.Target) },
 	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.joiner.removeUnreachablePeers(ctx) },
-	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verifier.verify(ctx) },
+	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verifySwarm(ctx) },
 	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.dir.fetch(ctx) },
 	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.dir.removeFetched() },
 
