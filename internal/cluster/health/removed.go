@@ -18,11 +18,14 @@ import (
 func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	var services []string
 	var bytes int64
+	remove := remedy.Cmd("swarmdr volume remove")
+	hasRenamed := false
 	isCounted := map[[2]string]bool{}
 	for _, b := range volumes.NewestFirst(newest) {
 		if series := [2]string{b.Service, b.NodeID}; !isCounted[series] && a.inventory.IsRemoved(b) {
 			isCounted[series] = true
 			if a.findRenamed(b) {
+				hasRenamed = true
 				continue
 			}
 			services = append(services, b.Subject().Name)
@@ -32,43 +35,78 @@ func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	if len(services) > 0 {
 		slices.Sort(services)
 		services = slices.Compact(services)
+		if hasRenamed { // the bare command would take their backups too
+			remove = remove.With(services...)
+		}
 		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
 			listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).
-			Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remedy.Cmd("swarmdr volume remove")))
+			Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remove))
 	}
 }
 
 // findRenamed reports whether the stack of a removed service was deployed again under another name, and so with empty volumes.
 func (a *assessment) findRenamed(old *volumes.Backup) bool {
-	var left []workload.Data
+	restored := a.policy.Runs.RestoredMounts
+	if slices.ContainsFunc(restored, func(note workload.RestoredMount) bool { return note.Chosen == old.Name() }) {
+		return false
+	}
+	var left []volumes.Part
+	var oldStack string
 	heir, isFound := find.First(a.inventory.Services, func(s *inventory.Service) bool {
 		name, isInStack := strings.CutPrefix(s.Name, s.Labels[workload.StackLabel]+"_")
-		if !isInStack || !strings.HasSuffix(old.Service, "_"+name) || s.Created.Before(old.Started) {
+		oldStack = strings.TrimSuffix(old.Service, "_"+name)
+		if !isInStack || oldStack == old.Service || s.Created.Before(old.Started) {
 			return false
 		}
-		left = volumesLeftBy(s, old)
-		return len(left) > 0 && !slices.ContainsFunc(a.policy.Runs.Restored, func(note workload.Restored) bool { return note.Service == s.Name })
+		left = volumesLeftBy(s, old, oldStack, restored)
+		return len(left) > 0
 	})
 	if !isFound {
 		return false
 	}
 
-	oldStack := strings.TrimSuffix(old.Service, strings.TrimPrefix(heir.Name, heir.Labels[workload.StackLabel]))
-	restore := remedy.Cmd("swarmdr volume restore", old.Service, "--into-service", heir.Name, "--keep-old", "--kit", "FILE")
+	restore := remedy.Cmd("swarmdr volume restore", old.Service, "--into-service", heir.Name)
+	var data []workload.Data
+	for _, p := range left {
+		restore = restore.With("--mount", p.Target)
+		data = append(data, p.Data)
+	}
+	steps := remedy.Say("To go back to that data, remove the new stack, and deploy it under its old name %s", oldStack).
+		Say("To keep the new name, and restore the last backup of that data, run %s", restore.With("--keep-old", "--kit", "FILE"))
+	if others := a.otherUsers(heir, left); len(others) > 0 {
+		steps = steps.Say("For that restore, first scale %s to 0, because it needs the volumes to itself", words.List(others))
+	}
 	a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, old.Service, "service %s does not use the data of the removed service %s, which was in %s on %s",
-		heir.Name, old.Service, inventory.ListData(left), old.Hostname).
-		Fix(remedy.Say("To go back to that data, remove the new stack, and deploy it under its old name %s", oldStack).
-			Say("To keep the new name, and restore the last backup of that data, run %s", restore).
-			Say("Only if you no longer need that data, remove its backups with %s", remedy.Cmd("swarmdr volume remove", old.Service)))
+		heir.Name, old.Service, inventory.ListData(data), old.Hostname).
+		Fix(steps.Say("Only if you no longer need that data, remove its backups with %s", remedy.Cmd("swarmdr volume remove", old.Service)))
 	return true
 }
 
-// volumesLeftBy returns the volumes of a backup in whose place a service mounts others.
-func volumesLeftBy(s *inventory.Service, b *volumes.Backup) (left []workload.Data) {
+// volumesLeftBy returns the volumes of a backup in whose place a service mounts those of its own stack, unless they are restored.
+func volumesLeftBy(s *inventory.Service, b *volumes.Backup, oldStack string, restored []workload.RestoredMount) (left []volumes.Part) {
 	for _, p := range b.Parts {
-		if p.Kind == workload.Volume && slices.ContainsFunc(s.Mounts, func(m workload.Mount) bool { return m.Target == p.Target && m.Source != p.Source }) {
-			left = append(left, p.Data)
+		name, isOfStack := strings.CutPrefix(p.Source, oldStack+"_")
+		renamed := workload.Data{Kind: workload.Volume, Source: s.Labels[workload.StackLabel] + "_" + name}
+		isMounted := slices.ContainsFunc(s.Mounts, func(m workload.Mount) bool { return m.Target == p.Target && m.Source == renamed.Source })
+		isRestored := slices.ContainsFunc(restored, func(note workload.RestoredMount) bool { return note.Data == renamed })
+		if p.Kind == workload.Volume && isOfStack && isMounted && !isRestored {
+			left = append(left, p)
 		}
 	}
 	return left
+}
+
+// otherUsers names the services that share with heir a volume at the target of one of the parts.
+func (a *assessment) otherUsers(heir *inventory.Service, parts []volumes.Part) (names []string) {
+	isShared := func(other workload.Mount) bool {
+		return slices.ContainsFunc(heir.Mounts, func(m workload.Mount) bool {
+			return m.Source == other.Source && slices.ContainsFunc(parts, func(p volumes.Part) bool { return p.Target == m.Target })
+		})
+	}
+	for _, s := range a.inventory.Services {
+		if s != heir && slices.ContainsFunc(s.Mounts, isShared) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
