@@ -32,9 +32,11 @@ type Entry struct {
 	Hostname  string           `json:"-"`
 	Snapshots config.Retention `json:"snapshots,omitzero"`
 	Data      config.Retention `json:"data,omitzero"`
+	// ExpireRemoved is zero if the backups of a removed service stay for good.
+	ExpireRemoved time.Duration `json:"expire_removed,omitzero"`
 }
 
-// Differences returns a clause for each of the two settings that another manager has set otherwise.
+// Differences returns a clause for each setting that another manager has set otherwise.
 func (e Entry) Differences(other Entry) (clauses []string) {
 	add := func(what string, own, theirs config.Retention) {
 		if unset := (config.Retention{}); own != theirs && own != unset && theirs != unset {
@@ -44,6 +46,9 @@ func (e Entry) Differences(other Entry) (clauses []string) {
 	add("snapshots", e.Snapshots, other.Snapshots)
 	if e.Data != e.Snapshots || other.Data != other.Snapshots {
 		add("backups of data", e.Data, other.Data)
+	}
+	if e.ExpireRemoved != other.ExpireRemoved {
+		clauses = append(clauses, "has another value for volumes.expire_removed than this manager")
 	}
 	return clauses
 }
@@ -64,7 +69,7 @@ func describe(r config.Retention) string {
 
 // Of returns the entry of a configuration.
 func Of(c config.Config) Entry {
-	return Entry{Snapshots: c.Retention, Data: cmp.Or(c.Volumes.Retention, c.Retention)}
+	return Entry{Snapshots: c.Retention, Data: cmp.Or(c.Volumes.Retention, c.Retention), ExpireRemoved: time.Duration(c.Volumes.ExpireRemoved)}
 }
 
 // Swarm is the API of a manager.
@@ -93,6 +98,9 @@ func (e Entry) with(others []Entry) Entry {
 	for _, other := range others {
 		e.Snapshots = longer(e.Snapshots, other.Snapshots)
 		e.Data = longer(e.Data, other.Data)
+		if other.ExpireRemoved == 0 || (e.ExpireRemoved != 0 && other.ExpireRemoved > e.ExpireRemoved) {
+			e.ExpireRemoved = other.ExpireRemoved
+		}
 	}
 	return e
 }
@@ -139,7 +147,10 @@ func Publish(ctx context.Context, swarm Swarm, c config.Config) error {
 		return err
 	}
 	last, err := readLast(c)
-	isSame := func(a, b Entry) bool { return a.Snapshots == b.Snapshots && a.Data == b.Data }
+	isSame := func(a, b Entry) bool {
+		b.Hostname = a.Hostname // the file has none
+		return a == b
+	}
 	if err == nil && slices.EqualFunc(others, last, isSame) {
 		return nil
 	}

@@ -80,3 +80,17 @@ func TestLongest(t *testing.T) {
 	s.managers = slices.Delete(s.managers, 0, 1)
 	wantOnM2("after m1 has left", retentions.Of(short))
 }
+
+func TestLongestForRemovedServices(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct{ own, other, want time.Duration }{{day, 0, 0}, {0, day, 0}, {day, 2 * day, 2 * day}, {2 * day, day, 2 * day}} {
+		s := &swarm{managers: []engine.Node{{NodeID: "a"}, {NodeID: "b"}}}
+		with := func(limit time.Duration) config.Config {
+			return config.Config{StateDir: t.TempDir(), Retention: config.Retention{Last: 1}, Volumes: config.Volumes{ExpireRemoved: config.Duration(limit)}}
+		}
+		require.NoError(t, retentions.Publish(t.Context(), manager{s, "b"}, with(c.other)))
+		if got, err := retentions.Longest(t.Context(), manager{s, "a"}, with(c.own)); err != nil || got.ExpireRemoved != c.want {
+			t.Errorf("%v beside %v: got %v and %v, want %v", c.own, c.other, got.ExpireRemoved, err, c.want)
+		}
+	}
+}

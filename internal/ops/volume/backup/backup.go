@@ -81,6 +81,8 @@ type backupRun struct {
 	lastGood map[*volumes.Backup][]string
 	// advised has the names of the backups that printed commands restore, for the retention.
 	advised map[string]bool
+	// expireRemoved is the longest volumes.expire_removed of all managers.
+	expireRemoved time.Duration
 	// protected is the result of ReadProtected, for the retention.
 	protected map[*volumes.Backup]snapshot.Name
 	// restoring is the result of usedByRestores, for the retention.

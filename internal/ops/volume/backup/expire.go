@@ -41,6 +41,7 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 		return err
 	}
 	keep := longest.Data
+	r.expireRemoved = longest.ExpireRemoved
 	planned := len(jobs)
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.gaps != nil || j.Backup == nil || j.hasTornFiles() })
 	hasRetention := keep != (config.Retention{}) && (len(jobs) > 0 || (r.savesImages() && len(r.stores) > 0))
@@ -195,7 +196,7 @@ func (r *backupRun) mayPostponeExpiry(jobs []*job) bool {
 
 // isLongRemoved reports whether volumes.expire_removed has passed for the service of a backup.
 func (r *backupRun) isLongRemoved(b *volumes.Backup) bool {
-	limit := time.Duration(r.Host.Config.Volumes.ExpireRemoved)
+	limit := r.expireRemoved
 	noticed, isKnown := r.Inventory.Model.Policy().Runs.Removed[b.Subject().Name]
 	isLongAgo := isKnown && r.Now().Sub(noticed) > limit && r.Now().Sub(b.Started) > limit
 	return limit > 0 && len(r.Services) == 0 && isLongAgo && r.Inventory.IsRemoved(b)
