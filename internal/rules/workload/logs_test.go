@@ -11,6 +11,8 @@ func TestOnlyWrittenLogsAreData(t *testing.T) {
 		{"/var/log/app", true, false},
 		{"/var/log/", false, false},
 		{"/var/log", true, false},
+		{"/var/log/journal", false, false},
+		{"/var/log/journalists", false, true},
 		{"/var/logs", true, true},
 	} {
 		m := Mount{Type: Bind, Source: c.source, Target: "/logs", ReadOnly: c.readOnly}

@@ -123,7 +123,7 @@ func IsHostPath(name string) bool {
 	name = path.Clean(name)
 	return IsSystemPath(name) || slices.Contains([]string{
 		"/bin", "/boot", "/etc", "/etc/group", "/etc/passwd", "/etc/shadow", "/lib", "/sbin", "/tmp", "/usr", "/usr/bin", "/usr/lib", "/var", "/var/lib", "/var/tmp",
-	}, name)
+	}, name) || strings.HasPrefix(name+"/", "/var/log/journal/") || strings.HasPrefix(name+"/", "/var/log/audit/")
 }
 
 // ReadsHostLogs reports whether a mount of this path only shows a container the logs of others, as for a log shipper.
